@@ -294,7 +294,7 @@ impl CollectorConfig {
     }
 
     /// The retention rules of each signal, with the key of its section.
-    fn retention_rules(&self) -> [(Telemetry, &'static str, Vec<RetentionRuleConfig>); 3] {
+    pub(crate) fn retention_rules(&self) -> [(Telemetry, &'static str, Vec<RetentionRuleConfig>); 3] {
         [
             (Telemetry::Logs, "collector.logs", self.logs.retention_rules.clone()),
             (Telemetry::Spans, "collector.traces", self.traces.retention_rules.clone()),

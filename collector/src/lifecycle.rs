@@ -68,6 +68,11 @@ impl Prepared {
         self.bound.addresses()
     }
 
+    /// The name under which it publishes to its bucket.
+    pub fn name_in_bucket(&self) -> Option<&str> {
+        self.bucket.as_ref().map(|bucket| &**bucket.folder.name())
+    }
+
     /// The largest request it will accept, in bytes.
     pub fn request_bytes_max(&self) -> u64 {
         self.components.logs.ingest.request_bytes_max()
@@ -187,7 +192,8 @@ impl Collector {
         log_recovery(&workers.recovery);
         let mut follower = None;
         if let Some((folder, open)) = &place {
-            publish::connect(open, folder, publish::settings_of(&open.config), &mut components, &environment).await?;
+            let settings = publish::settings_of(&open.config, publish::retention_of(config));
+            publish::connect(open, folder, settings, &mut components, &environment).await?;
             follower = Some(follow::connect(open, Some(folder.name().clone()), &mut components, &environment));
         } else {
             publish::start_without_bucket(&components, &environment)?;

@@ -104,6 +104,8 @@ pub(crate) struct RulesRunner {
     /// The last check found a change, which has not been read.
     is_changing: bool,
     check_files_at: Duration,
+    /// When the own files are next compared with those of the collector that evaluates, and whether they differed last time.
+    comparison: (Duration, bool),
     pub(crate) duty: Duty,
     /// The texts of the files in effect, which may be another collector's, and their rules. Empty without a bucket.
     texts: (Vec<FileText>, Vec<RuleFile>),
@@ -195,6 +197,7 @@ impl RulesRunner {
             read: None,
             is_changing: false,
             check_files_at: Duration::ZERO,
+            comparison: (Duration::ZERO, false),
             duty: Duty::default(),
             texts: Default::default(),
         };
@@ -215,6 +218,9 @@ impl RulesRunner {
                 self.check_files_at = now + FILES_INTERVAL;
                 self.read_files(now);
                 self.register_tenant();
+            }
+            if now >= self.comparison.0 && self.duty.is_shared() {
+                self.compare_files(now);
             }
             if is_ready && self.duty.is_evaluating() {
                 self.evaluate(now, stop);
@@ -246,6 +252,19 @@ impl RulesRunner {
         if state != std::mem::replace(&mut self.rules, rules).encode() || self.alert_file.is_unsaved {
             self.alert_file.save(&state);
         }
+    }
+
+    /// Warns when the files in effect are not the own ones. A change does not reach all collectors at once, so they must differ
+    /// twice. A collector without files never evaluates any.
+    fn compare_files(&mut self, now: Duration) {
+        let own = || {
+            let (paths, _) = rules_file::expand(&self.settings.files);
+            paths.iter().map(|path| rules_file::read(path).ok()).collect::<BTreeSet<_>>()
+        };
+        let in_effect = || self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect::<BTreeSet<_>>();
+        let do_differ = self.duty.is_held_by_another() && !self.settings.files.is_empty() && own() != in_effect();
+        self.evaluator.book.set_files_differ(do_differ && self.comparison.1);
+        self.comparison = (now + FILES_INTERVAL, do_differ);
     }
 
     fn publish(&mut self) {

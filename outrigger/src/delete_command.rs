@@ -75,7 +75,7 @@ async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
     let answer = client.ask(&body, &args.query).await?;
     let list = |key: &str| answer[key].as_array().into_iter().flatten();
     list("notes").filter_map(Value::as_str).for_each(|note| eprintln!("note: {note}"));
-    note_pending(&answer, "has not applied the delete yet; its samples are shown until it does");
+    note_pending(&answer, "has not removed its samples yet; all collectors hide them meanwhile");
     let matched = answer["matched"].as_u64().unwrap_or(0);
     if !args.dry_run {
         return crate::print(&format!("{matched} series deleted\n"));

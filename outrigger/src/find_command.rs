@@ -108,6 +108,7 @@ fn missing(answer: &Value) -> Option<String> {
         "memory" => "the collector has too little memory to index all of its data".to_owned(),
         "damaged" => "a part is damaged; `outrigger data check` names it".to_owned(),
         "unreachable" => "a part could not be fetched from the bucket; ask again".to_owned(),
+        "missing" => "another collector is away or behind".to_owned(),
         other => escaped(other),
     })
 }

@@ -3,6 +3,7 @@
 use crate::command_line::StartArgs;
 use crate::config::{self, Loaded, OutriggerConfig};
 use crate::credentials::Credentials;
+use crate::data_version::{self, Downgrade};
 use crate::failure::Failure;
 use crate::services::{PreparedServices, ServiceSelection, Services};
 use crate::start_text::{CollectorFacts, ReaderFacts, StartFacts, program_name};
@@ -47,6 +48,9 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
         loaded.config.collector.bucket.get_or_insert_with(|| collector::BucketConfig::new(url)).url.clone_from(url);
     }
     // Before any service opens its files.
+    let downgrade = if args.allow_downgrade { Downgrade::Allowed } else { Downgrade::Refused };
+    let directories = data_version::directories(&loaded.config.data_dir, chosen);
+    data_version::refuse_newer(&OsDisk, &directories, crate::VERSION, downgrade)?;
     collector::refuse_earlier_build(&OsDisk, &loaded.config.data_dir)
         .map_err(|error| Failure::of(error.class(), &error))?;
     let credentials = Credentials::open(&loaded.config)?;
@@ -89,6 +93,8 @@ async fn serve(
     let environment = environment(config, &credentials, memory_budget_bytes(config));
     let registry = environment.registry.clone();
     let prepared = PreparedServices::prepare(chosen, config, &environment).await?;
+    // Only now, so that the previous version can go on after an upgrade that failed to start.
+    data_version::record(&OsDisk, &data_version::directories(&config.data_dir, chosen), crate::VERSION);
     // Printed first, so that the text is complete by the time any request is answered.
     print_start(&facts(loaded, &credentials, &prepared));
     let mut services = prepared.serve();
@@ -224,6 +230,7 @@ fn forbid_core_dumps() {
 
 fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices) -> StartFacts {
     let config = &loaded.config;
+    let bucket = config.collector.bucket.as_ref();
     let collector = prepared.collector.as_ref().map(|collector| CollectorFacts {
         addresses: collector.addresses(),
         storage_left_days: collector.storage_left_days(),
@@ -231,9 +238,9 @@ fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices
         request_bytes_max: collector.request_bytes_max(),
         keeps_own_logs: config.telemetry.self_logs,
         oidc: config.collector.sign_in.oidc.clone(),
+        bucket: bucket.zip(collector.name_in_bucket()).map(|(bucket, name)| (bucket.url.clone(), name.to_owned())),
     });
     let keys_bytes_max = config.cache.keys_bytes_max(memory_budget_bytes(config));
-    let bucket = config.collector.bucket.as_ref();
     let reader = prepared.reader.as_ref().zip(bucket).map(|(reader, bucket)| ReaderFacts {
         web: reader.address(),
         bucket_url: bucket.url.clone(),
@@ -270,7 +277,7 @@ fn print_start(facts: &StartFacts) {
     let collector = facts.collector.as_ref().map(|collector| collector.addresses);
     let web = collector.map(|addresses| addresses.web).or(facts.reader.as_ref().map(|reader| reader.web));
     tracing::info!(
-        version = env!("CARGO_PKG_VERSION"),
+        version = crate::VERSION,
         otlp_grpc = collector.map(|addresses| tracing::field::display(addresses.otlp_grpc)),
         otlp_http = collector.map(|addresses| tracing::field::display(addresses.otlp_http)),
         web = web.map(tracing::field::display),

@@ -45,6 +45,8 @@ pub(crate) struct CollectorFacts {
     pub(crate) keeps_own_logs: bool,
     /// The identity provider that people sign in with.
     pub(crate) oidc: Option<OidcConfig>,
+    /// The URL of its bucket, and its name there.
+    pub(crate) bucket: Option<(String, String)>,
 }
 
 /// Facts about a read-only process for the start text.
@@ -86,7 +88,7 @@ Senders on this machine need no token. Commands, Grafana and Prometheus need one
 impl StartFacts {
     /// The text, with a final newline.
     pub(crate) fn text(&self) -> String {
-        let version = env!("CARGO_PKG_VERSION");
+        let version = crate::VERSION;
         let mode = if self.reader.is_some() { ", read-only" } else { "" };
         let mut text = format!("Outrigger {version} is running{mode}.\n\n");
         for (name, value, key) in self.rows() {
@@ -134,6 +136,10 @@ impl StartFacts {
             rows.push(("OTLP gRPC", self.url(otlp_grpc), "collector.otlp.grpc.listen"));
             rows.push(("OTLP HTTP", self.url(otlp_http), "collector.otlp.http.listen"));
             rows.push(("page, API", self.url(web), "collector.http.listen"));
+            if let Some((url, name)) = collector.bucket.clone() {
+                rows.push(("bucket", url, "collector.bucket.url"));
+                rows.push(("name in bucket", name, "collector.bucket.name"));
+            }
         }
         if let Some(ReaderFacts { web, bucket_url, cache_bytes }) = &self.reader {
             rows.push(("page, API", self.url(*web), "collector.http.listen"));

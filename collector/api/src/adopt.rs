@@ -41,7 +41,7 @@ pub struct AdoptedCollector {
 struct AdoptParams {
     /// The name of the collector in the bucket.
     name: String,
-    /// Adopts it even while it runs, and without what it has not published or what cannot be read.
+    /// Adopts it even while it runs, with a shorter retention, and without what it has not published or what cannot be read.
     #[serde(default)]
     force: bool,
 }

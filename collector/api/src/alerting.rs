@@ -10,6 +10,7 @@ use crate::limits::{ALERTS_LISTED, ALERTS_LISTED_MAX, SEARCH_CURVES_MAX};
 use crate::params::{Params, given, parse_range};
 use crate::question::{Question, add_question};
 use crate::routes::{Access, ApiState, Routes};
+use crate::rule_book::EvaluatedBy;
 use crate::rule_search::StoredRecords;
 use crate::saved_rules::{SAVED_RULES_FILE, SavedRule, signal_named};
 use crate::silences::routes::{ShownSilence, shown};
@@ -53,7 +54,7 @@ struct Alerting<'a> {
     rules: Vec<ShownRule<'a>>,
     silences: Vec<ShownSilence>,
     receivers: Vec<ReceiverHealth>,
-    /// Files of silences or saved rules that cannot be read, and what to do.
+    /// Files of silences or saved rules that cannot be read, rule files that differ between collectors, and what to do.
     problems: Vec<String>,
     /// The name under which the caller's silences are saved; `null` if it has no credentials.
     caller: Option<&'a str>,
@@ -92,6 +93,8 @@ struct ShownAlert<'a> {
     /// The path of the page that shows its chart or its records. Only for the open alert, like `deliveries`.
     link: Option<String>,
     deliveries: Option<Vec<Delivery>>,
+    /// In place of `deliveries`: the other collector that sends this alert, and shows them.
+    sent_by: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -185,6 +188,7 @@ struct Found<'a> {
     labels: LabelSet,
     alert: &'a Alert,
     rule: (usize, &'a RuleView),
+    group: &'a GroupView,
     silence: Option<&'a Silence>,
 }
 
@@ -242,7 +246,7 @@ fn answer(question: &Question<'_>, (viewer, params): (Viewer, AlertingParams)) -
                 let unsilenced =
                     if alert.state == AlertState::Firing { ShownState::Firing } else { ShownState::Pending };
                 let state = silence.map_or(unsilenced, |_| ShownState::Silenced);
-                found.push(Found { state, labels, alert, rule: (id, view), silence });
+                found.push(Found { state, labels, alert, rule: (id, view), group, silence });
             }
         }
         let rule = shown_rule(id, group, view, saved.as_deref().map_or(&[], Vec::as_slice));
@@ -264,10 +268,12 @@ fn answer(question: &Question<'_>, (viewer, params): (Viewer, AlertingParams)) -
         *count += 1;
         let is_open = !params.open.is_empty() && params.open == id_of(&one.labels);
         if *count <= limit || is_open {
+            let evaluated_by = is_open.then(|| book.evaluated_by(one.group));
             alerts.push(ShownAlert {
                 link: one.rule.1.rule.link(one.alert, silences.now_ms).filter(|_| is_open),
-                deliveries: (is_open && !book.is_standby())
+                deliveries: (evaluated_by == Some(EvaluatedBy::Own))
                     .then(|| state.alert_receivers.deliveries(&one.labels, viewer.is_admin)),
+                sent_by: evaluated_by.and_then(|collector| name_of_other(state, collector)),
                 ..shown_alert(one, name)
             });
         }
@@ -279,10 +285,18 @@ fn answer(question: &Question<'_>, (viewer, params): (Viewer, AlertingParams)) -
         rules,
         silences: if params.brief { Vec::new() } else { shown(state, &book, &silences, tenant) },
         receivers: if params.brief { Vec::new() } else { state.alert_receivers.health(viewer.is_admin) },
-        problems: problems.map(|error| error.into_parts().1).collect(),
+        problems: problems
+            .map(|error| error.into_parts().1)
+            .chain(book.problem_of_files(tenant).map(Into::into))
+            .collect(),
         caller: viewer.name.as_deref(),
         may_change: viewer.may_change,
     })
+}
+
+fn name_of_other(state: &ApiState, collector: EvaluatedBy) -> Option<String> {
+    let EvaluatedBy::Other(Some(id)) = collector else { return None };
+    state.store.replicas().all().iter().find(|(peer, _)| peer.id == id).map(|(peer, _)| peer.name.to_string())
 }
 
 fn id_of(labels: &LabelSet) -> String {
@@ -326,6 +340,7 @@ fn shown_alert<'a>(found: &'a Found<'a>, state: &'static str) -> ShownAlert<'a> 
         silence: silence.map(|silence| &*silence.id),
         link: None,
         deliveries: None,
+        sent_by: None,
     }
 }
 

@@ -114,7 +114,7 @@ fn envelope<T>(lacks: &Lacks, data: Vec<T>, cut_short: Option<CutShort>) -> Enve
 }
 
 impl EnvelopeEnd {
-    /// Names the collectors whose spans may be missing. Version 3 has no place for that beside its data.
+    /// Names the collectors whose spans may be missing.
     fn lacking(mut self, lacks: &Lacks) -> EnvelopeEnd {
         match &mut self.errors {
             Some([error]) => error.msg = lacks.after(&error.msg),
@@ -185,7 +185,7 @@ fn write_traces(
     let begin = if total == 0 { begin } else { "" };
     let end = match version {
         Version::V1 => format!("{begin}{}", end_after_list(&envelope_end(total, cut_short).lacking(&question.lacks()))),
-        Version::V3 => format!("{begin}]}}{}}}", v3::error_member(cut_short)),
+        Version::V3 => format!("{begin}]}}{}}}", v3::last_members(cut_short, &question.lacks())),
     };
     Ok(Some(text.into_answer(JSON, end)))
 }

@@ -83,7 +83,7 @@ pub use incident::{IncidentData, IncidentError, IncidentFile, IncidentSummary, r
 pub use limits::ApiSettings;
 pub use peers::{PeerDelete, PeerDeleteResult, Peers};
 pub use routes::{Api, ApiState, SignalStore, document, operations};
-pub use rule_book::RuleBook;
+pub use rule_book::{EvaluatedBy, RuleBook, RuleSource};
 pub use rule_search::StoredRecords;
 pub use saved_rules::{SAVED_RULES_FILE, SavedRule, SavedRules};
 pub use silences::Silences;

@@ -21,6 +21,7 @@ use crate::limits::{
     TAIL_QUIET_MAX, TAIL_RECORDS, TAIL_ROUND_MAX,
 };
 use crate::loki::LokiTail;
+use crate::missing::{Lacks, MissingCollector};
 use crate::params::{Params, given, parse_filter, snapshot_of};
 use crate::query_pool::Asker;
 use crate::question::{QUESTION_ERRORS, hold_regexes};
@@ -34,7 +35,7 @@ use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantName};
 use bytes::Bytes;
 use http_body::Frame;
-use model::{Filter, Signal};
+use model::{Filter, Signal, TimeRange};
 use query::{ArrivalCursor, QueryGuard, TailAnswer, TailRequest};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -88,6 +89,7 @@ struct TailParams {
 enum Event {
     Begin { after: Option<String> },
     Missed { reason: &'static str, records: Option<u64> },
+    Missing { missing: Vec<MissingCollector> },
     End { reason: &'static str },
 }
 
@@ -102,6 +104,8 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
          - `begin`, with `after`: where the stream starts.\n\
          - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query \
          memory was short; null if they could not be counted.\n\
+         - `missing`, with `missing` as in a search: the collectors whose records may be late or lost. It is sent when that list \
+         changes, also to an empty one.\n\
          - `end`, with `reason`: `stopping` when the collector stops, `revoked` when the token no longer permits it.\n\n\
          A comment is sent at least every {} seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each \
          record once. At most {TAIL_CLIENTS_MAX} clients follow at once, {TAIL_CLIENTS_PER_TENANT_MAX} per tenant.",
@@ -155,8 +159,8 @@ async fn by_get(
 /// Starts a client's stream. Each frame of the body is a whole message, or whole events.
 pub(crate) fn follow(state: ApiState, access: Access, slot: Slot, subject: Subject, regex_bytes: usize) -> Body {
     let (after, quiet) = (ArrivalCursor::default(), Duration::ZERO);
-    let follower =
-        Follower { state, access, slot, subject, regex_bytes, after, quiet, has_begun: false, has_ended: false };
+    let (has_begun, has_ended, lacks) = (false, false, Lacks::default());
+    let follower = Follower { state, access, slot, subject, regex_bytes, after, quiet, has_begun, has_ended, lacks };
     Body::new(TailBody { step: Some(Box::pin(follower.next())) })
 }
 
@@ -167,6 +171,16 @@ pub(crate) enum Subject {
     Events(Arc<Filter>, Start),
     /// A LogQL query, as the messages of Loki's WebSocket, which has its own pings and its own end.
     Loki(Arc<LokiTail>),
+}
+
+impl Subject {
+    /// The message that names the missing collectors. Loki's protocol cannot take a warning back.
+    fn tell_of(&self, lacks: &Lacks) -> Option<String> {
+        match self {
+            Subject::Events(..) => Some(event(None, &Event::Missing { missing: lacks.listed() })),
+            Subject::Loki(_) => lacks.text().map(|text| format!(r#"{{"streams":[],"warnings":{}}}"#, text_of(&[text]))),
+        }
+    }
 }
 
 /// Where a stream begins.
@@ -192,6 +206,8 @@ struct Follower {
     /// How long nothing was sent.
     quiet: Duration,
     has_ended: bool,
+    /// What the client was last told to be missing.
+    lacks: Lacks,
 }
 
 /// The result of a poll.
@@ -221,6 +237,13 @@ impl Follower {
             }
             if stop.is_requested() {
                 return self.ended("stopping");
+            }
+            let lacks = self.state.lacks(TimeRange::ALL);
+            if self.has_begun && !lacks.names_the_same_as(&self.lacks) {
+                self.lacks = lacks;
+                if let Some(text) = self.subject.tell_of(&self.lacks) {
+                    return Some((self, text.into()));
+                }
             }
             let look = self.look().await;
             // Checked after the poll, which may have waited for other queries.
@@ -351,6 +374,7 @@ fn event(id: Option<String>, event: &Event) -> String {
     let name = match event {
         Event::Begin { .. } => "begin",
         Event::Missed { .. } => "missed",
+        Event::Missing { .. } => "missing",
         Event::End { .. } => "end",
     };
     format!("event: {name}\n{}data: {}\n\n", id_line(id), text_of(event))

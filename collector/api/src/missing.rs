@@ -56,6 +56,11 @@ impl Lacks {
         self.0.is_empty()
     }
 
+    /// True when both name the same collectors, whatever their times.
+    pub(crate) fn names_the_same_as(&self, other: &Lacks) -> bool {
+        self.0.iter().map(|missing| &missing.collector).eq(other.0.iter().map(|missing| &missing.collector))
+    }
+
     /// The value of `cut_short`. Other reasons come first, because a caller can do something about them.
     pub(crate) fn reason(&self, other: Option<&'static str>) -> Option<&'static str> {
         other.or((!self.is_empty()).then_some(MISSING))

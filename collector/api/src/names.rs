@@ -26,7 +26,7 @@ use basics::{ErrorClass, TenantName};
 use insights::{
     FoundName, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesAnswer, NamesRequest, TenantNames,
 };
-use model::Telemetry;
+use model::{Telemetry, TimeRange};
 use query::{CutShort, QueryGuard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -126,6 +126,8 @@ enum NamesCutShort {
     Bridge,
     /// There are more names of a kind than the index holds.
     Limit,
+    /// Data of another collector has not reached this one.
+    Missing,
 }
 
 /// Each kind with its name in parameters, and the scope that it needs.
@@ -178,11 +180,13 @@ pub(crate) async fn find(
         // After a panic the slot is empty, and the index is rebuilt from the data.
         let mut index = slot.take().unwrap_or_else(|| TenantNames::new(state.names.memory_of(&tenant)));
         entry.listings.apply_to(&mut index, &credential);
+        let is_lacking = !state.lacks(TimeRange::ALL).is_empty();
         let found = search(&mut index, &state, &tenant, &request, guard);
         *slot = Some(index);
         drop(slot);
         let took_ms = json::milliseconds(state.clock.monotonic().saturating_sub(asked));
-        let answer = names_of(found?, request.signal, missing_bridges, took_ms);
+        let mut answer = names_of(found?, request.signal, missing_bridges, took_ms);
+        answer.cut_short = answer.cut_short.or(is_lacking.then_some(NamesCutShort::Missing));
         AnswerText::new(state.pool.text_memory(&tenant), guard).json(&answer)
     };
     pool.run(asker, work).await

@@ -26,6 +26,8 @@ pub enum PeerDelete {
         selectors: Vec<String>,
         /// Both ends included.
         range_ms: (i64, i64),
+        /// The [`stored_hash`](metric_store::stored_hash) of each series that matched here.
+        hashes: Vec<u128>,
     },
 }
 
@@ -38,7 +40,7 @@ pub trait Peers: Send + Sync {
     fn is_read_only(&self) -> bool;
 
     /// Durably asks each owner for its delete, and waits a few seconds for them to apply it. This process hides the records
-    /// at once.
+    /// and samples at once.
     fn delete(
         &self,
         tenant: TenantName,

@@ -3,21 +3,43 @@
 //! Always true: an alert that is sent has the label [`TENANT_LABEL`] with the name of its tenant, or lacks it if that is
 //! `default`. No rule and no data can change that.
 
-use crate::saved_rules::SavedRules;
+use crate::saved_rules::{SAVED_RULES_FILE, SavedRules};
 use crate::silences::{Silence, Silences};
 use crate::tenant_file::{self, Entry, TenantEntries, tenant_named};
 use basics::{Clock, Disk, TenantName};
-use model::LabelSet;
+use model::{CollectorId, LabelSet};
 use rules::GroupView;
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Tells the alerts of tenants apart at their receivers.
 pub(crate) const TENANT_LABEL: &str = "outrigger_tenant";
 /// Takes the value of a label that a rule or its data named like [`TENANT_LABEL`].
 const EXPORTED_LABEL: &str = "exported_outrigger_tenant";
+
+/// Shown while the rule files in effect are another collector's, and not the same as those of this one.
+const FILES_DIFFER: &str = "the rule files of this collector differ from those of the collector that evaluates rules; give all collectors the same files";
+
+/// The two kinds of rules. Different collectors may evaluate them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RuleSource {
+    /// The rule files.
+    Files,
+    /// The rules that tenants have saved.
+    Saved,
+}
+
+/// Which collector evaluates a kind of rules, and sends its alerts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum EvaluatedBy {
+    /// This one.
+    #[default]
+    Own,
+    /// Another one, or none at present.
+    Other(Option<CollectorId>),
+}
 
 type Groups = Vec<Arc<GroupView>>;
 
@@ -27,6 +49,9 @@ pub struct RuleBook {
     /// With the tenant whose data the rule files cover: alerts reveal its labels and values.
     of_files: Mutex<(TenantName, Groups)>,
     of_saved: Mutex<BTreeMap<TenantName, Groups>>,
+    /// By [`RuleSource`].
+    evaluated_by: Mutex<[EvaluatedBy; 2]>,
+    do_files_differ: AtomicBool,
     /// The silences of all tenants.
     pub silences: Arc<Silences>,
     /// The rules that tenants have saved.
@@ -45,7 +70,8 @@ impl RuleBook {
         let (silences, saved) =
             (Arc::new(Silences::open(disk.clone(), dir, clock)), SavedRules::open(disk.clone(), dir));
         let of_files = Mutex::new((tenant, Groups::new()));
-        RuleBook { external_labels, of_files, of_saved: Mutex::default(), silences, saved }
+        let (of_saved, evaluated_by, do_files_differ) = Default::default();
+        RuleBook { external_labels, of_files, of_saved, evaluated_by, do_files_differ, silences, saved }
     }
 
     /// The silences and the saved rules, for sharing them with other collectors.
@@ -53,13 +79,28 @@ impl RuleBook {
         [self.silences.file.clone(), self.saved.0.clone()]
     }
 
-    /// Says whether other collectors evaluate all rules. This one then copies no silences to Alertmanagers.
-    pub fn set_standby(&self, is_standby: bool) {
-        self.silences.is_copied_elsewhere.store(is_standby, Ordering::Relaxed);
+    /// Says which collector evaluates a kind of rules. One that evaluates neither copies no silences to Alertmanagers.
+    pub fn set_evaluated_by(&self, source: RuleSource, collector: EvaluatedBy) {
+        let mut both = self.evaluated_by.lock().unwrap_or_else(PoisonError::into_inner);
+        both[source as usize] = collector;
+        self.silences.is_copied_elsewhere.store(!both.contains(&EvaluatedBy::Own), Ordering::Relaxed);
     }
 
-    pub(crate) fn is_standby(&self) -> bool {
-        self.silences.is_copied_elsewhere.load(Ordering::Relaxed)
+    pub(crate) fn evaluated_by(&self, group: &GroupView) -> EvaluatedBy {
+        let source = if group.file == SAVED_RULES_FILE { RuleSource::Saved } else { RuleSource::Files };
+        self.evaluated_by.lock().unwrap_or_else(PoisonError::into_inner)[source as usize]
+    }
+
+    /// Says whether the own rule files differ from those in effect. The start of that is logged.
+    pub fn set_files_differ(&self, do_differ: bool) {
+        if !self.do_files_differ.swap(do_differ, Ordering::Relaxed) && do_differ {
+            tracing::warn!("{FILES_DIFFER}");
+        }
+    }
+
+    /// What a tenant is told about that.
+    pub(crate) fn problem_of_files(&self, tenant: &TenantName) -> Option<&'static str> {
+        (self.do_files_differ.load(Ordering::Relaxed) && self.has_files(tenant)).then_some(FILES_DIFFER)
     }
 
     /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.

@@ -3,7 +3,7 @@
 //! A delete finds its series, seals the head, and then hides them in all parts with one tombstone. The write-ahead log is never
 //! replayed from before a seal, so deleted samples cannot come back. The merge thread rewrites the parts later.
 
-use crate::{MetricStore, MetricStoreError};
+use crate::{MetricStore, MetricStoreError, SeriesSnapshot};
 use basics::{TenantId, Timestamp};
 use model::{LabelMatcher, LabelSet, QuestionWatch, SeriesError, SeriesSelection};
 use parts::DeletedSeries;
@@ -33,6 +33,19 @@ impl SeriesDelete {
         let SeriesDelete { first_ms, last_ms, .. } = *self;
         self.selectors.iter().map(move |matchers| SeriesSelection { matchers: matchers.clone(), first_ms, last_ms })
     }
+
+    fn series_in(
+        &self,
+        mut snapshot: SeriesSnapshot,
+        watch: &dyn QuestionWatch,
+    ) -> Result<BTreeSet<LabelSet>, SeriesError> {
+        let mut series = BTreeSet::new();
+        snapshot.quarantined.clear();
+        for selection in self.selections().filter(|selection| selection.first_ms <= selection.last_ms) {
+            series.extend(snapshot.stored_series(&selection, watch)?);
+        }
+        Ok(series)
+    }
 }
 
 impl MetricStore {
@@ -42,16 +55,11 @@ impl MetricStore {
         delete: &SeriesDelete,
         watch: &dyn QuestionWatch,
     ) -> Result<BTreeSet<LabelSet>, SeriesError> {
-        let (mut snapshot, mut series) = (self.snapshot(delete.tenant), BTreeSet::new());
-        snapshot.quarantined.clear();
-        for selection in delete.selections().filter(|selection| selection.first_ms <= selection.last_ms) {
-            series.extend(snapshot.stored_series(&selection, watch)?);
-        }
-        Ok(series)
+        delete.series_in(self.snapshot(delete.tenant), watch)
     }
 
-    /// Durably deletes everything that matches and was written before the call, and returns the series. After an error nothing
-    /// is deleted, unless the manifest is in doubt.
+    /// Durably deletes everything that matches and was written before the call, and returns the series, with those that other
+    /// collectors are to delete. After an error nothing is deleted, unless the manifest is in doubt.
     ///
     /// `between_writes` calls its argument while no thread writes, and returns its result. The newest values are asked for only
     /// after the search and the limits have passed, so that is when the caller drops those of the series.
@@ -62,7 +70,28 @@ impl MetricStore {
         between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
         watch: &dyn QuestionWatch,
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
-        let series = self.matching(delete, watch)?;
+        self.hide(self.matching(delete, watch)?, delete, now, between_writes, watch)
+    }
+
+    /// Like [`MetricStore::delete`], without reading the data of other collectors, which may be damaged or out of reach.
+    pub fn delete_own(
+        &self,
+        delete: &SeriesDelete,
+        now: Timestamp,
+        between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
+        watch: &dyn QuestionWatch,
+    ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
+        self.hide(delete.series_in(self.own_snapshot(delete.tenant), watch)?, delete, now, between_writes, watch)
+    }
+
+    fn hide(
+        &self,
+        series: BTreeSet<LabelSet>,
+        delete: &SeriesDelete,
+        now: Timestamp,
+        between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
+        watch: &dyn QuestionWatch,
+    ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
         self.store.check_room_to_hide(series.len())?;
         let freeze: FreezeNow<'_> = &|next, newest| self.freeze_now(next, newest);
         // A freeze fails only while an earlier head waits for its seal.

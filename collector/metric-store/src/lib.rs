@@ -40,7 +40,8 @@ pub use classic::ClassicView;
 pub use delete::{FreezeNow, SeriesDelete};
 pub use error::MetricStoreError;
 pub use head::HeadStats;
-pub use replica::MetricReplica;
+pub use parts::series::stored_hash;
+pub use replica::{MetricReplica, fuzz_changes};
 pub use snapshot::{SeriesSnapshot, metric_of};
 pub use store::{MetricStore, MetricStoreSettings};
 

@@ -12,11 +12,11 @@ use crate::head::{Head, HeadWriter};
 use crate::series_kind::SeriesKind;
 use crate::snapshot::SeriesSnapshot;
 use basics::{ByteReader, MemoryBudget, TenantId};
-use model::{Sample, SampleValue, SeriesNumber, SeriesSink};
+use model::{QuestionWatch, Sample, SampleValue, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
 use parts::manifest::ManifestState;
-use parts::series::LabelHash;
-use parts::{RemoteParts, SideFiles, Store};
-use std::collections::{BTreeMap, HashMap};
+use parts::series::{LabelHash, PartDeletes};
+use parts::{DeletedSeries, RemoteParts, SideFiles, Store};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The series of another collector. One thread follows and applies; any thread takes snapshots.
@@ -35,6 +35,8 @@ struct Unsealed {
     /// Samples are missing until the manifest is sealed up to this position.
     gap_end: u64,
     descriptions: BTreeMap<TenantId, Arc<[MetricDescription]>>,
+    /// The deletes that the owner has not applied yet.
+    requested: BTreeMap<TenantId, PartDeletes>,
 }
 
 struct CopiedHead {
@@ -87,6 +89,13 @@ impl MetricReplica {
         heads.iter().for_each(|copied| lock(&copied.numbers).clear());
     }
 
+    /// Hides these samples from later snapshots, in place of those of the previous call. Tenants have the owner's numbers.
+    pub fn hide_requested(&self, deletes: impl IntoIterator<Item = DeletedSeries>) {
+        let mut requested = BTreeMap::<TenantId, PartDeletes>::new();
+        deletes.into_iter().for_each(|deleted| requested.entry(deleted.tenant).or_default().add_requested(deleted));
+        lock(&self.unsealed).requested = requested;
+    }
+
     /// False while it lacks samples that the owner has not published as parts yet.
     pub fn is_complete(&self) -> bool {
         lock(&self.unsealed).gap_end <= self.store.sealed()
@@ -114,8 +123,9 @@ impl MetricReplica {
         let unsealed = lock(&self.unsealed);
         let view = self.store.tenant_view(tenant, |_| ());
         let heads: Vec<Arc<Head>> = unsealed.heads.values().map(|copied| copied.head.clone()).collect();
+        let requested = unsealed.requested.get(&tenant).cloned().unwrap_or_default();
         drop(unsealed);
-        snapshot.add(tenant, heads.into_iter().map(|head| (head.moment(), head)), view);
+        snapshot.add(tenant, heads.into_iter().map(|head| (head.moment(), head)), view, requested);
     }
 
     pub(crate) fn descriptions(&self, tenant: TenantId) -> Arc<[MetricDescription]> {
@@ -181,6 +191,40 @@ impl MetricReplica {
         }
         Some(is_whole)
     }
+}
+
+/// For fuzzers: applies any bytes as recorded changes, and reads back all that the replica has taken.
+#[doc(hidden)]
+pub fn fuzz_changes(bytes: &[u8]) {
+    struct Nothing;
+    impl RemoteParts for Nothing {
+        fn open(&self, _: &parts::RemoteFile) -> std::io::Result<Box<dyn basics::DiskFile>> {
+            Err(std::io::ErrorKind::NotFound.into())
+        }
+
+        fn prefetch(&self, _: &[parts::RemoteFile]) {}
+    }
+    impl QuestionWatch for Nothing {
+        fn worked(&self, _: usize) -> Result<(), SeriesError> {
+            Ok(())
+        }
+
+        fn holds(&self, _: isize) -> Result<(), SeriesError> {
+            Ok(())
+        }
+    }
+    let (hash, budget) = (LabelHash::default(), MemoryBudget::new(16 * basics::MIB));
+    let kind = SeriesKind::new(crate::MetricStoreSettings::default(), hash.clone());
+    let replica = MetricReplica::new(kind, hash, Arc::new(Nothing), &budget);
+    assert!(replica.apply(bytes).is_ok() || !replica.is_complete(), "what cannot be read is missing");
+    let (mut snapshot, mut input) = (SeriesSnapshot::default(), ByteReader(bytes));
+    let tenant_of = |frame| if let Frame::Samples { tenant, .. } = frame { Some(tenant) } else { None };
+    let tenants: BTreeSet<TenantId> = std::iter::from_fn(|| read_frame(&mut input)).filter_map(tenant_of).collect();
+    tenants.into_iter().for_each(|tenant| replica.add_to(&mut snapshot, tenant));
+    let all = SeriesSelection { matchers: Vec::new(), first_ms: i64::MIN, last_ms: i64::MAX };
+    let found = snapshot.find(&all, &Nothing).expect("a head can be searched");
+    snapshot.read(&all, &found, &Nothing, &mut |_, _| Ok(())).expect("a head can be read");
+    snapshot.exemplars(&all, &Nothing).expect("a head can be read");
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

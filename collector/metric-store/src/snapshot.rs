@@ -32,10 +32,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 pub struct SeriesSnapshot {
     /// The heads of all collectors, each with its number for the tenant and the mark of what the snapshot contains.
     heads: Vec<(Arc<Head>, TenantId, Moment)>,
+    /// For each head, the deletes that its collector has not applied yet.
+    head_deletes: Vec<PartDeletes>,
     /// Collector by collector, in order of arrival.
     parts: Vec<Arc<LiveSeriesPart>>,
-    /// The tombstones of each collector, after the number of its first part.
-    deleted_series: Vec<(usize, SeriesTombstones)>,
+    /// The tombstones of each collector, after the number of its first part, and the deletes that it has not applied yet.
+    deleted_series: Vec<(usize, SeriesTombstones, PartDeletes)>,
     pub(crate) quarantined: Vec<Arc<PartEntry>>,
     taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
     found: RwLock<Vec<Arc<Sources>>>,
@@ -91,9 +93,11 @@ impl SeriesSnapshot {
         tenant: TenantId,
         heads: impl IntoIterator<Item = (Moment, Arc<Head>)>,
         view: TenantView<SeriesKind, H>,
+        requested: PartDeletes,
     ) {
         self.heads.extend(heads.into_iter().map(|(moment, head)| (head, tenant, moment)));
-        self.deleted_series.push((self.parts.len(), view.deleted_series));
+        self.head_deletes.resize(self.heads.len(), requested.clone());
+        self.deleted_series.push((self.parts.len(), view.deleted_series, requested));
         self.parts.extend(view.parts.iter().cloned());
         self.quarantined.extend(view.quarantined);
     }
@@ -101,8 +105,14 @@ impl SeriesSnapshot {
     /// The tombstones that may hide samples of a part.
     fn deletes_of(&self, part: u32) -> PartDeletes {
         let part = part as usize;
-        let owner = self.deleted_series.iter().rfind(|(first, _)| *first <= part);
-        owner.expect("the first collector's parts begin at 0").1.of_part(&self.parts[part])
+        let owner = self.deleted_series.iter().rfind(|(first, ..)| *first <= part);
+        let (_, tombstones, requested) = owner.expect("the first collector's parts begin at 0");
+        tombstones.of_part(&self.parts[part]).with(requested)
+    }
+
+    /// What deletes have left of a range in one series of a head. `None` when they have removed none.
+    fn left_in_head(&self, head: usize, slot: &Slot, range: (i64, i64)) -> Option<Vec<(i64, i64)>> {
+        self.head_deletes[head].left_of(slot.labels.iter().map(|(name, value)| (&**name, &**value)), range)
     }
 
     /// Skips damaged parts instead of failing the query. [`SeriesSnapshot::damage`] then says what is missing.
@@ -128,6 +138,11 @@ impl SeriesSnapshot {
 
     fn miss_part(&self, part: &LiveSeriesPart, error: &PartError) -> Result<(), SeriesError> {
         part.report_damage(error);
+        // The error names objects of the bucket, and says nothing about the part.
+        if matches!(error, PartError::Disk { .. }) && part.is_remote() {
+            let what = missing(part.entry(), "could not be fetched from the bucket; try again");
+            return if self.damage.is_some() { self.miss(what) } else { Err(SeriesError::Stopped(what)) };
+        }
         self.miss(missing(part.entry(), &format!("cannot be read: {}", without_paths(error))))
     }
 
@@ -197,13 +212,17 @@ impl SeriesSnapshot {
             }
             head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |place, slot| {
                 let Some(open) = &slot.open else { return Ok(()) };
-                let is_in_range = open.meets(kinds, (selection.first_ms, selection.last_ms));
+                let range = (selection.first_ms, selection.last_ms);
+                let is_deleted = || {
+                    let left = self.left_in_head(number, slot, range);
+                    left.is_some_and(|left| !left.iter().any(|range| open.meets(kinds, *range)))
+                };
                 let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
                     let value = slot.labels.value(&matcher.name);
                     let told = value.and_then(|value| known.get(&value.as_ptr().addr()));
                     told.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
                 };
-                match is_in_range && selection.matchers.iter().zip(&known).all(fits) {
+                match open.meets(kinds, range) && selection.matchers.iter().zip(&known).all(fits) && !is_deleted() {
                     true => each(number, place, slot, open),
                     false => Ok(()),
                 }
@@ -283,7 +302,8 @@ impl SeriesSnapshot {
                 Entry::Occupied(taken) => taken.get().clone(),
                 Entry::Vacant(free) => {
                     watch.holds(signed(size_of::<OpenSamples>() + open.heap_bytes()))?;
-                    free.insert(Arc::new(open.clone())).clone()
+                    let left = self.left_in_head(head, slot, (i64::MIN, i64::MAX));
+                    free.insert(Arc::new(left.map_or_else(|| open.clone(), |left| open.within(&left)))).clone()
                 }
             };
             table.sources[series].open.push(taken);

@@ -16,7 +16,7 @@ use crate::series_kind::SeriesKind;
 use crate::snapshot::SeriesSnapshot;
 use basics::{Disk, MemoryBudget, TenantId};
 use model::SeriesSink;
-use parts::series::{LabelHash, SeriesSettings};
+use parts::series::{LabelHash, PartDeletes, SeriesSettings};
 use parts::{Lifecycle, RemoteParts, Replicas, SealReport, Store, StoreBackup, StoreCheck};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -151,7 +151,7 @@ impl MetricStore {
     pub fn own_snapshot(&self, tenant: TenantId) -> SeriesSnapshot {
         let mut view = self.store.tenant_view(tenant, |head| (head.moment(), head.clone()));
         let mut snapshot = SeriesSnapshot::default();
-        snapshot.add(tenant, std::mem::take(&mut view.heads), view);
+        snapshot.add(tenant, std::mem::take(&mut view.heads), view, PartDeletes::default());
         snapshot
     }
 

@@ -18,6 +18,7 @@ use parts::manifest::ManifestState;
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 use wal::NewEntry;
 
 const LOG_MAGIC: [u8; 8] = *b"ORBUCLOG";
@@ -108,6 +109,19 @@ pub struct State {
     /// The first log object of each recent run, ascending. These are never deleted, so an earlier run always finds its next
     /// number taken.
     pub fences: Vec<u64>,
+    /// How its stores expire data, in their order; `None` when it has not said so.
+    pub retention: Option<[Retention; 3]>,
+}
+
+/// How much a store keeps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Retention {
+    /// For data that no rule matches.
+    pub usual: Duration,
+    /// For any data.
+    pub longest: Duration,
+    /// `u64::MAX` for no limit.
+    pub bytes_max: u64,
 }
 
 /// What one store has in parts.
@@ -208,6 +222,9 @@ impl State {
                 out.extend(crc.to_le_bytes());
             }
         }
+        for Retention { usual, longest, bytes_max } in self.retention.iter().flatten() {
+            out.extend([usual.as_secs(), longest.as_secs(), *bytes_max].map(u64::to_le_bytes).as_flattened());
+        }
         frame::wrap(STATE_MAGIC, &out)
     }
 
@@ -215,6 +232,15 @@ impl State {
     pub fn decode(bytes: &[u8]) -> Result<State, FormatError> {
         let plain = frame::open(STATE_MAGIC, bytes)?;
         read_state(&plain).ok_or_else(|| damaged("its fields are inconsistent"))
+    }
+}
+
+impl Retention {
+    /// True when it expires some data that `other` keeps. Fractions of a second are not published, and do not count.
+    pub fn is_shorter_than(&self, other: &Retention) -> bool {
+        self.usual.as_secs() < other.usual.as_secs()
+            || self.longest.as_secs() < other.longest.as_secs()
+            || self.bytes_max < other.bytes_max
     }
 }
 
@@ -279,6 +305,10 @@ fn read_state(plain: &[u8]) -> Option<State> {
     let fences = read_list(input, read_number).filter(|fences| fences.len() <= FENCES_MAX)?;
     let tenants = read_list(input, read_tenant).filter(|tenants| are_distinct(tenants))?;
     let stores = [read_store(input)?, read_store(input)?, read_store(input)?];
+    let retention = match input.0.is_empty() {
+        true => None,
+        false => Some([read_retention(input)?, read_retention(input)?, read_retention(input)?]),
+    };
     input.0.is_empty().then(|| State {
         collector,
         tenants,
@@ -289,7 +319,13 @@ fn read_state(plain: &[u8]) -> Option<State> {
         is_partial: flags & FLAG_PARTIAL != 0,
         adopter: (!adopter.is_empty()).then(|| adopter.to_owned()),
         fences,
+        retention,
     })
+}
+
+fn read_retention(input: &mut ByteReader<'_>) -> Option<Retention> {
+    let (usual, longest) = (Duration::from_secs(input.u64()?), Duration::from_secs(input.u64()?));
+    Some(Retention { usual, longest, bytes_max: input.u64()? })
 }
 
 /// A built-in tenant has its fixed id, and no other tenant has one of those.

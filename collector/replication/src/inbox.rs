@@ -1,7 +1,7 @@
 //! Deletes across collectors. Only its owner changes a store, so a delete is an object in the owner's inbox.
 //!
-//! Every process reads every inbox from the `inbox_next` of the owner's state on, and hides the records of those requests.
-//! The owner also applies them, in order, and then publishes a state with a higher `inbox_next`.
+//! Every process reads every inbox from the `inbox_next` of the owner's state on, and hides the records and samples of those
+//! requests. The owner also applies them, in order, and then publishes a state with a higher `inbox_next`.
 //!
 //! Always true:
 //! - the numbers of an inbox have no gaps from `inbox_next` on;
@@ -13,12 +13,13 @@
 use crate::format::{DELETE_BYTES_MAX, DeleteRequest, Deleted, FormatError};
 use crate::keys::Folder;
 use crate::published::{ReadError, find_end};
-use basics::{ErrorClass, TenantId, TenantName, carry_on, error_chain};
+use basics::{ErrorClass, TenantId, TenantName, Timestamp, carry_on, error_chain};
 use bucket::{Bucket, BucketError, Created};
 use futures_util::future::{BoxFuture, join_all};
 use ingest::TenantDirectory;
+use metric_store::MetricReplica;
 use model::CollectorId;
-use parts::Peer;
+use parts::{DeletedSeries, Peer};
 use signals::{RecordStore, first_sequence_of};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -72,6 +73,8 @@ struct Inbox {
     /// `None` when the stores number their tenants as this process does.
     peer: Option<Arc<Peer>>,
     stores: [Weak<RecordStore>; 2],
+    /// Only that of a replica: an owner applies a delete of series at once.
+    metrics: Weak<MetricReplica>,
     /// The number of the first request.
     first: u64,
     /// By number. `None` stands for a damaged one.
@@ -96,15 +99,23 @@ impl Inboxes {
     }
 
     /// Notes that the stores of a collector, for logs and for spans, have the tombstones of all requests before `inbox_next`.
-    /// Its inbox is read from there on, as long as the stores exist.
-    pub fn follow(&self, folder: &Folder, peer: Option<&Arc<Peer>>, stores: &[Arc<RecordStore>; 2], inbox_next: u64) {
+    /// Its inbox is read from there on, as long as the stores exist. `replica` is `None` for a collector of this process.
+    pub fn follow(
+        &self,
+        folder: &Folder,
+        replica: Option<(&Arc<Peer>, &Arc<MetricReplica>)>,
+        stores: &[Arc<RecordStore>; 2],
+        inbox_next: u64,
+    ) {
+        let (peer, metrics) = (replica.map(|(peer, _)| peer), replica.map(|(_, metrics)| Arc::downgrade(metrics)));
         let (owner, first) = (stores[0].collector(), inbox_next.max(1));
         self.change(|known| {
             let earlier =
                 known.remove(folder.name()).filter(|earlier| earlier.owner == owner && earlier.first <= first);
             let requests = earlier.map(|mut earlier| earlier.requests.split_off(&first)).unwrap_or_default();
             let (folder, peer, stores) = (folder.clone(), peer.cloned(), stores.each_ref().map(Arc::downgrade));
-            let inbox = Inbox { folder, owner, peer, stores, first, requests, is_failing: false };
+            let metrics = metrics.unwrap_or_default();
+            let inbox = Inbox { folder, owner, peer, stores, metrics, first, requests, is_failing: false };
             inbox.hide(&self.tenants);
             known.insert(inbox.folder.name().clone(), inbox);
         });
@@ -218,13 +229,13 @@ impl Inboxes {
                 Deleted::Records { .. } => {
                     tokio::task::block_in_place(|| self.hide_own(request, stores, attempt >= INBOX_APPLY_ATTEMPTS))
                 }
-                Deleted::Series { selectors, range_ms } => {
-                    let last_ms = range_ms.1.min(request.asked_at.0.div_euclid(1_000_000));
-                    delete_series(request.tenant.clone(), selectors.clone(), (range_ms.0, last_ms)).await
+                Deleted::Series { selectors, range_ms, .. } => {
+                    delete_series(request.tenant.clone(), selectors.clone(), until_asked(*range_ms, request)).await
                 }
             };
             let (Err((class, error)), tenant) = (result, request.tenant.as_str()) else { return };
-            if !class.is_retryable() {
+            // A damaged part fails a search only until it is in quarantine.
+            if !class.is_retryable() && !matches!(class, ErrorClass::Corrupt | ErrorClass::Internal) {
                 return tracing::error!(tenant, error, "a delete that another collector has asked for is not applied");
             }
             if attempt % INBOX_APPLY_ATTEMPTS == INBOX_APPLY_ATTEMPTS - 1 {
@@ -298,6 +309,11 @@ impl Inboxes {
     }
 }
 
+/// An owner may apply a delete much later, and keeps the samples from after it was asked for.
+fn until_asked((first_ms, last_ms): (i64, i64), request: &DeleteRequest) -> (i64, i64) {
+    (first_ms, last_ms.min(request.asked_at.0.div_euclid(1_000_000)))
+}
+
 /// A request of a newer program is not damaged, and must not be skipped.
 fn is_damage(error: &ReadError) -> bool {
     matches!(
@@ -315,20 +331,37 @@ impl Inbox {
     fn is_full(&self) -> bool {
         let weight = |request: &Arc<DeleteRequest>| match &request.deleted {
             Deleted::Records { sequences, .. } => sequences.len(),
-            Deleted::Series { selectors, .. } => selectors.iter().map(|selector| 4 + selector.len() / 8).sum(),
+            Deleted::Series { selectors, hashes, .. } => {
+                2 * hashes.len() + selectors.iter().map(|selector| 4 + selector.len() / 8).sum::<usize>()
+            }
         };
         self.requests.len() >= INBOX_REQUESTS_MAX
             || self.requests.values().flatten().map(weight).sum::<usize>() >= INBOX_RECORDS_MAX
     }
 
-    /// Makes its stores hide the records of exactly its requests.
+    /// Makes its stores hide the records and samples of exactly its requests.
     fn hide(&self, tenants: &TenantDirectory) {
+        let requests = || {
+            self.requests.values().flatten().filter(|request| request.owner == self.owner).filter_map(|request| {
+                let own = tenants.find(&request.tenant)?;
+                Some((self.peer.as_ref().map_or(Some(own), |peer| peer.tenant(own))?, request))
+            })
+        };
+        if let Some(metrics) = self.metrics.upgrade() {
+            metrics.hide_requested(requests().filter_map(|(tenant, request)| {
+                let Deleted::Series { range_ms, hashes, .. } = &request.deleted else { return None };
+                let (first_ms, last_ms) = until_asked(*range_ms, request);
+                let [time_min, time_max] = [first_ms, last_ms].map(|ms| Timestamp(ms.saturating_mul(1_000_000)));
+                let deleted =
+                    DeletedSeries { tenant, series: hashes.clone(), time_min, time_max, now: request.asked_at };
+                (first_ms <= last_ms).then_some(deleted)
+            }));
+        }
         for store in self.stores.iter().filter_map(Weak::upgrade) {
             let mut requested: HashMap<TenantId, Vec<u64>> = HashMap::new();
-            for request in self.requests.values().flatten().filter(|request| request.owner == self.owner) {
-                let Deleted::Records { signal, sequences, .. } = &request.deleted else { continue };
-                let own = tenants.find(&request.tenant).filter(|_| *signal == store.signal());
-                if let Some(tenant) = own.and_then(|own| self.peer.as_ref().map_or(Some(own), |peer| peer.tenant(own)))
+            for (tenant, request) in requests() {
+                if let Deleted::Records { signal, sequences, .. } = &request.deleted
+                    && *signal == store.signal()
                 {
                     requested.entry(tenant).or_default().extend(sequences);
                 }
@@ -337,3 +370,6 @@ impl Inbox {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

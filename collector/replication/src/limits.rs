@@ -52,8 +52,6 @@ pub(crate) const CLEAN_UP_INTERVAL_MAX: Duration = Duration::from_secs(900);
 /// Metrics that were not sealed for this long are made to. With any intake they are sealed every ten minutes.
 pub(crate) const IDLE_SEAL_AFTER: Duration = Duration::from_secs(1_200);
 
-/// An adoption believes a clock this far: a collector that seems silent for longer is not watched.
-pub(crate) const CLOCK_SKEW_MAX: Duration = Duration::from_secs(600);
 /// How often a watched collector's next log object is asked for.
 pub(crate) const WATCH_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a forced adoption tries to be faster than a running collector.

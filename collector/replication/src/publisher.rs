@@ -23,7 +23,7 @@ pub(crate) use starts::{Start, Starts};
 pub use starts::{has_published, note_start_without_bucket, published_name};
 
 use crate::bucket_parts::BucketParts;
-use crate::format::{State, StateName, StoreState};
+use crate::format::{Retention, State, StateName, StoreState};
 use crate::keys::Folder;
 use crate::limits::{PUBLISH_RETRY_PAUSE, START_CHECK_TIME_MAX, WAITERS_CHECK_INTERVAL};
 use crate::published::find_end;
@@ -53,6 +53,8 @@ pub struct PublisherSettings {
     pub local_bytes_max: Option<u64>,
     /// The collector that hosts this one after an adoption.
     pub adopter: Option<String>,
+    /// How its stores expire data, in the order of [`Telemetry::ALL`].
+    pub retention: [Retention; 3],
 }
 
 /// The data directory that is published, and its open components.

@@ -15,9 +15,9 @@ mod log;
 
 pub use fetch::{Fetched, evicted_parts, fetch};
 
-use crate::format::{LogObject, State, StateName};
+use crate::format::{LogObject, Retention, State, StateName};
 use crate::keys::{self, Folder, Section};
-use crate::limits::{CLOCK_SKEW_MAX, FENCE_ATTEMPTS_MAX, HEARTBEAT_INTERVAL, SILENT_AFTER, WATCH_INTERVAL};
+use crate::limits::{FENCE_ATTEMPTS_MAX, HEARTBEAT_INTERVAL, SILENT_AFTER, WATCH_INTERVAL};
 use crate::published::{LogEnd, ReadError, find_end, read_log, read_side_file, read_state};
 use crate::publisher::{PublishError, Start, Starts, begin_run};
 use basics::{Clock, Disk, OpenMode, Timestamp};
@@ -47,7 +47,9 @@ pub struct Adoption<'a> {
     pub clock: &'a dyn Clock,
     /// The collector that will host it; `None` when the directory is to run as that collector.
     pub adopter: Option<String>,
-    /// Adopts it even while it runs, and without what is not in the bucket or cannot be read there.
+    /// The retention that will apply, if it must not be shorter than the collector's own.
+    pub retention: Option<[Retention; 3]>,
+    /// Adopts it even while it runs, with a shorter retention, and without what is not in the bucket or cannot be read there.
     pub is_forced: bool,
 }
 
@@ -97,6 +99,12 @@ impl Adoption<'_> {
                 known: if known.is_empty() { "none".to_owned() } else { known },
             });
         };
+        if let Some(signal) = self.expires_early(&end.state) {
+            if !self.is_forced {
+                return Err(PublishError::ShorterRetention { name, signal: signal.name() });
+            }
+            tracing::warn!(collector = name, signal = signal.name(), "adopted data expires earlier than at its owner");
+        }
         // A hosted collector takes no requests, so a machine of its own may take it back at any time.
         let may_interrupt = self.is_forced || (end.state.adopter.is_some() && self.adopter.is_none());
         if !may_interrupt && self.is_alive(&end).await? {
@@ -105,18 +113,32 @@ impl Adoption<'_> {
         if end.state.is_partial && !self.is_forced {
             return Err(PublishError::Partial { name });
         }
+        if !may_interrupt {
+            // Before the fence, which makes the collector's own disk unusable for this name.
+            log::check(self, &end).await?;
+        }
         let (end, lost_since) = self.fence(end, may_interrupt).await?;
         let parts = end.state.stores.iter().map(|store| store.manifest.parts().len() as u64).sum();
         let (requests, lost_objects) = self.restore(&end).await?;
         Ok(Adopted { parts, requests, lost_since, lost_objects })
     }
 
-    /// Watches for a further log object. The time in the last one only shortens that, because the clocks may differ.
+    /// The first signal that would be kept for less than its owner says.
+    fn expires_early(&self, state: &State) -> Option<Telemetry> {
+        let pairs = self.retention?.into_iter().zip(state.retention?);
+        Telemetry::ALL
+            .into_iter()
+            .zip(pairs)
+            .find_map(|(signal, (new, old))| new.is_shorter_than(&old).then_some(signal))
+    }
+
+    /// Watches for a further log object. The time in the last one only shortens that, and never below a heartbeat, because the
+    /// clocks may differ by any amount.
     async fn is_alive(&self, end: &LogEnd) -> Result<bool, ReadError> {
-        let age = self.clock.now().since(end.last.written_at);
-        if end.last.is_last || age > CLOCK_SKEW_MAX {
+        if end.last.is_last {
             return Ok(false);
         }
+        let age = self.clock.now().since(end.last.written_at);
         let until = self.clock.monotonic() + SILENT_AFTER.saturating_sub(age).max(HEARTBEAT_INTERVAL * 6 / 5);
         while self.clock.monotonic() < until {
             if read_log(self.bucket, self.folder, end.number + 1).await?.is_some() {

@@ -176,7 +176,7 @@ impl Document {
     /// `None` for a damaged version.
     fn open(&self, number: u64, object: &[u8]) -> Result<Option<Bytes>, SharedError> {
         match frame::open(MAGIC, object) {
-            Ok(plain) => Ok((plain.len() >= NONCE_BYTES).then(|| plain.slice(NONCE_BYTES..))),
+            Ok(plain) => Ok(content_of(&plain)),
             Err(error @ FormatError::OtherVersion(_)) => Err(SharedError::Format(self.key(number), error)),
             Err(error) => {
                 tracing::error!(key = %self.key(number), %error, "a shared document is damaged; its last change is lost");
@@ -192,6 +192,19 @@ impl Document {
         let keys: Vec<Key> = old.map(|number| self.key(*number)).collect();
         carry_on(self.bucket.delete(&keys).await, "they are listed and deleted later");
     }
+}
+
+/// For fuzzers: reads any bytes as the version of a document, with and without its frame, and its content as a lease.
+#[doc(hidden)]
+pub fn fuzz_document(bytes: &[u8]) {
+    let plain = frame::open(MAGIC, bytes).unwrap_or_else(|_| Bytes::copy_from_slice(bytes));
+    if let Some(record) = content_of(&plain).as_ref().and_then(lease::Record::decode) {
+        assert_eq!(lease::Record::decode(&record.encode()), Some(record), "a valid lease reads back");
+    }
+}
+
+fn content_of(plain: &Bytes) -> Option<Bytes> {
+    (plain.len() >= NONCE_BYTES).then(|| plain.slice(NONCE_BYTES..))
 }
 
 #[cfg(test)]

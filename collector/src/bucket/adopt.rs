@@ -79,7 +79,7 @@ pub async fn adopt_into(
     let folder = &Folder::new(name).ok_or_else(|| CollectorError::Name { name: name.to_owned() })?;
     let (bucket, clock) = (&open_client(config)?, &SystemClock::new());
     bucket.probe().await?;
-    Ok(Adoption { bucket, folder, disk, dir, clock, adopter: None, is_forced }.run().await?)
+    Ok(Adoption { bucket, folder, disk, dir, clock, adopter: None, retention: None, is_forced }.run().await?)
 }
 
 /// Downloads the evicted parts of a data directory that is not in use. Also returns the names of the other collectors in the
@@ -187,7 +187,8 @@ impl AdoptedCollectors {
         if let Some(AdoptionRequest { is_forced, answer }) = request {
             let (bucket, clock, adopter) =
                 (&self.open.bucket, &*self.environment.clock, Some(self.own_name.to_string()));
-            let adoption = Adoption { bucket, folder, disk, dir, clock, adopter, is_forced };
+            let retention = Some(publish::retention_of(&self.config));
+            let adoption = Adoption { bucket, folder, disk, dir, clock, adopter, retention, is_forced };
             let Some(outcome) = self.unless_stopped(adoption.run()).await else { return };
             let is_adopted = outcome.as_ref().map(|adopted| log_adoption(folder, adopted)).is_ok();
             if !is_adopted {
@@ -236,7 +237,8 @@ impl AdoptedCollectors {
             if replication::is_vacant(&**disk, dir) {
                 // The process ended during the restore, when the name was fenced already.
                 let (clock, adopter) = (&*environment.clock, Some(self.own_name.to_string()));
-                let adoption = Adoption { bucket, folder, disk, dir, clock, adopter, is_forced: false };
+                let adoption =
+                    Adoption { bucket, folder, disk, dir, clock, adopter, retention: None, is_forced: false };
                 match self.unless_stopped(adoption.run()).await {
                     Some(Err(PublishError::Alive { name } | PublishError::Unknown { name, .. })) => {
                         return Err(PublishError::Replaced { name }.into());
@@ -263,8 +265,8 @@ impl AdoptedCollectors {
         let (mut components, workers) = components::open(settings, resources)?;
         // It has no senders, so its log objects are always complete.
         let (senders_wait, local_bytes_max, adopter) = (true, Some(0), Some(self.own_name.to_string()));
-        let settings =
-            PublisherSettings { senders_wait, local_bytes_max, adopter, ..publish::settings_of(&self.open.config) };
+        let usual = publish::settings_of(&self.open.config, publish::retention_of(&self.config));
+        let settings = PublisherSettings { senders_wait, local_bytes_max, adopter, ..usual };
         publish::connect(&self.open, folder, settings, &mut components, environment).await?;
         let mut threads = Threads::start(&components, workers).await?;
         let end = tokio::select! {

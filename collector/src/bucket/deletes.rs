@@ -37,7 +37,9 @@ impl Peers for PeerInboxes {
             for (peer, delete) in deletes {
                 let deleted = match delete {
                     PeerDelete::Records { signal, sequences, times } => Deleted::Records { signal, sequences, times },
-                    PeerDelete::Series { selectors, range_ms } => Deleted::Series { selectors, range_ms },
+                    PeerDelete::Series { selectors, range_ms, hashes } => {
+                        Deleted::Series { selectors, range_ms, hashes }
+                    }
                 };
                 let request = DeleteRequest { owner: peer.id, asked_at, tenant: tenant.clone(), deleted };
                 let number = inboxes.send(&peer.name, request).await.map_err(|error| refusal(&peer.name, &error))?;

@@ -2,9 +2,10 @@
 
 use super::OpenBucket;
 use crate::components::Components;
-use crate::config::BucketConfig;
+use crate::config::{BucketConfig, CollectorConfig};
 use crate::error::CollectorError;
 use basics::Disk;
+use replication::format::Retention;
 use replication::{Adoption, Folder, PublishError, PublishedData, Publisher, PublisherSettings};
 use service::Environment;
 use std::path::Path;
@@ -32,7 +33,9 @@ pub(crate) async fn prepare(open: &OpenBucket, environment: &Environment) -> Res
         return Ok(folder);
     }
     let (bucket, clock) = (&open.bucket, &**clock);
-    match (Adoption { bucket, folder: &folder, disk, dir, clock, adopter: None, is_forced: false }).run().await {
+    let adoption =
+        Adoption { bucket, folder: &folder, disk, dir, clock, adopter: None, retention: None, is_forced: false };
+    match adoption.run().await {
         Ok(adopted) => super::adopt::log_adoption(&folder, &adopted),
         Err(PublishError::Unknown { .. }) => {}
         Err(PublishError::Read(source)) => return Err(CollectorError::FirstStart(Box::new(source))),
@@ -63,14 +66,31 @@ pub(crate) fn start_without_bucket(components: &Components, environment: &Enviro
 }
 
 /// How the process's own collector publishes.
-pub(crate) fn settings_of(config: &BucketConfig) -> PublisherSettings {
+pub(crate) fn settings_of(config: &BucketConfig, retention: [Retention; 3]) -> PublisherSettings {
     PublisherSettings {
         senders_wait: config.wait,
         log_interval: config.log_interval.0,
         delete_after: config.delete_after.0,
         local_bytes_max: config.local_size.map(|size| size.0),
         adopter: None,
+        retention,
     }
+}
+
+/// How long the stores of a configuration keep their data.
+pub(crate) fn retention_of(config: &CollectorConfig) -> [Retention; 3] {
+    let CollectorConfig { logs, traces, metrics, .. } = config;
+    let mut rules = config.retention_rules().into_iter().map(|(_, _, rules)| rules);
+    [
+        (logs.retention, logs.retention_bytes),
+        (traces.retention, traces.retention_bytes),
+        (metrics.retention, metrics.retention_bytes),
+    ]
+    .map(|(usual, size)| Retention {
+        usual: usual.0,
+        longest: rules.next().iter().flatten().map(|rule| rule.retention.0).fold(usual.0, Ord::max),
+        bytes_max: size.map_or(u64::MAX, |size| size.0),
+    })
 }
 
 fn published_data(components: &Components, environment: &Environment) -> PublishedData {

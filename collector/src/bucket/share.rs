@@ -7,7 +7,7 @@
 use super::{BucketUse, OpenBucket};
 use crate::components::{Components, Workers};
 use crate::rules_runner::{Duty, DutyResources};
-use api::{AlterEntries, SharedEntries, TenantEntries};
+use api::{AlterEntries, RuleSource, SharedEntries, TenantEntries};
 use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, carry_on, error_chain};
 use bucket::Bucket;
 use bytes::Bytes;
@@ -83,12 +83,15 @@ pub(crate) fn connect(
         missing: components.missing.clone(),
         clock: clock.clone(),
         rank: token.map(|_| u8::from(components.alert_receivers.counts().next().is_some())),
-        performed: Mutex::new(0),
     });
     let (of_files, _, of_saved) = &mut workers.rules;
-    let keepers = [("alerts", &mut of_files.duty), ("saved-rule-alerts", &mut of_saved.duty)].map(|(name, duty)| {
+    let duties = [
+        ("alerts", RuleSource::Files, &mut of_files.duty),
+        ("saved-rule-alerts", RuleSource::Saved, &mut of_saved.duty),
+    ];
+    let keepers = duties.map(|(name, source, duty)| {
         let (lease, keeper) = Lease::new(document(name), components.logs.store.collector());
-        *duty = Duty::leased(lease, resources.clone());
+        *duty = Duty::leased(lease, source, resources.clone());
         keeper
     });
     workers.sharing = Some(Sharing { entries, leases: LeaseKeepers(open.bucket.clone(), keepers) });

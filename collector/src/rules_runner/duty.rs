@@ -1,13 +1,13 @@
 //! Whether this process evaluates a kind of rules. Without a bucket it always does; with one, a lease decides.
 
-use api::RuleBook;
+use api::{EvaluatedBy, RuleBook, RuleSource};
 use basics::Clock;
 use bytes::Bytes;
 use model::TimeRange;
 use parts::MissingData;
 use replication::shared::{Lease, Need, Role};
 use rules::{Alert, AlertState, RuleSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A collector takes no lease before it has read the others, or `absent` would fire. It waits for them at most this long.
@@ -28,12 +28,11 @@ pub(crate) struct DutyResources {
     pub(crate) clock: Arc<dyn Clock>,
     /// `None` for a process that never evaluates. A collector with receivers outranks one without.
     pub(crate) rank: Option<u8>,
-    /// How many of them this process performs.
-    pub(crate) performed: Mutex<u8>,
 }
 
 struct Leased {
     lease: Lease,
+    source: RuleSource,
     resources: Arc<DutyResources>,
     role: Role,
     /// The state of another collector that is in effect here.
@@ -52,11 +51,12 @@ pub(super) struct HandOver {
 }
 
 impl Duty {
-    pub(crate) fn leased(lease: Lease, resources: Arc<DutyResources>) -> Duty {
-        resources.book.set_standby(true);
+    pub(crate) fn leased(lease: Lease, source: RuleSource, resources: Arc<DutyResources>) -> Duty {
+        resources.book.set_evaluated_by(source, EvaluatedBy::Other(None));
         let catch_up_until = resources.clock.monotonic() + CATCH_UP_MAX;
         Duty(Some(Leased {
             lease,
+            source,
             resources,
             role: Role::Follower,
             followed: None,
@@ -80,6 +80,9 @@ impl Duty {
         if role != leased.role {
             leased.change_role(role);
         }
+        let collector =
+            if role == Role::Follower { EvaluatedBy::Other(leased.lease.other_holder()) } else { EvaluatedBy::Own };
+        leased.resources.book.set_evaluated_by(leased.source, collector);
         leased.followed.take_if(|_| role != Role::Follower);
         hand_over
     }
@@ -91,6 +94,10 @@ impl Duty {
     /// Whether the rules are those of another collector.
     pub(super) fn is_following(&self) -> bool {
         self.0.as_ref().is_some_and(|leased| leased.followed.is_some())
+    }
+
+    pub(super) fn is_held_by_another(&self) -> bool {
+        self.is_following() && self.0.as_ref().is_some_and(|leased| leased.lease.other_holder().is_some())
     }
 
     /// Notes that the rules have changed or are about to be evaluated. Without the bucket, a series may be missing because
@@ -150,9 +157,6 @@ impl Leased {
             }
         }
         self.cut_off_ms = (role == Role::CutOff).then(|| self.now_ms());
-        let mut performed = self.resources.performed.lock().unwrap_or_else(PoisonError::into_inner);
-        *performed = *performed + u8::from(role != Role::Follower) - u8::from(self.role != Role::Follower);
-        self.resources.book.set_standby(*performed == 0);
         self.role = role;
     }
 }

@@ -1,1 +1,1 @@
-import{Cn as e,Ot as t,Zn as n,_t as r,mt as i,on as a,st as o}from"./shared.js";i(),e(),t(),r(),n(a(o,{}),document.body);
+import{$n as e,Cn as t,Ot as n,_t as r,mt as i,on as a,st as o}from"./shared.js";i(),t(),n(),r(),e(a(o,{}),document.body);

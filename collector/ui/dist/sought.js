@@ -1,4 +1,4 @@
-import{Bn as e,Dn as t,Ln as n,Xn as r,jn as i,kn as a,on as o,tn as s,yn as c}from"./shared.js";async function l(e,t){return(await n(`/api/v1/${e}`,{},t)).bridges}function u(e,t,r,i={},a){return n(`/api/v1/${e}/${t}/${r}`,i,a)}async function d(t,n,r,i){await e(`/api/v1/${t}/${n}/${r}`,{method:`POST`,headers:{"content-type":`application/json`},body:JSON.stringify(i)})}var f={caches:`collector:
+import{Bn as e,Dn as t,Ln as n,Qn as r,jn as i,kn as a,on as o,tn as s,yn as c}from"./shared.js";async function l(e,t){return(await n(`/api/v1/${e}`,{},t)).bridges}function u(e,t,r,i={},a){return n(`/api/v1/${e}/${t}/${r}`,i,a)}async function d(t,n,r,i){await e(`/api/v1/${t}/${n}/${r}`,{method:`POST`,headers:{"content-type":`application/json`},body:JSON.stringify(i)})}var f={caches:`collector:
   bridges:
     caches: [{ name: shop, url: "http://cache.internal:7071" }]`,queues:`collector:
   bridges:

@@ -20,7 +20,7 @@ use std::sync::Arc;
 pub(crate) struct AdoptArgs {
     /// The collector's name in the bucket
     name: String,
-    /// Adopt it even while it runs, and without what it has not published or what cannot be read
+    /// Adopt it even while it runs, with a shorter retention, and without what it has not published or what cannot be read
     #[arg(long)]
     force: bool,
     /// The empty data directory to restore it into; by default the configured one

@@ -94,11 +94,24 @@ impl Follower {
         match event.name.as_str() {
             "message" if !event.data.is_empty() => EventOutput { record: Some(data()), note: None },
             "missed" => {
-                let note = match data()["records"].as_u64() {
-                    Some(records) => format!(
+                let data = data();
+                let note = match (data["records"].as_u64(), data["reason"].as_str()) {
+                    (None, Some("damaged")) => "records may not be shown: a part is damaged".to_owned(),
+                    (None, Some("unreachable")) => {
+                        "records may not be shown: a part could not be fetched from the bucket; search for them"
+                            .to_owned()
+                    }
+                    (Some(records), _) => format!(
                         "{records} records are not shown: more arrives than can be read; narrow the terms, or search for them"
                     ),
-                    None => "records are not shown: more arrives than can be scanned; narrow the terms".to_owned(),
+                    (None, _) => "records are not shown: more arrives than can be scanned; narrow the terms".to_owned(),
+                };
+                EventOutput { record: None, note: Some(note) }
+            }
+            "missing" => {
+                let note = match &data()["missing"] {
+                    missing if missing[0].is_null() => "all collectors are followed again".to_owned(),
+                    missing => cut_short_text("missing", missing),
                 };
                 EventOutput { record: None, note: Some(note) }
             }

@@ -3,6 +3,7 @@ use super::*;
 fn facts() -> StartFacts {
     let collector = CollectorFacts {
         oidc: None,
+        bucket: None,
         addresses: Addresses {
             otlp_grpc: "127.0.0.1:4317".parse().unwrap(),
             otlp_http: "127.0.0.1:4318".parse().unwrap(),
@@ -157,4 +158,14 @@ fn sizes_are_rounded_down_to_what_a_person_compares() {
     for (bytes, want) in all {
         assert_eq!(rounded(bytes), want);
     }
+}
+
+#[test]
+fn a_collector_with_a_bucket_shows_it_and_its_name_there() {
+    let mut facts = facts();
+    facts.collector.as_mut().unwrap().bucket = Some(("s3://telemetry/shop".to_owned(), "a".to_owned()));
+    let want = "  bucket           s3://telemetry/shop                  collector.bucket.url
+  name in bucket   a                                    collector.bucket.name
+";
+    assert!(facts.text().contains(want), "{}", facts.text());
 }

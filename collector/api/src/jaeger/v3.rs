@@ -4,6 +4,7 @@ use super::{ALL_SPANS, JaegerOperation, Pairs, TracesParams, Version, by_ids, en
 use crate::answer_text::Answer;
 use crate::error::ApiError;
 use crate::json::text_of;
+use crate::missing::Lacks;
 use crate::otlp_json::Dialect;
 use crate::question::{Question, add_question};
 use crate::routes::{Access, ApiState, Routes};
@@ -23,6 +24,9 @@ struct Services {
     services: Vec<Box<str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<Incomplete>,
+    /// Names the collectors whose spans may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -31,6 +35,9 @@ struct Operations<'a> {
     operations: Vec<JaegerOperation<'a>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<Incomplete>,
+    /// Names the collectors whose spans may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Default, Serialize, JsonSchema)]
@@ -39,6 +46,9 @@ struct Traces {
     result: TracesData,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<Incomplete>,
+    /// Names the collectors whose spans may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
 }
 
 #[derive(Default, Serialize, JsonSchema)]
@@ -106,7 +116,7 @@ pub(super) fn declare(routes: &mut Routes) {
     let operation = operation.json::<Operations<'_>>(200, "The operations.");
     add_question(routes, operation, "jaeger v3 operations", |question, params| {
         with_operations(question, params, |operations, cut_short| {
-            question.json(&Operations { operations, error: incomplete(cut_short) })
+            question.json(&Operations { operations, error: incomplete(cut_short), warnings: warnings(question) })
         })
     });
     let operation = get("/api/v3/traces", "Jaeger v3: searches traces").json::<Traces>(200, "Their spans.");
@@ -118,7 +128,7 @@ pub(super) fn declare(routes: &mut Routes) {
 async fn services(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
     let work = |question: &Question<'_>, ()| {
         let (services, cut_short) = insights::service_labels(&question.snapshot(), &ALL_SPANS, question.guard)?;
-        question.json(&Services { services, error: incomplete(cut_short) })
+        question.json(&Services { services, error: incomplete(cut_short), warnings: warnings(question) })
     };
     state.ask(&access, "jaeger v3 services", (), work).await
 }
@@ -134,7 +144,8 @@ fn found(question: &Question<'_>, params: SearchParams) -> Result<Answer, ApiErr
     let tags = attributes.into_iter().collect();
     let params =
         TracesParams { service, operation, tags, limit, min_duration, max_duration, ..TracesParams::default() };
-    search(question, &params, times, Version::V3)?.map_or_else(|| question.json(&Traces::default()), Ok)
+    let none = || question.json(&Traces { warnings: warnings(question), ..Traces::default() });
+    search(question, &params, times, Version::V3)?.map_or_else(none, Ok)
 }
 
 async fn trace(State(state): State<ApiState>, access: Access, Path(id): Path<String>) -> Result<Answer, ApiError> {
@@ -145,7 +156,13 @@ fn incomplete(cut_short: Option<CutShort>) -> Option<Incomplete> {
     envelope_end(0, cut_short).errors.map(|[error]| Incomplete { http_code: error.code, message: error.msg })
 }
 
-/// The member `error` with the comma before it; empty for a complete answer.
-pub(super) fn error_member(cut_short: Option<CutShort>) -> String {
-    incomplete(cut_short).map_or_else(String::new, |error| format!(",\"error\":{}", text_of(&error)))
+/// A missing collector is not an `error`: clients would then show nothing for as long as it is away.
+fn warnings(question: &Question<'_>) -> Vec<String> {
+    question.lacks().text().into_iter().collect()
+}
+
+/// The members `error` and `warnings`, each with the comma before it; empty for a complete answer.
+pub(super) fn last_members(cut_short: Option<CutShort>, lacks: &Lacks) -> String {
+    let error = incomplete(cut_short).map(|error| format!(",\"error\":{}", text_of(&error)));
+    error.into_iter().chain(lacks.text().map(|text| format!(",\"warnings\":{}", text_of(&[text])))).collect()
 }

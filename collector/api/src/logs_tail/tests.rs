@@ -88,3 +88,13 @@ fn with_a_bucket_any_collector_reads_the_id_that_another_wrote() {
         assert!(reader.read("after", wrong).is_err(), "{wrong}");
     }
 }
+
+#[test]
+fn a_missing_collector_is_named_once_however_its_time_moves() {
+    let lacks = |since| Lacks(vec![signals::Missing { collector: Some("b".into()), since }]);
+    assert!(
+        lacks(None).names_the_same_as(&lacks(Some(Timestamp(1)))) && !lacks(None).names_the_same_as(&Lacks::default())
+    );
+    let told = Subject::Events(Arc::new(Filter::All), Start::Now).tell_of(&lacks(None)).unwrap();
+    assert_eq!(told, "event: missing\ndata: {\"missing\":[{\"collector\":\"b\",\"since\":null}]}\n\n");
+}

@@ -37,7 +37,10 @@ const ENVELOPE_BYTES: u64 = 256;
 pub(super) fn declare(routes: &mut Routes) {
     let limit = ("limit", "How many stored lines are sent first, the newest since `start`; 100 when absent.");
     let operation = operation(Method::GET, "tail", "Loki: lines as they arrive", &[QUERY, START, limit])
-        .description("Each message has `streams`, and `dropped_entries` with one entry when lines were left out.")
+        .description(
+            "Each message has `streams`, and `dropped_entries` with one entry when lines were left out. When the data of another \
+             collector begins to be missing, a message names it in `warnings`.",
+        )
         .empty(101, "The connection is a WebSocket from here on.");
     routes.add(operation, by_get);
 }

@@ -25,7 +25,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, TenantId, TenantName, error_chain};
-use metric_store::{FreezeNow, MetricStoreError, SeriesDelete};
+use metric_store::{FreezeNow, MetricStoreError, SeriesDelete, stored_hash};
 use model::{LabelSet, QuestionWatch, SeriesSelection, TimeRange};
 use query::QueryGuard;
 use schemars::JsonSchema;
@@ -73,7 +73,7 @@ struct SeriesDeleteAnswer {
     matched: usize,
     /// Names that match but are not stored, each with the series to delete instead.
     notes: Vec<String>,
-    /// The collectors that have not applied the delete yet. Their samples are shown until they have. Absent when there are none.
+    /// The collectors that have not applied the delete yet. Their samples are hidden, but still stored. Absent when there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pending: Vec<String>,
     took_ms: f64,
@@ -93,6 +93,8 @@ struct Deletion {
     /// Both ends included.
     range_ms: (i64, i64),
     dry_run: bool,
+    /// Another collector has sent it, so only the own series are searched.
+    is_of_peer: bool,
 }
 
 /// The series that match, and the notes for the caller.
@@ -155,7 +157,7 @@ async fn by_post(
         false => TimeRange::ALL,
     };
     let [first_ms, end_ms] = [range.start, range.end].map(|time| time.0.saturating_sub(1).div_euclid(1_000_000) + 1);
-    let deletion = Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run };
+    let deletion = Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run, is_of_peer: false };
     let ((series, notes), pending) = run(&state, &access, deletion).await?;
     let texts = |labels: &LabelSet| labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     Ok(Json(SeriesDeleteAnswer {
@@ -179,7 +181,8 @@ async fn delete_series(
     if selectors.is_empty() {
         return Err(PrometheusError::parameter("match[]", "it is missing; send a selector such as match[]=up"));
     }
-    let deletion = Deletion { selectors, range_ms: params.range(state.clock.now())?, dry_run: false };
+    let deletion =
+        Deletion { selectors, range_ms: params.range(state.clock.now())?, dry_run: false, is_of_peer: false };
     let ((series, mut notes), pending) = run(&state, &access, deletion).await?;
     if series.is_empty() && !notes.is_empty() {
         return Err(PrometheusError::parameter("match[]", notes.join("; ")));
@@ -222,10 +225,10 @@ async fn run(state: &ApiState, access: &Access, deletion: Deletion) -> Result<(M
     access.require_still(Scope::Admin)?;
     let tenant = access.tenant().clone();
     let requester = Requester { tenant, caller: access.name().to_owned(), peer: access.peer().to_string() };
-    let matched = run_here(state, requester, deletion.clone()).await?;
+    let (matched, hashes) = run_here(state, requester, deletion.clone()).await?;
     // An owner may apply it much later, and must then keep what it has received since.
-    let Deletion { selectors, range_ms: (first_ms, last_ms), dry_run } = deletion;
-    let delete = PeerDelete::Series { selectors, range_ms: (first_ms, last_ms.min(now_ms)) };
+    let Deletion { selectors, range_ms: (first_ms, last_ms), dry_run, .. } = deletion;
+    let delete = PeerDelete::Series { selectors, range_ms: (first_ms, last_ms.min(now_ms)), hashes };
     let owners = state.store.replicas().all();
     let deletes = owners.iter().filter(|_| !dry_run).map(|(peer, _)| (peer.clone(), delete.clone())).collect();
     Ok((matched, state.delete_at_peers(access.tenant(), deletes).await?))
@@ -241,7 +244,7 @@ pub(crate) async fn delete_for_peer(
     wait_for_intake(state).await?;
     let requester =
         Requester { tenant: tenant.clone(), caller: "another collector".to_owned(), peer: "bucket".to_owned() };
-    run_here(state, requester, Deletion { selectors, range_ms, dry_run: false }).await.map(drop)
+    run_here(state, requester, Deletion { selectors, range_ms, dry_run: false, is_of_peer: true }).await.map(drop)
 }
 
 async fn wait_for_intake(state: &ApiState) -> Result<(), ApiError> {
@@ -251,7 +254,12 @@ async fn wait_for_intake(state: &ApiState) -> Result<(), ApiError> {
     Ok(())
 }
 
-async fn run_here(state: &ApiState, requester: Requester, deletion: Deletion) -> Result<Matched, ApiError> {
+/// Also returns the hashes of the series, if other collectors need them.
+async fn run_here(
+    state: &ApiState,
+    requester: Requester,
+    deletion: Deletion,
+) -> Result<(Matched, Vec<u128>), ApiError> {
     let Requester { tenant: tenant_name, caller, peer } = requester;
     let (shared, tenant, name) = (state.clone(), state.ingest.tenants().find(&tenant_name), tenant_name.to_string());
     let is_dry_run = deletion.dry_run;
@@ -267,7 +275,9 @@ async fn run_here(state: &ApiState, requester: Requester, deletion: Deletion) ->
             let (tenant, series) = (name.as_str(), series.len());
             tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, first_ms, last_ms, series, "series deleted");
         }
-        Ok::<_, PrometheusError>((series, notes))
+        let is_sent_on = !is_dry_run && !deletion.is_of_peer && shared.peers.is_some();
+        let hashes = series.iter().filter(|_| is_sent_on).map(stored_hash).collect();
+        Ok::<_, PrometheusError>(((series, notes), hashes))
     };
     let matched = state.pool.run(state.pool.asker(&tenant_name), work).await?;
     if !is_dry_run {
@@ -289,12 +299,13 @@ impl Deletion {
         with_series(state, tenant, |source| {
             for matchers in promql::matchers(self.selectors.iter().map(String::as_str), watch)? {
                 let selection = source.stored_names(&SeriesSelection { matchers, first_ms, last_ms }, watch)?;
-                notes
-                    .extend(source.series.histograms_behind(&selection, watch)?.into_iter().map(|(name, histogram)| {
-                    format!(
-                        "{name} is not stored but computed from a native histogram; to remove it, delete {histogram}"
-                    )
-                }));
+                if !self.is_of_peer {
+                    for (name, histogram) in source.series.histograms_behind(&selection, watch)? {
+                        notes.push(format!(
+                            "{name} is not stored but computed from a native histogram; to remove it, delete {histogram}"
+                        ));
+                    }
+                }
                 selectors.push(selection.matchers);
             }
             Ok(())
@@ -312,7 +323,11 @@ impl Deletion {
         };
         let between_writes =
             |freeze: FreezeNow<'_>| fleet.freeze(|next, newest| freeze(next, &|| without_deleted(newest)));
-        Ok((store.delete(&delete, now, &between_writes, watch).map_err(failed)?, notes))
+        let deleted = match self.is_of_peer {
+            true => store.delete_own(&delete, now, &between_writes, watch),
+            false => store.delete(&delete, now, &between_writes, watch),
+        };
+        Ok((deleted.map_err(failed)?, notes))
     }
 }
 

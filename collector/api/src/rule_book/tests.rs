@@ -25,3 +25,14 @@ fn no_alert_passes_for_that_of_another_tenant() {
         assert_eq!(tenant_of(&sent).unwrap().as_str(), tenant);
     }
 }
+
+#[test]
+fn each_kind_of_rules_has_its_own_collector() {
+    let view = |file: &str| Group::new("all".to_owned(), file.to_owned(), Duration::from_secs(60), Vec::new()).view();
+    let (book, other) = (book(), EvaluatedBy::Other(Some(CollectorId(2))));
+    book.set_evaluated_by(RuleSource::Saved, other);
+    assert_eq!(["f", SAVED_RULES_FILE].map(|file| book.evaluated_by(&view(file))), [EvaluatedBy::Own, other]);
+    assert!(!book.silences.is_copied_elsewhere.load(Ordering::Relaxed));
+    book.set_evaluated_by(RuleSource::Files, other);
+    assert!(book.silences.is_copied_elsewhere.load(Ordering::Relaxed));
+}

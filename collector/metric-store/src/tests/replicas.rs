@@ -5,7 +5,7 @@ use crate::{MetricDescription, MetricReplica};
 use basics::{DiskFile, MIB, OpenMode};
 use model::CollectorId;
 use parts::manifest::Manifest;
-use parts::{Peer, RemoteFile, RemoteParts, SideFiles, tombstone_files};
+use parts::{DeletedSeries, Peer, RemoteFile, RemoteParts, SideFiles, tombstone_files};
 use std::io;
 
 /// Reads the parts of the owner from its disk, in place of a bucket.
@@ -103,6 +103,98 @@ proptest! {
             check_all(&pair.reader, &requests);
         }
     }
+}
+
+proptest! {
+    #![proptest_config(cases(40))]
+
+    #[test]
+    fn a_delete_that_the_owner_has_not_applied_hides_its_samples_in_parts_and_heads(steps in steps()) {
+        let (pair, mut log, mut deletes) = (Pair::new(GIB), Vec::new(), Vec::new());
+        for step in steps {
+            match step {
+                Step::Write(request) => {
+                    write(&pair.owner, &request);
+                    log.push(request);
+                }
+                Step::Seal => seal(&pair.owner, &log).unwrap(),
+                Step::Delete(tenant, selection) => deletes.push((tenant, selection)),
+                Step::Merge | Step::Restart => {}
+            }
+        }
+        pair.copy_changes();
+        pair.copy_manifest();
+        let (mut left, mut requested) = (log.clone(), Vec::new());
+        for (number, selection) in deletes {
+            left = without(&left, number, &selection);
+            let (tenant, SeriesSelection { matchers, first_ms, last_ms }) = (TENANTS[number], selection);
+            let delete = SeriesDelete { tenant, selectors: vec![matchers], first_ms, last_ms };
+            let series = pair.reader.matching(&delete, &Patient).unwrap().iter().map(crate::stored_hash).collect();
+            let [time_min, time_max] = [first_ms, last_ms].map(|time_ms| Timestamp(time_ms * 1_000_000));
+            requested.push(DeletedSeries { tenant, series, time_min, time_max, now: DELETED_AT });
+            pair.replica.hide_requested(requested.clone());
+            check_all(&pair.reader, &left);
+        }
+        pair.replica.hide_requested([]);
+        check_all(&pair.reader, &log);
+    }
+}
+
+#[test]
+fn a_series_that_waits_for_its_delete_is_in_no_list_and_stays_at_other_collectors() {
+    let pair = Pair::new(GIB);
+    write(&pair.owner, &Request::floats(0, [(1, 1_000, 1), (4, 1_000, 1)]));
+    write(&pair.reader, &Request::floats(0, [(1, 2_000, 2)]));
+    pair.copy_changes();
+    let (series, time_min, time_max) =
+        ([1, 4].map(|number| crate::stored_hash(&series(number))).into(), Timestamp::MIN, Timestamp::MAX);
+    pair.replica.hide_requested([DeletedSeries { tenant: TENANTS[0], series, time_min, time_max, now: DELETED_AT }]);
+    check_all(&pair.reader, &[Request::floats(0, [(1, 2_000, 2)])]);
+    let instances = pair.reader.snapshot(TENANTS[0]).label_values("instance", &all_time(), &Patient).unwrap();
+    assert_eq!(instances, [Box::from("host-0")]);
+}
+
+#[test]
+fn a_part_that_cannot_be_fetched_is_not_called_damaged_and_stops_no_delete_of_own_samples() {
+    let (pair, requests) = (Pair::new(GIB), [Request::floats(0, [(1, 1_000, 1)])]);
+    write(&pair.owner, &requests[0]);
+    write(&pair.reader, &requests[0]);
+    seal(&pair.owner, &requests).unwrap();
+    pair.copy_manifest();
+    pair.disk.paths().iter().filter(|path| path.ends_with("index")).for_each(|path| pair.disk.take_away(path));
+    let error = answered(&pair.reader.snapshot(TENANTS[0]), &all_time()).unwrap_err();
+    assert!(matches!(&error, SeriesError::Stopped(why) if why.ends_with("from the bucket; try again")), "{error}");
+    let all = SeriesDelete { tenant: TENANTS[0], selectors: vec![Vec::new()], first_ms: 0, last_ms: 2_000 };
+    let deleted = pair.reader.delete_own(&all, DELETED_AT, &|freeze| freeze(1, &Vec::new), &Patient);
+    assert_eq!(deleted.unwrap().len(), 1);
+    assert_eq!(answered(&pair.reader.own_snapshot(TENANTS[0]), &all_time()).unwrap(), Everything::new());
+}
+
+/// `UPDATE_EXPECT=1` writes the sample if it is missing, also as a seed for the fuzzer.
+#[test]
+fn the_recorded_changes_of_version_1_are_read() {
+    let (pair, requests) = (Pair::new(GIB), super::sample_part::requests());
+    let described =
+        MetricDescription { name: "up".into(), kind: "gauge".into(), unit: "1".into(), help: "Runs.".into() };
+    let tests = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests"));
+    let path = tests.join("formats/bucket-1/samples");
+    if std::env::var_os("UPDATE_EXPECT").is_some() && !path.exists() {
+        requests.iter().for_each(|request| write(&pair.owner, request));
+        pair.owner.describe(|| vec![(TENANTS[0], vec![described.clone()])]);
+        let mut bytes = pair.owner.take_changes(usize::MAX).bytes;
+        crate::changes::Frame::Gap.write(&mut bytes);
+        std::fs::write(tests.join("fuzz/corpus/bucket_samples/every_kind"), &bytes).unwrap();
+        std::fs::write(&path, bytes).unwrap();
+    }
+    pair.replica.apply(&std::fs::read(path).unwrap()).unwrap();
+    check_all(&pair.reader, &requests);
+    assert_eq!(pair.reader.descriptions_of_peers(TENANTS[0]), [Arc::from([described])]);
+    assert!(!pair.replica.is_complete(), "it ends with a gap");
+}
+
+#[test]
+fn any_bytes_as_changes_are_survived() {
+    testkit::fuzz_corpus::replay("bucket_samples", testkit::fuzz_corpus::Effort::default(), crate::fuzz_changes);
 }
 
 #[test]

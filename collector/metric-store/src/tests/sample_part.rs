@@ -8,7 +8,7 @@ use super::*;
 use std::fs;
 
 /// A part of floats, and one with every other kind of row.
-fn requests() -> Vec<Request> {
+pub(super) fn requests() -> Vec<Request> {
     let of = |hint, counts: &[f64]| histogram(hint, counts);
     let both_signs = NativeHistogram {
         layout: BucketLayout::Exponential { scale: 3, zero_threshold: 0.001 },

@@ -49,6 +49,11 @@ pub(super) enum FollowError {
     Records(#[from] signals::StoreError),
     #[error(transparent)]
     Metrics(#[from] metric_store::MetricStoreError),
+    #[error(
+        "it has the same id as {0}, so one data directory is a copy of the other; stop one, delete its folder from the bucket, \
+         and start it with an empty directory"
+    )]
+    SameId(Arc<str>),
     #[error("its data has caused a panic, which is a bug of ours")]
     Panic,
 }
@@ -271,8 +276,8 @@ impl PeerReader {
         match self.place.as_mut().filter(|place| place.leads_to(&loaded)) {
             Some(place) => {
                 off_loop(&follower, || place.replica.follow(&follower, &loaded)).await?;
-                let Replica { peer, records, .. } = &place.replica;
-                follower.inboxes.follow(&self.folder, Some(peer), records, loaded.state.inbox_next);
+                let Replica { peer, records, metrics, .. } = &place.replica;
+                follower.inboxes.follow(&self.folder, Some((peer, metrics)), records, loaded.state.inbox_next);
                 place.loaded = loaded;
                 self.progress.gap.take_if(|gap| gap.last_number < first_log);
             }
@@ -281,9 +286,10 @@ impl PeerReader {
                 let mut replica = Replica::new(&follower, &self.folder, loaded.state.collector);
                 off_loop(&follower, || replica.follow(&follower, &loaded)).await?;
                 // Deleted records must not appear, not even until the next poll.
-                follower.inboxes.follow(&self.folder, Some(&replica.peer), &replica.records, loaded.state.inbox_next);
+                let Replica { peer, records, metrics, .. } = &replica;
+                follower.inboxes.follow(&self.folder, Some((peer, metrics)), records, loaded.state.inbox_next);
                 follower.inboxes.read(&self.folder).await?;
-                replica.show(&follower);
+                replica.show(&follower)?;
                 self.place = Some(Place {
                     replica,
                     loaded,

@@ -51,12 +51,22 @@ impl Replica {
         }
     }
 
-    /// Adds it to all later snapshots, in place of an earlier replica of this name.
-    pub(super) fn show(&self, follower: &Follower) {
+    /// Adds it to all later snapshots, in place of an earlier replica of this name. Fails if another collector has its id:
+    /// cursors and deletes could not tell the two apart.
+    pub(super) fn show(&self, follower: &Follower) -> Result<(), FollowError> {
+        let (FollowerResources { own_name, records: [(_, logs), _], .. }, _one_at_a_time) =
+            (&follower.resources, follower.known());
+        let others = logs.replicas().all();
+        let other = others.iter().find(|(peer, _)| peer.id == self.peer.id && peer.name != self.peer.name);
+        let own = own_name.as_ref().filter(|_| logs.collector() == self.peer.id);
+        if let Some(twin) = own.or(other.map(|(peer, _)| &peer.name)) {
+            return Err(FollowError::SameId(twin.clone()));
+        }
         for ((_, own), replica) in follower.resources.records.iter().zip(&self.records) {
             own.replicas().set(self.peer.clone(), replica.clone());
         }
         follower.resources.metrics.replicas().set(self.peer.clone(), self.metrics.clone());
+        Ok(())
     }
 
     /// Takes the replica of a collector out of all later snapshots.

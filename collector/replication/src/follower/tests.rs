@@ -152,6 +152,7 @@ impl<'a> Owner<'a> {
             is_partial: false,
             adopter: None,
             fences: Vec::new(),
+            retention: None,
         };
         self.bucket.put(self.folder.state(self.state).as_str(), &state.encode());
         self.publish(&[]);
@@ -377,4 +378,25 @@ async fn a_damaged_part_is_fetched_once_more() {
     assert!(tokio::task::block_in_place(|| snapshot.parts()[0].part().verify()).is_err());
     bucket.put(&key, &whole);
     reader.shows("a", Some(PeerState::Live)).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_of_a_data_directory_under_another_name_is_named_and_not_shown() {
+    let bucket = LyingBucket::start();
+    let mut owner = Owner::start(&bucket, 1);
+    owner.publish(&["once"]);
+    let reader = Reader::start(&bucket);
+    reader.shows("once", Some(PeerState::Live)).await;
+    let mut copy = Owner { folder: Folder::new("c").unwrap(), number: 1, position: 0, ..owner };
+    copy.publish_state(1);
+    copy.publish(&["once"]);
+    let problem = || reader.follower.peers().get(1).and_then(|peer| peer.problem.clone());
+    for _ in 0..3_000 {
+        if problem().is_some() {
+            break;
+        }
+        tokio::time::sleep(Duration::from_millis(20)).await;
+    }
+    assert!(problem().unwrap().contains("the same id as b"), "{:?}", problem());
+    assert!(reader.bodies() == "once" && reader.missing().contains(&"c".to_owned()));
 }

@@ -10,8 +10,8 @@ const MAGIC: [u8; 8] = *b"ORBUCDEL";
 const KIND_LOGS: u8 = 1;
 const KIND_SPANS: u8 = 2;
 const KIND_SERIES: u8 = 3;
-/// Largest inbox object, with and without compression: the sequences of the largest delete, and room for the rest.
-pub const DELETE_BYTES_MAX: u64 = 8 * DELETE_RECORDS_MAX as u64 + (1 << 20);
+/// Largest inbox object, with and without compression: the hashes of the largest delete, and room for the rest.
+pub const DELETE_BYTES_MAX: u64 = 16 * DELETE_RECORDS_MAX as u64 + (1 << 20);
 
 /// A delete that one collector asks of another.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +44,9 @@ pub enum Deleted {
         selectors: Vec<String>,
         /// Both ends included.
         range_ms: (i64, i64),
+        /// The [`stored_hash`](metric_store::stored_hash) of each series that matched. Readers hide these until the owner has
+        /// applied the selectors.
+        hashes: Vec<u128>,
     },
 }
 
@@ -63,7 +66,7 @@ impl DeleteRequest {
                 put_count(&mut out, sequences.len());
                 out.extend(sequences.iter().flat_map(|sequence| sequence.to_le_bytes()));
             }
-            Deleted::Series { selectors, range_ms } => {
+            Deleted::Series { selectors, range_ms, hashes } => {
                 out.push(KIND_SERIES);
                 out.extend([range_ms.0, range_ms.1].map(i64::to_le_bytes).as_flattened());
                 put_count(&mut out, selectors.len());
@@ -71,6 +74,7 @@ impl DeleteRequest {
                     put_count(&mut out, selector.len());
                     out.extend(selector.bytes());
                 }
+                out.extend(hashes.iter().flat_map(|hash| hash.to_le_bytes()));
             }
         }
         frame::wrap(MAGIC, &out)
@@ -111,6 +115,7 @@ fn read_request(plain: &[u8]) -> Option<DeleteRequest> {
         KIND_SERIES => Deleted::Series {
             selectors: read_list(input, |input| String::from_utf8(read_bytes(input)?.to_vec()).ok())?,
             range_ms: (first, last),
+            hashes: std::iter::from_fn(|| input.array().map(u128::from_le_bytes)).collect(),
         },
         _ => return None,
     };

@@ -28,7 +28,14 @@ fn state() -> State {
         is_partial: true,
         adopter: Some("b".to_owned()),
         fences: vec![1, 3],
+        retention: None,
     }
+}
+
+fn state_with_retention() -> State {
+    let of =
+        |usual, bytes_max| Retention { usual: Duration::from_secs(usual), longest: Duration::from_secs(9), bytes_max };
+    State { retention: Some([of(1, 4), of(2, 5), of(3, u64::MAX)]), ..state() }
 }
 
 #[test]
@@ -36,6 +43,17 @@ fn objects_read_back_and_are_not_taken_for_each_other() {
     assert_eq!(LogObject::decode(&log_object().encode()), Ok(log_object()));
     assert_eq!(State::decode(&state().encode()), Ok(state()));
     assert!(State::decode(&log_object().encode()).is_err());
+}
+
+#[test]
+fn entries_in_slices_read_back_across_frames_of_zstd() {
+    let frame_bytes = crate::limits::ZSTD_FRAME_BYTES;
+    // Random bytes, since their frames are longer than their content.
+    let random = |length| (0..length).map(|_| service::clock::random_u64().to_le_bytes()[0]).collect::<Bytes>();
+    let slices = vec![random(7), random(frame_bytes), Bytes::new(), random(2 * frame_bytes + 1), "end".into()];
+    let entries = vec![LogEntry { position: 12, kind: 2, body: slices.concat().into() }];
+    let bytes = log_object().encode_with(&[(12, NewEntry { kind: 2, slices })]);
+    assert!(LogObject::decode(&bytes) == Ok(LogObject { entries, ..log_object() }));
 }
 
 #[test]
@@ -89,11 +107,11 @@ fn entries_outside_the_positions_or_out_of_order_are_refused() {
     }
 }
 
-fn deletes() -> [DeleteRequest; 2] {
+fn deletes() -> [DeleteRequest; 3] {
     let times = (Timestamp(1), Timestamp(2));
     let records = Deleted::Records { signal: model::Signal::Spans, sequences: vec![3, 5], times };
-    let series = Deleted::Series { selectors: vec!["up{job=\"shop\"}".to_owned()], range_ms: (-1, 2) };
-    [records, series].map(|deleted| DeleteRequest {
+    let series = |hashes| Deleted::Series { selectors: vec!["up{job=\"shop\"}".to_owned()], range_ms: (-1, 2), hashes };
+    [records, series(Vec::new()), series(vec![7, u128::MAX])].map(|deleted| DeleteRequest {
         owner: CollectorId(9),
         asked_at: Timestamp(1_800_000_000),
         tenant: "shop".parse().unwrap(),
@@ -116,7 +134,8 @@ fn the_samples_of_version_1_are_read() {
     };
     assert_eq!(LogObject::decode(&sample("log", log_object().encode())), Ok(log_object()));
     assert_eq!(State::decode(&sample("state", state().encode())), Ok(state()));
-    for (name, delete) in ["delete-records", "delete-series"].into_iter().zip(deletes()) {
+    assert_eq!(State::decode(&sample("state-retention", state_with_retention().encode())), Ok(state_with_retention()));
+    for (name, delete) in ["delete-records", "delete-series", "delete-series-hashes"].into_iter().zip(deletes()) {
         assert_eq!(DeleteRequest::decode(&sample(name, delete.encode())), Ok(delete));
     }
 }

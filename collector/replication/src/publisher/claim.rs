@@ -94,6 +94,7 @@ async fn prepare(shared: &Shared, taken: u64) -> Result<FirstObject, PublishErro
         end => (state_of_backlog(shared, number, end.map(|end| end.state)).await?, kept.start, 0),
     };
     (state.tenants, state.adopter) = (data.ingest.tenants().all(), settings.adopter.clone());
+    state.retention = Some(settings.retention);
     let object = LogObject {
         run: shared.run,
         collector: data.collector,
@@ -132,5 +133,6 @@ async fn state_of_backlog(shared: &Shared, number: u64, earlier: Option<State>) 
         is_partial,
         adopter: None,
         fences,
+        retention: None,
     })
 }

@@ -75,6 +75,28 @@ pub enum PublishError {
         /// Its name.
         name: String,
     },
+    /// A log object of the collector to adopt is damaged or missing.
+    #[error(
+        "some recent data of {name} cannot be read in the bucket; start {name} on its own disk, or accept that loss with \
+         `outrigger data adopt {name} --force`"
+    )]
+    Unreadable {
+        /// Its name.
+        name: String,
+        /// The first such object.
+        source: ReadError,
+    },
+    /// The adopter would expire data that the collector keeps.
+    #[error(
+        "this collector keeps {signal} for a shorter time than {name}, or fewer bytes of them, and would delete some early; give \
+         it the same retention, or accept that with `outrigger data adopt {name} --force`"
+    )]
+    ShorterRetention {
+        /// The name of the collector to adopt.
+        name: String,
+        /// The first signal that differs.
+        signal: &'static str,
+    },
     /// There is no collector to adopt.
     #[error("no collector named {name} has published to the bucket; it has: {known}")]
     Unknown {
@@ -131,6 +153,8 @@ impl PublishError {
             | PublishError::Evicted { .. }
             | PublishError::Alive { .. }
             | PublishError::Partial { .. }
+            | PublishError::Unreadable { .. }
+            | PublishError::ShorterRetention { .. }
             | PublishError::Unknown { .. }
             | PublishError::NotEmpty { .. } => ErrorClass::Invalid,
             PublishError::Bucket(error) => error.class(),

@@ -1,11 +1,11 @@
 //! Builds a write-ahead log from log objects. A position without an entry gets a blank one, because such a log has no gaps.
 
 use super::Adoption;
-use crate::format::FormatError;
+use crate::format::{FormatError, LogObject};
 use crate::limits::{BLANK_ENTRIES_MAX, LOG_OBJECTS_AT_ONCE};
 use crate::published::{LogEnd, ReadError, read_log};
 use crate::publisher::PublishError;
-use futures_util::{StreamExt, stream};
+use futures_util::{Stream, StreamExt, stream};
 use ingest::{WAL_DIR, blank_entry};
 use std::sync::{Arc, Mutex, PoisonError};
 use wal::{NewEntry, Position, Step, Wal, WalError, WalSettings, WalWriter};
@@ -20,7 +20,7 @@ struct NewLog {
 
 /// Returns the number of entries that were restored, and of log objects that could not be read.
 pub(super) async fn restore(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(u64, u64), PublishError> {
-    let (Adoption { bucket, folder, .. }, state) = (adoption, &end.state);
+    let (folder, state) = (adoption.folder, &end.state);
     let reached = state.stores.iter().map(|store| store.manifest.reached()).fold(end.last.positions.end, u64::max);
     let mut log = NewLog::begin(adoption, state.first_position.clamp(1, reached.max(1)))?;
     let (blank, mut blanks_left) = (blank_entry(end.last.written_at), BLANK_ENTRIES_MAX);
@@ -31,10 +31,7 @@ pub(super) async fn restore(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(u6
         })?;
         (log.next..position).try_for_each(|_| log.append(blank.clone())).map_err(PublishError::from)
     };
-    let read = |number| async move {
-        read_log(bucket, folder, number).await?.ok_or_else(|| ReadError::Missing { key: folder.log(number) })
-    };
-    let mut objects = stream::iter(state.first_log..end.number).map(read).buffered(LOG_OBJECTS_AT_ONCE);
+    let mut objects = objects(adoption, end);
     let (mut restored, mut lost) = (0, 0);
     while let Some(object) = objects.next().await {
         let entries = match object {
@@ -42,7 +39,7 @@ pub(super) async fn restore(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(u6
                 lost += 1;
                 continue;
             }
-            object => object?.entries,
+            object => object.map_err(|error| refusal(adoption, error))?.entries,
         };
         for entry in entries {
             if entry.position >= log.next {
@@ -57,6 +54,33 @@ pub(super) async fn restore(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(u6
     log.wal.close();
     log.flush()?;
     Ok((restored, lost))
+}
+
+/// Reads all log objects that a restore needs, and keeps none.
+pub(super) async fn check(adoption: &Adoption<'_>, end: &LogEnd) -> Result<(), PublishError> {
+    let mut objects = objects(adoption, end);
+    while let Some(object) = objects.next().await {
+        object.map_err(|error| refusal(adoption, error))?;
+    }
+    Ok(())
+}
+
+/// The log objects that the state in force needs, without the last.
+fn objects<'a>(adoption: &Adoption<'a>, end: &LogEnd) -> impl Stream<Item = Result<LogObject, ReadError>> + use<'a> {
+    let (bucket, folder) = (adoption.bucket, adoption.folder);
+    let read = move |number| async move {
+        read_log(bucket, folder, number).await?.ok_or_else(|| ReadError::Missing { key: folder.log(number) })
+    };
+    stream::iter(end.state.first_log..end.number).map(read).buffered(LOG_OBJECTS_AT_ONCE)
+}
+
+fn refusal(adoption: &Adoption<'_>, error: ReadError) -> PublishError {
+    match error {
+        ReadError::Format { .. } | ReadError::Missing { .. } => {
+            PublishError::Unreadable { name: adoption.folder.name().to_string(), source: error }
+        }
+        other => other.into(),
+    }
 }
 
 impl NewLog {

@@ -94,17 +94,20 @@ struct Wish {
 struct Status {
     role: Role,
     of_another: Option<Arc<Bytes>>,
+    /// The collector that holds the newest version, unless that is this process.
+    other_holder: Option<CollectorId>,
     /// The newest edition that is in the bucket.
     published: u64,
 }
 
 /// The content of the document.
-struct Record {
-    run: u64,
-    collector: CollectorId,
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Record {
+    pub(super) run: u64,
+    pub(super) collector: CollectorId,
     /// `None` when the lease is released.
-    rank: Option<u8>,
-    state: Bytes,
+    pub(super) rank: Option<u8>,
+    pub(super) state: Bytes,
 }
 
 impl Lease {
@@ -133,6 +136,11 @@ impl Lease {
         let new = of_another.filter(|new| self.followed.as_ref().is_none_or(|old| !Arc::ptr_eq(old, new)));
         self.followed = new.clone().or(self.followed.take());
         (role, new.as_deref().cloned())
+    }
+
+    /// The other collector that holds the lease, as far as this process knows.
+    pub fn other_holder(&self) -> Option<CollectorId> {
+        self.status.borrow().other_holder
     }
 
     /// Says whether this process wants the job.
@@ -231,6 +239,9 @@ impl LeaseKeeper {
         let is_first = self.seen.replace((number, now)).is_none();
         let foreign = record.filter(|record| record.run != self.run);
         self.is_inherited = is_first && foreign.is_some_and(|record| record.collector == self.collector);
+        let holder =
+            foreign.filter(|record| record.rank.is_some() && !self.is_inherited).map(|record| record.collector);
+        self.status.send_modify(|status| status.other_holder = holder);
         if let Some(Record { state, .. }) = foreign {
             self.state = state.clone();
             if !self.is_inherited {
@@ -265,12 +276,12 @@ impl LeaseKeeper {
 }
 
 impl Record {
-    fn encode(&self) -> Bytes {
+    pub(super) fn encode(&self) -> Bytes {
         let rank = [u8::from(self.rank.is_some()), self.rank.unwrap_or(0)];
         [&self.run.to_le_bytes()[..], &self.collector.0.to_le_bytes(), &rank, &self.state].concat().into()
     }
 
-    fn decode(content: &Bytes) -> Option<Record> {
+    pub(super) fn decode(content: &Bytes) -> Option<Record> {
         let mut input = ByteReader(content);
         let (run, collector, [is_held, rank]) = (input.u64()?, CollectorId(input.u32()?), input.array()?);
         Some(Record { run, collector, rank: (is_held != 0).then_some(rank), state: content.slice_ref(input.rest()) })

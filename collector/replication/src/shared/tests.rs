@@ -121,8 +121,10 @@ fn a_lease_stays_while_it_is_renewed_and_passes_on_with_its_state_when_it_is_not
         clock.pass(EXPIRY / 2);
         assert_eq!([a.step(), b.step()], [(Role::Holder, None), (Role::Follower, Some("of a".into()))]);
     }
+    assert_eq!([a.0.other_holder(), b.0.other_holder()], [None, Some(CollectorId(1))]);
     clock.pass(EXPIRY);
     assert_eq!(b.step(), (Role::Holder, None));
+    assert_eq!(b.0.other_holder(), None);
     a.0.publish("stale".into());
     assert_eq!(a.step(), (Role::Follower, Some("of a".into())));
     assert!(!a.0.confirm());
@@ -154,4 +156,9 @@ fn all_do_the_job_while_the_bucket_is_away_and_the_holder_alone_afterwards() {
     assert_eq!([a.step().0, b.step().0], [Role::CutOff, Role::CutOff]);
     store.stop_lying();
     assert_eq!([b.step().0, a.step().0, b.step().0], [Role::CutOff, Role::Holder, Role::Follower]);
+}
+
+#[test]
+fn any_bytes_in_a_document_are_survived() {
+    testkit::fuzz_corpus::replay("bucket_document", testkit::fuzz_corpus::Effort::default(), fuzz_document);
 }

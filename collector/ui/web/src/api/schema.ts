@@ -1151,7 +1151,7 @@ export interface paths {
                 content: {
                     "application/json": {
                         /**
-                         * @description Adopts it even while it runs, and without what it has not published or what cannot be read.
+                         * @description Adopts it even while it runs, with a shorter retention, and without what it has not published or what cannot be read.
                          * @default false
                          */
                         force?: boolean;
@@ -3034,6 +3034,7 @@ export interface paths {
          *
          *     - `begin`, with `after`: where the stream starts.
          *     - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query memory was short; null if they could not be counted.
+         *     - `missing`, with `missing` as in a search: the collectors whose records may be late or lost. It is sent when that list changes, also to an empty one.
          *     - `end`, with `reason`: `stopping` when the collector stops, `revoked` when the token no longer permits it.
          *
          *     A comment is sent at least every 10 seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each record once. At most 64 clients follow at once, 32 per tenant.
@@ -6002,6 +6003,7 @@ export interface paths {
          *
          *     - `begin`, with `after`: where the stream starts.
          *     - `missed`, with `reason` and `records`: how many matches were left out because the reader was too slow or query memory was short; null if they could not be counted.
+         *     - `missing`, with `missing` as in a search: the collectors whose records may be late or lost. It is sent when that list changes, also to an empty one.
          *     - `end`, with `reason`: `stopping` when the collector stops, `revoked` when the token no longer permits it.
          *
          *     A comment is sent at least every 10 seconds. A reader that reconnects with `Last-Event-ID`, as browsers do, gets each record once. At most 64 clients follow at once, 32 per tenant.
@@ -6412,6 +6414,8 @@ export interface paths {
                                 message: string;
                             } | null;
                             operations: components["schemas"]["JaegerOperation"][];
+                            /** @description Names the collectors whose spans may be missing. */
+                            warnings?: string[];
                         };
                     };
                 };
@@ -6460,6 +6464,8 @@ export interface paths {
                                 message: string;
                             } | null;
                             services: string[];
+                            /** @description Names the collectors whose spans may be missing. */
+                            warnings?: string[];
                         };
                     };
                 };
@@ -6522,6 +6528,8 @@ export interface paths {
                                 /** @description As in OTLP's JSON. */
                                 resourceSpans: unknown[];
                             };
+                            /** @description Names the collectors whose spans may be missing. */
+                            warnings?: string[];
                         };
                     };
                 };
@@ -6575,6 +6583,8 @@ export interface paths {
                                 /** @description As in OTLP's JSON. */
                                 resourceSpans: unknown[];
                             };
+                            /** @description Names the collectors whose spans may be missing. */
+                            warnings?: string[];
                         };
                     };
                 };
@@ -8493,7 +8503,7 @@ export interface paths {
         };
         /**
          * Loki: lines as they arrive
-         * @description Each message has `streams`, and `dropped_entries` with one entry when lines were left out.
+         * @description Each message has `streams`, and `dropped_entries` with one entry when lines were left out. When the data of another collector begins to be missing, a message names it in `warnings`.
          */
         get: {
             parameters: {
@@ -10657,7 +10667,7 @@ export interface components {
             counts: components["schemas"]["AlertingCounts"];
             /** @description Whether the caller has the scope `alerts`. */
             may_change: boolean;
-            /** @description Files of silences or saved rules that cannot be read, and what to do. */
+            /** @description Files of silences or saved rules that cannot be read, rule files that differ between collectors, and what to do. */
             problems: string[];
             receivers: components["schemas"]["ReceiverHealth"][];
             /** @description Alerting rules, and recording rules that fail. */
@@ -11851,7 +11861,7 @@ export interface components {
             took_ms: number;
         };
         /** @description Why names may be missing. */
-        NamesCutShort: "replaying" | "damaged" | "unreachable" | "memory" | "indexing" | "bridge" | "limit";
+        NamesCutShort: "replaying" | "damaged" | "unreachable" | "memory" | "indexing" | "bridge" | "limit" | "missing";
         NearMatch: {
             asked: string;
             /** @description The condition that contains `asked`. */
@@ -12551,7 +12561,7 @@ export interface components {
             matched: number;
             /** @description Names that match but are not stored, each with the series to delete instead. */
             notes: string[];
-            /** @description The collectors that have not applied the delete yet. Their samples are shown until they have. Absent when there are none. */
+            /** @description The collectors that have not applied the delete yet. Their samples are hidden, but still stored. Absent when there are none. */
             pending?: string[];
             /** Format: double */
             took_ms: number;
@@ -12721,6 +12731,8 @@ export interface components {
              * @description The `id` of its rule.
              */
             rule: number;
+            /** @description In place of `deliveries`: the other collector that sends this alert, and shows them. */
+            sent_by: string | null;
             /** @description The id of the silence that keeps it quiet longest. */
             silence: string | null;
             /**

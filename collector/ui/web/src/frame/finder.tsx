@@ -21,6 +21,7 @@ const text = texts({
     missing: {
       indexing: 'Older data is still being indexed.', replaying: 'The server has just started; some names are still missing.',
       damaged: 'Part of the store is damaged; its names are missing.', memory: 'There is not enough memory to index all names.',
+      missing: 'Another collector is away or behind; its names may be missing.',
       unreachable: 'Some data could not be fetched from the bucket; its names are missing.',
       limit: 'There are more names than the index holds; the oldest are left out.', bridge: 'No response from',
     },
@@ -35,6 +36,7 @@ const text = texts({
     missing: {
       indexing: '이전 데이터를 색인하는 중입니다.', replaying: '서버가 방금 시작되어 일부 이름이 아직 없습니다.',
       damaged: '저장소 일부가 손상되어 그 안의 이름이 빠져 있습니다.', memory: '메모리가 부족해 모든 이름을 색인하지 못했습니다.',
+      missing: '다른 컬렉터가 응답하지 않거나 동기화 중이어서 일부 이름이 빠져 있을 수 있습니다.',
       unreachable: '버킷에서 일부 데이터를 가져오지 못해 그 안의 이름이 빠져 있습니다.',
       limit: '색인 한도를 넘어 오래된 이름이 빠져 있습니다.', bridge: '응답 없음:',
     },

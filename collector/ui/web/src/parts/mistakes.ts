@@ -13,6 +13,7 @@ const KOREAN: [english: string, korean: string][] = [
   ['this process is read-only; make the change at a collector', '이 프로세스는 읽기 전용입니다. 컬렉터에서 변경하세요'],
   ['the bucket does not answer, so the change may not be saved; try again', '버킷이 응답하지 않아 변경 사항이 저장되지 않았을 수 있습니다. 다시 시도하세요'],
   ['the shared entries in the bucket cannot be read; do all collectors run the same version?', '버킷에 있는 공유 항목을 읽을 수 없습니다. 모든 컬렉터의 버전이 같은지 확인하세요'],
+  ['the rule files of this collector differ from those of the collector that evaluates rules; give all collectors the same files', '이 컬렉터의 규칙 파일이 현재 규칙을 평가하는 컬렉터의 파일과 다릅니다. 모든 컬렉터에 같은 파일을 설정하세요'],
   ['the bucket has malformed {}', '버킷에 있는 {} 데이터가 손상되었습니다'],
   ['the incident cannot be saved: parts of this range could not be fetched from the bucket; try again', '이 구간의 일부 데이터를 버킷에서 가져오지 못해 저장하지 못했습니다. 다시 시도하세요'],
   // An incident file

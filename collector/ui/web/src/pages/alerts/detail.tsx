@@ -58,6 +58,7 @@ export function Detail({ alert, rule, all, curves }: { alert: Alert | undefined;
         {labels && <pre>{labels}</pre>}
         <p>{rule.saved ? text().savedBy(rule.saved.by, when(rule.saved.at)) : text().from(rule.file, rule.group)}</p>
         <p>
+          {alert?.sent_by && text().sentBy(alert.sent_by)}
           {alert?.deliveries?.length === 0 && text().nowhere}
           {alert?.deliveries?.map(({ receiver, state, sent_seconds_ago: ago, reason }) => (
             <Fragment key={receiver}>

@@ -11,6 +11,7 @@ import { useTitle } from '../../frame/title';
 import { useAlertsKey } from '../../parts/alerts';
 import { Ask } from '../../parts/ask';
 import { CopyText } from '../../parts/copy-text';
+import { said } from '../../parts/mistakes';
 import { Failed } from '../../parts/said';
 import { When } from '../../parts/when';
 import { matchersText, type Alert, type Alerting, type Rule } from './calls';
@@ -66,7 +67,7 @@ export default function Alerts() {
             {first ? <h1><b>{first.name}</b> {text().beforeSince}<b>{text().since(told(Date.parse(first.since)))}</b>{text().afterSince}</h1> : <h1>{text().calm}</h1>}
             {first && <p>{[first.annotations.summary, all.counts.firing > 1 && text().others(count(all.counts.firing - 1))].filter(Boolean).join(' · ')}</p>}
           </div>
-          {all.problems.map((problem) => <p key={problem} class="mistake" role="alert"><b>{problem}</b></p>)}
+          {all.problems.map((problem) => <p key={problem} class="mistake" role="alert"><b>{said(problem)}</b></p>)}
           {service && <p class="said">{text().ofService(service)} <a href={hrefWith({ service: null })}>{text().allServices}</a></p>}
           {open && loaded.value?.open === open && !all.alerts.some(({ id }) => id === open) && <Over />}
           <Lists all={all} limit={limit} more={step + 1 < LISTED.length ? () => setStep(step + 1) : undefined} />

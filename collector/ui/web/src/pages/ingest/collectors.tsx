@@ -6,11 +6,13 @@ import type { Collectors } from '../../parts/collectors';
 
 const text = texts({
   en: {
-    collector: 'Collector', state: 'State', heard: 'last heard', records: 'records', parts: 'parts', size: 'size', own: 'this one', lacks: 'answers lack some of its data',
+    collector: 'Collector', state: 'State', heard: 'last heard', records: 'records', parts: 'parts', size: 'size', own: 'this one', lacks: 'answers may lack some of its data',
+    silent: 'Start it again, or let another collector adopt it:',
     states: { live: 'running', stopped: 'stopped', silent: 'silent', behind: 'catching up', incomplete: 'incomplete' },
   },
   ko: {
-    collector: '컬렉터', state: '상태', heard: '마지막 기록', records: '레코드', parts: '파트', size: '크기', own: '현재 컬렉터', lacks: '일부 데이터가 결과에서 빠짐',
+    collector: '컬렉터', state: '상태', heard: '마지막 기록', records: '레코드', parts: '파트', size: '크기', own: '현재 컬렉터', lacks: '일부 데이터가 결과에서 빠질 수 있음',
+    silent: '다시 시작하거나 다른 컬렉터가 인계받게 하세요:',
     states: { live: '실행 중', stopped: '중지됨', silent: '응답 없음', behind: '동기화 중', incomplete: '불완전' },
   },
 });
@@ -23,14 +25,17 @@ export function CollectorTable({ collectors }: Pick<Collectors, 'collectors'>) {
         <tbody>
           {collectors.map((one) => (
             <tr key={one.name}>
-              <th scope="row">{one.name}</th>
-              <td class={one.is_missing ? 'bad' : undefined} title={one.problem ?? undefined}>{text().states[one.state]}{one.is_missing && `, ${text().lacks}`}</td>
-              <td>{one.is_self ? text().own : one.last_heard ? told(Date.parse(one.last_heard)) : '–'}</td>
+              <th scope="row" title={one.name}>{one.name}</th>
+              <td class={one.is_missing ? 'bad' : undefined}>{text().states[one.state]}{one.is_self && `, ${text().own}`}{one.is_missing && `, ${text().lacks}`}</td>
+              <td>{one.last_heard ? told(Date.parse(one.last_heard)) : '–'}</td>
               <td><b>{count(one.records)}</b></td><td>{count(one.parts)}</td><td>{bytes(one.bytes)}</td>
             </tr>
           ))}
         </tbody>
       </table>
+      {collectors.map((one) => (one.problem || one.state === 'silent') && (
+        <p key={one.name}><b>{one.name}</b> {one.problem ?? <>{text().silent} <code>outrigger data adopt {one.name} --url URL</code></>}</p>
+      ))}
     </section>
   );
 }

@@ -1,6 +1,7 @@
 // Who sends what, where all of it is, what was turned away and how to mend that, and how long the room lasts.
 import { useEffect } from 'preact/hooks';
 import { get } from '../../api/client';
+import { isCut } from '../../api/missing';
 import { bytes, count, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { asked, carried, now, range, type Range } from '../../frame/range';
@@ -139,7 +140,7 @@ function Advice() {
   const chosen = range();
   const { value, error, again } = useLoad(`advice ${JSON.stringify(chosen)} ${now.value}`, (signal) => get('/api/v1/ingest/advice', { ...asked(chosen), tz: zone() }, signal));
   if (error) return <Failed error={error} again={again} />;
-  if (!value || (value.advice.length === 0 && !value.cut_short)) return null;
+  if (!value || (value.advice.length === 0 && !isCut(value.cut_short))) return null;
   return <section class="refusals"><h2>{text().advice}</h2><AdviceList advice={value.advice} />{value.cut_short && <Cut reason={value.cut_short} />}</section>;
 }
 

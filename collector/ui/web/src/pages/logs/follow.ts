@@ -13,6 +13,8 @@ export type Line = { record: Record_ } | { missed: number | null };
 export interface Following {
   lines: Line[];
   waiting: number;
+  /** Records of another collector may be late or lost. */
+  isLacking: boolean;
   state: 'following' | 'reconnecting' | 'ended' | 'paused';
   pause: () => void;
   /** Shows what waits. */
@@ -44,6 +46,7 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
   const [shown, setShown] = useState<{ lines: Line[]; of?: string | undefined }>({ lines: NONE });
   const [waiting, setWaiting] = useState(0);
   const [state, setState] = useState<'following' | 'reconnecting' | 'ended'>('following');
+  const [isLacking, setLacking] = useState(false);
   const [isPaused, setPaused] = useState(false);
   const held = useRef<Line[]>([]);
   const paused = useRef(false);
@@ -63,6 +66,7 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
     setShown({ lines: NONE });
     setWaiting(0);
     setPaused(false);
+    setLacking(false);
     if (q === null) return undefined;
     const stop = new AbortController();
     let drawn: ReturnType<typeof setTimeout> | undefined;
@@ -75,6 +79,7 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
       const arrived: Line[] = [];
       for (const event of events) {
         if (event.kind === 'state') setState(event.state);
+        else if (event.kind === 'missing') setLacking(event.isLacking);
         else arrived.push(event.kind === 'record' ? { record: event.record } : { missed: event.records });
       }
       if (arrived.length === 0) return;
@@ -94,6 +99,7 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
     // A new answer has these records itself.
     lines: shown.of === of ? shown.lines : NONE,
     waiting,
+    isLacking,
     state: isPaused ? 'paused' : state,
     show: () => {
       setPaused(false);

@@ -177,12 +177,13 @@ function Answer({ question, records, matched, hasSelection }: Shown) {
       </div>
       {choosesColumns && <Columns source="logs" chosen={columns} question={question} />}
       {records.error && !mistake && <Failed error={records.error} again={records.again} />}
+      {following.isLacking && <Cut reason="missing" />}
       {following.waiting > 0 && (
         <button type="button" class="waiting" onClick={() => { scrollTo(0, 0); following.show(); }}>{text().arrived(count(following.waiting))}</button>
       )}
       {lines.length > 0 && <List lines={lines} columns={columns} q={question.q} isLate={records.isLate} more={records.more} />}
       {answer && lines.length === 0 && !records.isLoading && !answer.cut_short && <Nothing why={answer.nothing} q={question.q} of="records" />}
-      {records.cutShort && <Cut reason={records.cutShort} onward={records.hasMore ? records.more : records.again} />}
+      {records.cutShort && !(following.isLacking && records.cutShort === 'missing') && <Cut reason={records.cutShort} onward={records.hasMore ? records.more : records.again} />}
       {lines.length > 0 && !records.hasMore && !records.cutShort && <p class="said end">{text().end}</p>}
     </section>
   );

@@ -1,12 +1,15 @@
 // Reads the live tail: server-sent events by `fetch`, since only that can name a tenant in a header. A stream that breaks off is
 // opened again behind the last record that came, so that nothing is lost and nothing comes twice.
 import { address, open, type Record_ } from '../../api/client';
+import { noteMissing } from '../../api/missing';
 import { refresh } from '../../frame/session';
 
 export type TailEvent =
   | { kind: 'record'; record: Record_ }
   /** Records that are left out; null when they were not counted. */
   | { kind: 'missed'; records: number | null }
+  /** Whether records of another collector may be late or lost. */
+  | { kind: 'missing'; isLacking: boolean }
   | { kind: 'state'; state: 'following' | 'reconnecting' | 'ended' };
 
 interface Event_ {
@@ -43,7 +46,8 @@ export async function tail(q: string, after: string | null, tell: (events: TailE
   while (!signal.aborted) {
     try {
       const response = await open(address('/api/v1/logs/tail', { q, after: last }), { signal, headers: { accept: 'text/event-stream' } });
-      tell([{ kind: 'state', state: 'following' }]);
+      // A new stream names the missing collectors again.
+      tell([{ kind: 'state', state: 'following' }, { kind: 'missing', isLacking: false }]);
       const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
       let text = '';
       for (;;) {
@@ -57,6 +61,11 @@ export async function tail(q: string, after: string | null, tell: (events: TailE
           if (event.id) last = event.id;
           if (event.name === 'message' && event.data) told.push({ kind: 'record', record: JSON.parse(event.data) as Record_ });
           if (event.name === 'missed') told.push({ kind: 'missed', records: (JSON.parse(event.data) as { records: number | null }).records });
+          if (event.name === 'missing') {
+            const data = JSON.parse(event.data) as { missing: unknown[] };
+            noteMissing(data);
+            told.push({ kind: 'missing', isLacking: data.missing.length > 0 });
+          }
           if (event.name === 'end' && event.data.includes('revoked')) {
             tell([...told, { kind: 'state', state: 'ended' }]);
             void refresh();
