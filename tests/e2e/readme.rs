@@ -113,3 +113,8 @@ fn every_command_of_the_page_for_senders_works_as_printed() {
 fn every_command_of_the_page_on_traces_works_as_printed() {
     check("docs/traces.md", 4);
 }
+
+#[test]
+fn every_command_of_the_korean_readme_works_as_printed() {
+    check("README.ko.md", 8);
+}

@@ -8,7 +8,7 @@ use super::contents::{Crate, Libraries, PAGE_LICENCES};
 use super::{Release, files};
 use crate::failure::Failure;
 
-const OWN_DOCUMENTS: &[&str] = &["README.md", "LICENSE", "CHANGELOG.md"];
+const OWN_DOCUMENTS: &[&str] = &["README.md", "README.ko.md", "LICENSE", "CHANGELOG.md"];
 /// File names of licences start like this, in any case.
 const LICENCE_NAMES: &[&str] = &["license", "licence", "copying", "copyright", "notice", "unlicense"];
 /// Folders of a crate that are not compiled.
