@@ -10,6 +10,6 @@ case " $* " in
 esac
 case $CARGO_CRATE_NAME in
     # Their tests compute a lot: thousands of random cases, a crash at every write, or load.
-    wal | text_index | parts | evaluate | e2e) exec "$@" ;;
+    wal | text_index | parts | metric_store | evaluate | e2e) exec "$@" ;;
 esac
 exec "$@" -C opt-level=0 -C debug-assertions=off -C overflow-checks=on
