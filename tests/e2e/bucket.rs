@@ -1,4 +1,4 @@
-//! Several real collectors on one bucket that can lie. This file is the harness; the tests are in `bucket/`.
+//! Several real collectors on one bucket, which can lie. This file is the harness; the tests are in `bucket/`.
 //!
 //! The name of a process is also its access key, so a test can cut the link of one process alone.
 
@@ -14,12 +14,18 @@ use tempfile::TempDir;
 use testkit::api_client::search_all;
 use testkit::http_client::{HttpConnection, get};
 use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
-use testkit::s3::{Lie, LyingBucket, Requests};
+use testkit::s3::{BUCKET, Lie, LyingBucket, Requests};
+use tests::object_store::{PREFIX, Store};
 use tests::oracle::check_kept;
 use tests::senders::{History, LoadPlan, Outcome, Senders};
 
 mod answers;
+mod damage;
+mod expiry;
+mod machines;
+mod operations;
 mod owner;
+mod requests;
 mod rules;
 
 /// Records in each request of [`Fleet::send`] and [`Fleet::load`].
@@ -27,8 +33,8 @@ const RECORDS_PER_REQUEST: u64 = 10;
 const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A bucket, the directories of its collectors, and what their senders were told.
-struct Fleet {
-    bucket: LyingBucket,
+struct Fleet<S = LyingBucket> {
+    bucket: S,
     /// Every request of log records that was sent to any collector.
     history: History,
     dir: TempDir,
@@ -37,13 +43,27 @@ struct Fleet {
 
 impl Fleet {
     fn new() -> Fleet {
-        let dir = tempfile::tempdir().unwrap();
-        Fleet { bucket: LyingBucket::start(), history: History::default(), dir, loads: AtomicU64::new(0) }
+        Fleet::on(LyingBucket::start())
+    }
+
+    /// Closes every connection of this machine to the bucket, until [`Fleet::mend`].
+    fn cut(&self, machine: &str) {
+        self.bucket.lie_to(Requests::of(machine), Lie::Down);
+    }
+
+    fn mend(&self, machine: &str) {
+        self.bucket.stop_lying_to(machine);
+    }
+}
+
+impl<S: Store> Fleet<S> {
+    fn on(bucket: S) -> Fleet<S> {
+        Fleet { bucket, history: History::default(), dir: tempfile::tempdir().unwrap(), loads: AtomicU64::new(0) }
     }
 
     /// Keys begin with `fleet/`.
     fn url(&self) -> String {
-        format!("{}/fleet", self.bucket.url())
+        format!("s3://{BUCKET}/{PREFIX}")
     }
 
     /// The plan of a process with the directory and the access key `machine`, and no bucket in its configuration.
@@ -62,7 +82,9 @@ impl Fleet {
     /// The same on a machine of another name.
     fn plan_on(&self, machine: &str, name: &str, settings: &str) -> ProcessPlan {
         let url = self.url();
-        let collector_yaml = format!("  bucket: {{ url: \"{url}\", name: {name}, log_interval: 50ms, {settings} }}\n");
+        let trust = self.bucket.ca_file().map(|file| format!("ca_file: {file:?}, ")).unwrap_or_default();
+        let collector_yaml =
+            format!("  bucket: {{ url: \"{url}\", name: {name}, log_interval: 50ms, {trust}{settings} }}\n");
         ProcessPlan { collector_yaml, ..self.machine(machine) }
     }
 
@@ -88,6 +110,7 @@ impl Fleet {
     fn run(&self, arguments: &[&str]) -> Output {
         let mut command = Command::new(binary_path());
         command.args(arguments).envs(self.bucket.environment("operator")).stdin(Stdio::null());
+        command.envs(self.bucket.ca_file().map(|file| ("AWS_CA_BUNDLE", file)));
         command.env_remove("OUTRIGGER_TOKEN_FILE").env_remove("OUTRIGGER_CONFIG").output().unwrap()
     }
 
@@ -97,15 +120,6 @@ impl Fleet {
 
     fn lose_disk(&self, machine: &str) {
         fs::remove_dir_all(self.data_dir(machine)).unwrap();
-    }
-
-    /// Closes every connection of this machine to the bucket, until [`Fleet::mend`].
-    fn cut(&self, machine: &str) {
-        self.bucket.lie_to(Requests::of(machine), Lie::Down);
-    }
-
-    fn mend(&self, machine: &str) {
-        self.bucket.stop_lying_to(machine);
     }
 
     /// Starts one sender of numbered log records. It ends after `requests_max` requests, or when it is stopped.

@@ -7,45 +7,23 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
-use tests::environment::{require_program, run};
+use tests::certificates::Authority;
+use tests::environment::require_program;
 
-/// An authority and what it has signed, as files.
+/// The clients of a collector, and the authority that has signed for them.
 struct Fleet {
     dir: PathBuf,
+    authority: Authority,
 }
 
 impl Fleet {
     fn new(dir: &Path) -> Fleet {
-        require_program("openssl");
         require_program("curl");
-        // Without it, certificates get the extensions of whatever the machine is configured for.
-        fs::write(dir.join("openssl.cnf"), "[req]\ndistinguished_name = name\n[name]\n").unwrap();
-        let fleet = Fleet { dir: dir.to_owned() };
-        let extensions = ["-addext", "basicConstraints=critical,CA:TRUE", "-addext", "keyUsage=critical,keyCertSign"];
-        fleet.make("authority", &extensions);
-        fleet
-    }
-
-    /// Signs a certificate with this subject alternative name.
-    fn issue(&self, name: &str, subject: &str) {
-        let (authority, key) = (self.path("authority.pem"), self.path("authority.key"));
-        let subject = format!("subjectAltName={subject}");
-        self.make(name, &["-CA", &authority, "-CAkey", &key, "-addext", &subject]);
-    }
-
-    fn make(&self, name: &str, more: &[&str]) {
-        let (config, key, certificate) =
-            (self.path("openssl.cnf"), self.path(&format!("{name}.key")), self.path(&format!("{name}.pem")));
-        let common_name = format!("/CN={name}");
-        let mut words =
-            vec!["req", "-x509", "-config", &config, "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"];
-        words.extend(["-noenc", "-days", "2", "-subj", &common_name, "-keyout", &key, "-out", &certificate]);
-        words.extend(more);
-        run("openssl", &words).unwrap();
+        Fleet { dir: dir.to_owned(), authority: Authority::new(dir) }
     }
 
     fn path(&self, file: &str) -> String {
-        self.dir.join(file).to_str().unwrap().to_owned()
+        self.authority.path(file)
     }
 
     /// Asks as the holder of a certificate, or of none.
@@ -97,9 +75,9 @@ fn started(fleet: &Fleet, reader: &Token) -> OutriggerProcess {
 fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_itself() {
     let dir = tempfile::tempdir().unwrap();
     let fleet = Fleet::new(dir.path());
-    fleet.issue("collector", "IP:127.0.0.1");
-    fleet.issue("gateway", "DNS:gateway.test");
-    fleet.issue("stranger", "DNS:stranger.test");
+    fleet.authority.issue("collector", "IP:127.0.0.1");
+    fleet.authority.issue("gateway", "DNS:gateway.test");
+    fleet.authority.issue("stranger", "DNS:stranger.test");
     let reader = new_token("reader", "query", &["shop", "_self"]);
     let process = started(&fleet, &reader);
     let (send, search) =

@@ -69,6 +69,13 @@ pub fn missing_for_tracing() -> Option<&'static str> {
     (scope.trim() == "3").then_some("ptrace (kernel.yama.ptrace_scope is 3)")
 }
 
+/// Why a [`Network`](crate::network::Network) cannot be made here; `None` when it can.
+pub fn missing_for_networks() -> Option<&'static str> {
+    let links = "ip link add hub type bridge && ip link add port type veth peer name eth0";
+    let is_possible = run("unshare", &["--net", "sh", "-c", links]).is_ok();
+    (!is_possible).then_some("root, and network namespaces with bridges and veth")
+}
+
 /// Why Valkey cannot be started here; `None` when it can.
 pub fn missing_valkey() -> Option<&'static str> {
     let is_installed = real_input_dir().join("cache/valkey-server").is_file();
@@ -88,6 +95,13 @@ pub fn require_program(name: &str) {
         .chain([PathBuf::from("/usr/sbin"), PathBuf::from("/sbin")])
         .any(|dir| dir.join(name).is_file());
     assert!(found, "the program {name} is not installed; run `cargo xtask ready`");
+}
+
+/// The library that, preloaded, gives a process another time of day.
+pub fn faketime_library() -> PathBuf {
+    let folders = fs::read_dir("/usr/lib").into_iter().flatten().flatten();
+    let mut libraries = folders.map(|folder| folder.path().join("faketime/libfaketimeMT.so.1"));
+    libraries.find(|library| library.is_file()).expect("`cargo xtask ready` has installed libfaketime")
 }
 
 /// The root of the repository.

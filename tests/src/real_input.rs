@@ -129,7 +129,7 @@ impl Guest {
     }
 
     /// All it printed so far.
-    fn printed(&self) -> String {
+    pub(crate) fn printed(&self) -> String {
         fs::read_to_string(&self.log_path).unwrap_or_default()
     }
 

@@ -1,14 +1,17 @@
-//! Senders that keep a collector busy and remember what they were told. They never send a request twice.
+//! Senders that keep a collector busy and remember what they were told. Only [`exporters`] send a request twice.
 //!
 //! Always true: a request stands in the history before its first byte leaves, so whatever a collector may hold is
 //! known here; its outcome changes only when an answer was read whole.
 //!
 //! Start at [`Senders::start`].
 
+pub mod exporters;
+
+use crate::sample_load::SampleLoad;
 use crate::span_load::SpanLoad;
 use basics::Timestamp;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -47,6 +50,7 @@ pub struct SentRequest {
 #[derive(Debug, Clone, Default)]
 pub struct History {
     requests: Arc<Mutex<Vec<SentRequest>>>,
+    repeats: Arc<AtomicUsize>,
 }
 
 impl History {
@@ -58,6 +62,11 @@ impl History {
     /// How many requests were acknowledged.
     pub fn acknowledged_count(&self) -> usize {
         self.lock().iter().filter(|request| request.outcome == Outcome::Acknowledged).count()
+    }
+
+    /// How often exporters have had to repeat a request.
+    pub fn repeat_count(&self) -> usize {
+        self.repeats.load(Ordering::Relaxed)
     }
 
     fn begin(&self, request: SentRequest) -> usize {
@@ -104,6 +113,7 @@ pub struct Senders {
 enum Load {
     Logs(LogLoad),
     Spans(SpanLoad),
+    Samples(SampleLoad),
 }
 
 impl Load {
@@ -111,6 +121,7 @@ impl Load {
         match self {
             Load::Logs(load) => load.source(),
             Load::Spans(load) => load.source(),
+            Load::Samples(load) => load.source(),
         }
     }
 
@@ -118,6 +129,23 @@ impl Load {
         match self {
             Load::Logs(load) => load.request(record_count),
             Load::Spans(load) => load.request(record_count),
+            Load::Samples(load) => load.request(record_count),
+        }
+    }
+
+    /// Makes the next request. Returns its place in the history, and its body.
+    fn begin(&mut self, plan: &LoadPlan, history: &History) -> (usize, Vec<u8>) {
+        let IngestRequest { body, first_record, record_count } = self.request(plan.records_per_request);
+        let source = self.source().to_owned();
+        (history.begin(SentRequest { source, first_record, record_count, outcome: Outcome::Unknown }), body)
+    }
+
+    fn send(&self, connection: &mut HttpConnection, body: &[u8]) -> Outcome {
+        let (path, content_type, yes) = self.protocol();
+        match connection.request("POST", path, &[("content-type", content_type)], body) {
+            Ok(answer) if answer.status == 200 && answer.body == yes => Outcome::Acknowledged,
+            Ok(answer) => Outcome::Refused(answer.status),
+            Err(_) => Outcome::Unknown,
         }
     }
 
@@ -127,6 +155,7 @@ impl Load {
         match self {
             Load::Logs(_) => ("/v1/logs", "application/x-protobuf", b""),
             Load::Spans(_) => ("/v1/traces", "application/json", b"{}"),
+            Load::Samples(_) => ("/v1/metrics", "application/json", b"{}"),
         }
     }
 }
@@ -134,22 +163,29 @@ impl Load {
 impl Senders {
     /// Starts sending log records to `target`; what happens is added to `history`.
     pub fn start(target: SocketAddr, plan: &LoadPlan, history: &History) -> Senders {
-        let load = |source: &str, seed| Load::Logs(LogLoad::new(source, seed, start_time()));
-        Senders::start_with(target, plan, history, load)
+        Senders::spawn(plan, history, move |number, source, plan, history, stopping| {
+            send_all(target, Load::Logs(LogLoad::new(source, number as u64, start_time())), plan, history, stopping);
+        })
     }
 
     /// Starts senders of spans; each request is a trace.
     pub fn start_spans(target: SocketAddr, plan: &LoadPlan, history: &History) -> Senders {
-        Senders::start_with(target, plan, history, |source, _| Load::Spans(SpanLoad::new(source, start_time())))
+        Senders::spawn(plan, history, move |_, source, plan, history, stopping| {
+            send_all(target, Load::Spans(SpanLoad::new(source, start_time())), plan, history, stopping);
+        })
     }
 
-    fn start_with(target: SocketAddr, plan: &LoadPlan, history: &History, load: impl Fn(&str, u64) -> Load) -> Senders {
+    /// Runs `send` on a thread for each sender, with its number and its name.
+    fn spawn(
+        plan: &LoadPlan,
+        history: &History,
+        send: impl Fn(usize, &str, &LoadPlan, &History, &AtomicBool) + Clone + Send + 'static,
+    ) -> Senders {
         let stopping = Arc::new(AtomicBool::new(false));
         let threads = (0..plan.senders)
             .map(|number| {
-                let load = load(&format!("{}-s{number}", plan.name), number as u64);
-                let (plan, history, stopping) = (plan.clone(), history.clone(), stopping.clone());
-                thread::spawn(move || send_all(target, load, &plan, &history, &stopping))
+                let (send, plan, history, stopping) = (send.clone(), plan.clone(), history.clone(), stopping.clone());
+                thread::spawn(move || send(number, &format!("{}-s{number}", plan.name), &plan, &history, &stopping))
             })
             .collect();
         Senders { stopping, threads }
@@ -167,9 +203,18 @@ impl Senders {
     }
 
     /// Waits until each has sent all it was to send.
-    pub fn join(self) {
-        for thread in self.threads {
+    pub fn join(mut self) {
+        for thread in self.threads.drain(..) {
             thread.join().expect("a sender does not panic");
+        }
+    }
+}
+
+/// A test that fails leaves no sender running.
+impl Drop for Senders {
+    fn drop(&mut self) {
+        if thread::panicking() {
+            self.stopping.store(true, Ordering::Relaxed);
         }
     }
 }
@@ -182,7 +227,6 @@ pub fn start_time() -> Timestamp {
 
 fn send_all(target: SocketAddr, mut load: Load, plan: &LoadPlan, history: &History, stopping: &AtomicBool) {
     let mut connection: Option<HttpConnection> = None;
-    let (path, content_type, yes) = load.protocol();
     for _ in 0..plan.requests_max {
         let open = loop {
             if stopping.load(Ordering::Relaxed) {
@@ -197,18 +241,8 @@ fn send_all(target: SocketAddr, mut load: Load, plan: &LoadPlan, history: &Histo
             }
         };
         let open = connection.insert(open);
-        let request = load.request(plan.records_per_request);
-        let index = history.begin(SentRequest {
-            source: load.source().to_owned(),
-            first_record: request.first_record,
-            record_count: request.record_count,
-            outcome: Outcome::Unknown,
-        });
-        match open.request("POST", path, &[("content-type", content_type)], &request.body) {
-            Ok(answer) if answer.status == 200 && answer.body == yes => history.end(index, Outcome::Acknowledged),
-            Ok(answer) => history.end(index, Outcome::Refused(answer.status)),
-            Err(_) => {}
-        }
+        let (index, body) = load.begin(plan, history);
+        history.end(index, load.send(open, &body));
         thread::sleep(plan.pause);
     }
 }

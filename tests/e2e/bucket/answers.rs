@@ -12,7 +12,7 @@ use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 
-fn now_ns() -> u128 {
+pub(super) fn now_ns() -> u128 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos()
 }
 
@@ -21,14 +21,14 @@ fn resource(service: &str) -> Value {
 }
 
 /// A request with a record for each time and body.
-fn logs_at<'b>(records: impl IntoIterator<Item = (u128, &'b str)>) -> Value {
+pub(super) fn logs_at<'b>(records: impl IntoIterator<Item = (u128, &'b str)>) -> Value {
     let record =
         |(time, body): (u128, &str)| json!({ "timeUnixNano": time.to_string(), "body": { "stringValue": body } });
     let records: Vec<Value> = records.into_iter().map(record).collect();
     json!({ "resourceLogs": [{ "resource": resource("shop"), "scopeLogs": [{ "logRecords": records }] }] })
 }
 
-fn send_logs(process: &OutriggerProcess, bodies: &[&str]) {
+pub(super) fn send_logs(process: &OutriggerProcess, bodies: &[&str]) {
     send_json(process, "/v1/logs", &logs_at(bodies.iter().map(|body| (now_ns(), *body))));
 }
 
@@ -77,7 +77,7 @@ fn bodies(answer: &Value) -> Vec<String> {
 }
 
 /// The names in `missing`, or `null` for a complete answer.
-fn missing(process: &OutriggerProcess) -> Value {
+pub(super) fn missing(process: &OutriggerProcess) -> Value {
     let answer = ask(process, "/api/v1/logs/search?limit=1");
     assert!(answer["missing"].is_null() || answer["cut_short"].is_string(), "{answer}");
     answer["missing"].as_array().map(|all| all.iter().map(|one| one["collector"].clone()).collect()).unwrap_or_default()
@@ -85,14 +85,14 @@ fn missing(process: &OutriggerProcess) -> Value {
 
 /// Waits until the process finds so many records, and says that nothing is missing.
 #[track_caller]
-fn finds(process: &OutriggerProcess, query: &str, records: usize) {
+pub(super) fn finds(process: &OutriggerProcess, query: &str, records: usize) {
     let awaited = format!("found {records} records for {query:?}");
     eventually(process, &awaited, || missing(process).is_null() && count(process, query) == records);
 }
 
 /// Waits until the process follows a collector in this state.
 #[track_caller]
-fn sees(process: &OutriggerProcess, name: &str, state: &str) {
+pub(super) fn sees(process: &OutriggerProcess, name: &str, state: &str) {
     eventually(process, &format!("seen {name} as {state}"), || {
         let listed = ask(process, "/api/v1/collectors")["collectors"].take();
         listed.as_array().unwrap().iter().any(|one| one["name"] == name && one["state"] == state)
@@ -220,8 +220,30 @@ fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
     eventually(&a, "named only the killed collector", || missing(&a) == json!(["killed"]));
     assert_eq!(count(&a, "kept"), 2);
     assert!(ask(&a, "/api/v1/query?query=up")["warnings"].to_string().contains("collector killed"));
+    for list in ["services", "operations?service=shop", "traces?query.service_name=shop"] {
+        let answer = ask(&a, &format!("/api/v3/{list}"));
+        assert!(answer["warnings"].to_string().contains("collector killed") && answer["error"].is_null(), "{answer}");
+    }
+    eventually(&a, "said that names are missing", || ask(&a, "/api/v1/names?q=shop")["cut_short"] == "missing");
+    let mut tail = TcpStream::connect(a.web).unwrap();
+    tail.set_read_timeout(Some(PATIENCE)).unwrap();
+    tail.write_all(b"GET /api/v1/logs/tail?q=none HTTP/1.0\r\nhost: localhost\r\n\r\n").unwrap();
+    let begun = Instant::now();
+    let mut lines = BufReader::new(tail).lines().map(Result::unwrap).take_while(|_| begun.elapsed() < PATIENCE);
+    assert!(lines.any(|line| line == "event: missing") && lines.next().unwrap().contains("\"killed\""));
+    let mut socket = TcpStream::connect(a.web).unwrap();
+    socket.set_read_timeout(Some(PATIENCE)).unwrap();
+    let request = "GET /loki/api/v1/tail?query=%7B%7D HTTP/1.1\r\nhost: localhost\r\nconnection: upgrade\r\n\
+        upgrade: websocket\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\nsec-websocket-version: 13\r\n\r\n";
+    socket.write_all(request.as_bytes()).unwrap();
+    let bytes = std::io::Read::bytes(BufReader::new(socket)).map(Result::unwrap);
+    let (mut bytes, mut heard) = (bytes.take_while(|_| begun.elapsed() < PATIENCE), Vec::new());
+    while !heard.ends_with(br#"{"streams":[],"warnings":["data of collector killed"#) {
+        heard.push(bytes.next().expect("Loki's tail names the collector"));
+    }
     let _back = fleet.start("killed", "");
     finds(&a, "kept", 2);
+    assert!(lines.any(|line| line == r#"data: {"missing":[]}"#));
 }
 
 #[test]
@@ -255,8 +277,10 @@ fn deletes_hold_on_both_collectors_also_while_the_owner_is_away() {
     assert_eq!((&answer["deleted"], &answer["pending"]), (&json!(2), &json!(["b"])));
     assert_eq!(count(&a, "service=shop late"), 0);
     assert_eq!(post(&a, "/api/v1/metrics/delete", &json!({ "q": "late" }))["pending"], json!(["b"]));
+    assert_eq!(sum(&a, "late"), "");
     let reader = fleet.start_reader("reader");
     finds(&reader, "service=shop", 2);
+    eventually(&reader, "hidden the series", || sum(&reader, "kept") == "3" && sum(&reader, "late").is_empty());
 
     let b = start(&plan);
     for process in [&a, &b, &reader] {

@@ -11,6 +11,7 @@ use testkit::log_load::LogLoad;
 use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
 use testkit::s3::{Lie, Requests};
 use tests::environment::{is_soak, rounds};
+use tests::object_store::Store;
 use tests::oracle::check_kept;
 use tests::senders::{History, LoadPlan, Outcome, Senders, start_time};
 
@@ -20,7 +21,7 @@ const WAIT_AND_CLEAN_UP: &str = "wait: true, delete_after: 1s";
 const PAUSE: Duration = Duration::from_millis(20);
 
 #[track_caller]
-fn printed(output: &Output) -> String {
+pub(super) fn printed(output: &Output) -> String {
     assert!(output.status.success(), "{output:?}");
     String::from_utf8_lossy(&output.stdout).into_owned()
 }
@@ -40,7 +41,7 @@ fn wait_for_yeses(fleet: &Fleet, process: &OutriggerProcess) {
     eventually(process, "acknowledged requests", || fleet.history.acknowledged_count() >= wanted);
 }
 
-fn dir(fleet: &Fleet, machine: &str) -> String {
+pub(super) fn dir(fleet: &Fleet<impl Store>, machine: &str) -> String {
     fleet.data_dir(machine).display().to_string()
 }
 
@@ -55,7 +56,7 @@ fn send_unpublished(fleet: &Fleet, process: &OutriggerProcess) -> Senders {
 
 /// Restores a collector into the empty data directory of a machine, without waiting to see whether it runs.
 #[track_caller]
-fn adopt_into(fleet: &Fleet, name: &str, machine: &str) {
+pub(super) fn adopt_into(fleet: &Fleet<impl Store>, name: &str, machine: &str) {
     let (url, into) = (fleet.url(), dir(fleet, machine));
     let adopted = fleet.run(&["data", "adopt", name, "--force", "--bucket", &url, "--data-dir", &into]);
     printed(&adopted);
@@ -96,7 +97,7 @@ fn restart_and_clean_up(
 }
 
 /// True when the bucket has a part of the collector's logs.
-fn has_uploaded_logs(fleet: &Fleet, name: &str) -> bool {
+pub(super) fn has_uploaded_logs(fleet: &Fleet, name: &str) -> bool {
     fleet.bucket.keys(&format!("fleet/collectors/{name}/files/logs-")).iter().any(|key| key.ends_with(".parquet"))
 }
 
@@ -122,7 +123,7 @@ fn shows_trace_and_gauge(process: &mut OutriggerProcess, trace: &History) {
 }
 
 /// The number of parts of logs that have files on a machine's disk.
-fn local_parts(fleet: &Fleet, machine: &str) -> usize {
+pub(super) fn local_parts(fleet: &Fleet, machine: &str) -> usize {
     let parts = fs::read_dir(fleet.data_dir(machine).join("logs/parts")).unwrap();
     parts.filter(|part| part.as_ref().unwrap().path().join("records.parquet").exists()).count()
 }

@@ -1,11 +1,13 @@
 //! One collector evaluates rules for all, and what is saved at one holds on all.
 
 use super::answers::{gauge, post};
+use super::owner::printed;
 use super::{Fleet, ask, eventually, send_json, start};
 use crate::endings::{PATIENCE, stopped_cleanly};
 use crate::rules::webhook;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::fs;
+use std::sync::mpsc::Receiver;
 use testkit::outrigger_process::OutriggerProcess;
 
 const RULES: &str = "groups: [{ name: shop, interval: 1s, rules: [{ alert: QueueLong, expr: 'queue_length > 10' }] }]";
@@ -16,21 +18,76 @@ fn firing(process: &OutriggerProcess) -> usize {
     alerts.as_array().unwrap().iter().filter(|alert| alert["state"] == "firing").count()
 }
 
+/// Starts a collector with a webhook of its own, which shows who has sent a notification.
+fn start_with_webhook(fleet: &Fleet, name: &str) -> (OutriggerProcess, Receiver<Value>) {
+    let rules = fleet.dir.path().join(format!("rules-of-{name}.yml"));
+    fs::write(&rules, RULES).unwrap();
+    let ((hook, heard), mut plan) = (webhook(0), fleet.plan(name, ""));
+    let settings = json!({ "files": [rules], "webhooks": [format!("http://{hook}/")] });
+    plan.collector_yaml.push_str(&format!("  rules: {settings}\n"));
+    (start(&plan), heard)
+}
+
+/// The alerts that a webhook has got since the last call, such as `firing shop`.
+fn notified(webhook: &Receiver<Value>) -> Vec<String> {
+    let alerts = webhook.try_iter().flat_map(|told| told["alerts"].as_array().unwrap().clone());
+    let text = |value: &Value| value.as_str().unwrap().to_owned();
+    alerts.map(|alert| format!("{} {}", text(&alert["status"]), text(&alert["labels"]["job"]))).collect()
+}
+
+#[test]
+fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silences_and_can_be_adopted() {
+    let fleet = Fleet::new();
+    let (a, from_a) = start_with_webhook(&fleet, "a");
+    eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
+    let [(b, from_b), (c, from_c)] = ["b", "c"].map(|name| start_with_webhook(&fleet, name));
+    let matchers = json!([{ "name": "job", "value": "silenced" }]);
+    post(&b, "/api/v1/silences/add", &json!({ "matchers": matchers, "for": "1h", "reason": "known", "by": "mina" }));
+    eventually(&a, "shown the silence", || ask(&a, "/api/v1/silences")["silences"][0]["reason"] == "known");
+    let set_length = |service, length| send_json(&c, "/v1/metrics", &gauge("queue.length", service, length));
+    // The silenced alert fires no later than the other.
+    ["silenced", "early"].into_iter().for_each(|service| set_length(service, 17));
+    let mut told = Vec::new();
+    eventually(&a, "notified", || {
+        told.extend(notified(&from_a));
+        !told.is_empty()
+    });
+    eventually(&b, "shown both alerts", || firing(&b) == 2);
+    assert_eq!(told, ["firing early"]);
+
+    let adopt = || fleet.run(&["data", "adopt", "a", "--url", &format!("http://{}", b.web)]);
+    let refused = adopt();
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("a is running"), "{refused:?}");
+    fleet.send(&a, 1);
+    fleet.shows_all(&b);
+    assert!(notified(&from_a).iter().all(|told| told == "firing early"));
+    assert_eq!([notified(&from_b), notified(&from_c)].concat(), [""; 0]);
+
+    // An alert begins while no collector evaluates. The adoption waits about as long as the lease lasts.
+    a.kill().unwrap();
+    set_length("late", 17);
+    assert!(printed(&adopt()).contains("has adopted a"));
+    fleet.shows_all(&c);
+    let mut told = [Vec::new(), Vec::new()];
+    let mut has_heard = |wanted: &str| {
+        told.iter_mut().zip([&from_b, &from_c]).for_each(|(told, webhook)| told.extend(notified(webhook)));
+        told.concat().iter().any(|told| told == wanted)
+    };
+    eventually(&b, "notified of the new alert", || has_heard("firing late"));
+    set_length("late", 3);
+    eventually(&b, "notified of its end", || has_heard("resolved late"));
+    assert!(told.iter().any(Vec::is_empty), "both collectors have notified: {told:?}");
+    // As after a restart, the alert that fired before may be sent again.
+    let news: Vec<String> = told.concat().into_iter().filter(|told| told != "firing early").collect();
+    assert_eq!(news, ["firing late", "resolved late"]);
+}
+
 #[test]
 fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
     let fleet = Fleet::new();
-    let rules = fleet.dir.path().join("rules.yml");
-    fs::write(&rules, RULES).unwrap();
-    // A webhook each shows who has sent a notification.
-    let start_with_webhook = |name| {
-        let ((hook, heard), mut plan) = (webhook(0), fleet.plan(name, ""));
-        let settings = json!({ "files": [rules], "webhooks": [format!("http://{hook}/")] });
-        plan.collector_yaml.push_str(&format!("  rules: {settings}\n"));
-        (start(&plan), heard)
-    };
-    let (a, from_a) = start_with_webhook("a");
+    let (a, from_a) = start_with_webhook(&fleet, "a");
     eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
-    let ((b, from_b), reader) = (start_with_webhook("b"), fleet.start_reader("reader"));
+    let ((b, from_b), reader) = (start_with_webhook(&fleet, "b"), fleet.start_reader("reader"));
     send_json(&b, "/v1/metrics", &gauge("queue.length", "shop", 17));
     let fired = from_a.recv_timeout(PATIENCE).unwrap();
     assert_eq!(fired["status"], "firing");
