@@ -343,7 +343,7 @@ impl RulesRunner {
             while self.due[place] <= now {
                 self.due[place] += self.rules.groups()[place].interval;
             }
-            self.duty.touch(&mut self.rules);
+            self.duty.prepare(&mut self.rules, place);
             let evaluated = self.evaluator.evaluate(&mut self.rules, place, (&self.settings.tenant, tenant), stop);
             let Some((news, is_changed)) = evaluated else { break };
             if is_changed || self.alert_file.is_unsaved {

@@ -239,8 +239,9 @@ impl Api {
         tenant: &TenantName,
         selectors: Vec<String>,
         range_ms: (i64, i64),
+        hashes: Option<Vec<u128>>,
     ) -> Result<(), (ErrorClass, String)> {
-        let deleted = prometheus::delete_for_peer(&self.state, tenant, selectors, range_ms).await;
+        let deleted = prometheus::delete_for_peer(&self.state, tenant, selectors, range_ms, hashes).await;
         deleted.map_err(|error| (error.class(), error.into_parts().1))
     }
 

@@ -169,8 +169,9 @@ impl StoreWriter {
         }
         self.log.note_stored(&[], next.0);
         for route in &self.routes {
-            if let Destination::Records(store) = &route.destination {
-                store.set_replaying(false);
+            match &route.destination {
+                Destination::Records(store) => store.set_replaying(false),
+                Destination::Metrics { history, .. } => history.set_replaying(false),
             }
         }
         self.log.retries.set_replaying(false);

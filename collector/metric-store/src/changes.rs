@@ -56,6 +56,7 @@ struct Waiting {
     base: u64,
     /// Something was not recorded, and no head has begun since.
     has_gap: bool,
+    is_replaying: bool,
     /// Each head repeats them, so that a follower needs no older frames.
     descriptions: BTreeMap<TenantId, Vec<MetricDescription>>,
 }
@@ -78,7 +79,8 @@ impl Recorder {
     pub(crate) fn new(base: u64, budget: &MemoryBudget) -> Recorder {
         let charged = budget.try_reserve(0).expect("nothing always fits");
         let (frames, descriptions) = Default::default();
-        let recorder = Recorder(Mutex::new(Waiting { frames, bytes: 0, charged, base, has_gap: false, descriptions }));
+        let waiting = Waiting { frames, bytes: 0, charged, base, has_gap: false, is_replaying: false, descriptions };
+        let recorder = Recorder(Mutex::new(waiting));
         recorder.begin_head(base);
         recorder
     }
@@ -91,6 +93,14 @@ impl Recorder {
         waiting.push(&Frame::Begin { base, follows_gap }, true);
         for (tenant, descriptions) in waiting.descriptions.clone() {
             waiting.push(&Frame::Descriptions { tenant, descriptions }, true);
+        }
+    }
+
+    /// Records that a replay begins or ends.
+    pub(crate) fn set_replaying(&self, is_running: bool) {
+        let waiting = &mut *self.lock();
+        if std::mem::replace(&mut waiting.is_replaying, is_running) != is_running {
+            waiting.push(&Frame::Replay { base: waiting.base, is_running }, false);
         }
     }
 

@@ -92,7 +92,20 @@ impl MetricStore {
         between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
         watch: &dyn QuestionWatch,
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
-        self.store.check_room_to_hide(series.len())?;
+        self.delete_by_hashes(series.iter().map(stored_hash).collect(), delete, now, between_writes, watch)?;
+        Ok(series)
+    }
+
+    /// Like [`MetricStore::delete`] without a search, for series that another collector has found. The selectors are not used.
+    pub fn delete_by_hashes(
+        &self,
+        hashes: Vec<u128>,
+        delete: &SeriesDelete,
+        now: Timestamp,
+        between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
+        watch: &dyn QuestionWatch,
+    ) -> Result<(), MetricStoreError> {
+        self.store.check_room_to_hide(hashes.len())?;
         let freeze: FreezeNow<'_> = &|next, newest| self.freeze_now(next, newest);
         // A freeze fails only while an earlier head waits for its seal.
         while !between_writes(freeze) {
@@ -102,9 +115,8 @@ impl MetricStore {
         self.seal()?;
         let [time_min, time_max] =
             [delete.first_ms, delete.last_ms].map(|time_ms| Timestamp(time_ms.saturating_mul(1_000_000)));
-        let hashes = series.iter().map(stored_hash).collect();
         self.store.hide_series(DeletedSeries { tenant: delete.tenant, series: hashes, time_min, time_max, now })?;
-        Ok(series)
+        Ok(())
     }
 
     /// Makes the next merges remove a tenant's deleted samples from disk without the usual delay. False when none is left.

@@ -2,7 +2,8 @@
 //!
 //! Always true:
 //! - a sample is in a head or in a part, never in both: a head is dropped in the step that shows its parts;
-//! - when samples were not recorded or did not fit into memory, [`MetricReplica::is_complete`] is false until they are in parts.
+//! - when samples were not recorded or did not fit into memory, [`MetricReplica::is_complete`] is false until they are in parts;
+//! - a restart of the owner empties its head, and [`MetricReplica::awaits_replay`] is true until the samples are back.
 //!
 //! Start at [`MetricReplica::apply`] and [`MetricReplica::follow`].
 
@@ -34,6 +35,8 @@ struct Unsealed {
     heads: BTreeMap<u64, Arc<CopiedHead>>,
     /// Samples are missing until the manifest is sealed up to this position.
     gap_end: u64,
+    /// Like `gap_end`, for a head that the owner is replaying. The end of the replay clears it.
+    replay_end: u64,
     descriptions: BTreeMap<TenantId, Arc<[MetricDescription]>>,
     /// The deletes that the owner has not applied yet.
     requested: BTreeMap<TenantId, PartDeletes>,
@@ -101,6 +104,11 @@ impl MetricReplica {
         lock(&self.unsealed).gap_end <= self.store.sealed()
     }
 
+    /// True while it lacks samples, of any age, that the owner is reading back after a crash.
+    pub fn awaits_replay(&self) -> bool {
+        lock(&self.unsealed).replay_end > self.store.sealed()
+    }
+
     /// See [`Store::refetch_damaged`].
     pub fn refetch_damaged(&self) -> Vec<(parts::PartId, String)> {
         self.store.refetch_damaged()
@@ -138,11 +146,15 @@ impl MetricReplica {
         match frame {
             Frame::Begin { base, follows_gap } => {
                 unsealed.gap_end = if follows_gap { base } else { unsealed.gap_end.min(base) };
+                unsealed.replay_end = unsealed.replay_end.min(base);
                 unsealed.heads.retain(|other, _| *other < base);
                 if base >= sealed {
                     let head = CopiedHead { head: Arc::new(Head::new(&self.budget)), numbers: Mutex::default() };
                     unsealed.heads.insert(base, Arc::new(head));
                 }
+            }
+            Frame::Replay { base, is_running } => {
+                unsealed.replay_end = if is_running { base.saturating_add(1) } else { 0 };
             }
             Frame::Gap => unsealed.gap_end = u64::MAX,
             Frame::Descriptions { tenant, descriptions } => {

@@ -170,6 +170,13 @@ impl MetricStore {
         self.recorder.get_or_init(|| Recorder::new(self.sealed(), &self.budget));
     }
 
+    /// Tells replicas that the head lacks samples until the write-ahead log is replayed, or no longer does.
+    pub fn set_replaying(&self, is_replaying: bool) {
+        if let Some(recorder) = self.recorder.get() {
+            recorder.set_replaying(is_replaying);
+        }
+    }
+
     /// Takes about `bytes_max` of the recorded changes. Replicas need all of them, in order.
     pub fn take_changes(&self, bytes_max: usize) -> Changes {
         let none = || Changes { base: self.sealed(), is_only_own: true, ..Changes::default() };

@@ -6,6 +6,7 @@
 //! Always true:
 //! - the numbers of an inbox have no gaps from `inbox_next` on;
 //! - a process stops hiding a request only after the store that it reads has the tombstone;
+//! - a delete of series whose search keeps failing is applied by the hashes that it carries, so later requests do not wait for it;
 //! - applying a request again changes nothing, so a crash before the next state is harmless.
 //!
 //! Start at [`Inboxes::send`] and [`Inboxes::apply`].
@@ -32,14 +33,18 @@ const INBOX_INTERVAL: Duration = Duration::from_secs(1);
 const INBOX_WAIT: Duration = Duration::from_secs(8);
 /// After this many attempts an owner no longer waits for the records of a request to reach its store.
 const INBOX_APPLY_ATTEMPTS: u64 = 60;
+/// After this many failed searches an owner deletes only the series that the sender of the request has found.
+const INBOX_SEARCH_ATTEMPTS: u64 = 5;
 /// Most requests that wait for one owner. Further deletes of its data are refused.
 const INBOX_REQUESTS_MAX: usize = 1_024;
 /// The same limit for the records of those requests; the last one may exceed it.
 const INBOX_RECORDS_MAX: usize = parts::limits::HIDDEN_RECORDS_MAX;
 
-/// Deletes samples of the own collector: those of a tenant that match a selector and lie in a range of milliseconds.
-pub type DeleteSeries =
-    dyn Fn(TenantName, Vec<String>, (i64, i64)) -> BoxFuture<'static, Result<(), (ErrorClass, String)>> + Send + Sync;
+/// Deletes samples of the own collector: those of a tenant that match a selector and lie in a range of milliseconds. With
+/// hashes, it deletes the samples of those series without a search.
+pub type DeleteSeries = dyn Fn(TenantName, Vec<String>, (i64, i64), Option<Vec<u128>>) -> BoxFuture<'static, Result<(), (ErrorClass, String)>>
+    + Send
+    + Sync;
 
 /// Why a delete did not reach its owner.
 #[derive(Debug, thiserror::Error)]
@@ -229,13 +234,28 @@ impl Inboxes {
                 Deleted::Records { .. } => {
                     tokio::task::block_in_place(|| self.hide_own(request, stores, attempt >= INBOX_APPLY_ATTEMPTS))
                 }
-                Deleted::Series { selectors, range_ms, .. } => {
-                    delete_series(request.tenant.clone(), selectors.clone(), until_asked(*range_ms, request)).await
+                Deleted::Series { selectors, range_ms, hashes } => {
+                    let (tenant, range_ms) = (&request.tenant, until_asked(*range_ms, request));
+                    let delete = |hashes| delete_series(tenant.clone(), selectors.clone(), range_ms, hashes);
+                    match delete(None).await {
+                        Err((class, error)) if is_final(class) || attempt + 1 >= INBOX_SEARCH_ATTEMPTS => delete(Some(
+                            hashes.clone(),
+                        ))
+                        .await
+                        .inspect(|()| {
+                            tracing::warn!(
+                                tenant = tenant.as_str(),
+                                error,
+                                "the search of a delete has failed, so only the series that the asking collector saw \
+                                     are deleted; repeat the delete with narrower selectors if others remain"
+                            );
+                        }),
+                        searched => searched,
+                    }
                 }
             };
             let (Err((class, error)), tenant) = (result, request.tenant.as_str()) else { return };
-            // A damaged part fails a search only until it is in quarantine.
-            if !class.is_retryable() && !matches!(class, ErrorClass::Corrupt | ErrorClass::Internal) {
+            if is_final(class) {
                 return tracing::error!(tenant, error, "a delete that another collector has asked for is not applied");
             }
             if attempt % INBOX_APPLY_ATTEMPTS == INBOX_APPLY_ATTEMPTS - 1 {
@@ -307,6 +327,11 @@ impl Inboxes {
     fn known(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Inbox>> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// True when another attempt would fail too. A damaged part fails a search only until it is in quarantine.
+fn is_final(class: ErrorClass) -> bool {
+    !class.is_retryable() && !matches!(class, ErrorClass::Corrupt | ErrorClass::Internal)
 }
 
 /// An owner may apply a delete much later, and keeps the samples from after it was asked for.

@@ -168,6 +168,7 @@ impl Publisher {
             settings.local_bytes_max.into_iter().for_each(|bytes| store.limit_local_bytes(bytes));
         }
         data.metrics.record_changes();
+        data.metrics.set_replaying(data.ingest.is_replaying() && data.ingest.log().kept().end > data.metrics.sealed());
         let wake = Arc::new(Notify::new());
         let waker = wake.clone();
         let log = data.ingest.log().clone();

@@ -67,6 +67,10 @@ pub struct Group {
     pub(crate) rules: Vec<RuleState>,
     /// Its rules are in no file any more, so their answers are empty.
     pub(crate) is_removed: bool,
+    /// Says which data of other collectors its last evaluation lacked.
+    pub(crate) missing: Option<String>,
+    /// No alert ends, because of that data.
+    pub(crate) holds_alerts: bool,
     evaluated_ms: i64,
     took: Duration,
 }
@@ -141,7 +145,7 @@ pub struct RuleView {
     pub rule: Rule,
     /// Its alerts that are not over.
     pub alerts: Vec<Alert>,
-    /// Why it could not be evaluated last.
+    /// Why it could not be evaluated last, or which data it lacked.
     pub error: Option<String>,
 }
 
@@ -157,6 +161,8 @@ impl Group {
             rules: rules.into_iter().map(RuleState::new).collect(),
             external: External::default(),
             is_removed: false,
+            missing: None,
+            holds_alerts: false,
             evaluated_ms: 0,
             took: Duration::ZERO,
         }
@@ -187,6 +193,9 @@ impl Group {
                 self.check_limit(points.len())?;
                 if !self.is_removed {
                     state.resume(now_ms, self.interval);
+                }
+                if self.holds_alerts {
+                    state.history.extend_grace(now_ms + 1);
                 }
                 state.take(points, now_ms, &mut expander)
             });
@@ -260,7 +269,7 @@ impl Group {
         let rule = |state: &RuleState| RuleView {
             rule: state.rule.clone(),
             alerts: state.history.alerts.values().filter(|alert| alert.is_active()).cloned().collect(),
-            error: state.error.clone(),
+            error: state.error.clone().or_else(|| self.missing.clone()),
         };
         GroupView {
             name: self.name.clone(),

@@ -18,6 +18,7 @@ mod yaml;
 mod alert;
 mod group;
 mod link;
+mod missing;
 mod rule_set;
 mod template;
 
@@ -32,6 +33,7 @@ pub use backtest::{Archive, Backtest, PastAlert, RuleOutcome};
 pub use file::{Problem, RuleFile};
 pub use group::{Asker, Evaluated, Group, GroupView, RuleView};
 pub use limits::{SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
+pub use missing::MissingCollectors;
 pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 pub use rule_set::{ALERT_STATE_FORMAT, RuleSet};
 pub use search::{Curves, Records, Search, SearchRequest, Sequences, Table, TableCell};

@@ -31,6 +31,9 @@ pub(crate) const PARSED_BYTES_PER_BYTE: usize = 64;
 pub(crate) const STATE_BYTES_MAX: u64 = 64 << 20;
 /// Resolved alerts that a rule keeps for resending, besides those of one evaluation. The oldest are forgotten.
 pub(crate) const ENDED_ALERTS_MAX: usize = 10_000;
+/// How long missing data of one collector keeps alerts from ending. Its series stay in the answers of PromQL for 5 minutes of
+/// that; the rest is for its senders to move, or for its return.
+pub(crate) const MISSING_HOLD_MAX: Duration = Duration::from_secs(15 * 60);
 /// Characters of a rule's name in each text about a mistake of it. The rest is cut off.
 pub(crate) const QUOTED_NAME_CHARS_MAX: usize = 200;
 /// Input samples of one unit test. A test with more fails.

@@ -76,9 +76,9 @@ pub(crate) fn apply(
     let inboxes = Inboxes::new(bucket.clone(), components.logs.ingest.tenants().clone());
     let (folder, publisher, api) = (folder.clone(), components.publisher.clone(), components.api.clone());
     let stores = components.signals().map(|of| of.store.clone());
-    let delete_series: Box<DeleteSeries> = Box::new(move |tenant, selectors, range_ms| {
+    let delete_series: Box<DeleteSeries> = Box::new(move |tenant, selectors, range_ms, hashes| {
         let api = api.clone();
-        Box::pin(async move { api.delete_series_for_peer(&tenant, selectors, range_ms).await })
+        Box::pin(async move { api.delete_series_for_peer(&tenant, selectors, range_ms, hashes).await })
     });
     let work = async move {
         let Some(publisher) = publisher else { return };

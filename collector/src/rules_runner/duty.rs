@@ -6,7 +6,7 @@ use bytes::Bytes;
 use model::TimeRange;
 use parts::MissingData;
 use replication::shared::{Lease, Need, Role};
-use rules::{Alert, AlertState, RuleSet};
+use rules::{Alert, AlertState, MissingCollectors, RuleSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,6 +40,7 @@ struct Leased {
     /// Since when this process evaluates without the bucket, in milliseconds.
     cut_off_ms: Option<i64>,
     catch_up_until: Duration,
+    missing: MissingCollectors,
     is_unpublished: bool,
     publish_at: Duration,
 }
@@ -62,6 +63,7 @@ impl Duty {
             followed: None,
             cut_off_ms: None,
             catch_up_until,
+            missing: MissingCollectors::default(),
             is_unpublished: false,
             publish_at: Duration::ZERO,
         }))
@@ -70,6 +72,8 @@ impl Duty {
     /// Learns the role of this process. `has_work` is `None` while it cannot evaluate yet.
     pub(super) fn poll(&mut self, has_work: Option<bool>) -> Option<HandOver> {
         let leased = self.0.as_mut()?;
+        // Also while another collector evaluates, so that a takeover does not restart the wait.
+        leased.note_missing();
         leased.lease.set_need(leased.need(has_work));
         let (role, state) = leased.lease.poll();
         let bytes = state.filter(|state| leased.followed.as_ref() != Some(state));
@@ -110,6 +114,14 @@ impl Duty {
         }
     }
 
+    /// Like [`Duty::touch`], just before the group at `place` is evaluated. Also tells it which collectors are missing.
+    pub(super) fn prepare(&mut self, rules: &mut RuleSet, place: usize) {
+        self.touch(rules);
+        let Some(leased) = &mut self.0 else { return };
+        leased.note_missing();
+        leased.missing.prepare(&mut rules.groups()[place], leased.now_ms());
+    }
+
     /// Whether a changed state should be published.
     pub(super) fn is_publishing_due(&self) -> bool {
         let is_due = |leased: &Leased| leased.is_unpublished && leased.resources.clock.monotonic() >= leased.publish_at;
@@ -135,6 +147,16 @@ impl Duty {
 impl Leased {
     fn now_ms(&self) -> i64 {
         self.resources.clock.now().0.div_euclid(1_000_000)
+    }
+
+    fn note_missing(&mut self) {
+        let (all, now_ms) = (self.resources.missing.within(TimeRange::ALL), self.now_ms());
+        let named = all.iter().map(|missing| {
+            let whose =
+                missing.collector.as_ref().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
+            (whose, missing.since.map(|since| since.0.div_euclid(1_000_000)))
+        });
+        self.missing.update(named, now_ms);
     }
 
     fn need(&self, has_work: Option<bool>) -> Need {

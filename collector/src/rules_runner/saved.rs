@@ -174,7 +174,7 @@ impl SavedRulesRunner {
             return Some(due);
         }
         tenant.due[place] = now + tenant.rules.groups()[place].interval;
-        self.duty.touch(&mut tenant.rules);
+        self.duty.prepare(&mut tenant.rules, place);
         let (news, is_changed) = evaluator.evaluate(&mut tenant.rules, place, (name, id), stop)?;
         evaluator.book.set_saved(name, tenant.rules.views());
         let next = tenant.due.iter().copied().min();

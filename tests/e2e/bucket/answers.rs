@@ -220,6 +220,10 @@ fn a_killed_collector_is_named_as_missing_and_a_stopped_one_is_not() {
     eventually(&a, "named only the killed collector", || missing(&a) == json!(["killed"]));
     assert_eq!(count(&a, "kept"), 2);
     assert!(ask(&a, "/api/v1/query?query=up")["warnings"].to_string().contains("collector killed"));
+    let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
+    post(&a, "/api/v1/rules/saved/add", &rule);
+    let health = || ask(&a, "/api/v1/rules")["data"]["groups"][0]["rules"][0]["lastError"].to_string();
+    eventually(&a, "said that the rule lacks data", || health().contains("killed may be missing: no alert ends"));
     for list in ["services", "operations?service=shop", "traces?query.service_name=shop"] {
         let answer = ask(&a, &format!("/api/v3/{list}"));
         assert!(answer["warnings"].to_string().contains("collector killed") && answer["error"].is_null(), "{answer}");

@@ -95,6 +95,8 @@ struct Deletion {
     dry_run: bool,
     /// Another collector has sent it, so only the own series are searched.
     is_of_peer: bool,
+    /// The series that the other collector has found, to be deleted without a search.
+    found: Option<Vec<u128>>,
 }
 
 /// The series that match, and the notes for the caller.
@@ -157,7 +159,8 @@ async fn by_post(
         false => TimeRange::ALL,
     };
     let [first_ms, end_ms] = [range.start, range.end].map(|time| time.0.saturating_sub(1).div_euclid(1_000_000) + 1);
-    let deletion = Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run, is_of_peer: false };
+    let deletion =
+        Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run, is_of_peer: false, found: None };
     let ((series, notes), pending) = run(&state, &access, deletion).await?;
     let texts = |labels: &LabelSet| labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
     Ok(Json(SeriesDeleteAnswer {
@@ -181,8 +184,13 @@ async fn delete_series(
     if selectors.is_empty() {
         return Err(PrometheusError::parameter("match[]", "it is missing; send a selector such as match[]=up"));
     }
-    let deletion =
-        Deletion { selectors, range_ms: params.range(state.clock.now())?, dry_run: false, is_of_peer: false };
+    let deletion = Deletion {
+        selectors,
+        range_ms: params.range(state.clock.now())?,
+        dry_run: false,
+        is_of_peer: false,
+        found: None,
+    };
     let ((series, mut notes), pending) = run(&state, &access, deletion).await?;
     if series.is_empty() && !notes.is_empty() {
         return Err(PrometheusError::parameter("match[]", notes.join("; ")));
@@ -234,17 +242,20 @@ async fn run(state: &ApiState, access: &Access, deletion: Deletion) -> Result<(M
     Ok((matched, state.delete_at_peers(access.tenant(), deletes).await?))
 }
 
-/// Applies the delete that another collector has sent.
+/// Applies the delete that another collector has sent: to the series that it has `found`, or else to all that match.
 pub(crate) async fn delete_for_peer(
     state: &ApiState,
     tenant: &TenantName,
     selectors: Vec<String>,
     range_ms: (i64, i64),
+    found: Option<Vec<u128>>,
 ) -> Result<(), ApiError> {
     wait_for_intake(state).await?;
     let requester =
         Requester { tenant: tenant.clone(), caller: "another collector".to_owned(), peer: "bucket".to_owned() };
-    run_here(state, requester, Deletion { selectors, range_ms, dry_run: false, is_of_peer: true }).await.map(drop)
+    run_here(state, requester, Deletion { selectors, range_ms, dry_run: false, is_of_peer: true, found })
+        .await
+        .map(drop)
 }
 
 async fn wait_for_intake(state: &ApiState) -> Result<(), ApiError> {
@@ -272,7 +283,7 @@ async fn run_here(
         };
         let (series, notes) = deletion.apply(&shared, tenant, &guard.for_series(), &failed)?;
         if !is_dry_run {
-            let (tenant, series) = (name.as_str(), series.len());
+            let (tenant, series) = (name.as_str(), deletion.found.as_ref().map_or(series.len(), Vec::len));
             tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, first_ms, last_ms, series, "series deleted");
         }
         let is_sent_on = !is_dry_run && !deletion.is_of_peer && shared.peers.is_some();
@@ -298,7 +309,12 @@ impl Deletion {
         let (mut selectors, mut notes) = (Vec::new(), Vec::new());
         with_series(state, tenant, |source| {
             for matchers in promql::matchers(self.selectors.iter().map(String::as_str), watch)? {
-                let selection = source.stored_names(&SeriesSelection { matchers, first_ms, last_ms }, watch)?;
+                let written = SeriesSelection { matchers, first_ms, last_ms };
+                let selection = match source.stored_names(&written, watch) {
+                    // The selectors then only pick the newest values to drop.
+                    Err(_) if self.found.is_some() => written,
+                    stored => stored?,
+                };
                 if !self.is_of_peer {
                     for (name, histogram) in source.series.histograms_behind(&selection, watch)? {
                         notes.push(format!(
@@ -323,9 +339,12 @@ impl Deletion {
         };
         let between_writes =
             |freeze: FreezeNow<'_>| fleet.freeze(|next, newest| freeze(next, &|| without_deleted(newest)));
-        let deleted = match self.is_of_peer {
-            true => store.delete_own(&delete, now, &between_writes, watch),
-            false => store.delete(&delete, now, &between_writes, watch),
+        let deleted = match &self.found {
+            Some(hashes) => {
+                store.delete_by_hashes(hashes.clone(), &delete, now, &between_writes, watch).map(|()| BTreeSet::new())
+            }
+            None if self.is_of_peer => store.delete_own(&delete, now, &between_writes, watch),
+            None => store.delete(&delete, now, &between_writes, watch),
         };
         Ok((deleted.map_err(failed)?, notes))
     }

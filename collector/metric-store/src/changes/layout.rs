@@ -19,6 +19,8 @@ pub(crate) enum Frame<'a> {
     Samples { base: u64, tenant: TenantId, changes: &'a [u8] },
     /// Samples were not recorded, from here until a head begins.
     Gap,
+    /// The head of this base is being filled from the write-ahead log, or has been.
+    Replay { base: u64, is_running: bool },
     /// All descriptions of a tenant's metrics.
     Descriptions { tenant: TenantId, descriptions: Vec<MetricDescription> },
 }
@@ -36,6 +38,7 @@ const BEGIN: u8 = 1;
 const SAMPLES: u8 = 2;
 const GAP: u8 = 3;
 const DESCRIPTIONS: u8 = 4;
+const REPLAY: u8 = 5;
 
 const SERIES: u8 = 1;
 const FLOAT: u8 = 2;
@@ -55,6 +58,7 @@ impl Frame<'_> {
                 put_bytes(out, changes);
             }
             Frame::Gap => out.push(GAP),
+            Frame::Replay { base, is_running } => put(out, &[&[REPLAY], &base.to_le_bytes(), &[u8::from(*is_running)]]),
             Frame::Descriptions { tenant, descriptions } => {
                 put(out, &[&[DESCRIPTIONS], &tenant.0.to_le_bytes(), &length(descriptions.len())]);
                 for MetricDescription { name, kind, unit, help } in descriptions {
@@ -70,6 +74,7 @@ pub(crate) fn read_frame<'a>(input: &mut ByteReader<'a>) -> Option<Frame<'a>> {
         BEGIN => Frame::Begin { base: input.u64()?, follows_gap: input.u8()? != 0 },
         SAMPLES => Frame::Samples { base: input.u64()?, tenant: TenantId(input.u32()?), changes: bytes(input)? },
         GAP => Frame::Gap,
+        REPLAY => Frame::Replay { base: input.u64()?, is_running: input.u8()? != 0 },
         DESCRIPTIONS => {
             let tenant = TenantId(input.u32()?);
             let descriptions = list(input, usize::MAX, |input| {

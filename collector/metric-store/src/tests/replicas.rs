@@ -255,6 +255,36 @@ fn samples_that_could_not_wait_for_the_bucket_are_missing_until_they_are_in_part
 }
 
 #[test]
+fn a_replica_says_that_it_lacks_the_samples_that_its_owner_is_replaying() {
+    let (mut pair, requests) = (Pair::new(GIB), [Request::floats(0, [(1, 1_000, 1)])]);
+    write(&pair.owner, &requests[0]);
+    pair.copy_changes();
+    // The second time the end of the replay never arrives, as when it falls into a gap.
+    for is_end_recorded in [true, false] {
+        assert!(!pair.replica.awaits_replay());
+        pair.disk.cut_power(Unsynced::Lost);
+        pair.owner = open(&pair.disk).unwrap();
+        pair.owner.record_changes();
+        pair.owner.set_replaying(true);
+        pair.copy_changes();
+        check_all(&pair.reader, &[]);
+        assert!(pair.replica.awaits_replay());
+        write(&pair.owner, &requests[0]);
+        if is_end_recorded {
+            pair.owner.set_replaying(false);
+        } else {
+            seal(&pair.owner, &requests).unwrap();
+            pair.copy_changes();
+            assert!(pair.replica.awaits_replay());
+            pair.copy_manifest();
+        }
+        pair.copy_changes();
+        assert!(!pair.replica.awaits_replay());
+        check_all(&pair.reader, &requests);
+    }
+}
+
+#[test]
 fn a_replica_without_memory_says_so_until_the_samples_are_in_parts() {
     let pair = Pair::new(MIB / 256);
     let requests = [Request::floats(0, (0..300).map(|number| (number, 1_000, 1)))];

@@ -53,6 +53,8 @@ pub(super) struct Progress {
     pub(super) gap: Option<Gap>,
     /// The time from which samples are missing.
     pub(super) lacks_samples_since: Option<Timestamp>,
+    /// It is reading its unsealed samples back after a crash. They may be of any age.
+    pub(super) awaits_replay: bool,
     /// Its older parts are still being uploaded.
     pub(super) is_partial: bool,
 }
@@ -124,7 +126,8 @@ impl Progress {
         // Each lack is the time from which data is missing; `None` is before all times.
         let at_end = (is_behind || (has_ended && !is_complete)).then_some(heard_at);
         let gap = self.gap.as_ref().map(|gap| gap.since);
-        let earlier = [gap, self.lacks_samples_since.map(Some), self.is_partial.then_some(None)].into_iter().flatten();
+        let of_any_age = (self.is_partial || self.awaits_replay).then_some(None);
+        let earlier = [gap, self.lacks_samples_since.map(Some), of_any_age].into_iter().flatten();
         let is_last = self.newest.is_some_and(|heard| heard.is_last);
         let state = if is_behind {
             PeerState::Behind
@@ -141,6 +144,7 @@ impl Progress {
             self.failure.as_deref(),
             self.gap.as_ref().map(|gap| gap.reason.as_str()),
             self.lacks_samples_since.map(|_| "some recent samples are missing until they are in parts"),
+            self.awaits_replay.then_some("it is reading its recent samples back after a restart"),
             self.is_partial.then_some("its older parts are still being uploaded"),
         ];
         PeerStatus {

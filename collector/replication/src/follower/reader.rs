@@ -177,6 +177,11 @@ impl PeerReader {
             self.take_state(object.state).await?;
         }
         let Some(place) = self.place.as_mut().filter(|place| place.number == number) else { return Ok(()) };
+        // The second object of a run empties the heads of metrics, so answers must say so before it is applied.
+        if place.loaded.state.fences.last().is_some_and(|first| first + 1 == number) {
+            self.progress.awaits_replay = true;
+            follower.note(self.folder.name(), &self.progress);
+        }
         let skipped = match off_loop(&follower, || place.replica.apply(&follower, &object)).await {
             Err(FollowError::Panic) => Some(FollowError::Panic.to_string()),
             applied => applied?,
@@ -369,6 +374,7 @@ impl PeerReader {
         if let Some(place) = &self.place {
             let since = self.progress.lacks_samples_since.or(self.progress.newest.map(|heard| heard.written_at));
             self.progress.lacks_samples_since = since.filter(|_| !place.replica.metrics.is_complete());
+            self.progress.awaits_replay = place.replica.metrics.awaits_replay();
         }
         self.follower.note(self.folder.name(), &self.progress);
     }

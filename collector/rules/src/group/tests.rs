@@ -118,6 +118,32 @@ fn an_alert_that_is_to_last_goes_on_when_its_series_is_gone_for_a_moment() {
 }
 
 #[test]
+fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away() {
+    let (answers, mut written) = (Answers::default(), Written::default());
+    let (mut group, mut missing) = (down(Duration::ZERO, Duration::ZERO), crate::MissingCollectors::default());
+    let mut at = |minute: i64, away: &[(&str, Option<i64>)], points: &[(&'static str, f64)]| {
+        missing.update(away.iter().map(|(whose, since_ms)| ((*whose).to_owned(), *since_ms)), minute * MINUTE);
+        missing.prepare(&mut group, minute * MINUTE);
+        answers.points.replace(points.to_vec());
+        evaluate(&mut group, minute, &answers, &mut written);
+        let rule = group.view().rules.remove(0);
+        (rule.alerts.len(), rule.error)
+    };
+    let error = |effect| Some(format!("the rule was evaluated, but data of collector b may be missing: {effect}"));
+    let (held, given_up) = (error("no alert ends for up to 15 minutes"), error("the page Ingest says why"));
+    let (b, cart) = ([("collector b", None)], [("cart", 0.0)]);
+    assert_eq!(at(1, &[], &cart), (1, None));
+    assert_eq!(at(2, &b, &[("shop", 0.0)]), (2, held.clone()));
+    assert_eq!(at(3, &[], &cart), (1, None));
+    assert_eq!(at(4, &b, &[]), (1, held.clone()));
+    assert_eq!(at(18, &b, &[]), (1, held));
+    assert_eq!(at(19, &b, &[]), (0, given_up.clone()));
+    // One that is found to be long gone holds nothing.
+    assert_eq!(at(20, &[], &cart), (1, None));
+    assert_eq!(at(21, &[("collector b", Some(MINUTE))], &[]), (0, given_up));
+}
+
+#[test]
 fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
     let (answers, mut written) = (Answers::default(), Written::default());
     let mut group = down(Duration::ZERO, Duration::ZERO);

@@ -46,3 +46,14 @@ fn a_gap_is_dated_by_the_object_before_its_first() {
     check(&progress, 0, PeerState::Incomplete, Some(Some(WRITTEN)));
     check(&Progress { is_partial: true, ..progress }, 0, PeerState::Incomplete, Some(None));
 }
+
+#[test]
+fn a_collector_that_replays_its_samples_is_missing_for_all_times() {
+    let (name, now) = (Arc::from("b"), Duration::from_secs(100));
+    let heard =
+        Heard { written_at: Timestamp(7), read_at: now, age: Duration::ZERO, is_complete: true, is_last: false };
+    let progress = Progress { newest: Some(heard), current_at: Some(now), awaits_replay: true, ..Progress::default() };
+    let status = progress.status(&name, now);
+    assert_eq!(status.state, PeerState::Incomplete);
+    assert_eq!(status.missing, Some(Missing { collector: Some(name), since: None }));
+}

@@ -1,0 +1,38 @@
+//! How rules behave while data of other collectors is missing.
+//!
+//! Rules go on with the data that is there, so new alerts fire. No alert ends, because its series may only be out of sight. A
+//! collector may be gone for good, so each absence holds alerts for a limited time. Every rule reports the absence as its error.
+
+use crate::alert::millis;
+use crate::group::Group;
+use crate::limits::MISSING_HOLD_MAX;
+use std::collections::BTreeMap;
+
+/// The collectors whose data is missing, and since when, in milliseconds.
+#[derive(Debug, Default)]
+pub struct MissingCollectors(BTreeMap<String, i64>);
+
+impl MissingCollectors {
+    /// Notes all that is missing now: whose data, such as `collector b`, and from which time on if that is known.
+    pub fn update(&mut self, missing: impl IntoIterator<Item = (String, Option<i64>)>, now_ms: i64) {
+        let known = std::mem::take(&mut self.0);
+        for (whose, since_ms) in missing {
+            let since_ms = known.get(&whose).copied().unwrap_or(now_ms).min(since_ms.unwrap_or(now_ms));
+            self.0.insert(whose, since_ms);
+        }
+    }
+
+    /// Prepares a group for the evaluation that follows at once.
+    pub fn prepare(&self, group: &mut Group, now_ms: i64) {
+        let is_recent = |since_ms: &i64| now_ms.saturating_sub(*since_ms) < millis(MISSING_HOLD_MAX);
+        group.holds_alerts = !group.is_removed && self.0.values().any(is_recent);
+        group.missing = (!self.0.is_empty()).then(|| {
+            let whose = self.0.keys().map(String::as_str).collect::<Vec<_>>().join(" and ");
+            let effect = match group.holds_alerts {
+                true => format!("no alert ends for up to {} minutes", MISSING_HOLD_MAX.as_secs() / 60),
+                false => "the page Ingest says why".to_owned(),
+            };
+            format!("the rule was evaluated, but data of {whose} may be missing: {effect}")
+        });
+    }
+}
