@@ -69,12 +69,13 @@ fn seconds_of(
         processes.iter().map(OutriggerProcess::id).collect::<Vec<_>>()
     );
     let cpu = || processes.iter().map(|process| cpu_of(process.id())).sum::<io::Result<Duration>>();
+    // Before connecting: a collector closes connections that stay silent.
+    drop(std::hint::black_box(vec![1_u8; WARMED_BYTES]));
     let (turn, mut senders) = (AtomicUsize::new(0), Vec::new());
     for _ in 0..SENDERS {
         let connections = processes.iter().map(|process| OverHttp::connect(process.otlp_http));
         senders.push(InTurn { connections: connections.collect::<io::Result<_>>()?, turn: &turn });
     }
-    drop(std::hint::black_box(vec![1_u8; WARMED_BYTES]));
     let before = cpu()?;
     thread::scope(|scope| {
         let asker = scope.spawn(|| ask(processes, load, queries));

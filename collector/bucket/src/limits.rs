@@ -50,7 +50,7 @@ pub(crate) const DELETES_AT_ONCE: usize = 16;
 pub const BLOCK_BYTES: u64 = MIB;
 /// A file up to this size is fetched whole at its first use.
 pub(crate) const SMALL_FILE_BYTES_MAX: u64 = 4 * BLOCK_BYTES;
-/// This share of the end of a larger file is fetched at its first use: its footer, which is about a hundredth of it.
+/// This share of the end of a larger file is fetched at its first use. It holds the footer, which is usually far shorter.
 /// A longer footer takes one more call.
 pub(crate) const TAIL_SHARE: u64 = 64;
 /// The most blocks that are read ahead on each side of a missing one.
