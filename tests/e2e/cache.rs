@@ -22,7 +22,7 @@ pub(crate) use process::CacheProcess;
 use std::process::Command;
 use testkit::http_client::HttpConnection;
 use testkit::outrigger_process::NETWORK_DEADLINE;
-use tests::environment::{real_input_dir, repository};
+use tests::environment::real_input_dir;
 
 /// Checks that Valkey starts with the given arguments.
 #[track_caller]
@@ -275,27 +275,5 @@ fn a_durable_value_may_be_larger_than_an_entry_of_the_log() {
     let cache = start("{ name: kept, durable: true }, { name: once }");
     let told = cache.talk(&["strlen kept:large", "getrange kept:large -3 -1", "get kept:small", "get once:a"]);
     assert_eq!(told, ["70000003", "end", "1", ""], "a namespace that is durable no longer begins anew");
-    cache.stop();
-}
-
-#[test]
-fn every_command_of_the_page_about_the_cache_works_as_printed() {
-    let page = "docs/cache-proxy.md";
-    let commands = tests::readme::commands(&std::fs::read_to_string(repository().join(page)).unwrap());
-    assert!(commands.len() >= 5, "{commands:#?}");
-    let cache = CacheProcess::start("");
-    let url = format!("http://{}", cache.http);
-    let programs = testkit::outrigger_process::binary_path().parent().unwrap().display().to_string();
-    let path = format!("{programs}:{}", std::env::var("PATH").unwrap_or_default());
-    for command in &commands {
-        let script = command.script.replace("http://127.0.0.1:7071", &url);
-        let mut shell = Command::new("sh");
-        let output =
-            shell.args(["-eu", "-c", &script]).env("PATH", &path).env("OUTRIGGER_CACHE_URL", &url).output().unwrap();
-        let printed = String::from_utf8_lossy(&output.stdout);
-        let place = format!("{page}:{}:\n{}\nprinted:\n{printed}", command.line, command.script);
-        assert!(output.status.success(), "{place}{}", String::from_utf8_lossy(&output.stderr));
-        assert_eq!(tests::readme::first_missing(&command.printed, &printed), None, "{place}");
-    }
     cache.stop();
 }

@@ -1,29 +1,39 @@
-//! The commands of the README and of the page for senders do what they say, as printed.
+//! The commands of the README and of the documentation do what they say, as printed.
 //!
 //! They name the usual ports, so they run in a network of their own where those are free (`unshare --net`, for root);
-//! without root they run where we are, and the usual ports must be free.
+//! without root they run where we are, one page at a time, and the usual ports must be free.
 
 use crate::endings::PATIENCE;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use testkit::outrigger_process::binary_path;
 use tests::environment::{is_root, repository, require_program};
 use tests::readme::{commands, first_missing};
 
-/// A collector with default configuration, and the network it is in.
-struct Collector {
+/// Pages that the test of all pages leaves out. Each has a test of its own, except the first: `cargo xtask release prove` installs.
+const RUN_ELSEWHERE: [&str; 3] = ["docs/install.md", "docs/operations/otlp.md", "docs/traces.md"];
+
+static USUAL_PORTS: Mutex<()> = Mutex::new(());
+
+/// A process on the usual ports, and the network it is in. Dropping it sends SIGKILL.
+pub(crate) struct Collector {
     child: Child,
     has_own_network: bool,
+    _usual_ports: Option<MutexGuard<'static, ()>>,
 }
 
 impl Collector {
-    fn start(dir: &Path) -> Collector {
+    /// Starts it in `dir`, with `data` and `log` there, and waits until it is ready. `variables` are assignments of the shell.
+    pub(crate) fn start(dir: &Path, variables: &str) -> Collector {
+        require_program("curl");
         let binary = binary_path();
         assert!(binary.is_file(), "no binary at {}; build it with `cargo build --release`", binary.display());
         let has_own_network = is_root();
-        let start = format!("exec '{}' --data '{}'", binary.display(), dir.join("data").display());
+        let usual_ports = (!has_own_network).then(|| USUAL_PORTS.lock().unwrap_or_else(PoisonError::into_inner));
+        let start = format!("exec env {variables} '{}' --data '{}'", binary.display(), dir.join("data").display());
         let mut command = if has_own_network {
             require_program("ip");
             let mut command = Command::new("unshare");
@@ -37,11 +47,32 @@ impl Collector {
         let log = fs::File::create(dir.join("log")).unwrap();
         command.current_dir(dir).stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log);
         let child = command.spawn().unwrap();
-        Collector { child, has_own_network }
+        let mut collector = Collector { child, has_own_network, _usual_ports: usual_ports };
+        collector.wait_ready(dir);
+        collector
+    }
+
+    /// Runs the commands of a page of the repository in order, in `dir`, and returns the number of blocks.
+    #[track_caller]
+    pub(crate) fn run_page(&self, page: &str, dir: &Path) -> usize {
+        let commands = commands(&fs::read_to_string(repository().join(page)).expect(page));
+        for command in &commands {
+            let output = self.shell(&command.script).current_dir(dir).output().unwrap();
+            let printed = String::from_utf8_lossy(&output.stdout);
+            let complaints = String::from_utf8_lossy(&output.stderr);
+            let place = format!("{page}:{}:\n{}\nprinted:\n{printed}{complaints}", command.line, command.script);
+            assert!(output.status.success(), "{place}\nended with {}", output.status);
+            assert_eq!(first_missing(&command.printed, &printed), None, "{place}");
+            // curl and redis-cli end well even when the answer is an error.
+            let has_error = [r#"{"error":{"#, r#""isError":true"#].iter().any(|mark| printed.contains(mark))
+                || printed.lines().any(|line| line.starts_with("ERR "));
+            assert!(!has_error || !command.printed.is_empty(), "{place}");
+        }
+        commands.len()
     }
 
     /// A shell in the collector's network.
-    fn shell(&self, script: &str) -> Command {
+    pub(crate) fn shell(&self, script: &str) -> Command {
         let mut command;
         if self.has_own_network {
             command = Command::new("nsenter");
@@ -62,7 +93,7 @@ impl Collector {
 
     fn wait_ready(&mut self, dir: &Path) {
         let begun = Instant::now();
-        let probe = "curl --silent --fail --output /dev/null http://127.0.0.1:7070/readyz";
+        let probe = "for port in 7070 7071 7072; do curl --silent --fail --output /dev/null http://127.0.0.1:$port/readyz; done";
         while !self.shell(probe).status().unwrap().success() {
             let printed = fs::read_to_string(dir.join("log")).unwrap_or_default();
             assert!(self.child.try_wait().unwrap().is_none(), "the collector ended; it printed:\n{printed}");
@@ -76,27 +107,30 @@ impl Drop for Collector {
     fn drop(&mut self) {
         basics::carry_on(self.child.kill(), "the collector has ended already");
         basics::carry_on(self.child.wait(), "the collector has been waited for already");
+        // libfaketime removes its shared memory only at a clean exit.
+        for name in ["faketime_shm", "sem.faketime_sem"] {
+            let path = format!("/dev/shm/{name}_{}", self.child.id());
+            basics::carry_on(fs::remove_file(path), "most processes run without it");
+        }
     }
 }
 
 /// Runs the commands of a page in order; there must be at least `least`.
 #[track_caller]
 fn check(page: &str, least: usize) {
-    require_program("curl");
-    let text = fs::read_to_string(repository().join(page)).expect(page);
-    let commands = commands(&text);
-    assert!(commands.len() >= least, "{page} shows too few commands: {commands:#?}");
     let dir = tempfile::tempdir().unwrap();
-    let mut collector = Collector::start(dir.path());
-    collector.wait_ready(dir.path());
-    for command in &commands {
-        let output = collector.shell(&command.script).output().unwrap();
-        let printed = String::from_utf8_lossy(&output.stdout);
-        let complaints = String::from_utf8_lossy(&output.stderr);
-        let place = format!("{page}:{}:\n{}\nprinted:\n{printed}{complaints}", command.line, command.script);
-        assert!(output.status.success(), "{place}\nended with {}", output.status);
-        assert_eq!(first_missing(&command.printed, &printed), None, "{place}");
-    }
+    let block_count = Collector::start(dir.path(), "").run_page(page, &repository());
+    assert!(block_count >= least, "{page} shows only {block_count} blocks of commands");
+}
+
+/// The pages of a folder of the repository, sorted.
+pub(crate) fn pages_in(folder: &str) -> Vec<String> {
+    let paths = fs::read_dir(repository().join(folder)).unwrap().map(|entry| entry.unwrap().path());
+    let name = |path: PathBuf| format!("{folder}/{}", path.file_name().unwrap().display());
+    let mut pages: Vec<String> =
+        paths.filter(|path| path.extension().is_some_and(|end| end == "md")).map(name).collect();
+    pages.sort();
+    pages
 }
 
 #[test]
@@ -117,4 +151,18 @@ fn every_command_of_the_page_on_traces_works_as_printed() {
 #[test]
 fn every_command_of_the_korean_readme_works_as_printed() {
     check("README.ko.md", 8);
+}
+
+/// The pages share one process with the demo's data. `tests/e2e/readme/prepare.sh` makes what their examples take for granted.
+#[test]
+fn every_command_of_the_other_pages_works_as_printed() {
+    let [dir, work_dir] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    let collector = Collector::start(dir.path(), "");
+    let prepare = fs::read_to_string(repository().join("tests/e2e/readme/prepare.sh")).unwrap();
+    let output = collector.shell(&prepare).current_dir(work_dir.path()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let mut pages = [pages_in("docs"), pages_in("docs/operations")].concat();
+    pages.retain(|page| !RUN_ELSEWHERE.contains(&page.as_str()));
+    let block_count: usize = pages.iter().map(|page| collector.run_page(page, work_dir.path())).sum();
+    assert!(block_count >= 25, "the pages show only {block_count} blocks of commands");
 }
