@@ -37,6 +37,7 @@ mod page;
 mod queue;
 mod readme;
 mod real_input;
+mod released_data;
 mod retention;
 mod rules;
 mod sessions;

@@ -18,9 +18,7 @@ const DAY_NS: u128 = 86_400_000_000_000;
 
 /// Makes the clock of a process jump, by writing an offset such as `+40d` to the file `clock` beside its configuration.
 fn with_settable_clock(mut plan: ProcessPlan) -> ProcessPlan {
-    let folders = fs::read_dir("/usr/lib").unwrap().map(|folder| folder.unwrap().path());
-    let library = folders.map(|folder| folder.join("faketime/libfaketimeMT.so.1")).find(|library| library.is_file());
-    let library = library.expect("libfaketime is not installed; run `cargo xtask ready`");
+    let library = tests::environment::faketime_library();
     set_clock(&plan, "+0");
     plan.wrapper.extend([
         format!("LD_PRELOAD={}", library.display()),

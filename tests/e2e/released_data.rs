@@ -1,0 +1,154 @@
+//! The data directories of released versions, in tests/formats/data-VERSION, open and answer as they did.
+//!
+//! The process gets a clock that starts on the sample's day, so nothing in a sample ever expires.
+//! tests/formats/README.md says how the sample of a new version is made.
+
+use crate::endings::PATIENCE;
+use crate::readme::{Collector, pages_in};
+use basics::{OsDisk, StateFormat, StateLayout};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use tests::environment::{faketime_library, repository, require_program, run};
+
+const OWN_VERSION: &str = env!("CARGO_PKG_VERSION");
+const MADE_AT: &str = "2027-01-01 00:00:00";
+/// Soon enough for everything that is remembered for minutes only.
+const OPENED_AT: &str = "2027-01-01 00:02:00";
+const VERSION_FILES: [&str; 3] = ["version", "cache/version", "queue/version"];
+const VERSION_FORMAT: StateFormat =
+    StateFormat { magic: *b"OTRVERSN", version: 1, bytes_max: 256, layout: StateLayout::Single };
+
+fn folder(version: &str) -> PathBuf {
+    repository().join(format!("tests/formats/data-{version}"))
+}
+
+fn released_versions() -> Vec<String> {
+    let entries = fs::read_dir(repository().join("tests/formats")).unwrap();
+    entries.filter_map(|entry| Some(entry.unwrap().file_name().to_str()?.strip_prefix("data-")?.to_owned())).collect()
+}
+
+fn text(path: &Path) -> &str {
+    path.to_str().unwrap()
+}
+
+fn start_at(time: &str, dir: &Path) -> Collector {
+    let library = faketime_library();
+    let clock = format!("TZ=UTC FAKETIME='@{time}' FAKETIME_DONT_FAKE_MONOTONIC=1 LD_PRELOAD='{}'", library.display());
+    Collector::start(dir, &clock)
+}
+
+/// A directory with the configuration of a sample.
+fn configured(version: &str) -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let files = folder(version).join("configuration/.");
+    run("cp", &["-r", "--no-preserve=mode", text(&files), text(dir.path())]).unwrap();
+    // A token file that others may write is refused, and a checkout may have any mode.
+    run("chmod", &["-R", "go-rwx", text(dir.path())]).unwrap();
+    dir
+}
+
+fn unpacked(version: &str) -> tempfile::TempDir {
+    let dir = configured(version);
+    let archive = folder(version).join("data.tar.gz");
+    run("tar", &["--no-same-owner", "-xzf", text(&archive), "-C", text(dir.path())]).unwrap();
+    dir
+}
+
+/// Runs `make.sh` against a new process, kills that, and packs what it leaves.
+fn make_sample() {
+    let dir = configured(OWN_VERSION);
+    let process = start_at(MADE_AT, dir.path());
+    let script = fs::read_to_string(folder(OWN_VERSION).join("make.sh")).unwrap();
+    let output = process.shell(&script).current_dir(dir.path()).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    drop(process);
+    let archive = folder(OWN_VERSION).join("data.tar.gz");
+    let options = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "-czf", text(&archive)];
+    run("tar", &[&options[..], &["-C", text(dir.path()), "data", "cookie"]].concat()).unwrap();
+}
+
+fn noted_versions(dir: &Path) -> [String; 3] {
+    VERSION_FILES.map(|file| {
+        let noted = VERSION_FORMAT.read(&OsDisk, &dir.join("data").join(file)).unwrap();
+        String::from_utf8(noted.unwrap_or_else(|| panic!("{file} is missing"))).unwrap()
+    })
+}
+
+#[track_caller]
+fn check_data(dir: &Path) {
+    run(text(&binary_path()), &["data", "check", text(&dir.join("data"))]).unwrap();
+}
+
+#[test]
+fn the_data_of_every_release_opens_and_answers() {
+    require_program("redis-cli");
+    // A sample that exists is never made again.
+    let is_wanted = folder(OWN_VERSION).is_dir() && !folder(OWN_VERSION).join("data.tar.gz").exists();
+    if is_wanted && std::env::var_os("UPDATE_EXPECT").is_some() {
+        make_sample();
+    }
+    let versions = released_versions();
+    assert!(!versions.is_empty());
+    for version in versions {
+        let dir = unpacked(&version);
+        assert_eq!(noted_versions(dir.path()), [version.as_str(); 3]);
+        check_data(dir.path());
+        let process = start_at(OPENED_AT, dir.path());
+        assert!(process.run_page(&format!("tests/formats/data-{version}/answers.md"), dir.path()) > 0);
+        drop(process);
+        let log = fs::read_to_string(dir.path().join("log")).unwrap().replace(" damages=0", "");
+        for word in ["ERROR", "damage", "corrupt", "quarantin", "checksum", "cannot"] {
+            assert!(!log.contains(word), "the log says {word:?} about the data of {version}:\n{log}");
+        }
+        assert_eq!(noted_versions(dir.path()), [OWN_VERSION; 3], "no service removes the file as a left-over");
+        check_data(dir.path());
+    }
+}
+
+fn all_files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut files = BTreeMap::new();
+    for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
+        let bytes = if path.is_dir() {
+            files.append(&mut all_files(&path));
+            Vec::new()
+        } else {
+            fs::read(&path).unwrap()
+        };
+        files.insert(path, bytes);
+    }
+    files
+}
+
+#[test]
+fn data_of_a_later_version_is_refused_and_no_byte_of_it_changes() {
+    for file in VERSION_FILES {
+        let dir = unpacked("0.1.0");
+        let plan = ProcessPlan::in_dir(dir.path());
+        VERSION_FORMAT.write(&OsDisk, &plan.data_dir.join(file), &[b"99.0.0"]).unwrap();
+        let before = all_files(&plan.data_dir);
+        let mut process = OutriggerProcess::start(&plan).unwrap();
+        let status = process.wait_end(PATIENCE).unwrap_or_else(|error| panic!("{error}"));
+        let printed = process.printed();
+        assert_eq!(status.code(), Some(78), "{file}: {printed}");
+        assert!(printed.contains("written by version 99.0.0") && printed.contains("a backup"), "{file}: {printed}");
+        let is_unchanged = all_files(&plan.data_dir) == before;
+        assert!(is_unchanged, "a start that {file} refused has changed the data");
+    }
+}
+
+/// A row of the table is: a link to the page, links to samples, and a link to the test. Tidy checks that links lead somewhere.
+#[test]
+fn every_format_has_a_sample_and_a_test_that_reads_it() {
+    let table = fs::read_to_string(repository().join("tests/formats/README.md")).unwrap();
+    for page in pages_in("docs/formats") {
+        let link = format!("](../../{page})");
+        let rows = table.lines().map(|line| line.split('|').skip(1).collect::<Vec<_>>());
+        let is_listed = rows.into_iter().any(|cells| match cells[..] {
+            [format, sample, test, ..] => format.contains(&link) && sample.contains("](") && test.contains(".rs)"),
+            _ => false,
+        });
+        assert!(is_listed, "{page} has no sample: add one with a test, and a row in tests/formats/README.md");
+    }
+}
