@@ -1,0 +1,4 @@
+//! Tests of the program as a whole, against its documentation and earlier releases.
+
+mod documented_commands;
+mod promised_names;

@@ -1,0 +1,65 @@
+//! Tests that each `outrigger` command in an `sh` block of the documentation parses, including blocks that no test can run.
+
+use crate::command_line::CommandLine;
+use clap::Parser;
+use std::fs;
+use std::path::Path;
+
+const FOLDERS: [&str; 4] = [".", "docs", "docs/operations", "kubernetes"];
+
+/// Splits a script into the words of its commands. It knows quotes, comments, continued lines and redirections, and expands nothing.
+fn shell_commands(script: &str) -> Vec<Vec<String>> {
+    let mut commands = Vec::new();
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let script = script.replace("\\\n", " ") + "\n";
+    let mut letters = script.chars().peekable();
+    while let Some(letter) = letters.next() {
+        match letter {
+            '\'' | '"' => word.get_or_insert_default().extend(letters.by_ref().take_while(|next| *next != letter)),
+            '#' if word.is_none() => while letters.next_if(|next| *next != '\n').is_some() {},
+            ' ' => words.extend(word.take()),
+            '\n' | '|' | '&' | ';' | '>' | '<' => {
+                words.extend(word.take());
+                commands.push(std::mem::take(&mut words));
+            }
+            _ => word.get_or_insert_default().push(letter),
+        }
+    }
+    commands.retain(|words| !words.is_empty());
+    commands
+}
+
+fn scripts(page: &str) -> impl Iterator<Item = &str> {
+    let blocks = page.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'));
+    blocks.filter(|(mark, _)| matches!(*mark, "sh" | "sh norun")).map(|(_, script)| script)
+}
+
+#[test]
+fn every_command_line_of_the_documentation_parses() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let paths = FOLDERS.iter().flat_map(|folder| fs::read_dir(root.join(folder)).unwrap());
+    let pages = paths.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_some_and(|end| end == "md"));
+    let mut parsed_count = 0;
+    let mut mistakes = Vec::new();
+    for page in pages {
+        for words in scripts(&fs::read_to_string(&page).unwrap()).flat_map(shell_commands) {
+            let words: Vec<&String> = words.iter().skip_while(|word| word.contains('=') || *word == "sudo").collect();
+            if words.first().is_none_or(|program| *program != "outrigger") {
+                continue;
+            }
+            match CommandLine::try_parse_from(&words) {
+                Err(error) if error.use_stderr() => mistakes.push(format!("{}: {words:?}\n{error}", page.display())),
+                Ok(_) | Err(_) => parsed_count += 1,
+            }
+        }
+    }
+    assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+    assert!(parsed_count >= 80, "only {parsed_count} command lines were found");
+}
+
+#[test]
+fn a_script_is_split_as_a_shell_would() {
+    let commands = shell_commands("a 'b | c' \\\n  d=\"e f\" > g  # it's h\ni '' | j");
+    assert_eq!(commands, [&["a", "b | c", "d=e f"][..], &["g"], &["i", ""], &["j"]]);
+}
