@@ -197,9 +197,10 @@ impl Machines {
     /// A failure shows the last objection, and what the collectors printed besides their seals.
     #[track_caller]
     fn wait_for<E: std::fmt::Display>(&self, awaited: &str, mut look: impl FnMut() -> Result<(), E>) {
-        let begun = Instant::now();
+        let (begun, mut is_last) = (Instant::now(), false);
         while let Err(objection) = look() {
-            if begun.elapsed() > PATIENCE {
+            // The last look begins after the deadline: in a soak, one look can take longer than all the patience.
+            if std::mem::replace(&mut is_last, begun.elapsed() > PATIENCE) {
                 for (name, collector) in NAMES.iter().zip(&self.collectors) {
                     let printed = collector.as_ref().map(OutriggerProcess::printed).unwrap_or_default();
                     let lines = printed.lines().filter(|line| !line.contains("written to parts"));
