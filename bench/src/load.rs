@@ -23,6 +23,8 @@ const DISTINCT_BODIES: u64 = 32;
 const UNKNOWN_FIELD: u8 = 15 << 3 | 1;
 /// Pause before an open loop's first request, for the senders to be ready.
 const HEAD_START: Duration = Duration::from_millis(50);
+/// Connections that one request may use.
+const RECONNECTS_MAX: u32 = 10;
 
 /// Requests ready to be sent.
 pub struct Bodies {
@@ -71,6 +73,7 @@ pub trait Target: Send {
 /// A collector, over one connection.
 pub struct OverHttp {
     connection: HttpConnection,
+    address: SocketAddr,
     path: &'static str,
 }
 
@@ -82,12 +85,22 @@ impl OverHttp {
 
     /// Connects for requests to `path`.
     pub fn to(address: SocketAddr, path: &'static str) -> io::Result<OverHttp> {
-        Ok(OverHttp { connection: HttpConnection::connect(address, NETWORK_DEADLINE)?, path })
+        Ok(OverHttp { connection: HttpConnection::connect(address, NETWORK_DEADLINE)?, address, path })
     }
 
-    /// Like [`Target::send`], but repeats a request that is refused for now.
+    /// Like [`Target::send`], but repeats a request that is refused for now, or whose connection the collector has closed.
     pub fn send_until_taken(&mut self, body: &Bytes) -> io::Result<()> {
-        crate::day::send(&mut self.connection, self.path, body).map(drop)
+        use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
+        for _ in 0..RECONNECTS_MAX {
+            match crate::day::send(&mut self.connection, self.path, body) {
+                Err(error) if matches!(error.kind(), BrokenPipe | ConnectionReset | UnexpectedEof) => {
+                    eprintln!("bench: connecting to {} again: {error}", self.address);
+                    *self = OverHttp::to(self.address, self.path)?;
+                }
+                outcome => return outcome.map(drop),
+            }
+        }
+        Err(io::Error::other(format!("{} closes every connection", self.address)))
     }
 }
 
