@@ -136,11 +136,9 @@ impl IndexTest {
         self.characters
     }
 
-    /// False if no message of a row group matches, as far as is known without reading shapes.
-    pub(crate) fn may_be_in_messages(&self, group: &StoredGroup) -> bool {
-        group.has_other_messages()
-            || self.in_variables_only().all(|(_, needle)| may_be_in_variables(needle, group))
-            || self.may_be_in_unshaped(group)
+    /// False if no message of a row group matches. Reads only the index, so the rows of a part in a bucket stay there.
+    pub(crate) fn may_be_in_messages(&self, group: &StoredGroup, guard: &QueryGuard) -> bool {
+        group.has_other_messages() || !self.in_group(group, None, guard).is_out
     }
 
     /// False when no string among the attributes of a row group matches.

@@ -86,8 +86,8 @@ impl Question {
     }
 
     /// False when no record of a row group matches, as far as its index can tell.
-    pub fn may_match(&self, group: &StoredGroup) -> bool {
-        self.root.may_match(group)
+    pub fn may_match(&self, group: &StoredGroup, guard: &QueryGuard) -> bool {
+        self.root.may_match(group, guard)
     }
 
     /// Words that occur somewhere in every matching record. None if that is not obvious.
@@ -132,14 +132,14 @@ impl Node {
 }
 
 impl Node {
-    fn may_match(&self, group: &StoredGroup) -> bool {
+    fn may_match(&self, group: &StoredGroup, guard: &QueryGuard) -> bool {
         match self {
             // No index can rule out a negation.
             Node::All | Node::Not(_) => true,
             Node::Nothing => false,
-            Node::And(parts) => parts.iter().all(|part| part.may_match(group)),
-            Node::Or(parts) => parts.iter().any(|part| part.may_match(group)),
-            Node::Condition(condition) => condition.may_match(group),
+            Node::And(parts) => parts.iter().all(|part| part.may_match(group, guard)),
+            Node::Or(parts) => parts.iter().any(|part| part.may_match(group, guard)),
+            Node::Condition(condition) => condition.may_match(group, guard),
         }
     }
 
@@ -168,17 +168,17 @@ impl Node {
 }
 
 impl Condition {
-    fn may_match(&self, group: &StoredGroup) -> bool {
+    fn may_match(&self, group: &StoredGroup, guard: &QueryGuard) -> bool {
         let in_values = |keys: &[u64]| group.may_hold_value_words(keys).unwrap_or(true);
         match self {
             // Numbers are no words of the index.
             Condition::Anywhere(test) if test.number().is_some() => true,
             Condition::Anywhere(test) => match test.index() {
-                Some(index) => index.may_be_in_messages(group) || index.may_be_in_values(group),
+                Some(index) => index.may_be_in_messages(group, guard) || index.may_be_in_values(group),
                 None => true,
             },
             Condition::Text(Field::Body | Field::Record(RecordField::Name), test) => {
-                test.index().is_none_or(|index| index.may_be_in_messages(group))
+                test.index().is_none_or(|index| index.may_be_in_messages(group, guard))
             }
             Condition::Text(field, test) if is_id(field) => test.index().is_none_or(|index| index.may_be_in_ids(group)),
             Condition::Equals(field, test) if is_id(field) => in_values(test.keys()),

@@ -119,18 +119,16 @@ async fn an_explanation_says_what_was_passed_over_and_what_was_read() {
     assert_eq!((&explain["parts"]["all"], &explain["batches_in_memory"]), (&json!(2), &json!(0)), "{explain}");
     assert!(explain["bytes_read"]["records"].as_u64().unwrap() > 0, "{explain}");
     assert!(explain["bytes_read"]["index"].as_u64().unwrap() > 0, "{explain}");
-    assert_eq!(explain["row_groups"]["read"], 2);
+    assert_eq!(explain["row_groups"]["read"], 1, "only one part has the word");
     // A word with a digit stands in no shape: the words of the parts tell that nothing has it.
     let answer = get(&collector, &explained("trace77xyz")).await;
     let explain = &answer["explain"];
     let skipped = explain["row_groups"]["skipped_by_words"].as_u64().unwrap();
     assert_eq!((skipped, &explain["row_groups"]["read"]), (2, &json!(0)), "{explain}");
-    // A word that stands in no shape of a part needs none of its texts.
+    // Nor is a row group opened for a word that stands in none of its part's shapes.
     let answer = get(&collector, &explained("unheard")).await;
-    assert_eq!(
-        answer["explain"]["row_groups"]["read"], answer["explain"]["row_groups"]["read_without_texts"],
-        "{answer}"
-    );
+    let groups = &answer["explain"]["row_groups"];
+    assert_eq!((&groups["skipped_by_words"], &groups["read"]), (&json!(2), &json!(0)), "{answer}");
     // A time before all of them.
     let answer = get(&collector, "search?start=0&end=1000000000&explain=true").await;
     assert_eq!(answer["explain"]["parts"]["skipped_by_time"], 2);

@@ -239,7 +239,7 @@ impl<'s> ReadPlan<'s> {
                 return Ok(None);
             }
             let is_in_vain = unread.is_closed
-                && self.sources.group(unread.source).is_some_and(|group| !self.question.may_match(group));
+                && self.sources.group(unread.source).is_some_and(|group| !self.question.may_match(group, guard));
             if is_in_vain {
                 guard.spend(WORK_PER_GROUP)?;
                 self.sources.note_in_vain();
