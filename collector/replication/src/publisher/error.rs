@@ -84,7 +84,7 @@ pub enum PublishError {
         /// Its name.
         name: String,
         /// The first such object.
-        source: ReadError,
+        source: Box<ReadError>,
     },
     /// The adopter would expire data that the collector keeps.
     #[error(

@@ -77,7 +77,7 @@ fn objects<'a>(adoption: &Adoption<'a>, end: &LogEnd) -> impl Stream<Item = Resu
 fn refusal(adoption: &Adoption<'_>, error: ReadError) -> PublishError {
     match error {
         ReadError::Format { .. } | ReadError::Missing { .. } => {
-            PublishError::Unreadable { name: adoption.folder.name().to_string(), source: error }
+            PublishError::Unreadable { name: adoption.folder.name().to_string(), source: Box::new(error) }
         }
         other => other.into(),
     }
