@@ -20,6 +20,9 @@ use std::time::Duration;
 const CACHE_DIR: &str = "bucket-cache";
 /// The start waits this long for the check of the store.
 const PROBE_WAIT_MAX: Duration = Duration::from_secs(4);
+/// A wrong endpoint looks like a store that is away.
+const ENDPOINT_ADVICE: &str =
+    "if the store runs, check the scheme, host and port in collector.bucket.endpoint or AWS_ENDPOINT_URL";
 /// The pause between two checks of a store that is away.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -55,8 +58,10 @@ impl OpenBucket {
         match probed {
             Ok(Ok(())) => open.is_probed = true,
             Ok(Err(error)) if !error.class().is_retryable() => return Err(error.into()),
-            Ok(Err(error)) => tracing::warn!(error = error_chain(&error), "the bucket is away; starting without it"),
-            Err(_) => tracing::warn!(url = %open.bucket.url(), "the bucket is slow or away; starting without it"),
+            Ok(Err(error)) => {
+                tracing::warn!(error = error_chain(&error), advice = ENDPOINT_ADVICE, "the bucket is away")
+            }
+            Err(_) => tracing::warn!(url = %open.bucket.url(), advice = ENDPOINT_ADVICE, "the bucket is slow or away"),
         }
         Ok(open)
     }
@@ -80,7 +85,13 @@ impl OpenBucket {
     async fn probe(&self) -> Result<(), BucketError> {
         match self.used {
             BucketUse::ReadWrite => self.bucket.probe().await,
-            BucketUse::ReadOnly => self.bucket.probe_reading().await,
+            BucketUse::ReadOnly => {
+                self.bucket.probe_reading().await?;
+                if self.bucket.folders(&replication::keys::collectors()).await.is_ok_and(|names| names.is_empty()) {
+                    tracing::warn!(url = %self.bucket.url(), "no collector has published to this URL yet; check its prefix");
+                }
+                Ok(())
+            }
         }
     }
 }

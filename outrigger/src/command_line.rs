@@ -118,7 +118,7 @@ pub(crate) enum Command {
     Doctor(DoctorArgs),
     /// Check a configuration or rule files, run unit tests for rules, or show when alerts would have fired (--since)
     Check(CheckArgs),
-    /// Maintain the data directory: check, backup, rebuild-index
+    /// Maintain the data directory: check, backup, rebuild-index, adopt, fetch
     #[command(subcommand)]
     Data(DataCommand),
     /// Print the configuration keys or their schema

@@ -29,7 +29,7 @@ fn text(value: &Value) -> String {
 fn of_rules(data: &Value) -> Vec<Finding> {
     let rules = || list(data, "groups").iter().flat_map(|group| list(group, "rules"));
     let failing: Vec<&Value> = rules().filter(|rule| rule["health"] == "err").collect();
-    let advice = "`outrigger check` finds mistakes in rule files; /api/v1/rules lists all errors";
+    let advice = "/api/v1/rules lists all errors; if a rule file is at fault, `outrigger check` finds the mistake";
     let finding = |rule: &&Value| {
         Finding::bad(format!("the rule {} fails: {}", text(&rule["name"]), text(&rule["lastError"])), advice)
     };

@@ -131,6 +131,9 @@ pub(super) fn local_parts(fleet: &Fleet, machine: &str) -> usize {
 #[test]
 fn a_read_only_process_answers_from_the_bucket_alone_and_changes_nothing() {
     let fleet = Fleet::new();
+    let early = fleet.start_reader("early");
+    eventually(&early, "a warning of the empty bucket", || early.printed().contains("no collector has published"));
+    assert_eq!(early.terminate(PATIENCE).unwrap().code(), Some(0));
     let owner = fleet.start("a", "");
     fleet.send(&owner, 3);
     let trace = send_trace_and_gauge(&owner);

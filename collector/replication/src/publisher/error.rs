@@ -60,7 +60,7 @@ pub enum PublishError {
     /// The collector to adopt still publishes.
     #[error(
         "{name} is running and publishes to the bucket; give each collector its own collector.bucket.name, or stop {name} \
-         first; `outrigger data adopt {name} --force` stops it, and loses what it has not published"
+         first; `outrigger data adopt` with --force stops it, and loses what it has not published"
     )]
     Alive {
         /// Its name.
@@ -68,8 +68,7 @@ pub enum PublishError {
     },
     /// The collector to adopt has not uploaded all its parts.
     #[error(
-        "{name} has not uploaded all its older parts yet; let it finish, or accept their loss with \
-         `outrigger data adopt {name} --force`"
+        "{name} has not uploaded all its older parts yet; let it finish, or accept their loss by adopting it with --force"
     )]
     Partial {
         /// Its name.
@@ -77,8 +76,8 @@ pub enum PublishError {
     },
     /// A log object of the collector to adopt is damaged or missing.
     #[error(
-        "some recent data of {name} cannot be read in the bucket; start {name} on its own disk, or accept that loss with \
-         `outrigger data adopt {name} --force`"
+        "some recent data of {name} cannot be read in the bucket; start {name} on its own disk, or accept that loss by \
+         adopting it with --force"
     )]
     Unreadable {
         /// Its name.
@@ -89,7 +88,7 @@ pub enum PublishError {
     /// The adopter would expire data that the collector keeps.
     #[error(
         "this collector keeps {signal} for a shorter time than {name}, or fewer bytes of them, and would delete some early; give \
-         it the same retention, or accept that with `outrigger data adopt {name} --force`"
+         it the same retention, or accept that by repeating the command with --force"
     )]
     ShorterRetention {
         /// The name of the collector to adopt.
