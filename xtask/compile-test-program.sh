@@ -11,5 +11,7 @@ esac
 case $CARGO_CRATE_NAME in
     # Their tests compute a lot: thousands of random cases, a crash at every write, or load.
     wal | text_index | parts | metric_store | evaluate | e2e) exec "$@" ;;
+    # Its tests prove that limits on depth fit the stack, and unoptimised frames are far larger.
+    cache_scripts) exec "$@" ;;
 esac
 exec "$@" -C opt-level=0 -C debug-assertions=off -C overflow-checks=on
