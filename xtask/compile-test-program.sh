@@ -10,7 +10,7 @@ case " $* " in
 esac
 case $CARGO_CRATE_NAME in
     # Their tests compute a lot: thousands of random cases, a crash at every write, or load.
-    wal | text_index | parts | metric_store | evaluate | e2e) exec "$@" ;;
+    wal | text_index | wire | parts | metric_store | evaluate | e2e) exec "$@" ;;
     # Its tests prove that limits on depth fit the stack, and unoptimised frames are far larger.
     cache_scripts) exec "$@" ;;
 esac
