@@ -8,7 +8,8 @@
 //! - nothing waits for a person: programs are started without stdin;
 //! - the release profile and the whole workspace are built once. Each stage names the whole workspace, since cargo
 //!   unites the features of outside crates over what it is asked to build; the last stage proves that a user's
-//!   `cargo run --release` then compiles no outside crate again.
+//!   `cargo run --release` then compiles no outside crate again;
+//! - the binary and the libraries are those that a user builds. Only test programs may be compiled without optimisation.
 //!
 //! Start at [`STAGES`].
 
