@@ -2,9 +2,11 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
+from pathlib import Path
 
 import steps
 from isolation import DEADLINE_SECONDS, require, run, wait_until
@@ -12,6 +14,7 @@ from roots import ENVIRONMENT
 
 ORDINARY_USER = (1000, 1000)
 CONFIGURATION = "/etc/outrigger/outrigger.yaml"
+REPOSITORY = Path(__file__).parents[2]
 
 
 class Installation:
@@ -25,6 +28,19 @@ class Installation:
     def download(self, file):
         shutil.copy(file, self.root.path / "tmp")
         return f"/tmp/{file.name}"
+
+    def run_documented(self, release, page, beginning):
+        """Runs the block of a page that begins so, as root beside the downloads. The start is left to `start`."""
+        blocks = re.findall(rf"^```sh norun\n({beginning}.*?)\n```", (REPOSITORY / page).read_text(), re.MULTILINE | re.DOTALL)
+        require(len(blocks) == 1, f"{page} must have one block that begins with `{beginning}`")
+        script = re.sub(r"( && |\n)outrigger$", "", blocks[0]).replace("sudo ", "")
+        script = script.replace("x86_64", release.processor).replace("amd64", release.architecture)
+        self.root.as_root("sh", "-ec", f"cd /tmp\n{script}")
+
+    def download_and_check(self, release, file):
+        self.download(file)
+        self.download(release.checksums)
+        self.run_documented(release, "docs/install.md", "sha256sum")
 
     def start(self):
         log = self.root.path / "run/outrigger.log"
@@ -68,7 +84,8 @@ class Archive(Installation):
 
     def install(self, release):
         self.make_data_folder()
-        self.upgrade(release)
+        self.download_and_check(release, release.archive)
+        self.run_documented(release, "README.md", "tar")
 
     def upgrade(self, release):
         self.root.as_root("tar", "-xf", self.download(release.archive), "-C", "/tmp")
@@ -124,7 +141,8 @@ class Package(Installation):
     ]
 
     def install(self, release):
-        self.root.as_root("dpkg", "--install", self.download(release.package))
+        self.download_and_check(release, release.package)
+        self.run_documented(release, "docs/install.md", "sudo dpkg")
         require(self.root.as_root("dpkg", "--verify", "outrigger") == "", "the package's checksums are wrong")
         self.user = tuple(int(self.root.as_root("id", option, "outrigger")) for option in ["-u", "-g"])
         self.root.keep_writable(self.data)

@@ -18,6 +18,8 @@ import steps
 from isolation import require, run
 
 DEBIAN_NAMES = {"x86_64": "amd64", "aarch64": "arm64"}
+# What qemu emulates for a foreign architecture. By default it has every extension, which would hide a need for one.
+OLDEST_PROCESSORS = {"x86_64": "qemu64", "aarch64": "cortex-a53"}
 
 
 class Release:
@@ -28,7 +30,8 @@ class Release:
         archives = list(folder.glob(f"outrigger-*-linux-{architecture}.tar.xz"))
         require(len(archives) == 1, f"{folder} must hold one archive for {architecture}")
         self.archive, self.version = archives[0], archives[0].name.split("-")[1]
-        self.architecture = DEBIAN_NAMES[architecture]
+        self.processor, self.architecture = architecture, DEBIAN_NAMES[architecture]
+        self.checksums = folder / "SHA256SUMS"
         self.package = folder / f"outrigger_{self.version}_{self.architecture}.deb"
         self.image = folder / f"outrigger-{self.version}.oci.tar"
 
@@ -124,6 +127,7 @@ def main():
     missing = [program for program in ["debootstrap", "skopeo", "umoci", "ip"] if not shutil.which(program)]
     require(not missing, f"{missing} not found; as root: apt-get install debootstrap skopeo umoci iproute2 qemu-user-static")
     isolation.enter(options.arch)
+    roots.ENVIRONMENT["QEMU_CPU"] = OLDEST_PROCESSORS[options.arch]
 
     places = options.only or list(PLACES)
     if options.arch != os.uname().machine and "systemd" in places:

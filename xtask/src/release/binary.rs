@@ -18,6 +18,8 @@ const GLIBC_LIBRARIES: &[&str] =
     &["libc.so.6", "libm.so.6", "libpthread.so.0", "libdl.so.2", "librt.so.1", "libutil.so.1"];
 /// Variables that start like this reach the build. Others, such as RUSTFLAGS or CFLAGS, could change its result.
 const KEPT_VARIABLES: &[&str] = &["HOME", "TMPDIR", "RUSTUP_HOME", "CARGO_BUILD_JOBS", "CARGO_TERM_"];
+/// Makes the order of Lua's objects independent of the file system.
+pub(super) const ZIG_WRAPPER: &str = "packaging/zig.sh";
 /// Each shell with the usual name of its completion file.
 pub(super) const COMPLETIONS: [(&str, &str); 3] =
     [("bash", "outrigger.bash"), ("zsh", "_outrigger"), ("fish", "outrigger.fish")];
@@ -62,7 +64,8 @@ pub(super) fn build(release: &Release<'_>, architecture: &Architecture) -> Resul
     build.env("CARGO_ENCODED_RUSTFLAGS", rust_flags.join("\x1f"));
     build.env("TARGET_CFLAGS", c_flags.join(" ")).env("CC_SHELL_ESCAPED_FLAGS", "1");
     // Without a Python, cargo-zigbuild cannot prefer another Zig that is installed as a module.
-    build.env("CARGO_ZIGBUILD_PYTHON_PATH", "false").env("CARGO_ZIGBUILD_ZIG_PATH", zig.join("ziglang/zig"));
+    build.env("CARGO_ZIGBUILD_PYTHON_PATH", "false").env("OUTRIGGER_ZIG", zig.join("ziglang/zig"));
+    build.env("CARGO_ZIGBUILD_ZIG_PATH", crate::repository().join(ZIG_WRAPPER));
     build.envs(
         ["CARGO_ZIGBUILD_CACHE_DIR", "ZIG_GLOBAL_CACHE_DIR", "ZIG_LOCAL_CACHE_DIR"].map(|name| (name, &zig_cache)),
     );
