@@ -25,6 +25,7 @@ mod expiry;
 mod machines;
 mod operations;
 mod owner;
+mod released;
 mod requests;
 mod rules;
 

@@ -13,6 +13,9 @@ use testkit::outrigger_process::binary_path;
 use tests::environment::{is_root, repository, require_program};
 use tests::readme::{commands, first_missing};
 
+mod machines;
+mod scenarios;
+
 /// Pages that the test of all pages leaves out. Each has a test of its own, except the first: `cargo xtask release prove` installs.
 const RUN_ELSEWHERE: [&str; 3] = ["docs/install.md", "docs/operations/otlp.md", "docs/traces.md"];
 

@@ -121,7 +121,8 @@ fn new_namespace() -> File {
     namespace.expect("unshare makes a network namespace")
 }
 
-fn address_of(machine: usize) -> String {
+/// The address of a machine.
+pub fn address_of(machine: usize) -> String {
     format!("192.0.2.{}", machine + 10)
 }
 

@@ -2,7 +2,9 @@
 //!
 //! The convention: a fenced block marked `sh` is run; one that starts with `cargo` is not (the two commands by which
 //! people build and test). A fenced block marked `text` right below shows what is printed: each of its lines must appear,
-//! in order; `…` stands for anything within a line. Blocks marked otherwise are only shown.
+//! in order; `…` stands for anything within a line. A block marked `sh scenario` has one command a line,
+//! and needs more than one running collector: Ctrl-C, other machines, or a configuration. tests/e2e/readme/scenarios.rs
+//! runs those. Blocks marked otherwise are only shown.
 //!
 //! Start at [`commands`].
 
@@ -40,6 +42,11 @@ pub fn commands(readme: &str) -> Vec<Command> {
         }
     }
     commands
+}
+
+/// The texts of all blocks with this mark.
+pub fn blocks_marked(page: &str, mark: &str) -> Vec<String> {
+    fenced_blocks(page).into_iter().filter(|block| block.mark == mark).map(|block| block.text).collect()
 }
 
 /// The first line of `wanted` that is not printed where it should be.

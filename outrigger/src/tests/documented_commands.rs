@@ -32,7 +32,7 @@ fn shell_commands(script: &str) -> Vec<Vec<String>> {
 
 fn scripts(page: &str) -> impl Iterator<Item = &str> {
     let blocks = page.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'));
-    blocks.filter(|(mark, _)| matches!(*mark, "sh" | "sh norun")).map(|(_, script)| script)
+    blocks.filter(|(mark, _)| matches!(*mark, "sh" | "sh scenario" | "sh norun")).map(|(_, script)| script)
 }
 
 #[test]
