@@ -1,6 +1,6 @@
 # An image from source: the binary of `cargo build --profile dist` on a small Debian, run by an unprivileged user.
-# docker-compose.yml builds it, and its health checks use this image's bash. `cargo xtask release` makes the image of a version,
-# which has the same user, paths and ports but no shell.
+# docker-compose.yml builds it. `cargo xtask release` makes the image of a version, which has the same user, paths and ports but
+# no shell.
 # This file is linted and has not been built by the tests, which run without Docker.
 FROM rust:1.95-bookworm AS build
 WORKDIR /source

@@ -1,11 +1,16 @@
 # Collector, cache-proxy and queue-bridge, each in a container, Valkey behind the cache-proxy, RabbitMQ behind the queue-bridge, and
-# Grafana with boards for all of them and for the fleet. Everything they need is in this repository and in two files that one command
+# Grafana with boards for all of them and for the fleet. Everything they need is in this folder and in two files that one command
 # makes: a token, and its hash.
 #
-#     cargo build --release && mkdir secrets
-#     target/release/outrigger token new fleet --scope ingest,query,alerts,admin,cache,queue --tenant default,_self \
+#     mkdir secrets
+#     outrigger token new fleet --scope ingest,query,alerts,admin,cache,queue --tenant default,_self \
 #       > secrets/fleet.token 2> secrets/tokens.yaml
 #     docker compose up --build
+#
+# That builds the image from source. With the image of a release, run these instead of the last line:
+#
+#     skopeo copy oci-archive:outrigger-0.1.0.oci.tar docker-daemon:outrigger:latest
+#     docker compose up --no-build
 #
 # The page is at http://127.0.0.1:7070 and asks for the token once. Grafana is at http://127.0.0.1:3000, and its boards are in the
 # folder Outrigger. Senders present the token:
@@ -38,14 +43,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     healthcheck:
-      test:
-        - CMD
-        - bash
-        - -c
-        - >-
-          exec 3<>/dev/tcp/127.0.0.1/7070
-          && printf 'GET /readyz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n' >&3
-          && read -r answer <&3 && [[ "$$answer" == *' 200 '* ]]
+      test: [CMD, outrigger, ready, --url, "http://127.0.0.1:7070"]
       interval: 10s
       timeout: 5s
       start_period: 30s
@@ -71,14 +69,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     healthcheck:
-      test:
-        - CMD
-        - bash
-        - -c
-        - >-
-          exec 3<>/dev/tcp/127.0.0.1/7071
-          && printf 'GET /readyz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n' >&3
-          && read -r answer <&3 && [[ "$$answer" == *' 200 '* ]]
+      test: [CMD, outrigger, ready, --url, "http://127.0.0.1:7071"]
       interval: 10s
       timeout: 5s
       start_period: 30s
@@ -120,14 +111,7 @@ services:
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
     healthcheck:
-      test:
-        - CMD
-        - bash
-        - -c
-        - >-
-          exec 3<>/dev/tcp/127.0.0.1/7072
-          && printf 'GET /readyz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n' >&3
-          && read -r answer <&3 && [[ "$$answer" == *' 200 '* ]]
+      test: [CMD, outrigger, ready, --url, "http://127.0.0.1:7072"]
       interval: 10s
       timeout: 5s
       start_period: 30s

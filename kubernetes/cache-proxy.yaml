@@ -31,6 +31,11 @@ spec:
           ports:
             - { name: redis, containerPort: 6380 }
             - { name: http, containerPort: 7071 }
+          # A start replays the write-ahead log, or restores from a bucket, before it answers. It may take an hour.
+          startupProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 2
+            failureThreshold: 1800
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5

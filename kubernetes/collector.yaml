@@ -30,6 +30,11 @@ spec:
             - { name: otlp-grpc, containerPort: 4317 }
             - { name: otlp-http, containerPort: 4318 }
             - { name: web, containerPort: 7070 }
+          # A start replays the write-ahead log, or restores from a bucket, before it answers. It may take an hour.
+          startupProbe:
+            httpGet: { path: /healthz, port: web }
+            periodSeconds: 2
+            failureThreshold: 1800
           readinessProbe:
             httpGet: { path: /readyz, port: web }
             periodSeconds: 5

@@ -29,6 +29,11 @@ spec:
           args: [queue-bridge, --config, /etc/outrigger/queue-bridge.yaml]
           ports:
             - { name: http, containerPort: 7072 }
+          # A start replays the write-ahead log, or restores from a bucket, before it answers. It may take an hour.
+          startupProbe:
+            httpGet: { path: /healthz, port: http }
+            periodSeconds: 2
+            failureThreshold: 1800
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 5

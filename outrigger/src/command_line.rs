@@ -6,6 +6,7 @@ use crate::cache_command::CacheCommand;
 use crate::check_command::CheckArgs;
 use crate::compare_command::CompareArgs;
 use crate::data_command::{AdoptArgs, BackupArgs, CheckDataArgs, FetchArgs};
+use crate::connection::ConnectionArgs;
 use crate::delete_command::DeleteArgs;
 use crate::demo_command::DemoArgs;
 use crate::diff_command::DiffArgs;
@@ -116,6 +117,8 @@ pub(crate) enum Command {
     Delete(DeleteCommand),
     /// Check the machine, the configuration and incoming telemetry, with advice for each problem
     Doctor(DoctorArgs),
+    /// Exit with 0 if a collector, cache-proxy or queue-bridge accepts requests; for health checks
+    Ready(ConnectionArgs),
     /// Check a configuration or rule files, run unit tests for rules, or show when alerts would have fired (--since)
     Check(CheckArgs),
     /// Maintain the data directory: check, backup, rebuild-index, adopt, fetch

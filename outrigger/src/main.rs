@@ -29,6 +29,7 @@ mod mcp_command;
 mod metrics_command;
 mod query_command;
 mod queue_command;
+mod ready_command;
 mod services;
 mod silence_command;
 mod start;
@@ -99,6 +100,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
         Some(Command::Gate(args)) => in_a_runtime(gate_command::run(args)),
         Some(Command::Diff(args)) => in_a_runtime(diff_command::run(args)),
         Some(Command::Doctor(args)) => in_a_runtime(doctor_command::run(args)),
+        Some(Command::Ready(args)) => in_a_runtime(ready_command::run(args)),
         Some(Command::Mark(args)) => in_a_runtime(mark_command::run(args)),
         Some(Command::Silence(command)) => in_a_runtime(silence_command::run(command)),
         Some(Command::Demo(args)) => in_a_runtime(demo_command::run(args)),

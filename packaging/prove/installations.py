@@ -14,6 +14,7 @@ from roots import ENVIRONMENT
 
 ORDINARY_USER = (1000, 1000)
 CONFIGURATION = "/etc/outrigger/outrigger.yaml"
+EXIT_REFUSED = 78
 REPOSITORY = Path(__file__).parents[2]
 
 
@@ -65,6 +66,16 @@ class Installation:
         self.process.kill()
         self.process.wait()
         self.upgrade(newer)
+        self.start()
+
+    def go_back(self, older):
+        """Installs an earlier patch release, which must refuse the data until it is told to use it."""
+        self.stop()
+        self.upgrade(older)
+        command = self.root.as_user(self.user, self.data, self.binary, *self.arguments)
+        refused = subprocess.run(command, env=self.environment, capture_output=True, text=True, timeout=DEADLINE_SECONDS)
+        require(refused.returncode == EXIT_REFUSED and "--allow-downgrade" in refused.stderr, f"no refusal of newer data: {refused}")
+        self.arguments = [*self.arguments, "--allow-downgrade"]
         self.start()
 
     def client(self, *command):
@@ -150,8 +161,9 @@ class Package(Installation):
             configuration.write(self.edit)
 
     def upgrade(self, release):
-        self.root.as_root("dpkg", "--install", self.download(release.package))
+        said = self.root.as_root("dpkg", "--install", self.download(release.package))
         require((self.root.path / CONFIGURATION[1:]).read_text().endswith(self.edit), "the upgrade replaced the configuration")
+        return said
 
     def remove(self):
         self.stop()
@@ -194,9 +206,19 @@ class Service(Package):
         wait_until(lambda: self.property("NRestarts") == "1" and steps.is_ready(), "systemd to restart it")
         load.wait_for_more()
         old = self.process_id()
-        self.upgrade(newer)
+        require("did not start" not in self.upgrade(newer), "the upgrade reports a failed start")
         self.start()
         require(self.process_id() != old, "the upgrade did not restart the service")
+
+    def go_back(self, older):
+        said = self.upgrade(older)
+        require("did not start" in said, f"the package does not say that the service is down:\n{said}")
+        require(self.property("ExecMainStatus") == str(EXIT_REFUSED), "no refusal of newer data")
+        variables = self.root.path / "etc/default/outrigger"
+        variables.write_text("OUTRIGGER_ALLOW_DOWNGRADE=true\n")
+        self.root.as_root("systemctl", "restart", "outrigger")
+        self.start()
+        variables.unlink()
 
     def remove(self):
         run("umount", self.root.path / self.data[1:])

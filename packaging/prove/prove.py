@@ -63,8 +63,14 @@ def prove_installation(installation, release, newer):
         load.wait_for_more()
     print(f"  {name}: killed under load, upgraded from {release.version} to {newer.version}; {load.require_all_found()}")
 
+    if newer.version != release.version:
+        installation.go_back(release)
+        steps.require_version(installation, release.version)
+        steps.wait_for_findings(installation)
+        print(f"  {name}: {release.version} refused the data of {newer.version}, and used it when told to")
+
     installation.remove()
-    require(not steps.is_ready(), "it still runs after its removal")
+    require(subprocess.run(["pgrep", "--exact", "outrigger"], capture_output=True).returncode == 1, "it still runs after its removal")
     after = root.files()
     changed = sorted(path for path in before.keys() | after.keys() if before.get(path) != after.get(path))
     data = [path for path in changed if Path(path).is_relative_to(installation.data)]
@@ -134,6 +140,8 @@ def main():
         print(f"not run: systemd on {options.arch}, because the unit's filter of system calls would apply to qemu")
         places.remove("systemd")
     release, newer = Release(options.release, options.arch), Release(options.next, options.arch)
+    if newer.version == release.version:
+        print("not run: an upgrade and going back, which need --next; the same version is installed again instead")
     systems = {place: PLACES[place][0] for place in places if PLACES[place][0]}
     bases = {place: roots.bootstrap(options, release.architecture, *system) for place, system in systems.items()}
     isolation.leave_network()

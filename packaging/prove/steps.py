@@ -55,6 +55,10 @@ def require_version(installation, version):
 
 def demo_findings(installation):
     installation.client(installation.binary, "demo", "--once")
+    wait_for_findings(installation)
+
+
+def wait_for_findings(installation):
     wait_until(lambda: "payment" in installation.client(installation.binary, "findings"), "the demo's findings")
 
 

@@ -135,8 +135,11 @@ fn ports_of_containers_are_those_that_the_program_listens_on() {
             opened.insert(inside.parse().unwrap());
         }
         assert_eq!(&opened, ports, "{name}");
-        let health = service["healthcheck"]["test"].to_string();
-        assert!(ports.iter().any(|port| health.contains(&format!("/dev/tcp/127.0.0.1/{port}"))), "{name}: {health}");
+        // The image of a release has no other program.
+        let health = texts(&service["healthcheck"]["test"]).join(" ");
+        let port =
+            health.strip_prefix("CMD outrigger ready --url http://127.0.0.1:").and_then(|port| port.parse().ok());
+        assert!(port.is_some_and(|port| ports.contains(&port)), "{name}: {health}");
     }
     // What the first lines of the file tell people.
     let opened = compose["services"].as_object().unwrap().values().flat_map(|service| texts(&service["ports"]));

@@ -169,7 +169,7 @@ fn each_container_is_the_program_with_a_configuration_that_it_takes() {
         };
         assert_eq!(numbers(&container["ports"], "containerPort"), listens, "{name}");
         assert_eq!(numbers(&one(&objects, &["Service"], name)["spec"]["ports"], "port"), listens, "{name}");
-        for probe in ["readinessProbe", "livenessProbe"] {
+        for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
             let port = &container[probe]["httpGet"]["port"];
             assert!(container["ports"].as_array().unwrap().iter().any(|one| one["name"] == *port), "{name}: {probe}");
         }

@@ -2,6 +2,7 @@
 
 use crate::endings::{PATIENCE, stopped_cleanly};
 use std::fs;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
@@ -14,6 +15,12 @@ fn outrigger(dir: &Path, arguments: &[&str]) -> Output {
 
 fn all_printed(output: &Output) -> String {
     format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+}
+
+/// The exit code and the output of `outrigger ready`.
+pub(crate) fn ask_ready(address: SocketAddr) -> (Option<i32>, String) {
+    let output = outrigger(&std::env::temp_dir(), &["ready", "--url", &address.to_string()]);
+    (output.status.code(), all_printed(&output))
 }
 
 /// Starts a collector that must refuse, with `exit_code` and all of `words`.
@@ -50,6 +57,18 @@ fn the_start_up_text_says_what_is_where_and_what_to_try() {
         assert!(printed.contains(word), "{word:?} is not in:\n{printed}");
     }
     stopped_cleanly(process);
+}
+
+#[test]
+fn the_health_check_passes_only_while_the_service_runs() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let (code, printed) = ask_ready(process.web);
+    assert!(code == Some(0) && (printed == "ready\n" || printed.starts_with("degraded\n  ")), "{code:?}: {printed}");
+    stopped_cleanly(process);
+    // Another test may take the port that has become free, but none can listen on this one.
+    let (code, printed) = ask_ready(SocketAddr::from(([127, 0, 0, 1], 1)));
+    assert!(code == Some(69) && printed.contains("no service answers at 127.0.0.1:1"), "{code:?}: {printed}");
 }
 
 #[test]

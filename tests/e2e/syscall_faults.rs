@@ -135,6 +135,8 @@ fn a_disk_that_fails_for_good_makes_the_collector_read_only() {
     let ready =
         testkit::http_client::get(process.web, "/readyz", testkit::outrigger_process::NETWORK_DEADLINE).unwrap();
     assert_eq!(ready.status, 503, "{}", ready.text());
+    let (code, printed) = crate::starting::ask_ready(process.web);
+    assert!(code == Some(69) && printed.contains(" is waiting\n  "), "{code:?}: {printed}");
     crate::endings::balanced(&process);
     process.kill().unwrap();
     let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();

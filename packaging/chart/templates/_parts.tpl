@@ -42,6 +42,11 @@ spec:
 
 {{/* The end of a container: probes on the port named `port`, resources and mounts. */}}
 {{- define "outrigger.container" -}}
+# A start replays the write-ahead log, or restores from a bucket, before it answers. It may take an hour.
+startupProbe:
+  httpGet: { path: /healthz, port: {{ .port }} }
+  periodSeconds: 2
+  failureThreshold: 1800
 readinessProbe:
   httpGet: { path: /readyz, port: {{ .port }} }
   periodSeconds: 5

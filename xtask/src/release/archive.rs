@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Program, Release, files};
+use super::{Program, Release, files, notices};
 use crate::failure::Failure;
 use crate::stage;
 
@@ -13,7 +13,7 @@ pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path)
     files::copy_executable(&program.binary, &folder.join("outrigger"))?;
     files::copy_folder(&program.documents, &folder)?;
     files::copy_folder(completions, &folder.join("completions"))?;
-    release.checkout.export("dashboards/", &folder.join("dashboards"))?;
+    notices::add_guides(release, &folder)?;
     let (plain, file) = (parent.with_added_extension("tar"), release.out.join(format!("{name}.tar.xz")));
     files::pack(&parent, &release.checkout.time, &plain)?;
     // The output of several threads would differ from that of one.

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::binary::{COMPLETIONS, Needs};
-use super::{Program, Release, files};
+use super::{Program, Release, files, notices};
 use crate::failure::Failure;
 use crate::stage;
 
@@ -22,6 +22,7 @@ pub(super) fn make(release: &Release<'_>, program: &Program, completions: &Path)
     files::copy(&source.join("outrigger.service"), &root.join("usr/lib/systemd/system/outrigger.service"))?;
     files::copy(&source.join("outrigger.yaml"), &root.join(CONFIGURATION))?;
     files::copy_folder(&program.documents, &root.join("usr/share/doc/outrigger"))?;
+    notices::add_guides(release, &root.join("usr/share/doc/outrigger"))?;
     files::copy(&source.join("copyright"), &root.join("usr/share/doc/outrigger/copyright"))?;
     checkout.export("dashboards/", &root.join("usr/share/outrigger/dashboards"))?;
     for ((_, name), path) in COMPLETIONS.iter().zip(COMPLETION_PATHS) {

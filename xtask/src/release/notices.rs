@@ -1,7 +1,8 @@
 //! The documents that travel with every binary: the README, our licence, and the licences of all outside code in it.
+//! The archive and the package also get the guides.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::architecture::Architecture;
 use super::contents::{Crate, Libraries, PAGE_LICENCES};
@@ -9,6 +10,9 @@ use super::{Release, files};
 use crate::failure::Failure;
 
 const OWN_DOCUMENTS: &[&str] = &["README.md", "README.ko.md", "LICENSE", "CHANGELOG.md"];
+/// What the README links to. A download has no other way to them.
+const GUIDE_FOLDERS: &[&str] = &["docs/", "dashboards/", "kubernetes/", "docker/"];
+const GUIDE_FILES: &[&str] = &["docker-compose.yml", "CONTRIBUTING.md"];
 /// File names of licences start like this, in any case.
 const LICENCE_NAMES: &[&str] = &["license", "licence", "copying", "copyright", "notice", "unlicense"];
 /// Folders of a crate that are not compiled.
@@ -39,6 +43,13 @@ pub(super) fn documents(
     copied.iter().try_for_each(|(from, name)| files::copy(from, &notices.join(name)))?;
     files::write(&notices.join("crates.txt"), &crate_notices(&libraries.crates)?)?;
     Ok(folder)
+}
+
+/// Puts the guides and the files for deployments beside the README in `folder`.
+pub(super) fn add_guides(release: &Release<'_>, folder: &Path) -> Result<(), Failure> {
+    let checkout = release.checkout;
+    GUIDE_FOLDERS.iter().try_for_each(|name| checkout.export(name, &folder.join(name)))?;
+    GUIDE_FILES.iter().try_for_each(|name| files::copy(&checkout.folder.join(name), &folder.join(name)))
 }
 
 /// Lists the crates, and then each distinct licence text once, with the crates that have it.

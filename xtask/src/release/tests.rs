@@ -57,6 +57,20 @@ fn the_files_of_kubernetes_are_what_the_chart_renders() {
 }
 
 #[test]
+fn only_the_objects_of_lua_are_sorted_on_their_way_to_zig() {
+    let passed = |words: &[&str]| {
+        let mut wrapper = files::program(&crate::repository().join(binary::ZIG_WRAPPER));
+        files::output(wrapper.env("OUTRIGGER_ZIG", "echo").args(words)).unwrap()
+    };
+    assert_eq!(
+        passed(&["ar", "cq", "x y/liblua5.1.a", "x y/b.o", "x y/a.o"]),
+        "ar cq x y/liblua5.1.a x y/a.o x y/b.o\n"
+    );
+    assert_eq!(passed(&["ar", "s", "x/liblua5.1.a"]), "ar s x/liblua5.1.a\n");
+    assert_eq!(passed(&["ar", "cq", "x/libzstd.a", "b.o", "a.o"]), "ar cq x/libzstd.a b.o a.o\n");
+}
+
+#[test]
 fn the_workflows_pass_actionlint() {
     let Some(actionlint) = checker("actionlint") else { return };
     let folder = crate::repository().join(".github/workflows");
