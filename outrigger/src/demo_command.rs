@@ -11,6 +11,7 @@ mod tour;
 use crate::connection::{Connection, ConnectionArgs};
 use crate::failure::Failure;
 use crate::logs_command::note;
+use crate::start::Signals;
 use crate::traces_command::get;
 use basics::Timestamp;
 use sender::{Counts, Path, Sender};
@@ -82,12 +83,18 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
     if args.once {
         return Ok(());
     }
+    let mut signals = Signals::listen()?;
     note("the shop keeps running; Ctrl-C stops it");
     let mut tick = tokio::time::interval(INTERVAL);
     loop {
+        let send = async {
+            tick.tick().await;
+            live.send_until(now()?.0.saturating_sub(opened.0)).await
+        };
+        // A signal also ends a request that waits for the server.
         tokio::select! {
-            _ = tokio::signal::ctrl_c() => break,
-            _ = tick.tick() => live.send_until(now()?.0.saturating_sub(opened.0)).await?,
+            _ = signals.next() => break,
+            sent = send => sent?,
         }
     }
     note(&live.account());

@@ -7,7 +7,7 @@ use std::time::Duration;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::environment::{is_not_run, is_soak, missing_for_tracing, require_program};
 use tests::senders::{History, LoadPlan, Outcome, Senders, SentRequest};
-use tests::syscall_faults::{Fault, Rule, all_rules, choose_rules, count_calls, counting_wrapper};
+use tests::syscall_faults::{Fault, Rule, all_rules, choose_rules, count_calls, counting_wrapper, old_kernel_wrapper};
 
 /// Runs of the test command.
 const RULES_MAX: usize = 40;
@@ -142,4 +142,22 @@ fn a_disk_that_fails_for_good_makes_the_collector_read_only() {
     let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
     kept_whole(&mut process, &as_far_as_known(&rule, history.so_far()));
     crate::endings::stopped_cleanly(process);
+}
+
+/// A process with secrets forbids core dumps, and then only root may read /proc/self/auxv. Before Linux 6.4, which can
+/// give its content by `prctl`, a library read the page size from that file and panicked.
+#[test]
+fn the_metrics_of_the_process_need_no_new_kernel_and_no_file_of_root() {
+    if is_not_run(missing_for_tracing()) {
+        return;
+    }
+    require_program("strace");
+    let dir = tempfile::tempdir().unwrap();
+    let trace = dir.path().join("trace");
+    let plan = ProcessPlan { wrapper: old_kernel_wrapper(&trace), ..ProcessPlan::in_dir(dir.path()) };
+    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let metrics = testkit::http_client::get(process.web, "/metrics", testkit::outrigger_process::NETWORK_DEADLINE);
+    assert!(metrics.unwrap().text().contains("\nprocess_resident_memory_bytes "));
+    let trace = fs::read_to_string(trace).unwrap();
+    assert!(trace.contains("/proc/self/statm") && !trace.contains("/proc/self/auxv"), "{trace}");
 }

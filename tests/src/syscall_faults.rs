@@ -97,6 +97,12 @@ pub fn counting_wrapper(output: &Path) -> Vec<String> {
     )
 }
 
+/// Runs the binary as on a kernel that knows none of its `prctl` requests, and writes which files it opens to `output`.
+pub fn old_kernel_wrapper(output: &Path) -> Vec<String> {
+    let words = ["--trace=prctl,/^open", "--inject=prctl:error=EINVAL", &format!("--output={}", output.display())];
+    tracer(Filter::TracedCalls, &words.map(str::to_owned))
+}
+
 /// At which calls the binary stops for the tracer.
 enum Filter {
     /// At those that are traced; the kernel lets the others pass.

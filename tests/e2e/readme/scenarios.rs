@@ -26,12 +26,7 @@ fn blocks(page: &str, mark: &str) -> Vec<String> {
 
 #[track_caller]
 fn lines<const N: usize>(page: &str) -> [String; N] {
-    lines_marked(page, "sh scenario")
-}
-
-#[track_caller]
-fn lines_marked<const N: usize>(page: &str, mark: &str) -> [String; N] {
-    let lines: Vec<String> = blocks(page, mark).concat().lines().map(|line| line.trim().to_owned()).collect();
+    let lines: Vec<String> = blocks(page, "sh scenario").concat().lines().map(|line| line.trim().to_owned()).collect();
     lines.try_into().unwrap_or_else(|lines| panic!("the test knows {N} commands of {page}, which has {lines:#?}"))
 }
 
@@ -154,8 +149,7 @@ fn the_demo_goes_on_until_it_is_stopped() {
     let ([server, demo], [leak]) = (lines("docs/grafana.md"), lines("docs/page.md"));
     for (machine, line) in [(A, demo), (B, leak)] {
         let _server = serve(&machines, machine, &server);
-        // FIXME: the demo misses a Ctrl-C that comes while it is sending, so it gets SIGTERM.
-        machines.start(machine, &line, "the shop keeps running").stop(Signal::TERM);
+        machines.start(machine, &line, "the shop keeps running").interrupt();
     }
 }
 
@@ -192,7 +186,8 @@ fn tails_show_what_arrives_and_a_backup_starts() {
     let server = serve(&machines, A, "outrigger");
     machines.repeat(A, "outrigger queue publish orders first-order", "");
     machines.start(A, &queue, "first-order").interrupt();
-    for line in lines_marked::<2>("docs/search.md", "sh norun") {
+    let tails: [String; 2] = lines("docs/search.md");
+    for line in tails {
         let send = || machines.run(A, &send_log("http://127.0.0.1:4318", "disk is slow"), "");
         machines.start_while(A, &line, "disk is slow", send).interrupt();
     }
