@@ -16,6 +16,9 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
+    env:
+      # Debian moves an old release, which the proof needs, to its archive.
+      OUTRIGGER_DEBIAN_MIRRORS: https://deb.debian.org/debian https://deb.debian.org/debian-security https://archive.debian.org/debian
     container:
       image: rust:1.95-bookworm
       # The proof mounts its roots.

@@ -155,9 +155,11 @@ fn the_metrics_of_the_process_need_no_new_kernel_and_no_file_of_root() {
     let dir = tempfile::tempdir().unwrap();
     let trace = dir.path().join("trace");
     let plan = ProcessPlan { wrapper: old_kernel_wrapper(&trace), ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    let metrics = testkit::http_client::get(process.web, "/metrics", testkit::outrigger_process::NETWORK_DEADLINE);
-    assert!(metrics.unwrap().text().contains("\nprocess_resident_memory_bytes "));
+    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let web = process.web;
+    let metrics = || testkit::http_client::get(web, "/metrics", testkit::outrigger_process::NETWORK_DEADLINE);
+    let has_memory = || Ok(metrics()?.text().contains("\nprocess_resident_memory_bytes "));
+    process.wait_until("reported its memory", PATIENCE, has_memory).unwrap();
     let trace = fs::read_to_string(trace).unwrap();
     assert!(trace.contains("/proc/self/statm") && !trace.contains("/proc/self/auxv"), "{trace}");
 }
