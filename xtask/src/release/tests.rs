@@ -57,17 +57,19 @@ fn the_files_of_kubernetes_are_what_the_chart_renders() {
 }
 
 #[test]
-fn only_the_objects_of_lua_are_sorted_on_their_way_to_zig() {
-    let passed = |words: &[&str]| {
+fn only_the_archive_of_lua_is_sorted_however_it_was_filled() {
+    // `env ar` stands in for `zig ar`.
+    let scratch = Scratch::with("lua", &[("x y/a.o", "a"), ("x y/b.o", "b"), ("x y/c.o", "c")]);
+    let ar = |words: &[&str]| {
         let mut wrapper = files::program(&crate::repository().join(binary::ZIG_WRAPPER));
-        files::output(wrapper.env("OUTRIGGER_ZIG", "echo").args(words)).unwrap()
+        files::output(wrapper.current_dir(&scratch.0).env("OUTRIGGER_ZIG", "env").arg("ar").args(words)).unwrap()
     };
-    assert_eq!(
-        passed(&["ar", "cq", "x y/liblua5.1.a", "x y/b.o", "x y/a.o"]),
-        "ar cq x y/liblua5.1.a x y/a.o x y/b.o\n"
-    );
-    assert_eq!(passed(&["ar", "s", "x/liblua5.1.a"]), "ar s x/liblua5.1.a\n");
-    assert_eq!(passed(&["ar", "cq", "x/libzstd.a", "b.o", "a.o"]), "ar cq x/libzstd.a b.o a.o\n");
+    for (archive, order) in [("x y/liblua5.1.a", "a.o\nb.o\nc.o\n"), ("x y/libzstd.a", "c.o\nb.o\na.o\n")] {
+        ar(&["cq", archive, "x y/c.o", "x y/b.o"]);
+        ar(&["cq", archive, "x y/a.o"]);
+        ar(&["s", archive]);
+        assert_eq!(ar(&["t", archive]), order);
+    }
 }
 
 #[test]
