@@ -31,7 +31,7 @@ spec:
           ports:
             - { name: redis, containerPort: 6380 }
             - { name: http, containerPort: 7071 }
-          # A start replays the write-ahead log, or restores from a bucket, before it answers. It may take an hour.
+          # It answers only once its data is open, which can mean a restore from a bucket. This allows an hour.
           startupProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 2

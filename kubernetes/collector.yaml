@@ -30,7 +30,7 @@ spec:
             - { name: otlp-grpc, containerPort: 4317 }
             - { name: otlp-http, containerPort: 4318 }
             - { name: web, containerPort: 7070 }
-          # A start replays the write-ahead log, or restores from a bucket, before it answers. It may take an hour.
+          # It answers only once its data is open, which can mean a restore from a bucket. This allows an hour.
           startupProbe:
             httpGet: { path: /healthz, port: web }
             periodSeconds: 2

@@ -29,7 +29,7 @@ spec:
           args: [queue-bridge, --config, /etc/outrigger/queue-bridge.yaml]
           ports:
             - { name: http, containerPort: 7072 }
-          # A start replays the write-ahead log, or restores from a bucket, before it answers. It may take an hour.
+          # It answers only once its data is open, which can mean a restore from a bucket. This allows an hour.
           startupProbe:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 2

@@ -42,7 +42,7 @@ spec:
 
 {{/* The end of a container: probes on the port named `port`, resources and mounts. */}}
 {{- define "outrigger.container" -}}
-# A start replays the write-ahead log, or restores from a bucket, before it answers. It may take an hour.
+# It answers only once its data is open, which can mean a restore from a bucket. This allows an hour.
 startupProbe:
   httpGet: { path: /healthz, port: {{ .port }} }
   periodSeconds: 2
