@@ -24,10 +24,11 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use std::{fs, iter};
+use testkit::DEADLINE;
 use testkit::api_client::ledger_at_rest;
 use testkit::http_client::HttpConnection;
 use testkit::log_load::LogLoad;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 
 /// Rounds of each measurement; the figure is their median.
 const ROUNDS: usize = 5;
@@ -176,7 +177,7 @@ fn wait_acknowledging(process: &mut OutriggerProcess) -> io::Result<Duration> {
     let address = process.otlp_http;
     let body = LogLoad::new("ready", 1, a_minute_ago()).request(1).body;
     let sent = process.wait_until("acknowledged a record", PATIENCE, || {
-        let mut connection = HttpConnection::connect(address, NETWORK_DEADLINE)?;
+        let mut connection = HttpConnection::connect(address, DEADLINE)?;
         Ok(connection.request("POST", "/v1/logs", &[("content-type", "application/x-protobuf")], &body)?.status == 200)
     });
     sent.map_err(io::Error::other)

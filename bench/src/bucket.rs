@@ -26,8 +26,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 use store::{DELAY, Store};
 use tempfile::TempDir;
+use testkit::DEADLINE;
 use testkit::http_client;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 
 /// The records that do not fill a head are sealed after this time. At the rate of [`cpu`], heads are full sooner.
 const SEAL_SOON: &str = "  logs: { head_age: 10s }\n";
@@ -174,7 +175,7 @@ fn wait_sealed(process: &OutriggerProcess) -> io::Result<()> {
 fn count(process: &OutriggerProcess) -> io::Result<(u64, bool)> {
     let [start, end] = [yesterday(), now().saturating_add(PATIENCE)].map(|time| time.to_string());
     let target = format!("/api/v1/logs/histogram?start={start}&end={end}&interval=1h");
-    let page = http_client::get(process.web, &target, NETWORK_DEADLINE)?.json()?;
+    let page = http_client::get(process.web, &target, DEADLINE)?.json()?;
     let matched = page["matched"].as_u64().ok_or_else(|| io::Error::other(format!("no count in {page}")))?;
     Ok((matched, page["cut_short"].is_null()))
 }

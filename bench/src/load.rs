@@ -13,9 +13,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
 use testkit::log_load::LogLoad;
-use testkit::outrigger_process::NETWORK_DEADLINE;
 
 use crate::bare_loop::BareLoop;
+use testkit::DEADLINE;
 
 /// Requests that are made once and sent in turn, so that making them costs no time of the measurement.
 const DISTINCT_BODIES: u64 = 32;
@@ -85,7 +85,7 @@ impl OverHttp {
 
     /// Connects for requests to `path`.
     pub fn to(address: SocketAddr, path: &'static str) -> io::Result<OverHttp> {
-        Ok(OverHttp { connection: HttpConnection::connect(address, NETWORK_DEADLINE)?, address, path })
+        Ok(OverHttp { connection: HttpConnection::connect(address, DEADLINE)?, address, path })
     }
 
     /// Like [`Target::send`], but repeats a request that is refused for now, or whose connection the collector has closed.

@@ -8,8 +8,9 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use testkit::DEADLINE;
 use testkit::http_client;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess};
+use testkit::outrigger_process::OutriggerProcess;
 
 /// Processor time, user and system, that a process has used.
 pub fn cpu_of(id: u32) -> io::Result<Duration> {
@@ -47,7 +48,7 @@ fn number_in(path: &str, word: &str) -> io::Result<u64> {
 
 /// Syncs of the write-ahead log of a signal.
 pub fn syncs_of(process: &OutriggerProcess, signal: Signal) -> io::Result<u64> {
-    let page = http_client::get(process.web, "/api/v1/ingest", NETWORK_DEADLINE)?.json()?;
+    let page = http_client::get(process.web, "/api/v1/ingest", DEADLINE)?.json()?;
     // A build that is compared with this one may have a log for each signal.
     let own_log = match signal {
         Signal::Logs => &page["log"],
@@ -64,7 +65,7 @@ pub fn head_records_of(process: &OutriggerProcess, signal: Signal) -> io::Result
 
 /// The value of one of its own series, which is named with its labels as `/metrics` writes them.
 pub fn metric_of(process: &OutriggerProcess, series: &str) -> io::Result<u64> {
-    let page = http_client::get(process.web, "/metrics", NETWORK_DEADLINE)?.text();
+    let page = http_client::get(process.web, "/metrics", DEADLINE)?.text();
     let value = page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.trim().parse().ok());
     value.ok_or_else(|| io::Error::other(format!("the metrics have no whole number for {series}")))
 }

@@ -20,8 +20,9 @@ use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
+use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, binary_path};
 
 /// Log records for each span.
 const LOGS_A_SPAN: u64 = 10;
@@ -84,7 +85,7 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
 }
 
 fn send(process: &OutriggerProcess, requests: &[Vec<u8>]) -> io::Result<()> {
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE)?;
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE)?;
     for body in requests {
         let answer = connection.request("POST", SpanDay::PATH, &[("content-type", "application/x-protobuf")], body)?;
         if answer.status != 200 || !answer.body.is_empty() {

@@ -18,7 +18,7 @@ use crate::{log_watch, metrics};
 use api::Bridges;
 use forwarder::ForwardApi;
 use replication::{Folder, Follower};
-use service::{Environment, Health, RequestMetrics, Shutdown, Tasks};
+use service::{BoxFuture, Environment, Health, RequestMetrics, Shutdown, Tasks};
 use sign_in::SignIn;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -172,7 +172,14 @@ impl Collector {
     ///
     /// # Errors
     /// When one of these steps fails; nothing is left running.
-    pub async fn prepare(config: &CollectorConfig, environment: Environment) -> Result<Prepared, CollectorError> {
+    pub fn prepare(
+        config: &CollectorConfig,
+        environment: Environment,
+    ) -> BoxFuture<'_, Result<Prepared, CollectorError>> {
+        Box::pin(Collector::open(config, environment))
+    }
+
+    async fn open(config: &CollectorConfig, environment: Environment) -> Result<Prepared, CollectorError> {
         let bound = Bound::bind(config, &environment)?;
         let sign_in = SignIn::open(&config.sign_in, &environment)?;
         let mut place = None;

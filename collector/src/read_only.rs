@@ -18,7 +18,7 @@ use http::header::CACHE_CONTROL;
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
 use ingest::WAL_DIR;
 use replication::Follower;
-use service::{Access, Body, Environment, Listener, ListenerGroup, ResponseBody, Scope, Shutdown, Tasks};
+use service::{Access, Body, BoxFuture, Environment, Listener, ListenerGroup, ResponseBody, Scope, Shutdown, Tasks};
 use sign_in::{SESSION_PATH, SignIn};
 use std::convert::Infallible;
 use std::io::ErrorKind;
@@ -103,7 +103,14 @@ impl BucketReader {
     ///
     /// # Errors
     /// Without a bucket, or when one of these steps fails.
-    pub async fn prepare(config: &CollectorConfig, environment: Environment) -> Result<PreparedReader, CollectorError> {
+    pub fn prepare(
+        config: &CollectorConfig,
+        environment: Environment,
+    ) -> BoxFuture<'_, Result<PreparedReader, CollectorError>> {
+        Box::pin(BucketReader::open(config, environment))
+    }
+
+    async fn open(config: &CollectorConfig, environment: Environment) -> Result<PreparedReader, CollectorError> {
         let bucket = config.bucket.as_ref().ok_or(CollectorError::NoBucket)?;
         let listener = bind_one(WEB_KEY, &config.http.listen, config, &environment)?;
         let bucket = OpenBucket::open(bucket, BucketUse::ReadOnly, &environment).await?;

@@ -2,7 +2,6 @@
 //!
 //! Start at [`command_line::CommandLine`] for the commands, and at `start` for what happens without a subcommand.
 
-mod allocator;
 mod cache_command;
 mod check_command;
 mod command_line;
@@ -51,7 +50,7 @@ const VERSION: &str = match option_env!("OUTRIGGER_VERSION") {
 };
 
 fn main() -> std::process::ExitCode {
-    without_huge_pages();
+    service::platform::disable_huge_pages();
     service::tls::install_crypto_provider();
     let line = match CommandLine::try_parse() {
         Ok(line) => line,
@@ -64,14 +63,6 @@ fn main() -> std::process::ExitCode {
             std::process::ExitCode::from(failure.exit_code)
         }
     }
-}
-
-/// Disables transparent huge pages, which the allocator asks for. With them, the first touch of a request's buffer
-/// clears 2 MiB, and under load acknowledgements waited for that: a p99 of 200 ms at half speed, against 10 ms without
-/// them, which costs 15 % more processor time.
-fn without_huge_pages() {
-    let asked = rustix::thread::disable_transparent_huge_pages(true);
-    basics::carry_on(asked, "a kernel that cannot be asked has no huge pages, or is only slower");
 }
 
 fn run(line: CommandLine) -> Result<(), Failure> {

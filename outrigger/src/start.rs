@@ -58,7 +58,8 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
         || loaded.config.collector.sign_in.oidc.is_some()
         || loaded.config.collector.bucket.is_some()
     {
-        forbid_core_dumps();
+        // The memory of this process holds keys, so a crash must not write it to a file.
+        service::platform::forbid_core_dumps();
     }
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("outrigger").build();
     let runtime = runtime.map_err(|error| Failure::unavailable(format!("cannot start threads: {error}")))?;
@@ -108,7 +109,7 @@ async fn serve(
 
     let (tasks, shutdown) = (Tasks::new(), Shutdown::new());
     tasks.spawn("event loop watch", service::watch_loop("main", registry.clone(), shutdown.clone()));
-    tasks.spawn("memory purge", crate::allocator::purge_above(environment.budget.limit_bytes(), shutdown.clone()));
+    tasks.spawn("memory purge", allocator::purge_above(environment.budget.limit_bytes(), shutdown.clone()));
     tasks.spawn("credentials watch", credentials.watch(shutdown.clone()));
     let failure = tokio::select! {
         name = signals.next() => {
@@ -219,13 +220,6 @@ async fn end_at_once(mut signals: Signals, shutdown: Shutdown) {
         }
         () = shutdown.requested() => {}
     }
-}
-
-/// The memory of this process holds keys, so a crash must not write it to a file.
-fn forbid_core_dumps() {
-    use rustix::process::{DumpableBehavior, set_dumpable_behavior};
-    let forbidden = set_dumpable_behavior(DumpableBehavior::NotDumpable);
-    basics::carry_on(forbidden, "where it cannot be forbidden, the machine decides about core dumps");
 }
 
 fn facts(loaded: &Loaded, credentials: &Credentials, prepared: &PreparedServices) -> StartFacts {

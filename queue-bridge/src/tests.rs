@@ -8,5 +8,6 @@ mod cloud_events;
 mod harness;
 mod openapi;
 mod push;
-mod rabbitmq;
+#[cfg(feature = "suites")]
+mod suite_rabbitmq;
 mod waiting;

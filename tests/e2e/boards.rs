@@ -2,7 +2,7 @@
 //! on a panel leads.
 
 use crate::cache::CacheProcess;
-use crate::endings::{PATIENCE, balanced, balanced_spans, stopped_cleanly};
+use crate::endings::{balanced, balanced_spans, start_ready, stopped_cleanly};
 use crate::queue::QueueProcess;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -11,9 +11,10 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use testkit::http_client::{HttpConnection, get, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 use tests::environment::{real_input_dir, repository, require_program};
 use tests::prometheus::{Prometheus, Series};
 use tests::real_input::{Encoding, Fleet};
@@ -126,36 +127,6 @@ fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }
 
-#[test]
-fn boards_say_only_what_grafana_knows() {
-    let dir = real_input_dir().join("boards");
-    assert!(dir.join("prepared").is_file(), "Grafana's types are not installed; run `cargo xtask ready`");
-    let output = Command::new("node").arg(dir.join("check.mjs")).args(board_files()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
-}
-
-#[test]
-fn a_new_version_of_a_service_is_marked_on_the_board_of_services() {
-    require_program("promtool");
-    let board = fs::read_to_string(repository().join("dashboards/services.json")).unwrap();
-    let board: Value = serde_json::from_str(&board).unwrap();
-    let mark = text(&board["annotations"]["list"][0]["target"]["expr"]).replace("$service", "checkout|cart");
-    let version = |job: &str, version: &str, values: &str| json!({ "series": format!("target_info{{job=\"{job}\",service_version=\"{version}\"}}"), "values": values });
-    // The new version begins in minute 10, where the old one ends.
-    let series = [
-        version("shop/checkout", "1", "1x9 _x10"),
-        version("shop/checkout", "2", "_x10 1x9"),
-        version("cart", "1", "1x20"),
-        version("stock", "2", "_x10 1x9"),
-    ];
-    let marked = json!([{ "labels": "{job=\"shop/checkout\", service_version=\"2\"}", "value": 1 }]);
-    let at =
-        |minute: u8, marks: Value| json!({ "expr": mark, "eval_time": format!("{minute}m"), "exp_samples": marks });
-    let checks = [at(1, json!([])), at(10, marked), at(13, json!([]))];
-    let tests = json!({ "tests": [{ "interval": "1m", "input_series": series, "promql_expr_test": checks }] });
-    promtool_passes(&tests);
-}
-
 #[track_caller]
 fn promtool_passes(tests: &Value) {
     let dir = tempfile::tempdir().unwrap();
@@ -163,62 +134,6 @@ fn promtool_passes(tests: &Value) {
     fs::write(&file, tests.to_string()).unwrap();
     let output = Command::new("promtool").args(["test", "rules"]).arg(file).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-}
-
-#[test]
-fn the_board_of_gateways_counts_a_request_that_two_sidecars_of_istio_report_once() {
-    require_program("promtool");
-    let series = |reporter: &str, source: &str, code: u16, flags: &str, each_second: u32| {
-        let labels = istio_labels(reporter, source, code, flags).map(|(name, value)| format!("{name}=\"{value}\""));
-        json!({ "series": format!("istio_requests_total{{{}}}", labels.join(",")), "values": format!("0+{}x20", 15 * each_second) })
-    };
-    let series = [
-        series("source", "istio-ingressgateway", 200, "-", 5),
-        series("destination", "istio-ingressgateway", 200, "-", 5),
-        series("source", "checkout", 503, "UO", 2),
-        series("destination", "unknown", 200, "-", 1),
-    ];
-    let questions = questions(&repository().join("dashboards/gateway.json"));
-    let check = |(panel, value): (&str, f64)| {
-        let question = questions.iter().find(|question| question.place.ends_with(&format!("/ {panel}"))).unwrap();
-        let samples = json!([{ "labels": "{}", "value": value }]);
-        json!({ "expr": format!("round(100 * sum({})) / 100", question.expression), "eval_time": "4m", "exp_samples": samples })
-    };
-    let wanted = [
-        ("Requests", 5.0),
-        ("Requests by service", 8.0),
-        ("Answered with 5xx, by service", 0.25),
-        ("Refused by a proxy", 2.0),
-    ];
-    promtool_passes(
-        &json!({ "tests": [{ "interval": "15s", "input_series": series, "promql_expr_test": wanted.map(check) }] }),
-    );
-}
-
-#[test]
-fn the_alerts_about_the_bucket_fire_for_lasting_trouble_and_not_for_a_backlog_that_shrinks() {
-    require_program("promtool");
-    let series = [
-        ("publish_lag_seconds", "", "0+60x70", "2x70"),
-        ("unpublished_bytes", "kind=\"parts\"", "900x70", "9000-10x70"),
-        ("other_collectors", "state=\"silent\"", "1x70", "0x67 1x2"),
-        ("other_collectors", "state=\"incomplete\"", "1x70", "0x40 1x29"),
-        ("other_collectors", "state=\"stopped\"", "0x70", "1x70"),
-        ("bucket_requests_total", "operation=\"write\"", "0+100x70", "0+100x70"),
-        ("bucket_failures_total", "operation=\"write\"", "0+50x70", "0+1x70"),
-    ];
-    let series = series.map(|(name, label, ill, well)| {
-        [("ill", ill), ("well", well)].map(|(instance, values)| {
-            json!({ "series": format!("outrigger_{name}{{instance=\"{instance}\",{label}}}"), "values": values })
-        })
-    });
-    let firing =
-        ["PublishingStuck", "PartsUnpublished", "CollectorMissing", "CollectorIncomplete", "BucketRequestsFail"]
-            .map(|name| json!({ "labels": format!("{{alertname=\"Outrigger{name}\",instance=\"ill\"}}"), "value": 1 }));
-    let expr = "count by (alertname, instance) (ALERTS{alertstate=\"firing\"})";
-    let checks = [json!({ "expr": expr, "eval_time": "70m", "exp_samples": firing })];
-    let tests = [json!({ "interval": "1m", "input_series": series.as_flattened(), "promql_expr_test": checks })];
-    promtool_passes(&json!({ "rule_files": [repository().join("dashboards/alerts.yml")], "tests": tests }));
 }
 
 /// The labels of Istio's standard metrics that the board reads, for requests to `cart`.
@@ -256,7 +171,7 @@ fn send_istio_metrics(process: &OutriggerProcess) {
         { "name": "istio_request_duration_milliseconds", "histogram": points(durations) },
     ]);
     let request = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer = connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], request.as_bytes());
     assert_eq!(answer.unwrap().status, 200);
 }
@@ -284,7 +199,7 @@ fn send_requests(fleet: &Fleet) -> [f64; 3] {
 /// Has the collector reject a record and refuse a request, and uses the queue.
 fn use_the_rest(process: &OutriggerProcess, queue: SocketAddr) {
     let post = |address, path: &str, kind, body: &str| {
-        let mut connection = HttpConnection::connect(address, NETWORK_DEADLINE).unwrap();
+        let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
         connection.request("POST", path, &[("content-type", kind)], body.as_bytes()).unwrap()
     };
     let late = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [{ "timeUnixNano": "1000000000" }] }] }] });
@@ -296,7 +211,7 @@ fn use_the_rest(process: &OutriggerProcess, queue: SocketAddr) {
 
 fn use_queue(queue: SocketAddr) {
     for path in ["messages", "subscriptions/billing/pull"] {
-        let mut connection = HttpConnection::connect(queue, NETWORK_DEADLINE).unwrap();
+        let mut connection = HttpConnection::connect(queue, DEADLINE).unwrap();
         let path = format!("/api/v1/queue/topics/orders/{path}");
         let answer = connection.request("POST", &path, &[("content-type", "application/json")], b"{}").unwrap();
         assert!(answer.status < 300, "{}", answer.text());
@@ -305,9 +220,11 @@ fn use_queue(queue: SocketAddr) {
 
 /// Writes and reads a key that soon expires, and says what the cache answered.
 fn use_cache(cache: SocketAddr, first: &str) -> String {
-    let mut client = TcpStream::connect_timeout(&cache, NETWORK_DEADLINE).unwrap();
-    client.set_read_timeout(Some(NETWORK_DEADLINE)).unwrap();
-    client.write_all(format!("{first}SET user:7 kim PX 50\r\nGET user:7\r\nQUIT\r\n").as_bytes()).unwrap();
+    let mut client = TcpStream::connect_timeout(&cache, DEADLINE).unwrap();
+    client.set_read_timeout(Some(DEADLINE)).unwrap();
+    client
+        .write_all(format!("{first}SET user:7 kim\r\nGET user:7\r\nPEXPIRE user:7 50\r\nQUIT\r\n").as_bytes())
+        .unwrap();
     let mut answer = String::new();
     client.read_to_string(&mut answer).unwrap();
     answer
@@ -318,8 +235,6 @@ struct Bereft {
     process: OutriggerProcess,
     token_file: PathBuf,
     token: String,
-    resp: SocketAddr,
-    http: SocketAddr,
 }
 
 impl Bereft {
@@ -329,24 +244,20 @@ impl Bereft {
         let [token_file, hashes] = ["token", "tokens.yaml"].map(|name| dir.join(name));
         fs::write(&token_file, &made.stdout).unwrap();
         fs::write(&hashes, &made.stderr).unwrap();
-        let [resp, http] = [free_address().unwrap(), free_address().unwrap()];
         let more_yaml = format!(
             "security: {{ token_file: \"{}\" }}\n\
              queue: {{ http: {{ listen: \"127.0.0.1:0\" }} }}\n\
-             cache: {{ resp: {{ listen: \"{resp}\" }}, http: {{ listen: \"{http}\" }}, backend: {{ url: \"redis://127.0.0.1:1\" }}, \
+             cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"127.0.0.1:0\" }}, backend: {{ url: \"redis://127.0.0.1:1\" }}, \
              namespaces: [{{ name: user, near: true }}], services: [{{ name: shop }}] }}\n{more_yaml}",
             hashes.display()
         );
-        let mut process = OutriggerProcess::start(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir) }).unwrap();
-        let web = process.web;
-        let is_ready = || Ok(get(web, "/readyz", NETWORK_DEADLINE)?.status == 200);
-        process.wait_until("got ready", PATIENCE, is_ready).unwrap();
+        let process = start_ready(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir) });
         let token = String::from_utf8(made.stdout).unwrap();
-        Bereft { process, token_file, token, resp, http }
+        Bereft { process, token_file, token }
     }
 
     fn ask_in_vain(&self) {
-        let answer = use_cache(self.resp, &format!("AUTH {}\r\n", self.token.trim()));
+        let answer = use_cache(self.process.cache_resp(), &format!("AUTH {}\r\n", self.token.trim()));
         assert!(answer.contains("cannot be used"), "{answer}");
     }
 }
@@ -354,40 +265,28 @@ impl Bereft {
 /// Looks until a query adds up to `wanted`.
 #[track_caller]
 pub(crate) fn counts(prometheus: &Prometheus, query: &str, wanted: f64) {
-    let begun = Instant::now();
-    loop {
+    eventually(&format!("{query} says {wanted}"), || {
         let sum = prometheus.sum(query);
-        if (sum - wanted).abs() < 0.5 {
-            return;
-        }
-        assert!(begun.elapsed() < PATIENCE, "{query} says {sum} where {wanted} is right");
-        std::thread::sleep(Duration::from_millis(200));
-    }
+        if (sum - wanted).abs() < 0.5 { Ok(()) } else { Err(sum) }
+    });
 }
 
 /// Looks until a question has an answer with a number in it.
 #[track_caller]
 pub(crate) fn answer(prometheus: &Prometheus, question: &Question) -> Vec<Series> {
-    let begun = Instant::now();
-    loop {
-        let expression = &question.expression;
+    let expression = &question.expression;
+    eventually(&format!("{} has data for {expression}", question.place), || {
         let found = if question.is_of_now { prometheus.now(expression) } else { prometheus.lately(expression) };
-        if found.iter().flat_map(|series| &series.values).any(|value| value.is_finite()) {
-            return found;
-        }
-        assert!(begun.elapsed() < PATIENCE, "{}: no data for {expression}: {found:?}", question.place);
-        std::thread::sleep(Duration::from_millis(200));
-    }
+        let has_number = found.iter().flat_map(|series| &series.values).any(|value| value.is_finite());
+        if has_number { Ok(found) } else { Err(found) }
+    })
 }
 
 /// Looks until a question about logs finds lines.
 #[track_caller]
 fn finds_lines(process: &OutriggerProcess, question: &Question) {
-    let begun = Instant::now();
-    while crate::loki::panel_lines(process.web, &question.expression).is_empty() {
-        assert!(begun.elapsed() < PATIENCE, "{}: no lines for {}", question.place, question.expression);
-        std::thread::sleep(Duration::from_millis(200));
-    }
+    let has_lines = || !crate::loki::panel_lines(process.web, &question.expression).is_empty();
+    eventually(&format!("{} has lines for {}", question.place, question.expression), has_lines);
 }
 
 /// Follows a link to the page as it is for a series: its question must find what it promises.
@@ -410,7 +309,7 @@ fn follow(process: &OutriggerProcess, link: &str, labels: &BTreeMap<String, Stri
     }
     assert!(!question.contains("${"), "{place}: {question} with {labels:?}");
     let path = format!("/api/v1/{page}/search?since=1h&{question}");
-    let answer = get(process.web, &path, NETWORK_DEADLINE).unwrap();
+    let answer = get(process.web, &path, DEADLINE).unwrap();
     assert_eq!(answer.status, 200, "{place}: {path}: {}", answer.text());
     let found = answer.json().unwrap();
     let count = ["traces", "records"].iter().filter_map(|list| found[list].as_array()).map(Vec::len).sum::<usize>();
@@ -421,7 +320,7 @@ fn follow(process: &OutriggerProcess, link: &str, labels: &BTreeMap<String, Stri
 #[track_caller]
 fn promtool_reads(address: SocketAddr, path: &str) {
     require_program("promtool");
-    let page = get(address, path, NETWORK_DEADLINE).unwrap();
+    let page = get(address, path, DEADLINE).unwrap();
     assert_eq!(page.status, 200, "{path}: {}", page.text());
     let mut promtool = Command::new("promtool");
     promtool.args(["check", "metrics"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
@@ -433,109 +332,9 @@ fn promtool_reads(address: SocketAddr, path: &str) {
 }
 
 #[test]
-fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
-    let dir = tempfile::tempdir().unwrap();
-    let [cache, queue] = [free_address().unwrap(), free_address().unwrap()];
-    let mut plan = ProcessPlan::in_dir(dir.path());
-    plan.more_yaml = format!(
-        "cache: {{ resp: {{ listen: \"{cache}\" }}, http: {{ listen: \"127.0.0.1:0\" }} }}\n\
-         queue: {{ http: {{ listen: \"{queue}\" }} }}\n"
-    );
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    let other_dir = tempfile::tempdir().unwrap();
-    let bereft = Bereft::start(other_dir.path(), "");
-    bereft.ask_in_vain();
-    let targets = [("collector", process.web), ("cache-proxy", bereft.http)];
-    let prometheus = Prometheus::start(dir.path(), &bereft.token_file, &targets);
-    let fleet = Fleet::start(dir.path(), &process, Encoding::Grpc, Encoding::HttpJson);
-    let [to_gateway, to_checkout, to_cart] = send_requests(&fleet);
-    use_the_rest(&process, queue);
-    assert!(use_cache(cache, "").contains("kim"));
-    // A rate needs growth that Prometheus has seen.
-    bereft.ask_in_vain();
-
-    // The gateway's statistics, the services' own metrics, and what is made from spans agree with what was sent.
-    counts(
-        &prometheus,
-        r#"envoy_http_downstream_rq_total{job="edge",envoy_http_conn_manager_prefix="edge"}"#,
-        to_gateway,
-    );
-    counts(&prometheus, r#"envoy_http_downstream_rq_xx_total{job="edge",envoy_response_code_class="5"}"#, 6.0);
-    for (service, wanted) in [("edge", to_gateway), ("checkout", to_checkout), ("cart", to_cart)] {
-        let requests = format!("{{service=\"{service}\",span_kind=\"SPAN_KIND_SERVER\"}}");
-        counts(&prometheus, &format!("traces_spanmetrics_calls_total{requests}"), wanted);
-        counts(&prometheus, &format!("traces_spanmetrics_latency_count{requests}"), wanted);
-        if service != "edge" {
-            counts(&prometheus, &format!("http_server_request_duration_seconds_count{{job=\"{service}\"}}"), wanted);
-        }
-    }
-    for (client, server, wanted) in [("edge", "checkout", to_checkout), ("checkout", "cart", 12.0)] {
-        let call = format!("traces_service_graph_request_total{{client=\"{client}\",server=\"{server}\"}}");
-        counts(&prometheus, &call, wanted);
-    }
-    // Nor is a first request lost: who looked before sees each count begin at 0, so that its rate is right.
-    for count in [
-        r#"envoy_http_downstream_rq_total{envoy_http_conn_manager_prefix="edge"}"#,
-        "traces_spanmetrics_calls_total",
-        "http_server_request_duration_seconds_count",
-    ] {
-        assert!(prometheus.sum(count) > 0.0, "{count}");
-        let first = prometheus.now(&format!("min_over_time({count}[4m]) > 0"));
-        assert!(first.is_empty(), "{count} does not begin at 0: {first:?}");
-    }
-    // By now it has certainly been looked at before.
-    send_istio_metrics(&process);
-    bereft.ask_in_vain();
-    promtool_reads(process.web, "/metrics/fleet");
-    promtool_reads(process.web, "/metrics");
-
-    // A point on a panel opens the trace of one request.
-    for metric in ["traces_spanmetrics_latency_bucket", "http_server_request_duration_seconds_bucket"] {
-        let traces = prometheus.exemplar_traces(metric);
-        let trace = traces.first().unwrap_or_else(|| panic!("{metric} has no exemplar"));
-        let found = get(process.web, &format!("/api/traces/{trace}"), NETWORK_DEADLINE).unwrap();
-        assert_eq!(found.status, 200, "{metric}: {}", found.text());
-    }
-
-    // The boards work over the collector's own history as they do over a Prometheus. What it measures of itself is its own tenant's.
-    let ours = [None, Some("_self")].map(|tenant| Prometheus::at(process.web, tenant));
-    for path in board_files() {
-        let is_of_fleet = ["services.json", "gateway.json"].iter().any(|name| path.ends_with(name));
-        for question in questions(&path).into_iter().filter(|question| question.row != BUCKET_ROW) {
-            if question.is_of_logs() {
-                finds_lines(&process, &question);
-                continue;
-            }
-            let found = answer(&prometheus, &question);
-            question.links.iter().for_each(|link| follow(&process, link, &found[0].labels, &question.place));
-            if is_of_fleet {
-                answer(&ours[0], &question);
-            } else if path.ends_with("collector.json") {
-                answer(&ours[usize::from(question.source != "${fleet}")], &question);
-            }
-        }
-    }
-    let traced =
-        get(process.web, "/api/v1/logs/search?q=trace_id:*&limit=1", NETWORK_DEADLINE).unwrap().json().unwrap();
-    for question in questions_of_spans(traced["records"][0]["trace_id"].as_str().unwrap()) {
-        if question.is_of_logs() {
-            finds_lines(&process, &question);
-            continue;
-        }
-        answer(&prometheus, &question);
-        answer(&ours[0], &question);
-    }
-    fleet.stop();
-    balanced_spans(&process);
-    balanced(&process);
-    stopped_cleanly(process);
-    assert!(bereft.process.terminate(PATIENCE).unwrap().success());
-}
-
-#[test]
 fn the_boards_of_cache_and_queue_are_filled_by_processes_that_report_by_otlp() {
     let [dir, queue_dir, other_dir] = [(); 3].map(|()| tempfile::tempdir().unwrap());
-    let collector = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let collector = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let telemetry =
         format!("telemetry: {{ otlp: {{ endpoint: \"http://{}\", metrics_interval: 1s }} }}\n", collector.otlp_grpc);
     let (cache, queue) = (CacheProcess::start(&telemetry), QueueProcess::start_with(queue_dir.path(), &telemetry));
@@ -550,4 +349,197 @@ fn the_boards_of_cache_and_queue_are_filled_by_processes_that_report_by_otlp() {
             .for_each(|question| drop(answer(&ours, question)));
     }
     assert!(ours.now("min_over_time(outrigger_queue_wal_limit_bytes[4m]) == 0").is_empty(), "a gauge began at 0");
+}
+
+mod suite_prometheus {
+    use super::*;
+
+    #[test]
+    fn boards_say_only_what_grafana_knows() {
+        let dir = real_input_dir().join("boards");
+        assert!(dir.join("prepared").is_file(), "Grafana's types are not installed; run `cargo xtask test prometheus`");
+        let output = Command::new("node").arg(dir.join("check.mjs")).args(board_files()).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    }
+
+    #[test]
+    fn a_new_version_of_a_service_is_marked_on_the_board_of_services() {
+        require_program("promtool");
+        let board = fs::read_to_string(repository().join("dashboards/services.json")).unwrap();
+        let board: Value = serde_json::from_str(&board).unwrap();
+        let mark = text(&board["annotations"]["list"][0]["target"]["expr"]).replace("$service", "checkout|cart");
+        let version = |job: &str, version: &str, values: &str| json!({ "series": format!("target_info{{job=\"{job}\",service_version=\"{version}\"}}"), "values": values });
+        // The new version begins in minute 10, where the old one ends.
+        let series = [
+            version("shop/checkout", "1", "1x9 _x10"),
+            version("shop/checkout", "2", "_x10 1x9"),
+            version("cart", "1", "1x20"),
+            version("stock", "2", "_x10 1x9"),
+        ];
+        let marked = json!([{ "labels": "{job=\"shop/checkout\", service_version=\"2\"}", "value": 1 }]);
+        let at =
+            |minute: u8, marks: Value| json!({ "expr": mark, "eval_time": format!("{minute}m"), "exp_samples": marks });
+        let checks = [at(1, json!([])), at(10, marked), at(13, json!([]))];
+        let tests = json!({ "tests": [{ "interval": "1m", "input_series": series, "promql_expr_test": checks }] });
+        promtool_passes(&tests);
+    }
+
+    #[test]
+    fn the_board_of_gateways_counts_a_request_that_two_sidecars_of_istio_report_once() {
+        require_program("promtool");
+        let series = |reporter: &str, source: &str, code: u16, flags: &str, each_second: u32| {
+            let labels = istio_labels(reporter, source, code, flags).map(|(name, value)| format!("{name}=\"{value}\""));
+            json!({ "series": format!("istio_requests_total{{{}}}", labels.join(",")), "values": format!("0+{}x20", 15 * each_second) })
+        };
+        let series = [
+            series("source", "istio-ingressgateway", 200, "-", 5),
+            series("destination", "istio-ingressgateway", 200, "-", 5),
+            series("source", "checkout", 503, "UO", 2),
+            series("destination", "unknown", 200, "-", 1),
+        ];
+        let questions = questions(&repository().join("dashboards/gateway.json"));
+        let check = |(panel, value): (&str, f64)| {
+            let question = questions.iter().find(|question| question.place.ends_with(&format!("/ {panel}"))).unwrap();
+            let samples = json!([{ "labels": "{}", "value": value }]);
+            json!({ "expr": format!("round(100 * sum({})) / 100", question.expression), "eval_time": "4m", "exp_samples": samples })
+        };
+        let wanted = [
+            ("Requests", 5.0),
+            ("Requests by service", 8.0),
+            ("Answered with 5xx, by service", 0.25),
+            ("Refused by a proxy", 2.0),
+        ];
+        promtool_passes(
+            &json!({ "tests": [{ "interval": "15s", "input_series": series, "promql_expr_test": wanted.map(check) }] }),
+        );
+    }
+
+    #[test]
+    fn the_alerts_about_the_bucket_fire_for_lasting_trouble_and_not_for_a_backlog_that_shrinks() {
+        require_program("promtool");
+        let series = [
+            ("publish_lag_seconds", "", "0+60x70", "2x70"),
+            ("unpublished_bytes", "kind=\"parts\"", "900x70", "9000-10x70"),
+            ("other_collectors", "state=\"silent\"", "1x70", "0x67 1x2"),
+            ("other_collectors", "state=\"incomplete\"", "1x70", "0x40 1x29"),
+            ("other_collectors", "state=\"stopped\"", "0x70", "1x70"),
+            ("bucket_requests_total", "operation=\"write\"", "0+100x70", "0+100x70"),
+            ("bucket_failures_total", "operation=\"write\"", "0+50x70", "0+1x70"),
+        ];
+        let series = series.map(|(name, label, ill, well)| {
+            [("ill", ill), ("well", well)].map(|(instance, values)| {
+                json!({ "series": format!("outrigger_{name}{{instance=\"{instance}\",{label}}}"), "values": values })
+            })
+        });
+        let firing = [
+            "PublishingStuck",
+            "PartsUnpublished",
+            "CollectorMissing",
+            "CollectorIncomplete",
+            "BucketRequestsFail",
+        ]
+        .map(|name| json!({ "labels": format!("{{alertname=\"Outrigger{name}\",instance=\"ill\"}}"), "value": 1 }));
+        let expr = "count by (alertname, instance) (ALERTS{alertstate=\"firing\"})";
+        let checks = [json!({ "expr": expr, "eval_time": "70m", "exp_samples": firing })];
+        let tests = [json!({ "interval": "1m", "input_series": series.as_flattened(), "promql_expr_test": checks })];
+        promtool_passes(&json!({ "rule_files": [repository().join("dashboards/alerts.yml")], "tests": tests }));
+    }
+
+    #[test]
+    fn prometheus_counts_each_request_of_the_fleet_and_every_panel_has_data() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        let (cache, queue) = (process.cache_resp(), process.queue_http());
+        let other_dir = tempfile::tempdir().unwrap();
+        let bereft = Bereft::start(other_dir.path(), "");
+        bereft.ask_in_vain();
+        let targets = [("collector", process.web), ("cache-proxy", bereft.process.cache_http())];
+        let prometheus = Prometheus::start(dir.path(), &bereft.token_file, &targets);
+        let fleet = Fleet::start(dir.path(), &process, Encoding::Grpc, Encoding::HttpJson);
+        let [to_gateway, to_checkout, to_cart] = send_requests(&fleet);
+        use_the_rest(&process, queue);
+        assert!(use_cache(cache, "").contains("kim"));
+        // A rate needs growth that Prometheus has seen.
+        bereft.ask_in_vain();
+
+        // The gateway's statistics, the services' own metrics, and what is made from spans agree with what was sent.
+        counts(
+            &prometheus,
+            r#"envoy_http_downstream_rq_total{job="edge",envoy_http_conn_manager_prefix="edge"}"#,
+            to_gateway,
+        );
+        counts(&prometheus, r#"envoy_http_downstream_rq_xx_total{job="edge",envoy_response_code_class="5"}"#, 6.0);
+        for (service, wanted) in [("edge", to_gateway), ("checkout", to_checkout), ("cart", to_cart)] {
+            let requests = format!("{{service=\"{service}\",span_kind=\"SPAN_KIND_SERVER\"}}");
+            counts(&prometheus, &format!("traces_spanmetrics_calls_total{requests}"), wanted);
+            counts(&prometheus, &format!("traces_spanmetrics_latency_count{requests}"), wanted);
+            if service != "edge" {
+                counts(
+                    &prometheus,
+                    &format!("http_server_request_duration_seconds_count{{job=\"{service}\"}}"),
+                    wanted,
+                );
+            }
+        }
+        for (client, server, wanted) in [("edge", "checkout", to_checkout), ("checkout", "cart", 12.0)] {
+            let call = format!("traces_service_graph_request_total{{client=\"{client}\",server=\"{server}\"}}");
+            counts(&prometheus, &call, wanted);
+        }
+        // Nor is a first request lost: who looked before sees each count begin at 0, so that its rate is right.
+        for count in [
+            r#"envoy_http_downstream_rq_total{envoy_http_conn_manager_prefix="edge"}"#,
+            "traces_spanmetrics_calls_total",
+            "http_server_request_duration_seconds_count",
+        ] {
+            assert!(prometheus.sum(count) > 0.0, "{count}");
+            let first = prometheus.now(&format!("min_over_time({count}[4m]) > 0"));
+            assert!(first.is_empty(), "{count} does not begin at 0: {first:?}");
+        }
+        // By now it has certainly been looked at before.
+        send_istio_metrics(&process);
+        bereft.ask_in_vain();
+        promtool_reads(process.web, "/metrics/fleet");
+        promtool_reads(process.web, "/metrics");
+
+        // A point on a panel opens the trace of one request.
+        for metric in ["traces_spanmetrics_latency_bucket", "http_server_request_duration_seconds_bucket"] {
+            let traces = prometheus.exemplar_traces(metric);
+            let trace = traces.first().unwrap_or_else(|| panic!("{metric} has no exemplar"));
+            let found = get(process.web, &format!("/api/traces/{trace}"), DEADLINE).unwrap();
+            assert_eq!(found.status, 200, "{metric}: {}", found.text());
+        }
+
+        // The boards work over the collector's own history as they do over a Prometheus. What it measures of itself is its own tenant's.
+        let ours = [None, Some("_self")].map(|tenant| Prometheus::at(process.web, tenant));
+        for path in board_files() {
+            let is_of_fleet = ["services.json", "gateway.json"].iter().any(|name| path.ends_with(name));
+            for question in questions(&path).into_iter().filter(|question| question.row != BUCKET_ROW) {
+                if question.is_of_logs() {
+                    finds_lines(&process, &question);
+                    continue;
+                }
+                let found = answer(&prometheus, &question);
+                question.links.iter().for_each(|link| follow(&process, link, &found[0].labels, &question.place));
+                if is_of_fleet {
+                    answer(&ours[0], &question);
+                } else if path.ends_with("collector.json") {
+                    answer(&ours[usize::from(question.source != "${fleet}")], &question);
+                }
+            }
+        }
+        let traced = get(process.web, "/api/v1/logs/search?q=trace_id:*&limit=1", DEADLINE).unwrap().json().unwrap();
+        for question in questions_of_spans(traced["records"][0]["trace_id"].as_str().unwrap()) {
+            if question.is_of_logs() {
+                finds_lines(&process, &question);
+                continue;
+            }
+            answer(&prometheus, &question);
+            answer(&ours[0], &question);
+        }
+        fleet.stop();
+        balanced_spans(&process);
+        balanced(&process);
+        stopped_cleanly(process);
+        assert!(bereft.process.terminate(DEADLINE).unwrap().success());
+    }
 }

@@ -2,18 +2,17 @@
 //!
 //! The name of a process is also its access key, so a test can cut the link of one process alone.
 
-use crate::endings::PATIENCE;
 use serde_json::Value;
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use tempfile::TempDir;
+use testkit::DEADLINE;
 use testkit::api_client::search_all;
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::s3::{BUCKET, Lie, LyingBucket, Requests};
 use tests::object_store::{PREFIX, Store};
 use tests::oracle::check_kept;
@@ -31,7 +30,6 @@ mod rules;
 
 /// Records in each request of [`Fleet::send`] and [`Fleet::load`].
 const RECORDS_PER_REQUEST: u64 = 10;
-const LOOK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// A bucket, the directories of its collectors, and what their senders were told.
 struct Fleet<S = LyingBucket> {
@@ -102,8 +100,8 @@ impl<S: Store> Fleet<S> {
         plan.wrapper.extend(["sh", "-c", "exec \"$0\" --read-only \"$@\""].map(str::to_owned));
         let mut process = OutriggerProcess::start(&plan).unwrap();
         let web = process.web;
-        let answers = || Ok(get(web, "/api/v1/logs/search?limit=1", NETWORK_DEADLINE)?.status == 200);
-        process.wait_until("answered", PATIENCE, answers).unwrap_or_else(|error| panic!("{error}"));
+        let answers = || Ok(get(web, "/api/v1/logs/search?limit=1", DEADLINE)?.status == 200);
+        process.wait_until("answered", DEADLINE, answers).unwrap_or_else(|error| panic!("{error}"));
         process
     }
 
@@ -144,35 +142,28 @@ impl<S: Store> Fleet<S> {
     /// invented fails at once.
     #[track_caller]
     fn shows_all(&self, process: &OutriggerProcess) {
-        let begun = Instant::now();
-        loop {
+        testkit::eventually("the process shows every acknowledged record", || {
             let found = search_all(process.web, "").unwrap_or_else(|error| panic!("{error}\n{}", process.printed()));
             let kept = check_kept(&self.history.so_far(), &found.records);
             // With `wait: true`, a request that was refused at its deadline is in the local log already.
             let is_true = kept.doubled + kept.altered + kept.invented == 0;
-            if is_true && kept.lost + kept.torn_requests == 0 {
-                return;
-            }
-            assert!(is_true && begun.elapsed() < PATIENCE, "{kept}\n{:?}\n{}", found.cut_short, process.printed());
-            thread::sleep(LOOK_INTERVAL);
-        }
+            let report = format!("{kept}; cut short: {:?}", found.cut_short);
+            assert!(is_true, "{report}");
+            (kept.lost + kept.torn_requests == 0).then_some(()).ok_or(report)
+        });
     }
 }
 
 /// Starts a collector, and waits until it takes requests.
 #[track_caller]
 fn start(plan: &ProcessPlan) -> OutriggerProcess {
-    OutriggerProcess::start_accepting(plan, PATIENCE).unwrap_or_else(|error| panic!("{error}"))
+    OutriggerProcess::start_accepting(plan, DEADLINE).unwrap_or_else(|error| panic!("{error}"))
 }
 
-/// Waits until `holds`. A failure shows what the process printed.
+/// Waits until `holds`. A failure says which process was waited for.
 #[track_caller]
-fn eventually(process: &OutriggerProcess, awaited: &str, mut holds: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !holds() {
-        assert!(begun.elapsed() < PATIENCE, "the process has not {awaited}; it printed:\n{}", process.printed());
-        thread::sleep(LOOK_INTERVAL);
-    }
+fn eventually(process: &OutriggerProcess, awaited: &str, holds: impl FnMut() -> bool) {
+    testkit::eventually(&format!("the process at {} has {awaited}", process.web), holds);
 }
 
 /// The number of log records that match now.
@@ -184,7 +175,7 @@ fn count(process: &OutriggerProcess, query: &str) -> usize {
 /// The answer to a `GET` of the API, which must succeed.
 #[track_caller]
 fn ask(process: &OutriggerProcess, target: &str) -> Value {
-    let answer = get(process.web, target, NETWORK_DEADLINE).unwrap();
+    let answer = get(process.web, target, DEADLINE).unwrap();
     assert_eq!(answer.status, 200, "{target}: {}\n{}", answer.text(), process.printed());
     answer.json().unwrap()
 }
@@ -192,7 +183,7 @@ fn ask(process: &OutriggerProcess, target: &str) -> Value {
 /// Sends OTLP as JSON to a path such as `/v1/metrics`, and expects a yes.
 #[track_caller]
 fn send_json(process: &OutriggerProcess, path: &str, request: &Value) {
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
     let answer = connection.request("POST", path, &headers, request.to_string().as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}\n{}", answer.text(), process.printed());

@@ -20,17 +20,14 @@ mod services;
 
 pub(crate) use process::CacheProcess;
 use std::process::Command;
+use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::NETWORK_DEADLINE;
 use tests::environment::real_input_dir;
 
 /// Checks that Valkey starts with the given arguments.
 #[track_caller]
 pub(crate) fn check_valkey_takes(arguments: &[&str]) {
-    if tests::environment::is_not_run(tests::environment::missing_valkey()) {
-        return;
-    }
-    let address = testkit::outrigger_process::free_address().unwrap();
+    let address = testkit::reserve_address().unwrap();
     let _server = backend::RedisServer::valkey(address, arguments);
     let told = process::Typist::to(address).say("config get maxmemory-policy");
     assert_eq!(told, "2", "a name and a value");
@@ -54,7 +51,7 @@ fn run_client(cache: &CacheProcess, program: &str, script: &str, before: &str) {
 #[track_caller]
 fn run_client_with(cache: &CacheProcess, program: &str, script: &str, before: &str, variables: &[(&str, &str)]) {
     let dir = real_input_dir().join("cache");
-    assert!(dir.join("prepared").is_file(), "the clients of the cache are not installed; run `cargo xtask ready`");
+    assert!(dir.join("prepared").is_file(), "the clients of the cache are not installed; run `cargo xtask test redis`");
     let program = if program.contains('/') { dir.join(program) } else { program.into() };
     let port = cache.resp.port().to_string();
     let output = Command::new(&program)
@@ -67,19 +64,9 @@ fn run_client_with(cache: &CacheProcess, program: &str, script: &str, before: &s
     assert!(output.status.success(), "{script} ended with {}:\n{printed}\n{}", output.status, cache.printed());
 }
 
-#[test]
-fn a_python_service_finds_its_cache_with_the_client_it_has() {
-    check_client("venv/bin/python", "clients.py");
-}
-
-#[test]
-fn a_node_service_finds_its_cache_with_the_clients_it_has() {
-    check_client("node", "clients.js");
-}
-
 /// Sends a request and returns status and body.
 fn ask(cache: &CacheProcess, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> (u16, String) {
-    let mut connection = HttpConnection::connect(cache.http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(cache.http, DEADLINE).unwrap();
     let answer = connection.request(method, path, headers, body.as_bytes()).unwrap();
     (answer.status, answer.text())
 }
@@ -91,11 +78,11 @@ fn a_script_without_a_client_reads_and_writes_the_same_keys_over_http() {
 
 #[track_caller]
 fn check_http(cache: CacheProcess) {
-    let put = |headers: &[(&str, &str)], body: &str| ask(&cache, "PUT", "/v1/cache/user/7?ttl=30s", headers, body).0;
+    let put = |headers: &[(&str, &str)], body: &str| ask(&cache, "PUT", "/v1/cache/user/7?ttl=1h", headers, body).0;
     assert_eq!(put(&[], "kim"), 204);
     assert_eq!(cache.say("get user:7"), "kim");
     assert_eq!(put(&[("if-none-match", "*")], "ada"), 412, "there is one already");
-    let mut connection = HttpConnection::connect(cache.http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(cache.http, DEADLINE).unwrap();
     let tag = connection.request("GET", "/v1/cache/user/7", &[], &[]).unwrap().header("etag").unwrap().to_owned();
     assert_eq!(put(&[("if-match", &tag)], "ada"), 204);
     assert_eq!(put(&[("if-match", &tag)], "eve"), 412, "it was changed since");
@@ -134,8 +121,8 @@ fn a_mistake_over_http_is_answered_with_what_to_do() {
 #[test]
 fn of_many_callers_that_miss_a_value_one_makes_it_and_the_others_get_it() {
     let cache = CacheProcess::start("");
-    let mut connection = HttpConnection::connect(cache.http, NETWORK_DEADLINE).unwrap();
-    let path = "/v1/cache/page/home?lease=10s&wait=10s";
+    let mut connection = HttpConnection::connect(cache.http, DEADLINE).unwrap();
+    let path = "/v1/cache/page/home?lease=1h&wait=30s";
     let first = connection.request("GET", path, &[], &[]).unwrap();
     let lease = first.header("cache-lease").unwrap().to_owned();
     assert_eq!(first.status, 404);
@@ -209,11 +196,6 @@ fn tenants_are_apart_and_a_token_is_the_password() {
     cache.stop();
 }
 
-#[test]
-fn a_client_that_lies_or_does_not_read_hurts_nobody_else() {
-    check_bounds(CacheProcess::start(""));
-}
-
 #[track_caller]
 fn check_bounds(cache: CacheProcess) {
     use std::io::{Read, Write};
@@ -276,4 +258,27 @@ fn a_durable_value_may_be_larger_than_an_entry_of_the_log() {
     let told = cache.talk(&["strlen kept:large", "getrange kept:large -3 -1", "get kept:small", "get once:a"]);
     assert_eq!(told, ["70000003", "end", "1", ""], "a namespace that is durable no longer begins anew");
     cache.stop();
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn a_python_service_finds_its_cache_with_the_client_it_has() {
+        check_client("venv/bin/python", "clients.py");
+    }
+
+    #[test]
+    fn a_node_service_finds_its_cache_with_the_clients_it_has() {
+        check_client("node", "clients.js");
+    }
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn a_client_that_lies_or_does_not_read_hurts_nobody_else() {
+        check_bounds(CacheProcess::start(""));
+    }
 }

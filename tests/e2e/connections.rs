@@ -1,12 +1,12 @@
 //! Idle connections do not lock out other clients, on any port; an event loop that keeps them waiting is named.
 
-use crate::endings::PATIENCE;
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 
 /// Nearly as many as the process may have files open.
 const SILENT: usize = 970;
@@ -16,56 +16,56 @@ const AT_ONCE: Duration = Duration::from_secs(2);
 fn answers(at: SocketAddr, method: &str, path: &str) -> Duration {
     let asked = Instant::now();
     let body: &[u8] = if method == "POST" { b"{}" } else { b"" };
-    let mut connection = HttpConnection::connect(at, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(at, DEADLINE).unwrap();
     let answer = connection.request(method, path, &[("content-type", "application/json")], body).unwrap();
     assert_eq!(answer.status, 200, "{path}: {}", answer.text());
     asked.elapsed()
 }
 
 #[test]
-fn silent_connections_to_any_port_keep_nobody_out() {
-    let limit = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).unwrap();
-    let dir = tempfile::tempdir().unwrap();
-    let [resp, cache, queue] = [(); 3].map(|()| free_address().unwrap());
-    let mut plan = ProcessPlan::in_dir(dir.path());
-    plan.wrapper = ["sh", "-c", "ulimit -n 1024 && exec \"$0\" \"$@\""].map(str::to_owned).to_vec();
-    plan.more_yaml = format!(
-        "memory: {{ budget: 256MiB }}\n\
-         cache: {{ resp: {{ listen: \"{resp}\" }}, http: {{ listen: \"{cache}\" }} }}\n\
-         queue: {{ http: {{ listen: \"{queue}\" }} }}\n"
-    );
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    let (web, otlp) = (process.web, process.otlp_http);
-    for port in [resp, cache, queue, web, otlp] {
-        let held: Vec<TcpStream> = (0..SILENT).map_while(|_| TcpStream::connect_timeout(&port, AT_ONCE).ok()).collect();
-        assert_eq!(held.len(), SILENT);
-        for (at, method, path) in [
-            (otlp, "POST", "/v1/logs"),
-            (web, "GET", "/healthz"),
-            (web, "GET", "/ui/"),
-            (cache, "GET", "/healthz"),
-            (queue, "GET", "/healthz"),
-        ] {
-            let took = answers(at, method, path);
-            assert!(took < AT_ONCE, "{path} at {at} took {took:?} beside silent connections to {port}");
-        }
-    }
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
-}
-
-#[test]
 fn doctor_names_an_event_loop_that_stood_still() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let mut doctor = Command::new(binary_path());
     doctor.args(["doctor", "--url", &format!("http://{}", process.web)]).current_dir(dir.path());
     // The process samples its own metrics every 15 seconds, and a stall shows between two samples.
-    let is_named = (0..60).any(|_| {
+    eventually("doctor names the stall", || {
         process.signal(Signal::STOP).unwrap();
         std::thread::sleep(Duration::from_secs(2));
         process.signal(Signal::CONT).unwrap();
         String::from_utf8_lossy(&doctor.output().unwrap().stdout).contains("the event loop `main` of outrigger stalled")
     });
-    assert!(is_named);
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn silent_connections_to_any_port_keep_nobody_out() {
+        let limit = getrlimit(Resource::Nofile);
+        setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let mut plan = ProcessPlan::in_dir(dir.path());
+        plan.wrapper = ["sh", "-c", "ulimit -n 1024 && exec \"$0\" \"$@\""].map(str::to_owned).to_vec();
+        plan.more_yaml = "memory: { budget: 256MiB }\n".to_owned();
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        let (resp, cache, queue) = (process.cache_resp(), process.cache_http(), process.queue_http());
+        let (web, otlp) = (process.web, process.otlp_http);
+        for port in [resp, cache, queue, web, otlp] {
+            let held: Vec<TcpStream> =
+                (0..SILENT).map_while(|_| TcpStream::connect_timeout(&port, AT_ONCE).ok()).collect();
+            assert_eq!(held.len(), SILENT);
+            for (at, method, path) in [
+                (otlp, "POST", "/v1/logs"),
+                (web, "GET", "/healthz"),
+                (web, "GET", "/ui/"),
+                (cache, "GET", "/healthz"),
+                (queue, "GET", "/healthz"),
+            ] {
+                let took = answers(at, method, path);
+                assert!(took < AT_ONCE, "{path} at {at} took {took:?} beside silent connections to {port}");
+            }
+        }
+        assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
+    }
 }

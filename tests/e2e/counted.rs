@@ -1,12 +1,13 @@
 //! Series that are counted from spans and log records agree with what the spans and records themselves say.
 
 use crate::boards::{counts, questions};
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::stopped_cleanly;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, get, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::environment::repository;
 use tests::prometheus::Prometheus;
 
@@ -15,7 +16,7 @@ fn now() -> Duration {
 }
 
 pub(crate) fn api(process: &OutriggerProcess, path: &str) -> Value {
-    get(process.web, path, NETWORK_DEADLINE).unwrap().json().unwrap()
+    get(process.web, path, DEADLINE).unwrap().json().unwrap()
 }
 
 /// After `outrigger demo`: the board's rates and p95 are those of `outrigger services`, for each quarter of the past hour.
@@ -77,7 +78,7 @@ fn text(key: &str, value: &str) -> Value {
 
 fn send(process: &OutriggerProcess, spans: &[Value]) {
     let request = json!({ "resourceSpans": spans }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer = connection.request("POST", "/v1/traces", &[("content-type", "application/json")], request.as_bytes());
     assert_eq!(answer.unwrap().text(), "{}");
 }
@@ -86,7 +87,7 @@ fn send(process: &OutriggerProcess, spans: &[Value]) {
 fn the_graph_jaeger_and_the_series_have_the_same_edges_also_after_a_crash() {
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan::in_dir(dir.path());
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let end = now() - Duration::from_secs(600);
     let link = |trace: u8, id: u8| json!({ "traceId": format!("{trace:032x}"), "spanId": format!("{id:016x}") });
     let (plain, kafka) = (json!({}), [text("messaging.system", "kafka"), text("messaging.destination.name", "orders")]);
@@ -105,7 +106,7 @@ fn the_graph_jaeger_and_the_series_have_the_same_edges_also_after_a_crash() {
     send(&process, &spans[4..]);
     send(&process, &spans[..6]);
     drop(process);
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
 
     let pairs = |list: &Value, from: &str, to: &str| -> BTreeSet<String> {
         let name = |edge: &Value, pointer: &str| edge.pointer(pointer).unwrap().as_str().unwrap().to_owned();

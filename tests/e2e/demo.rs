@@ -1,11 +1,12 @@
 //! `outrigger demo`: each of its incidents is found by the commands that it prints, run as printed.
 
 use crate::counted::api;
-use crate::endings::{PATIENCE, balanced, stopped_cleanly};
+use crate::endings::{balanced, balanced_spans, stopped_cleanly};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::process::{Command, Stdio};
+use testkit::DEADLINE;
 use testkit::http_client::percent_encoded;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 
@@ -34,35 +35,6 @@ const INCIDENTS: [(&str, &str, &str); 3] = [
     ("Carts do not open", "cart: calls to redis fail since ", "all 64 are in use"),
 ];
 
-#[test]
-fn each_incident_is_found_by_the_commands_that_the_demo_prints() {
-    let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
-    let (otlp, web) = (process.otlp_http, process.web);
-    let printed = run(&format!("outrigger demo --once --seed 7 --otlp http://{otlp} --url http://{web}"));
-    let account = balanced(&process);
-    assert!(printed.starts_with("14400 requests: "), "{printed}");
-    assert!(printed.contains(&format!(", {} log records\n", account.stored)), "{printed}\n{account:?}");
-    for (title, finding, message) in INCIDENTS {
-        let part = printed.split("\n\n").find(|part| part.trim_start().starts_with(title));
-        let part = part.unwrap_or_else(|| panic!("{title} is not in:\n{printed}"));
-        let line = |begin: &str| {
-            let found = part.lines().map(str::trim).find(|line| line.starts_with(begin));
-            found.unwrap_or_else(|| panic!("{begin} is not in:\n{part}"))
-        };
-        let findings = run(line("outrigger findings "));
-        assert!(findings.starts_with(finding), "the first finding is another:\n{findings}");
-        // Each finding has the command for its own records.
-        let shown = findings.lines().map(str::trim).find(|line| line.starts_with("outrigger traces ")).unwrap();
-        assert!(run(shown).lines().count() > 5, "{shown}");
-        assert!(run(line("outrigger traces ")).lines().count() > 5, "{part}");
-        assert!(run(line("outrigger logs ")).contains(message), "{part}");
-        assert!(line("http").starts_with(&format!("http://{web}/ui/services?start=")), "{part}");
-    }
-    crate::counted::check_past_hour(&process);
-    stopped_cleanly(process);
-}
-
 /// Sends an hour with some incidents to an empty server, and checks that exactly these faults are found. Each is found
 /// again in the minutes around it, and in a range that ends a day later. Returns the faults in the order of `ids`.
 #[track_caller]
@@ -71,6 +43,7 @@ fn check_found(process: &OutriggerProcess, options: &str, ids: &[&str]) -> Vec<V
     let printed =
         run(&format!("outrigger demo --once --seed 7 --rate 2 --otlp http://{otlp} --url http://{web} {options}"));
     assert!(!printed.contains("refused"), "{printed}");
+    balanced_spans(process);
     let faults = |range: &str| api(process, &format!("/api/v1/findings?{range}"))["faults"].as_array().unwrap().clone();
     let seconds = |time: &Value| Some(basics::Timestamp::parse_rfc3339(time.as_str()?)?.0 / 1_000_000_000);
     let found = faults("since=1h");
@@ -91,41 +64,6 @@ fn check_found(process: &OutriggerProcess, options: &str, ids: &[&str]) -> Vec<V
         fault.clone()
     };
     ids.iter().map(check).collect()
-}
-
-#[test]
-fn the_usual_incidents_are_found_again_in_other_ranges() {
-    let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
-    let ids = ["delay:stock:to:postgresql/stock", "failure:payment", "failure:cart:to:redis"];
-    let faults = check_found(&process, "", &ids);
-    assert!(faults.iter().all(|fault| !fault["until"].is_null()), "{faults:#?}");
-    stopped_cleanly(process);
-}
-
-#[test]
-fn incidents_that_last_are_found_in_the_first_hour_of_a_store() {
-    let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
-    let options = "--incident slow-tenant --incident memory-leak --incident poison-message";
-    let ids = ["delay:checkout:tenant.id=coral", "failure:thumbs:from:gateway", "failure:mail"];
-    let faults = check_found(&process, options, &ids);
-    assert!(faults.iter().all(|fault| fault["until"].is_null()), "{faults:#?}");
-    let (leak, poison) = (&faults[1], &faults[2]);
-    assert_eq!((&leak["release"]["version"], &leak["episodes"]), (&json!("3.3.0"), &json!(4)), "{leak:#}");
-    let shared: Vec<&Value> = poison["shared"].as_array().unwrap().iter().map(|one| &one["value"]).collect();
-    assert!(shared.contains(&&json!("88421")) && shared.contains(&&json!("hanul")), "{poison:#}");
-    let compared = run(&format!("outrigger compare traces --slowest --url http://{}", process.web));
-    let first = compared.lines().skip_while(|line| !line.starts_with("what sets it apart")).nth(1);
-    assert!(first.is_some_and(|line| line.starts_with("tenant.id=coral ")), "{compared}");
-    // The whole hour of samples is there, with every kill.
-    let number = |query: &str| {
-        let answer = api(&process, &format!("/api/v1/query?query={}", percent_encoded(query)));
-        answer["data"]["result"][0]["value"][1].as_str().unwrap_or_else(|| panic!("{query}: {answer}")).to_owned()
-    };
-    assert_eq!(number("max(count_over_time(process_memory_usage_bytes[2h]))"), "240");
-    assert_eq!(number("max(k8s_container_restarts)"), "4");
-    stopped_cleanly(process);
 }
 
 #[test]
@@ -196,4 +134,73 @@ fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_told() {
     let printed = demo.join().unwrap();
     assert!(rejected > 10, "{rejected}");
     assert!(printed.contains(&format!("; the server refused {rejected} spans and 0 log records")), "{printed}");
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn each_incident_is_found_by_the_commands_that_the_demo_prints() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        let (otlp, web) = (process.otlp_http, process.web);
+        let printed = run(&format!("outrigger demo --once --seed 7 --otlp http://{otlp} --url http://{web}"));
+        balanced_spans(&process);
+        let account = balanced(&process);
+        assert!(printed.starts_with("14400 requests: "), "{printed}");
+        assert!(printed.contains(&format!(", {} log records\n", account.stored)), "{printed}\n{account:?}");
+        for (title, finding, message) in INCIDENTS {
+            let part = printed.split("\n\n").find(|part| part.trim_start().starts_with(title));
+            let part = part.unwrap_or_else(|| panic!("{title} is not in:\n{printed}"));
+            let line = |begin: &str| {
+                let found = part.lines().map(str::trim).find(|line| line.starts_with(begin));
+                found.unwrap_or_else(|| panic!("{begin} is not in:\n{part}"))
+            };
+            let findings = run(line("outrigger findings "));
+            assert!(findings.starts_with(finding), "the first finding is another:\n{findings}");
+            // Each finding has the command for its own records.
+            let shown = findings.lines().map(str::trim).find(|line| line.starts_with("outrigger traces ")).unwrap();
+            assert!(run(shown).lines().count() > 5, "{shown}");
+            assert!(run(line("outrigger traces ")).lines().count() > 5, "{part}");
+            assert!(run(line("outrigger logs ")).contains(message), "{part}");
+            assert!(line("http").starts_with(&format!("http://{web}/ui/services?start=")), "{part}");
+        }
+        crate::counted::check_past_hour(&process);
+        stopped_cleanly(process);
+    }
+
+    #[test]
+    fn the_usual_incidents_are_found_again_in_other_ranges() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        let ids = ["delay:stock:to:postgresql/stock", "failure:payment", "failure:cart:to:redis"];
+        let faults = check_found(&process, "", &ids);
+        assert!(faults.iter().all(|fault| !fault["until"].is_null()), "{faults:#?}");
+        stopped_cleanly(process);
+    }
+
+    #[test]
+    fn incidents_that_last_are_found_in_the_first_hour_of_a_store() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        let options = "--incident slow-tenant --incident memory-leak --incident poison-message";
+        let ids = ["delay:checkout:tenant.id=coral", "failure:thumbs:from:gateway", "failure:mail"];
+        let faults = check_found(&process, options, &ids);
+        assert!(faults.iter().all(|fault| fault["until"].is_null()), "{faults:#?}");
+        let (leak, poison) = (&faults[1], &faults[2]);
+        assert_eq!((&leak["release"]["version"], &leak["episodes"]), (&json!("3.3.0"), &json!(4)), "{leak:#}");
+        let shared: Vec<&Value> = poison["shared"].as_array().unwrap().iter().map(|one| &one["value"]).collect();
+        assert!(shared.contains(&&json!("88421")) && shared.contains(&&json!("hanul")), "{poison:#}");
+        let compared = run(&format!("outrigger compare traces --slowest --url http://{}", process.web));
+        let first = compared.lines().skip_while(|line| !line.starts_with("what sets it apart")).nth(1);
+        assert!(first.is_some_and(|line| line.starts_with("tenant.id=coral ")), "{compared}");
+        // The whole hour of samples is there, with every kill.
+        let number = |query: &str| {
+            let answer = api(&process, &format!("/api/v1/query?query={}", percent_encoded(query)));
+            answer["data"]["result"][0]["value"][1].as_str().unwrap_or_else(|| panic!("{query}: {answer}")).to_owned()
+        };
+        assert_eq!(number("max(count_over_time(process_memory_usage_bytes[2h]))"), "240");
+        assert_eq!(number("max(k8s_container_restarts)"), "4");
+        stopped_cleanly(process);
+    }
 }

@@ -1,12 +1,11 @@
 //! TLS with client certificates and tokens, as a fleet runs it; and what the process says about itself.
 
-use crate::endings::PATIENCE;
 use crate::tokens::{Token, new_token, write_tokens};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 use tests::certificates::Authority;
 use tests::environment::require_program;
 
@@ -29,8 +28,8 @@ impl Fleet {
     /// Asks as the holder of a certificate, or of none.
     fn curl(&self, certificate: Option<&str>, arguments: &[&str]) -> Output {
         let mut command = Command::new("curl");
-        command.args(["--silent", "--show-error", "--max-time", "20", "--cacert", &self.path("authority.pem")]);
-        command.args(["--write-out", "\n%{http_code}"]);
+        command.args(["--silent", "--show-error", "--cacert", &self.path("authority.pem")]);
+        command.args(["--max-time", &DEADLINE.as_secs().to_string(), "--write-out", "\n%{http_code}"]);
         if let Some(name) = certificate {
             command.args(["--cert", &self.path(&format!("{name}.pem")), "--key", &self.path(&format!("{name}.key"))]);
         }
@@ -67,7 +66,7 @@ fn started(fleet: &Fleet, reader: &Token) -> OutriggerProcess {
     let mut process = OutriggerProcess::start(&plan).unwrap();
     let health = format!("https://{}/healthz", process.web);
     let is_alive = || Ok(fleet.curl(Some("gateway"), &[&health]).status.success());
-    process.wait_until("listened", PATIENCE, is_alive).unwrap();
+    process.wait_until("listened", DEADLINE, is_alive).unwrap();
     process
 }
 
@@ -103,15 +102,10 @@ fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_
         serde_json::from_str::<serde_json::Value>(&body).unwrap()
     };
     let wait_for = |more: &[&str]| {
-        let begun = Instant::now();
-        loop {
+        eventually(&format!("a record is found by {more:?}"), || {
             let answer = found(more);
-            if answer["records"][0].is_object() {
-                return answer["records"][0].clone();
-            }
-            assert!(begun.elapsed() < PATIENCE, "{answer}\n{}", process.printed());
-            std::thread::sleep(Duration::from_millis(50));
-        }
+            if answer["records"][0].is_object() { Ok(answer["records"][0].clone()) } else { Err(answer) }
+        })
     };
     assert_eq!(wait_for(&[&format!("{search}?q=tunnel")])["body"], "through the tunnel");
     let own = ["-H", "x-scope-orgid: _self", &format!("{search}?q=started")];
@@ -126,7 +120,7 @@ fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_
     let page = found(&[&format!("https://{}/api/v1/ingest", process.web)]);
     let account = page["accounts"].as_array().unwrap().iter().find(|account| account["tenant"] == "shop").unwrap();
     assert_eq!((&account["stored"], &account["is_balanced"]), (&1.into(), &true.into()), "{page}");
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+    assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
 }
 
 /// The commands of a terminal come through as well, and say what is missing when they do not.

@@ -1,37 +1,42 @@
 //! How an end-to-end test begins to wait and how it ends.
 
 use serde_json::Value;
-use std::time::{Duration, Instant};
 use testkit::api_client::{LedgerAccount, ledger, ledger_at_rest, search_all};
 use testkit::http_client::get;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually};
 use tests::oracle::{Kept, check_kept};
 use tests::senders::SentRequest;
 
-/// Longest wait for something that a collector does in well under a second, on a machine that does other work too.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+/// Starts a process and waits until it is ready. Unlike `start_accepting`, this needs no credential.
+#[track_caller]
+pub(crate) fn start_ready(plan: &ProcessPlan) -> OutriggerProcess {
+    let mut process = OutriggerProcess::start(plan).unwrap_or_else(|error| panic!("{error}"));
+    let web = process.web;
+    let is_ready = || Ok(get(web, "/readyz", DEADLINE)?.status == 200);
+    process.wait_until("become ready", DEADLINE, is_ready).unwrap_or_else(|error| panic!("{error}"));
+    process
+}
 
 /// Waits until nothing is in flight and checks the ledger's equation on the way.
 #[track_caller]
 pub(crate) fn balanced(process: &OutriggerProcess) -> LedgerAccount {
-    ledger_at_rest(process.web, "default", PATIENCE).unwrap_or_else(|error| panic!("{error}\n{}", process.printed()))
+    ledger_at_rest(process.web, "default", DEADLINE).unwrap_or_else(|error| panic!("{error}\n{}", process.printed()))
 }
 
 /// The account of spans, once none is in flight.
 #[track_caller]
 pub(crate) fn balanced_spans(process: &OutriggerProcess) -> LedgerAccount {
-    let begun = Instant::now();
-    loop {
+    eventually("no span is in flight", || {
         // Checks the equation of all accounts.
         balanced(process);
         let accounts = ledger(process.web, None).unwrap_or_else(|error| panic!("{error}"));
         let own = accounts.into_iter().find(|account| account.tenant == "default" && account.signal == "spans");
         match own {
-            Some(own) if own.in_flight == 0 => return own,
-            own => assert!(begun.elapsed() < PATIENCE, "{own:?}\n{}", process.printed()),
+            Some(own) if own.in_flight == 0 => Ok(own),
+            own => Err(own),
         }
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    })
 }
 
 /// Waits until all spans that the log holds can be found, and gives them, newest first.
@@ -40,13 +45,13 @@ pub(crate) fn all_spans(process: &mut OutriggerProcess) -> Vec<Value> {
     let mut spans = Vec::new();
     let address = process.web;
     let look = || {
-        let answer = get(address, "/api/v1/spans/export?since=30d", NETWORK_DEADLINE)?;
+        let answer = get(address, "/api/v1/spans/export?since=30d", DEADLINE)?;
         spans = answer.text().lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
         // The last line says whether it is all.
         let end = spans.pop().unwrap_or_default();
         Ok(end["summary"].is_object() && end["summary"]["cut_short"].is_null())
     };
-    process.wait_until("given all spans", PATIENCE, look).unwrap_or_else(|error| panic!("{error}"));
+    process.wait_until("given all spans", DEADLINE, look).unwrap_or_else(|error| panic!("{error}"));
     spans
 }
 
@@ -74,7 +79,7 @@ pub(crate) fn kept_whole(process: &mut OutriggerProcess, history: &[SentRequest]
 /// Compares what the collector holds with `history`.
 #[track_caller]
 pub(crate) fn kept(process: &mut OutriggerProcess, history: &[SentRequest]) -> Kept {
-    process.wait_replayed(PATIENCE).unwrap_or_else(|error| panic!("{error}"));
+    process.wait_replayed(DEADLINE).unwrap_or_else(|error| panic!("{error}"));
     let account = balanced(process);
     let found = search_all(process.web, "").unwrap_or_else(|error| panic!("{error}\n{}", process.printed()));
     assert_eq!(found.cut_short, None);
@@ -86,6 +91,6 @@ pub(crate) fn kept(process: &mut OutriggerProcess, history: &[SentRequest]) -> K
 #[track_caller]
 pub(crate) fn stopped_cleanly(process: OutriggerProcess) {
     balanced(&process);
-    let status = process.terminate(PATIENCE).unwrap_or_else(|error| panic!("{error}"));
+    let status = process.terminate(DEADLINE).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!(status.code(), Some(0), "{status}");
 }

@@ -7,36 +7,34 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually, reserve_address};
 
-const PATIENCE: Duration = Duration::from_secs(60);
 const REQUESTS: usize = 60;
 
 fn central(dir: &Path, otlp: SocketAddr) -> OutriggerProcess {
     let plan = ProcessPlan { otlp_http: Some(otlp), ..ProcessPlan::in_dir(dir) };
-    OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap()
+    OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap()
 }
 
 fn edge(dir: &Path, otlp: SocketAddr) -> OutriggerProcess {
     let collector_yaml =
         format!("  forward: [{{ name: central, endpoint: \"http://{otlp}\", signals: [logs, metrics] }}]\n");
-    OutriggerProcess::start_accepting(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir) }, PATIENCE).unwrap()
+    OutriggerProcess::start_accepting(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir) }, DEADLINE).unwrap()
 }
 
 fn send(process: &OutriggerProcess, number: usize) {
     let record = json!({ "body": { "stringValue": format!("forwarded number {number}") } });
     let body = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer =
         connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
 }
 
 fn arrived(process: &OutriggerProcess) -> BTreeSet<String> {
-    let found =
-        get(process.web, "/api/v1/logs/search?q=forwarded&limit=1000", NETWORK_DEADLINE).unwrap().json().unwrap();
+    let found = get(process.web, "/api/v1/logs/search?q=forwarded&limit=1000", DEADLINE).unwrap().json().unwrap();
     let bodies = found["records"].as_array().unwrap().iter().map(|record| record["body"].as_str().unwrap().to_owned());
     bodies.collect()
 }
@@ -44,7 +42,7 @@ fn arrived(process: &OutriggerProcess) -> BTreeSet<String> {
 #[test]
 fn what_was_acknowledged_arrives_elsewhere_although_both_sides_are_killed() {
     let [here, there] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let otlp = free_address().unwrap();
+    let otlp = reserve_address().unwrap();
     let mut far = Some(central(there.path(), otlp));
     let mut near = edge(here.path(), otlp);
     for number in 0..REQUESTS {
@@ -60,19 +58,18 @@ fn what_was_acknowledged_arrives_elsewhere_although_both_sides_are_killed() {
         send(&near, number);
     }
     let far = far.unwrap();
-    let begun = Instant::now();
-    while arrived(&far).len() < REQUESTS {
-        assert!(begun.elapsed() < PATIENCE, "{} of {REQUESTS} have arrived", arrived(&far).len());
-        std::thread::sleep(Duration::from_millis(100));
-    }
-    let metrics = get(near.web, "/metrics", NETWORK_DEADLINE).unwrap().text();
+    eventually(&format!("all {REQUESTS} requests have arrived"), || {
+        let count = arrived(&far).len();
+        if count >= REQUESTS { Ok(()) } else { Err(count) }
+    });
+    let metrics = get(near.web, "/metrics", DEADLINE).unwrap().text();
     assert!(
         metrics
             .contains("outrigger_forwarded_requests_total{destination=\"central\",signal=\"logs\",outcome=\"sent\"}"),
         "{metrics}"
     );
     for process in [near, far] {
-        assert!(process.terminate(PATIENCE).unwrap().success());
+        assert!(process.terminate(DEADLINE).unwrap().success());
     }
 }
 
@@ -145,16 +142,15 @@ impl Picky {
 
     #[track_caller]
     fn wait_for(&self, wanted: &[usize]) {
-        let begun = Instant::now();
-        while self.numbers() != wanted {
-            assert!(begun.elapsed() < PATIENCE, "{:?} where {wanted:?} is wanted", self.numbers());
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        eventually(&format!("the destination has taken {wanted:?}"), || {
+            let numbers = self.numbers();
+            if numbers == wanted { Ok(()) } else { Err(numbers) }
+        });
     }
 }
 
 fn forwarded(process: &OutriggerProcess) -> serde_json::Value {
-    let shown = get(process.web, "/api/v1/forward", NETWORK_DEADLINE).unwrap().json().unwrap();
+    let shown = get(process.web, "/api/v1/forward", DEADLINE).unwrap().json().unwrap();
     shown["routes"].as_array().unwrap().iter().find(|route| route["signal"] == "logs").unwrap().clone()
 }
 
@@ -174,17 +170,13 @@ fn what_a_destination_refuses_for_good_is_kept_and_what_came_later_goes_on() {
     picky.is_mended.store(true, Ordering::Release);
     picky.taken.lock().unwrap().clear();
     let retry = |query: &str| {
-        let mut connection = HttpConnection::connect(near.web, NETWORK_DEADLINE).unwrap();
+        let mut connection = HttpConnection::connect(near.web, DEADLINE).unwrap();
         connection.request("POST", &format!("/api/v1/forward/retry{query}"), &[], &[]).unwrap()
     };
     assert_eq!(retry("?destination=other").status, 400);
     assert_eq!(retry("?destination=central").json().unwrap()["retried"], 1);
-    let begun = Instant::now();
-    while !picky.numbers().contains(&1) || forwarded(&near)["kept"] != 0 {
-        assert!(begun.elapsed() < PATIENCE, "{}", forwarded(&near));
-        std::thread::sleep(Duration::from_millis(50));
-    }
-    assert!(near.terminate(PATIENCE).unwrap().success());
+    eventually("the kept request is delivered", || picky.numbers().contains(&1) && forwarded(&near)["kept"] == 0);
+    assert!(near.terminate(DEADLINE).unwrap().success());
 }
 
 #[test]
@@ -195,7 +187,7 @@ fn a_damaged_position_has_requests_sent_twice_and_none_skipped() {
     let near = edge(dir.path(), picky.address);
     send(&near, 0);
     picky.wait_for(&[0]);
-    assert!(near.terminate(PATIENCE).unwrap().success());
+    assert!(near.terminate(DEADLINE).unwrap().success());
     let path = dir.path().join("data/forward/central-logs");
     let mut bytes = std::fs::read(&path).unwrap();
     bytes.iter_mut().for_each(|byte| *byte ^= 1);
@@ -205,7 +197,7 @@ fn a_damaged_position_has_requests_sent_twice_and_none_skipped() {
     assert!(near.printed().contains("the position of a destination is lost"), "{}", near.printed());
     send(&near, 1);
     picky.wait_for(&[0, 0, 1]);
-    assert!(near.terminate(PATIENCE).unwrap().success());
+    assert!(near.terminate(DEADLINE).unwrap().success());
 }
 
 #[test]
@@ -219,7 +211,7 @@ fn the_end_of_an_outage_is_not_taken_for_a_refusal_and_the_reason_for_waiting_is
     picky.wait_for(&[0]);
     assert_eq!(forwarded(&near)["refused"], 0);
     assert!(near.printed().contains("502 Bad Gateway"), "{}", near.printed());
-    assert!(near.terminate(PATIENCE).unwrap().success());
+    assert!(near.terminate(DEADLINE).unwrap().success());
 }
 
 #[test]
@@ -229,11 +221,7 @@ fn a_refused_record_about_a_refusal_causes_no_further_one() {
     picky.outage.lock().unwrap().push(410);
     let near = edge(dir.path(), picky.address);
     send(&near, 0);
-    let begun = Instant::now();
-    while forwarded(&near)["kept"].as_u64().unwrap() < 2 {
-        assert!(begun.elapsed() < PATIENCE, "{}", forwarded(&near));
-        std::thread::sleep(Duration::from_millis(50));
-    }
+    eventually("both requests are kept", || forwarded(&near)["kept"].as_u64().unwrap() >= 2);
     assert_eq!(near.printed().matches("refused a request permanently").count(), 1, "{}", near.printed());
-    assert!(near.terminate(PATIENCE).unwrap().success());
+    assert!(near.terminate(DEADLINE).unwrap().success());
 }

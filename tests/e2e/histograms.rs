@@ -2,13 +2,14 @@
 //! write 2.0.
 
 use crate::boards::{counts, questions};
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::stopped_cleanly;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually};
 use tests::environment::{real_input_dir, repository};
 use tests::prometheus::Prometheus;
 use wire::MessageWriter;
@@ -18,7 +19,7 @@ use wire::inflate::Coding;
 fn start(dir: &Path, collector_yaml: &str) -> OutriggerProcess {
     let mut plan = ProcessPlan::in_dir(dir);
     plan.collector_yaml = collector_yaml.to_owned();
-    OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap()
+    OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap()
 }
 
 fn now() -> Duration {
@@ -48,80 +49,15 @@ fn check_percentiles(server: &Prometheus, histogram: &str, values: &[f64]) {
 }
 
 #[track_caller]
-fn wait_for(what: &str, is_there: impl Fn() -> bool) {
-    let begun = Instant::now();
-    while !is_there() {
-        assert!(begun.elapsed() < PATIENCE, "{what} is missing");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-}
-
-#[track_caller]
 fn check_ledger(process: &OutriggerProcess, rejected: u64) -> u64 {
     let account = || {
-        let ledger = get(process.web, "/api/v1/ingest", NETWORK_DEADLINE).unwrap().json().unwrap();
+        let ledger = get(process.web, "/api/v1/ingest", DEADLINE).unwrap().json().unwrap();
         let is_meant = |account: &&Value| account["signal"] == "metrics" && account["tenant"] == "default";
         let account = ledger["accounts"].as_array().unwrap().iter().find(is_meant).unwrap();
         ["received", "stored"].map(|count| account[count].as_u64().unwrap())
     };
-    wait_for("a balanced ledger", || matches!(account(), [received, stored] if received == stored + rejected));
+    eventually("the ledger is balanced", || matches!(account(), [received, stored] if received == stored + rejected));
     account()[1]
-}
-
-#[test]
-fn percentiles_of_an_sdk_are_within_2_percent_here_in_a_scraping_prometheus_and_after_its_remote_write() {
-    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let [edge, central] = [0, 1].map(|place| start(dirs[place].path(), ""));
-    let config = json!({
-        "global": { "scrape_interval": "1s" },
-        "remote_write": [{
-            "url": format!("http://{}/api/v1/write", central.web),
-            "send_native_histograms": true,
-            "send_exemplars": true,
-            "queue_config": { "batch_send_deadline": "200ms" },
-            "metadata_config": { "send_interval": "1s" },
-        }],
-        "scrape_configs": [{
-            "job_name": "fleet",
-            "metrics_path": "/metrics/fleet",
-            "honor_labels": true,
-            "static_configs": [{ "targets": [edge.web.to_string()] }],
-        }],
-    });
-    let config = config.to_string();
-    let prometheus = Prometheus::with_config(dirs[0].path(), &config, "native-histograms,exemplar-storage");
-
-    // The first export has all slow requests, and a finer scale than the later ones.
-    let mut values = latencies(0.09);
-    values.sort_by(|one, other| other.total_cmp(one));
-    let mut sdk = Command::new(real_input_dir().join("venv/bin/python"));
-    sdk.arg(repository().join("tests/real-input/python-service/latencies.py"))
-        .arg(format!("http://{}", edge.otlp_http));
-    let mut sdk = sdk.stdin(Stdio::piped()).spawn().expect("`cargo xtask ready` installs the SDK");
-    serde_json::to_writer(sdk.stdin.take().unwrap(), &[&values[..200], &values[200..1_000], &values[1_000..]]).unwrap();
-    assert!(sdk.wait().unwrap().success());
-
-    let [ours, written] = [&edge, &central].map(|process| Prometheus::at(process.web, None));
-    counts(&ours, "histogram_count(latency_seconds{job='cumulative'})", 3_000.0);
-    counts(&ours, "histogram_count(sum_over_time(latency_seconds{job='delta'}[5m]))", 3_000.0);
-    for job in ["cumulative", "delta"] {
-        let series = format!("latency_seconds{{job='{job}'}}");
-        check_percentiles(&ours, &format!("increase({series}[5m])"), &values);
-        for server in [&prometheus, &written] {
-            counts(server, &format!("histogram_count({series})"), 3_000.0);
-            check_percentiles(server, &format!("increase({series}[5m])"), &values);
-            assert_near(server.sum(&format!("histogram_sum({series})")), values.iter().sum(), "the sum");
-        }
-        for server in [&ours, &prometheus, &written] {
-            wait_for("an exemplar", || !server.exemplar_traces(&series).is_empty());
-        }
-    }
-    wait_for("metadata", || written.ask("metadata")["latency_seconds"][0]["help"] == "Time to answer.");
-    drop(prometheus);
-    for process in [edge, central] {
-        check_ledger(&process, 0);
-        stopped_cleanly(process);
-    }
 }
 
 #[test]
@@ -143,7 +79,7 @@ fn classic_series_count_each_delta_once_however_seldom_they_come() {
     let metric =
         json!({ "name": "wait", "exponentialHistogram": { "aggregationTemporality": 1, "dataPoints": points } });
     let request = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": [metric] }] }] }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer = connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], request.as_bytes());
     assert_eq!(answer.unwrap().text(), "{}");
     let ours = Prometheus::at(process.web, None);
@@ -199,13 +135,13 @@ fn the_board_of_services_names_the_percentiles_of_outrigger_services() {
         json!({ "resource": { "attributes": attributes }, "scopeSpans": [{ "spans": spans }] })
     });
     let request = json!({ "resourceSpans": resource_spans.collect::<Vec<_>>() }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer = connection.request("POST", "/v1/traces", &[("content-type", "application/json")], request.as_bytes());
     assert_eq!(answer.unwrap().text(), "{}");
 
     let ours = Prometheus::at(process.web, None);
     counts(&ours, "histogram_count(traces_spanmetrics_latency{is_request!='false'})", 18_000.0);
-    let services = get(process.web, "/api/v1/services?since=10m", NETWORK_DEADLINE).unwrap().json().unwrap();
+    let services = get(process.web, "/api/v1/services?since=10m", DEADLINE).unwrap().json().unwrap();
     let board = questions(&repository().join("dashboards/services.json"));
     for (share, figure) in [("0.5", "p50_nano"), ("0.95", "p95_nano")] {
         let beginning = format!("histogram_quantile({share}, sum by (service) (rate(traces_spanmetrics_latency");
@@ -269,7 +205,7 @@ fn second_version(time_ms: u64) -> Vec<u8> {
 /// The status, and the counts of samples, histograms and exemplars.
 fn write(process: &OutriggerProcess, message: &str, body: &[u8]) -> (u16, String, String) {
     let content_type = format!("application/x-protobuf;proto={message}");
-    let mut connection = HttpConnection::connect(process.web, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
     let headers = [("content-type", &*content_type), ("content-encoding", "snappy")];
     let answer = connection.request("POST", "/api/v1/write", &headers, body).unwrap();
     let count = |name| answer.header(&format!("x-prometheus-remote-write-{name}-written")).unwrap_or("-").to_owned();
@@ -327,5 +263,68 @@ fn remote_write_2_is_counted_stored_replayed_masked_and_forwarded() {
             stopped_cleanly(edge);
         }
         stopped_cleanly(central);
+    }
+}
+
+mod suite_prometheus {
+    use super::*;
+
+    #[test]
+    fn percentiles_of_an_sdk_are_within_2_percent_here_in_a_scraping_prometheus_and_after_its_remote_write() {
+        let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let [edge, central] = [0, 1].map(|place| start(dirs[place].path(), ""));
+        let config = json!({
+            "global": { "scrape_interval": "1s" },
+            "remote_write": [{
+                "url": format!("http://{}/api/v1/write", central.web),
+                "send_native_histograms": true,
+                "send_exemplars": true,
+                "queue_config": { "batch_send_deadline": "200ms" },
+                "metadata_config": { "send_interval": "1s" },
+            }],
+            "scrape_configs": [{
+                "job_name": "fleet",
+                "metrics_path": "/metrics/fleet",
+                "honor_labels": true,
+                "static_configs": [{ "targets": [edge.web.to_string()] }],
+            }],
+        });
+        let config = config.to_string();
+        let prometheus = Prometheus::with_config(dirs[0].path(), &config, "native-histograms,exemplar-storage");
+
+        // The first export has all slow requests, and a finer scale than the later ones.
+        let mut values = latencies(0.09);
+        values.sort_by(|one, other| other.total_cmp(one));
+        let mut sdk = Command::new(real_input_dir().join("venv/bin/python"));
+        sdk.arg(repository().join("tests/real-input/python-service/latencies.py"))
+            .arg(format!("http://{}", edge.otlp_http));
+        let mut sdk = sdk.stdin(Stdio::piped()).spawn().expect("`cargo xtask test prometheus` installs the SDK");
+        serde_json::to_writer(sdk.stdin.take().unwrap(), &[&values[..200], &values[200..1_000], &values[1_000..]])
+            .unwrap();
+        assert!(sdk.wait().unwrap().success());
+
+        let [ours, written] = [&edge, &central].map(|process| Prometheus::at(process.web, None));
+        counts(&ours, "histogram_count(latency_seconds{job='cumulative'})", 3_000.0);
+        counts(&ours, "histogram_count(sum_over_time(latency_seconds{job='delta'}[5m]))", 3_000.0);
+        for job in ["cumulative", "delta"] {
+            let series = format!("latency_seconds{{job='{job}'}}");
+            check_percentiles(&ours, &format!("increase({series}[5m])"), &values);
+            for server in [&prometheus, &written] {
+                counts(server, &format!("histogram_count({series})"), 3_000.0);
+                check_percentiles(server, &format!("increase({series}[5m])"), &values);
+                assert_near(server.sum(&format!("histogram_sum({series})")), values.iter().sum(), "the sum");
+            }
+            for server in [&ours, &prometheus, &written] {
+                eventually("an exemplar is stored", || !server.exemplar_traces(&series).is_empty());
+            }
+        }
+        eventually("the metadata is stored", || {
+            written.ask("metadata")["latency_seconds"][0]["help"] == "Time to answer."
+        });
+        drop(prometheus);
+        for process in [edge, central] {
+            check_ledger(&process, 0);
+            stopped_cleanly(process);
+        }
     }
 }

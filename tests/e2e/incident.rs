@@ -1,6 +1,6 @@
 //! An incident file answers as the collector did, holds no secret and nothing of another tenant, and cannot be changed.
 
-use crate::endings::PATIENCE;
+use crate::endings::start_ready;
 use basics::Timestamp;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader};
@@ -8,8 +8,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
+use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, get, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use wire::MessageWriter;
 use wire::deflate::deflate;
 use wire::inflate::Coding;
@@ -44,12 +45,12 @@ fn post(address: SocketAddr, path: &str, token: &str, body: &Value) -> u16 {
     let bearer = format!("Bearer {token}");
     let headers = [("content-type", "application/json"), ("authorization", &bearer)];
     let headers = &headers[..if token.is_empty() { 1 } else { 2 }];
-    let mut connection = HttpConnection::connect(address, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
     connection.request("POST", path, headers, body.to_string().as_bytes()).unwrap().status
 }
 
 fn ask(address: SocketAddr, target: &str) -> Value {
-    let answer = get(address, target, PATIENCE).unwrap();
+    let answer = get(address, target, DEADLINE).unwrap();
     assert_eq!(answer.status, 200, "{target}: {}", answer.text());
     answer.json().unwrap()
 }
@@ -105,8 +106,8 @@ impl Shop {
         let of_logs =
             |logs: Value| json!({ "resourceLogs": [{ "resource": resource, "scopeLogs": [{ "logRecords": logs }] }] });
         send_as_another_tenant(dir.path(), &of_logs(json!([record("othertenant")])));
-        let mut process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
-        process.wait_replayed(PATIENCE).unwrap();
+        let mut process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        process.wait_replayed(DEADLINE).unwrap();
         for (path, body) in [
             ("/v1/traces", json!({ "resourceSpans": [{ "resource": resource, "scopeSpans": [{ "spans": spans }] }] })),
             (
@@ -120,7 +121,7 @@ impl Shop {
         let web = process.web;
         send_exemplar(web, end / 1_000_000 - 1);
         let is_stored = || Ok(ask(web, "/api/v1/query_exemplars?query=up")["data"][0].is_object());
-        process.wait_until("stored", PATIENCE, is_stored).unwrap();
+        process.wait_until("stored", DEADLINE, is_stored).unwrap();
         let deleted = outrigger(
             dir.path(),
             &["delete", "logs", "erasedline", "--since", "1h", "--yes", "--url", &format!("http://{web}")],
@@ -145,11 +146,9 @@ fn send_as_another_tenant(dir: &Path, logs: &Value) {
     let tokens = dir.join("tokens.yaml");
     std::fs::write(&tokens, made.stderr).unwrap();
     let more_yaml = format!("security: {{ token_file: \"{}\" }}\n", tokens.display());
-    let mut process = OutriggerProcess::start(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir) }).unwrap();
-    let web = process.web;
-    process.wait_until("got ready", PATIENCE, || Ok(get(web, "/readyz", NETWORK_DEADLINE)?.status == 200)).unwrap();
+    let process = start_ready(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir) });
     assert_eq!(post(process.otlp_http, "/v1/logs", String::from_utf8(made.stdout).unwrap().trim(), logs), 200);
-    process.terminate(PATIENCE).unwrap();
+    process.terminate(DEADLINE).unwrap();
 }
 
 /// Only remote write stores other labels of an exemplar than its ids.
@@ -165,7 +164,7 @@ fn send_exemplar(web: SocketAddr, time_ms: i64) {
     let exemplar = [label("token", "inexemplar"), time(3)].concat();
     let request = field(1, &[label("__name__", "up"), field(2, &time(2)), field(3, &exemplar)].concat());
     let headers = [("content-type", "application/x-protobuf"), ("content-encoding", "snappy")];
-    let mut connection = HttpConnection::connect(web, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(web, DEADLINE).unwrap();
     let sent = connection.request("POST", "/api/v1/write", &headers, &deflate(Coding::Snappy, &request).unwrap());
     assert_eq!(sent.unwrap().status, 204);
 }
@@ -296,7 +295,7 @@ fn a_chosen_value_is_masked_in_every_shape_and_other_numbers_stay() {
     assert_eq!(post(shop.process.otlp_http, "/v1/logs", "", &request), 200);
     let search = "/api/v1/logs/search?q=service:clinic&limit=100&since=1h";
     let web = shop.process.web;
-    shop.process.wait_until("stored", PATIENCE, || Ok(ask(web, search)["records"][67].is_object())).unwrap();
+    shop.process.wait_until("stored", DEADLINE, || Ok(ask(web, search)["records"][67].is_object())).unwrap();
     let dir = &shop.dir;
     let view = format!("/ui/logs?start={}&q=Bearer+intheview0123456789", shop.start);
     shop.save("clinic.incident", &["--mask", "customer,order.id,msg", "--view", &view]);

@@ -9,7 +9,7 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use testkit::outrigger_process::binary_path;
-use tests::environment::{is_not_run, missing_api_server, real_input_dir, repository};
+use tests::environment::{real_input_dir, repository};
 
 const SERVICES: [&str; 3] = ["collector", "cache-proxy", "queue-bridge"];
 
@@ -33,11 +33,9 @@ fn one<'a>(objects: &'a [Value], kinds: &[&str], name: &str) -> &'a Value {
 const VALUES: [&str; 2] = ["tests/real-input/kubernetes/full.yaml", "tests/real-input/kubernetes/least.yaml"];
 
 fn helm() -> PathBuf {
-    real_input_dir().join("packaging/bin/helm")
-}
-
-fn missing_helm() -> Option<&'static str> {
-    (!helm().is_file()).then_some("helm is not installed; `cargo xtask ready` needs micromamba for it")
+    let helm = real_input_dir().join("packaging/bin/helm");
+    assert!(helm.is_file(), "helm is not installed; run `cargo xtask test kubernetes`");
+    helm
 }
 
 /// Returns the chart's objects, or helm's complaint.
@@ -63,76 +61,12 @@ fn check_configuration(name: &str, text: &str) {
     assert!(checked.status.success(), "{name}: {}", String::from_utf8_lossy(&checked.stderr));
 }
 
-#[test]
-fn the_chart_follows_its_values() {
-    if is_not_run(missing_helm()) {
-        return;
-    }
-    let [full, least] = VALUES.map(|values| render(&["--values", values]).unwrap());
-    check_schemas([full.clone(), least.clone()].concat());
-    let configurations = |objects: &[Value]| one(objects, &["ConfigMap"], "outrigger-config")["data"].clone();
-    for files in [configurations(&full), configurations(&least)] {
-        files.as_object().unwrap().iter().for_each(|(name, text)| check_configuration(name, text.as_str().unwrap()));
-    }
-
-    let kinds: Vec<&Value> = least.iter().map(|object| &object["kind"]).collect();
-    assert_eq!(kinds, ["ConfigMap", "Service", "StatefulSet"]);
-    assert!(yaml(configurations(&least)["collector.yaml"].as_str().unwrap())["collector"]["bridges"].is_null());
-
-    let merged = yaml(configurations(&full)["cache-proxy.yaml"].as_str().unwrap());
-    assert_eq!((&merged["cache"]["durable_databases"], &merged["cache"]["memory"]), (&json!([1]), &json!("40%")));
-    let collector = &one(&full, &["StatefulSet"], "collector")["spec"];
-    let (claim, pod) = (&collector["volumeClaimTemplates"][0]["spec"], &collector["template"]["spec"]);
-    let cache = &one(&full, &["Deployment"], "cache-proxy")["spec"];
-    for (rendered, wanted) in [
-        (&collector["replicas"], json!(5)),
-        (&claim["resources"]["requests"]["storage"], json!("1Ti")),
-        (&claim["storageClassName"], json!("fast")),
-        (&pod["containers"][0]["image"], json!("registry.example/outrigger:1.2.3")),
-        (&pod["containers"][0]["resources"]["limits"]["memory"], json!("16Gi")),
-        (&pod["containers"][0]["env"][1]["name"], json!("AWS_REGION")),
-        (&pod["containers"][0]["envFrom"][0]["secretRef"]["name"], json!("our-bucket")),
-        (&pod["volumes"][1]["secret"]["secretName"], json!("our-tokens")),
-        (&pod["nodeSelector"], json!({ "disk": "ssd" })),
-        (&cache["template"]["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"], json!("cache-data")),
-        (&cache["strategy"]["type"], json!("Recreate")),
-    ] {
-        assert_eq!(*rendered, wanted);
-    }
-    let checksum = |objects: &[Value]| {
-        one(objects, &["StatefulSet"], "collector")["spec"]["template"]["metadata"]["annotations"]["checksum/config"]
-            .clone()
-    };
-    assert_ne!(checksum(&full), checksum(&least), "a new configuration restarts the pod");
-}
-
-#[test]
-fn the_chart_refuses_values_that_cannot_work() {
-    if is_not_run(missing_helm()) {
-        return;
-    }
-    for (value, complaint) in [
-        ("image.repository=", "set image.repository"),
-        ("colector.storage.size=1Gi", "colector"),
-        ("queue.replicas=2", "replicas"),
-        ("collector.storage.size=100GB", "size"),
-        ("bucket.collectors=0", "collectors"),
-        ("cache.replicas=2", "needs cache.config.cache.backend"),
-        ("cache.config.cache.durable_databases={1}", "set cache.storage.size"),
-    ] {
-        let said = render(&["--set", "image.repository=outrigger", "--set", value]).expect_err(value);
-        assert!(said.contains(complaint), "{value}: {said}");
-    }
-}
-
-#[test]
-fn manifests_keep_to_the_schemas_of_kubernetes() {
-    check_schemas(manifests());
-}
-
 fn check_schemas(objects: Vec<Value>) {
     let dir = real_input_dir().join("kubernetes");
-    assert!(dir.join("prepared").is_file(), "the schemas of Kubernetes are not installed; run `cargo xtask ready`");
+    assert!(
+        dir.join("prepared").is_file(),
+        "the schemas of Kubernetes are not installed; run `cargo xtask test kubernetes`"
+    );
     let mut node = Command::new("node");
     let mut node =
         node.arg("check.mjs").current_dir(&dir).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
@@ -142,126 +76,210 @@ fn check_schemas(objects: Vec<Value>) {
 }
 
 #[test]
-fn each_container_is_the_program_with_a_configuration_that_it_takes() {
-    let objects = manifests();
-    let kustomization = yaml(&file("kubernetes/kustomization.yaml"));
-    let configs: Vec<&str> = texts(&kustomization["configMapGenerator"][0]["files"]);
-    for name in SERVICES {
-        let pod = &one(&objects, &["StatefulSet", "Deployment"], name)["spec"]["template"]["spec"];
-        let container = &pod["containers"][0];
-        let arguments = texts(&container["args"]);
-        let [subcommand, "--config", path] = arguments[..] else { panic!("{name}: {arguments:?}") };
-        assert_eq!(
-            (subcommand, &container["image"]),
-            (name, &Value::from(concat!("outrigger:", env!("CARGO_PKG_VERSION"))))
-        );
-        let mounts = container["volumeMounts"].as_array().unwrap();
-        let mounted = |place: &str| mounts.iter().any(|mount| mount["mountPath"] == place);
-        assert!(mounted("/etc/outrigger") && mounted("/run/secrets") && mounted("/var/lib/outrigger"), "{name}");
-        let config = path.replace("/etc/outrigger/", "config/");
-        assert!(configs.contains(&&*config), "{config} is not in {configs:?}");
-        let text = file(&format!("kubernetes/{config}"));
-
-        let mut listens = BTreeSet::new();
-        listening(&yaml(&text), &mut listens);
-        let numbers = |ports: &Value, key: &str| -> BTreeSet<u16> {
-            ports.as_array().unwrap().iter().map(|port| u16::try_from(port[key].as_u64().unwrap()).unwrap()).collect()
-        };
-        assert_eq!(numbers(&container["ports"], "containerPort"), listens, "{name}");
-        assert_eq!(numbers(&one(&objects, &["Service"], name)["spec"]["ports"], "port"), listens, "{name}");
-        for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
-            let port = &container[probe]["httpGet"]["port"];
-            assert!(container["ports"].as_array().unwrap().iter().any(|one| one["name"] == *port), "{name}: {probe}");
-        }
-        check_configuration(name, &text);
-    }
-    // The image runs as this user, who owns the data.
-    let user =
-        &one(&objects, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["securityContext"]["runAsUser"];
-    assert!(file("Dockerfile").contains(&format!("--uid {user} ")), "{user}");
-    assert_eq!(in_image("/etc/outrigger/outrigger.yaml"), "docker/outrigger.yaml");
-    assert!(!repository().join("kubernetes/secrets").exists(), "a token belongs into no repository");
-}
-
-#[test]
 fn the_program_takes_the_configuration_of_the_debian_package() {
     check_configuration("the package", &file("packaging/deb/outrigger.yaml"));
 }
 
-/// `an_api_server_accepts_the_manifests_and_their_pods` applies the component.
-#[test]
-fn collectors_with_a_bucket_get_it_from_the_secret_that_the_readme_creates() {
-    let patches = yaml_documents(&file("kubernetes/bucket/collector.yaml"));
-    let container = &one(&patches, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["containers"][0];
-    let (arguments, variable) = (texts(&container["args"]), &container["env"][0]);
-    check_arguments(&arguments);
-    assert_eq!(arguments[1..3], ["--bucket", &format!("$({})", variable["name"].as_str().unwrap())]);
-    let [name, key] = ["name", "key"].map(|field| variable["valueFrom"]["secretKeyRef"][field].as_str().unwrap());
-    assert_eq!(container["envFrom"][0]["secretRef"]["name"], name);
-    assert!(file("kubernetes/README.md").contains(&format!("create secret generic {name} --from-literal={key}=s3://")));
-}
+mod suite_kubernetes {
+    use super::*;
 
-/// The server adds a missing protocol, and `kubectl apply` then reports a change each time.
-#[test]
-fn each_port_of_a_network_policy_names_its_protocol() {
-    let objects = manifests();
-    let policies = objects.iter().filter(|object| object["kind"] == "NetworkPolicy");
-    let rules = policies.flat_map(|policy| policy["spec"]["ingress"].as_array().unwrap());
-    let ports: Vec<&Value> = rules.filter_map(|rule| rule["ports"].as_array()).flatten().collect();
-    assert!(!ports.is_empty() && ports.iter().all(|port| port["protocol"] == "TCP"), "{ports:?}");
-}
+    #[test]
+    fn the_chart_follows_its_values() {
+        let [full, least] = VALUES.map(|values| render(&["--values", values]).unwrap());
+        check_schemas([full.clone(), least.clone()].concat());
+        let configurations = |objects: &[Value]| one(objects, &["ConfigMap"], "outrigger-config")["data"].clone();
+        for files in [configurations(&full), configurations(&least)] {
+            files
+                .as_object()
+                .unwrap()
+                .iter()
+                .for_each(|(name, text)| check_configuration(name, text.as_str().unwrap()));
+        }
 
-#[test]
-fn the_readme_creates_the_secret_that_it_uses_and_enlarges_the_volume_that_exists() {
-    let readme = file("kubernetes/README.md");
-    let (_, behind) = readme.split_once("secretKeyRef: ").unwrap();
-    let secret = yaml(&behind[..=behind.find('}').unwrap()]);
-    let [name, key] = ["name", "key"].map(|field| secret[field].as_str().unwrap());
-    assert!(readme.contains(&format!("create secret generic {name} --from-literal={key}=")), "{secret}");
-    // A token file ends in a newline, which `--from-file` would keep, and which no header may have.
-    assert!(!readme.contains("--from-file"));
-    assert!(readme.contains("-n outrigger-agents create secret generic outrigger-token --from-literal=token=\"$(cat "));
-    let objects = manifests();
-    let claim = &one(&objects, &["StatefulSet"], "collector")["spec"]["volumeClaimTemplates"][0]["metadata"]["name"];
-    assert!(readme.contains(&format!("patch pvc {}-collector-0 ", claim.as_str().unwrap())), "{claim}");
-}
+        let kinds: Vec<&Value> = least.iter().map(|object| &object["kind"]).collect();
+        assert_eq!(kinds, ["ConfigMap", "Service", "StatefulSet"]);
+        assert!(yaml(configurations(&least)["collector.yaml"].as_str().unwrap())["collector"]["bridges"].is_null());
 
-#[test]
-fn an_api_server_accepts_the_manifests_and_their_pods() {
-    if is_not_run(missing_api_server().or(missing_helm())) {
-        return;
+        let merged = yaml(configurations(&full)["cache-proxy.yaml"].as_str().unwrap());
+        assert_eq!((&merged["cache"]["durable_databases"], &merged["cache"]["memory"]), (&json!([1]), &json!("40%")));
+        let collector = &one(&full, &["StatefulSet"], "collector")["spec"];
+        let (claim, pod) = (&collector["volumeClaimTemplates"][0]["spec"], &collector["template"]["spec"]);
+        let cache = &one(&full, &["Deployment"], "cache-proxy")["spec"];
+        for (rendered, wanted) in [
+            (&collector["replicas"], json!(5)),
+            (&claim["resources"]["requests"]["storage"], json!("1Ti")),
+            (&claim["storageClassName"], json!("fast")),
+            (&pod["containers"][0]["image"], json!("registry.example/outrigger:1.2.3")),
+            (&pod["containers"][0]["resources"]["limits"]["memory"], json!("16Gi")),
+            (&pod["containers"][0]["env"][1]["name"], json!("AWS_REGION")),
+            (&pod["containers"][0]["envFrom"][0]["secretRef"]["name"], json!("our-bucket")),
+            (&pod["volumes"][1]["secret"]["secretName"], json!("our-tokens")),
+            (&pod["nodeSelector"], json!({ "disk": "ssd" })),
+            (&cache["template"]["spec"]["volumes"][0]["persistentVolumeClaim"]["claimName"], json!("cache-data")),
+            (&cache["strategy"]["type"], json!("Recreate")),
+        ] {
+            assert_eq!(*rendered, wanted);
+        }
+        let checksum = |objects: &[Value]| {
+            one(objects, &["StatefulSet"], "collector")["spec"]["template"]["metadata"]["annotations"]["checksum/config"]
+                .clone()
+        };
+        assert_ne!(checksum(&full), checksum(&least), "a new configuration restarts the pod");
     }
-    let mut python = Command::new("/usr/bin/python3");
-    python
-        .arg(repository().join("tests/real-input/kubernetes/cluster.py"))
-        .arg(real_input_dir().join("kubernetes-server/bin"))
-        .arg(helm());
-    let output = python.output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-}
 
-#[test]
-fn agents_and_proxies_send_to_a_port_that_is_open_to_them() {
-    let objects = manifests();
-    let ports = one(&objects, &["Service"], "collector")["spec"]["ports"].as_array().unwrap();
-    let rule = &one(&objects, &["NetworkPolicy"], "collector")["spec"]["ingress"][0];
-    assert_eq!(rule["from"], json!([{ "namespaceSelector": {} }]));
-    let open = |name: &str| {
-        assert!(rule["ports"].as_array().unwrap().iter().any(|port| port["port"] == name), "{name}");
-        &ports.iter().find(|port| port["name"] == name).unwrap()["port"]
-    };
-    let (http, grpc) = (open("otlp-http"), open("otlp-grpc"));
-    let read = |path: &str| yaml(&file(&format!("kubernetes/{path}.yaml")));
-    for role in ["logs", "events"] {
-        let exporter = &read(&format!("agents/opentelemetry/config/{role}"))["exporters"]["otlp_http"];
-        assert_eq!(exporter["endpoint"], format!("http://collector.outrigger:{http}"));
-        let output = &read(&format!("agents/fluent-bit/config/{role}"))["pipeline"]["outputs"][0];
-        assert_eq!((&output["host"], &output["port"]), (&Value::from("collector.outrigger"), http));
+    #[test]
+    fn the_chart_refuses_values_that_cannot_work() {
+        for (value, complaint) in [
+            ("image.repository=", "set image.repository"),
+            ("colector.storage.size=1Gi", "colector"),
+            ("queue.replicas=2", "replicas"),
+            ("collector.storage.size=100GB", "size"),
+            ("bucket.collectors=0", "collectors"),
+            ("cache.replicas=2", "needs cache.config.cache.backend"),
+            ("cache.config.cache.durable_databases={1}", "set cache.storage.size"),
+        ] {
+            let said = render(&["--set", "image.repository=outrigger", "--set", value]).expect_err(value);
+            assert!(said.contains(complaint), "{value}: {said}");
+        }
     }
-    assert_eq!(read("mesh/istio")["spec"]["meshConfig"]["extensionProviders"][0]["opentelemetry"]["port"], *http);
-    assert_eq!(read("mesh/envoy-gateway")["spec"]["telemetry"]["tracing"]["provider"]["backendRefs"][0]["port"], *grpc);
-    assert_eq!(
-        read("mesh/prometheus")["remote_write"][0]["url"],
-        format!("http://collector.outrigger:{http}/api/v1/write")
-    );
+
+    #[test]
+    fn manifests_keep_to_the_schemas_of_kubernetes() {
+        check_schemas(manifests());
+    }
+
+    #[test]
+    fn each_container_is_the_program_with_a_configuration_that_it_takes() {
+        let objects = manifests();
+        let kustomization = yaml(&file("kubernetes/kustomization.yaml"));
+        let configs: Vec<&str> = texts(&kustomization["configMapGenerator"][0]["files"]);
+        for name in SERVICES {
+            let pod = &one(&objects, &["StatefulSet", "Deployment"], name)["spec"]["template"]["spec"];
+            let container = &pod["containers"][0];
+            let arguments = texts(&container["args"]);
+            let [subcommand, "--config", path] = arguments[..] else { panic!("{name}: {arguments:?}") };
+            assert_eq!(
+                (subcommand, &container["image"]),
+                (name, &Value::from(concat!("outrigger:", env!("CARGO_PKG_VERSION"))))
+            );
+            let mounts = container["volumeMounts"].as_array().unwrap();
+            let mounted = |place: &str| mounts.iter().any(|mount| mount["mountPath"] == place);
+            assert!(mounted("/etc/outrigger") && mounted("/run/secrets") && mounted("/var/lib/outrigger"), "{name}");
+            let config = path.replace("/etc/outrigger/", "config/");
+            assert!(configs.contains(&&*config), "{config} is not in {configs:?}");
+            let text = file(&format!("kubernetes/{config}"));
+
+            let mut listens = BTreeSet::new();
+            listening(&yaml(&text), &mut listens);
+            let numbers = |ports: &Value, key: &str| -> BTreeSet<u16> {
+                ports
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .map(|port| u16::try_from(port[key].as_u64().unwrap()).unwrap())
+                    .collect()
+            };
+            assert_eq!(numbers(&container["ports"], "containerPort"), listens, "{name}");
+            assert_eq!(numbers(&one(&objects, &["Service"], name)["spec"]["ports"], "port"), listens, "{name}");
+            for probe in ["startupProbe", "readinessProbe", "livenessProbe"] {
+                let port = &container[probe]["httpGet"]["port"];
+                assert!(
+                    container["ports"].as_array().unwrap().iter().any(|one| one["name"] == *port),
+                    "{name}: {probe}"
+                );
+            }
+            check_configuration(name, &text);
+        }
+        // The image runs as this user, who owns the data.
+        let user =
+            &one(&objects, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["securityContext"]["runAsUser"];
+        assert!(file("Dockerfile").contains(&format!("--uid {user} ")), "{user}");
+        assert_eq!(in_image("/etc/outrigger/outrigger.yaml"), "docker/outrigger.yaml");
+        assert!(!repository().join("kubernetes/secrets").exists(), "a token belongs into no repository");
+    }
+
+    /// `an_api_server_accepts_the_manifests_and_their_pods` applies the component.
+    #[test]
+    fn collectors_with_a_bucket_get_it_from_the_secret_that_the_readme_creates() {
+        let patches = yaml_documents(&file("kubernetes/bucket/collector.yaml"));
+        let container = &one(&patches, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["containers"][0];
+        let (arguments, variable) = (texts(&container["args"]), &container["env"][0]);
+        check_arguments(&arguments);
+        assert_eq!(arguments[1..3], ["--bucket", &format!("$({})", variable["name"].as_str().unwrap())]);
+        let [name, key] = ["name", "key"].map(|field| variable["valueFrom"]["secretKeyRef"][field].as_str().unwrap());
+        assert_eq!(container["envFrom"][0]["secretRef"]["name"], name);
+        assert!(
+            file("kubernetes/README.md").contains(&format!("create secret generic {name} --from-literal={key}=s3://"))
+        );
+    }
+
+    /// The server adds a missing protocol, and `kubectl apply` then reports a change each time.
+    #[test]
+    fn each_port_of_a_network_policy_names_its_protocol() {
+        let objects = manifests();
+        let policies = objects.iter().filter(|object| object["kind"] == "NetworkPolicy");
+        let rules = policies.flat_map(|policy| policy["spec"]["ingress"].as_array().unwrap());
+        let ports: Vec<&Value> = rules.filter_map(|rule| rule["ports"].as_array()).flatten().collect();
+        assert!(!ports.is_empty() && ports.iter().all(|port| port["protocol"] == "TCP"), "{ports:?}");
+    }
+
+    #[test]
+    fn the_readme_creates_the_secret_that_it_uses_and_enlarges_the_volume_that_exists() {
+        let readme = file("kubernetes/README.md");
+        let (_, behind) = readme.split_once("secretKeyRef: ").unwrap();
+        let secret = yaml(&behind[..=behind.find('}').unwrap()]);
+        let [name, key] = ["name", "key"].map(|field| secret[field].as_str().unwrap());
+        assert!(readme.contains(&format!("create secret generic {name} --from-literal={key}=")), "{secret}");
+        // A token file ends in a newline, which `--from-file` would keep, and which no header may have.
+        assert!(!readme.contains("--from-file"));
+        assert!(
+            readme.contains("-n outrigger-agents create secret generic outrigger-token --from-literal=token=\"$(cat ")
+        );
+        let objects = manifests();
+        let claim =
+            &one(&objects, &["StatefulSet"], "collector")["spec"]["volumeClaimTemplates"][0]["metadata"]["name"];
+        assert!(readme.contains(&format!("patch pvc {}-collector-0 ", claim.as_str().unwrap())), "{claim}");
+    }
+
+    #[test]
+    fn an_api_server_accepts_the_manifests_and_their_pods() {
+        let server = real_input_dir().join("kubernetes-server");
+        assert!(
+            server.join("prepared").is_file(),
+            "kube-apiserver is not installed; run `cargo xtask test kubernetes`"
+        );
+        let mut python = Command::new("/usr/bin/python3");
+        python.arg(repository().join("tests/real-input/kubernetes/cluster.py")).arg(server.join("bin")).arg(helm());
+        let output = python.output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    }
+
+    #[test]
+    fn agents_and_proxies_send_to_a_port_that_is_open_to_them() {
+        let objects = manifests();
+        let ports = one(&objects, &["Service"], "collector")["spec"]["ports"].as_array().unwrap();
+        let rule = &one(&objects, &["NetworkPolicy"], "collector")["spec"]["ingress"][0];
+        assert_eq!(rule["from"], json!([{ "namespaceSelector": {} }]));
+        let open = |name: &str| {
+            assert!(rule["ports"].as_array().unwrap().iter().any(|port| port["port"] == name), "{name}");
+            &ports.iter().find(|port| port["name"] == name).unwrap()["port"]
+        };
+        let (http, grpc) = (open("otlp-http"), open("otlp-grpc"));
+        let read = |path: &str| yaml(&file(&format!("kubernetes/{path}.yaml")));
+        for role in ["logs", "events"] {
+            let exporter = &read(&format!("agents/opentelemetry/config/{role}"))["exporters"]["otlp_http"];
+            assert_eq!(exporter["endpoint"], format!("http://collector.outrigger:{http}"));
+            let output = &read(&format!("agents/fluent-bit/config/{role}"))["pipeline"]["outputs"][0];
+            assert_eq!((&output["host"], &output["port"]), (&Value::from("collector.outrigger"), http));
+        }
+        assert_eq!(read("mesh/istio")["spec"]["meshConfig"]["extensionProviders"][0]["opentelemetry"]["port"], *http);
+        assert_eq!(
+            read("mesh/envoy-gateway")["spec"]["telemetry"]["tracing"]["provider"]["backendRefs"][0]["port"],
+            *grpc
+        );
+        assert_eq!(
+            read("mesh/prometheus")["remote_write"][0]["url"],
+            format!("http://collector.outrigger:{http}/api/v1/write")
+        );
+    }
 }

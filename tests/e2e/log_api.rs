@@ -1,12 +1,13 @@
 //! The log API beyond searching, on the real binary: export, explanation, why nothing was found, and the live tail.
 
-use crate::endings::{PATIENCE, balanced, stopped_cleanly};
+use crate::endings::{balanced, stopped_cleanly};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Command, Output, Stdio};
-use std::time::Instant;
+use std::time::{Duration, Instant};
+use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use tests::senders::start_time;
 
 fn send(process: &OutriggerProcess, bodies: &[&str]) {
@@ -19,7 +20,7 @@ fn send(process: &OutriggerProcess, bodies: &[&str]) {
         })
         .collect();
     let request = format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{}]}}]}}]}}"#, records.join(","));
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer = connection.request("POST", "/v1/logs", &[("content-type", "application/json")], request.as_bytes());
     assert_eq!(answer.unwrap().status, 200);
     balanced(process);
@@ -38,7 +39,7 @@ fn text(bytes: &[u8]) -> String {
 #[test]
 fn records_are_exported_and_answers_explained_in_a_terminal() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     send(&process, &["payment timeout 1", "payment timeout 2", "disk full, \\\"really\\\""]);
 
     let exported = logs(&process, &["--format", "ndjson", "payment"]);
@@ -62,16 +63,16 @@ fn records_are_exported_and_answers_explained_in_a_terminal() {
     stopped_cleanly(process);
 }
 
-#[test]
-fn the_tail_is_served_as_events_and_does_not_hold_up_a_stop() {
+/// Checks the events of a tail up to the stop of its process, and returns how long the stop took.
+fn tail_until_a_stop() -> Duration {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let mut stream = TcpStream::connect(process.web).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(DEADLINE)).unwrap();
     let request = format!("GET /api/v1/logs/tail?q=tick HTTP/1.1\r\nhost: {}\r\n\r\n", process.web);
     stream.write_all(request.as_bytes()).unwrap();
     let mut reader = BufReader::new(stream);
-    let deadline = Instant::now() + PATIENCE;
+    let deadline = Instant::now() + DEADLINE;
     let mut until = |mark: &str| {
         let mut line = String::new();
         while !line.contains(mark) {
@@ -92,7 +93,23 @@ fn the_tail_is_served_as_events_and_does_not_hold_up_a_stop() {
         rest
     });
     stopped_cleanly(process);
-    assert!(stopping.elapsed() < std::time::Duration::from_secs(3), "{:?}", stopping.elapsed());
+    let took = stopping.elapsed();
     let rest = ended.join().unwrap();
     assert!(rest.contains("event: end") && rest.ends_with("0\r\n\r\n"), "{rest}");
+    took
+}
+
+#[test]
+fn the_tail_is_served_as_events_and_is_ended_by_a_stop() {
+    tail_until_a_stop();
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn the_tail_does_not_hold_up_a_stop() {
+        let took = tail_until_a_stop();
+        assert!(took < Duration::from_secs(3), "{took:?}");
+    }
 }

@@ -3,13 +3,14 @@
 //! The requests are replayed with other times: the successes throughout the last two hours, the failures in the last minutes.
 
 use crate::compose::file;
-use crate::endings::{PATIENCE, balanced, stopped_cleanly};
+use crate::endings::{balanced, stopped_cleanly};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::time::{SystemTime, UNIX_EPOCH};
+use testkit::DEADLINE;
 use testkit::api_client::search_all;
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::environment::repository;
 
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
@@ -47,7 +48,7 @@ fn request(is_wanted: impl Fn(&str) -> bool, ages: &[u64]) -> Value {
 
 #[track_caller]
 fn send(process: &OutriggerProcess, path: &str, request: &Value) {
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer =
         connection.request("POST", path, &[("content-type", "application/json")], request.to_string().as_bytes());
     assert_eq!(answer.unwrap().text(), "{}");
@@ -60,7 +61,7 @@ fn services_of(records: &Value) -> BTreeSet<String> {
 #[track_caller]
 fn check_answers(process: &OutriggerProcess) {
     let found = |query: &str| Value::from(search_all(process.web, query).unwrap().records);
-    let ask = |target: &str| get(process.web, target, NETWORK_DEADLINE).unwrap().json().unwrap();
+    let ask = |target: &str| get(process.web, target, DEADLINE).unwrap().json().unwrap();
     let all_but = |is_other: &dyn Fn(&str) -> bool| -> BTreeSet<String> {
         loggers().into_iter().filter(|name| !is_other(name)).collect()
     };
@@ -109,7 +110,7 @@ fn check_answers(process: &OutriggerProcess) {
 fn the_errors_of_every_logger_are_found_in_memory_after_a_replay_and_in_parts() {
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan::in_dir(dir.path());
-    let process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), DEADLINE).unwrap();
     let is_success = |body: &str| body.contains("order accepted") || body.contains("/pay/1");
     send(&process, "/v1/logs", &request(is_success, &(1..24).map(|step| step * 300).collect::<Vec<_>>()));
     send(
@@ -124,17 +125,17 @@ fn the_errors_of_every_logger_are_found_in_memory_after_a_replay_and_in_parts() 
     check_answers(&process);
     process.kill().unwrap();
 
-    let mut process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), PATIENCE).unwrap();
-    process.wait_replayed(PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), DEADLINE).unwrap();
+    process.wait_replayed(DEADLINE).unwrap();
     check_answers(&process);
     process.kill().unwrap();
 
-    let mut process = OutriggerProcess::start_accepting(&plan.with_small_heads(), PATIENCE).unwrap();
-    process.wait_replayed(PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan.with_small_heads(), DEADLINE).unwrap();
+    process.wait_replayed(DEADLINE).unwrap();
     let web = process.web;
     let is_sealed =
-        || Ok(get(web, "/metrics", NETWORK_DEADLINE)?.text().contains("outrigger_head_records{signal=\"logs\"} 0\n"));
-    process.wait_until("sealed its head", PATIENCE, is_sealed).unwrap();
+        || Ok(get(web, "/metrics", DEADLINE)?.text().contains("outrigger_head_records{signal=\"logs\"} 0\n"));
+    process.wait_until("sealed its head", DEADLINE, is_sealed).unwrap();
     balanced(&process);
     check_answers(&process);
     stopped_cleanly(process);

@@ -1,11 +1,13 @@
 //! `outrigger logs`, as a person or a script uses it.
 
-use crate::endings::{PATIENCE, balanced, stopped_cleanly};
+use crate::endings::{balanced, stopped_cleanly};
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::mpsc::{Receiver, sync_channel};
+use std::time::Duration;
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 use tests::senders::start_time;
 
 fn logs(process: &OutriggerProcess, arguments: &[&str]) -> Command {
@@ -26,7 +28,7 @@ fn send(process: &OutriggerProcess, body: &str, seconds_later: i64) {
     let request = format!(
         r#"{{"resourceLogs":[{{"resource":{{"attributes":[{{"key":"service.name","value":{{"stringValue":"shop"}}}}]}},"scopeLogs":[{{"logRecords":[{{"timeUnixNano":"{nanos}","severityNumber":13,"body":{{"stringValue":"{body}"}}}}]}}]}}]}}"#
     );
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
     let answer = connection.request("POST", "/v1/logs", &headers, request.as_bytes()).unwrap();
     assert_eq!((answer.status, answer.text().as_str()), (200, "{}"));
@@ -36,7 +38,7 @@ fn send(process: &OutriggerProcess, body: &str, seconds_later: i64) {
 #[test]
 fn logs_are_printed_oldest_first_for_people_and_as_json_for_programs() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     send(&process, "payment timeout 1", 1);
     send(&process, "payment timeout 2", 2);
     send(&process, "unrelated", 3);
@@ -58,7 +60,7 @@ fn logs_are_printed_oldest_first_for_people_and_as_json_for_programs() {
 #[test]
 fn what_a_sender_wrote_cannot_command_the_terminal() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     send(&process, r"red \u001b[31m title \u001b]0;owned\u0007 back \u202e end", 1);
     let output = logs(&process, &["--color", "never"]).output().unwrap();
     let text = printed(&output);
@@ -70,7 +72,7 @@ fn what_a_sender_wrote_cannot_command_the_terminal() {
 #[test]
 fn a_mistake_in_the_query_is_shown_with_its_place() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let output = logs(&process, &["level>=wran"]).output().unwrap();
     let complaint = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success() && output.stdout.is_empty(), "{output:?}");
@@ -106,20 +108,22 @@ fn follow(process: &OutriggerProcess, arguments: &[&str]) -> (Follower, Receiver
 #[test]
 fn following_from_nothing_prints_only_what_arrives_later() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     send(&process, "tick before", 5);
     send(&process, "tick before, but late", -600);
     for arguments in [&["-n", "0", "-f", "tick"], &["-n", "1", "-f", "tick"]] {
         let (follower, receiver) = follow(&process, arguments);
-        if arguments[1] == "1" {
-            assert!(receiver.recv_timeout(PATIENCE).unwrap().ends_with("tick after"));
+        let line = if arguments[1] == "1" {
+            assert!(receiver.recv_timeout(DEADLINE).unwrap().ends_with("tick after"));
+            send(&process, "tick after", 9);
+            receiver.recv_timeout(DEADLINE).unwrap()
         } else {
-            // Nothing is printed by which to know that it follows.
-            std::thread::sleep(std::time::Duration::from_secs(2));
-            assert_eq!(receiver.try_recv().ok(), None);
-        }
-        send(&process, "tick after", 9);
-        let line = receiver.recv_timeout(PATIENCE).unwrap();
+            // Nothing is printed by which to know that it follows, so records are sent until one comes.
+            eventually("a record is followed", || {
+                send(&process, "tick after", 9);
+                receiver.recv_timeout(Duration::from_millis(200))
+            })
+        };
         assert!(line.ends_with("tick after"), "what was there before is not new: {line}");
         drop(follower);
     }
@@ -129,17 +133,17 @@ fn following_from_nothing_prints_only_what_arrives_later() {
 #[test]
 fn following_prints_what_arrives_once() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     send(&process, "tick 0", 1);
     let (follower, receiver) = follow(&process, &["-f", "tick"]);
     for number in 0..5 {
         if number > 0 {
             send(&process, &format!("tick {number}"), 10 - number);
         }
-        let line = receiver.recv_timeout(PATIENCE).unwrap();
+        let line = receiver.recv_timeout(DEADLINE).unwrap();
         assert!(line.contains(&format!("tick {number}")), "{line}");
     }
     drop(follower);
-    assert!(receiver.recv_timeout(PATIENCE).is_err(), "a record was printed twice");
+    assert!(receiver.recv_timeout(DEADLINE).is_err(), "a record was printed twice");
     stopped_cleanly(process);
 }

@@ -1,14 +1,15 @@
 //! Loki's API on the real binary: the requests of Grafana's data source, of Logs Drilldown and of `logcli`, each compared
 //! with the answer of our own API.
 
-use crate::endings::{PATIENCE, balanced, stopped_cleanly};
+use crate::endings::{balanced, start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
-use testkit::http_client::{HttpAnswer, HttpConnection, get, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
+use testkit::DEADLINE;
+use testkit::http_client::{HttpAnswer, HttpConnection, percent_encoded};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::senders::start_time;
 
 const SECOND: i64 = 1_000_000_000;
@@ -33,7 +34,7 @@ fn attributes(pairs: &[(&str, Value)]) -> Value {
 fn send(process: &OutriggerProcess, service: &str, records: Vec<Value>) {
     let resource = attributes(&[("service.name", service.into()), ("host.name", format!("{service}-1").into())]);
     let request = json!({ "resourceLogs": [{ "resource": { "attributes": resource }, "scopeLogs": [{ "logRecords": records }] }] });
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer =
         connection.request("POST", "/v1/logs", &[("content-type", "application/json")], request.to_string().as_bytes());
     assert_eq!(answer.unwrap().status, 200);
@@ -47,7 +48,7 @@ fn record(nanos: i64, severity: u8, body: &str) -> Value {
 impl Shop {
     fn start() -> Shop {
         let dir = tempfile::tempdir().unwrap();
-        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
         let start = (start_time().0 / MINUTE - 15) * MINUTE;
         let time = |number: i64| start + number * SECOND + SECOND / 2;
         let payment = |number: i64| {
@@ -108,7 +109,7 @@ impl Shop {
 }
 
 fn ask(web: SocketAddr, method: &str, target: &str, headers: &[(&str, &str)], body: &str) -> HttpAnswer {
-    HttpConnection::connect(web, NETWORK_DEADLINE).unwrap().request(method, target, headers, body.as_bytes()).unwrap()
+    HttpConnection::connect(web, DEADLINE).unwrap().request(method, target, headers, body.as_bytes()).unwrap()
 }
 
 fn encoded(parameters: &[(&str, &str)]) -> String {
@@ -301,7 +302,7 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
 fn a_metric_query_that_is_cut_short_is_an_error() {
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan { collector_yaml: "  query: { memory: 8MiB }\n".into(), ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let time = start_time().0 - MINUTE;
     // As labels, these lines need twice the memory of queries.
     for batch in 0..8 {
@@ -427,7 +428,7 @@ fn logcli_gets_an_answer_to_each_of_its_commands() {
 /// Asks for a tail that begins with two lines, and returns the head of the answer. `headers` are whole lines.
 fn open_tail(web: SocketAddr, query: &str, start: i64, headers: &str) -> (String, BufReader<TcpStream>) {
     let mut stream = TcpStream::connect(web).unwrap();
-    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    stream.set_read_timeout(Some(DEADLINE)).unwrap();
     let request = format!(
         "GET /loki/api/v1/tail?limit=2&query={}&start={start} HTTP/1.1\r\nhost: {web}\r\nconnection: Upgrade\r\n{headers}\
          upgrade: websocket\r\nsec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==\r\nsec-websocket-version: 13\r\n\r\n",
@@ -503,9 +504,7 @@ fn the_tail_is_closed_to_foreign_pages_and_ends_with_its_token() {
     let [token, other] = ["grafana", "other"].map(|name| new_token(name, "query", &[]));
     write_tokens(&file, &[&token, &other]);
     let more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());
-    let mut process = OutriggerProcess::start(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) }).unwrap();
-    let web = process.web;
-    process.wait_until("listened", PATIENCE, || Ok(get(web, "/healthz", NETWORK_DEADLINE)?.status == 200)).unwrap();
+    let process = start_ready(&ProcessPlan { more_yaml, ..ProcessPlan::in_dir(dir.path()) });
     let bearer = format!("authorization: Bearer {}\r\n", token.secret);
     for (headers, status) in [(String::new(), " 401 "), (format!("{bearer}origin: https://evil.example\r\n"), " 403 ")]
     {
@@ -517,5 +516,5 @@ fn the_tail_is_closed_to_foreign_pages_and_ends_with_its_token() {
     write_tokens(&file, &[&other]);
     assert_eq!(next_frame(&mut reader).0, 8, "the server closes");
     drop(reader);
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    assert!(process.terminate(DEADLINE).unwrap().success());
 }

@@ -1,14 +1,15 @@
 //! What an operator does to data: deletes by query, makes and restores backups, makes damaged indexes anew.
 
-use crate::endings::{PATIENCE, balanced, kept_whole, stopped_cleanly};
+use crate::endings::{balanced, kept_whole, stopped_cleanly};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use testkit::api_client::search_all;
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 use tests::senders::{History, LoadPlan, Senders, start_time};
 
 fn run(arguments: &[&str]) -> Output {
@@ -30,7 +31,7 @@ fn send(process: &OutriggerProcess, bodies: &[String]) {
         .map(|body| format!(r#"{{"timeUnixNano":"{nanos}","severityNumber":9,"body":{{"stringValue":"{body}"}}}}"#))
         .collect();
     let request = format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{}]}}]}}]}}"#, records.join(","));
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
     let answer = connection.request("POST", "/v1/logs", &headers, request.as_bytes()).unwrap();
     assert_eq!(answer.status, 200);
@@ -43,8 +44,12 @@ fn count(process: &OutriggerProcess, query: &str) -> usize {
     found.records.len()
 }
 
+fn sealed_records(process: &OutriggerProcess) -> u64 {
+    get(process.web, "/api/v1/ingest", DEADLINE).unwrap().json().unwrap()["parts"]["records"].as_u64().unwrap_or(0)
+}
+
 fn start(dir: &Path) -> OutriggerProcess {
-    OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir).with_small_heads(), PATIENCE).unwrap()
+    OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir).with_small_heads(), DEADLINE).unwrap()
 }
 
 fn data_dir(dir: &Path) -> PathBuf {
@@ -78,7 +83,7 @@ fn deleted_records_stay_deleted_through_a_kill_and_the_delete_is_in_the_log() {
     }
     process.kill().unwrap();
     let mut process = start(dir.path());
-    process.wait_replayed(PATIENCE).unwrap();
+    process.wait_replayed(DEADLINE).unwrap();
     assert_eq!((count(&process, "anna"), count(&process, "bob")), (0, 200));
     send(&process, &records_of("anna", 1));
     assert_eq!(count(&process, "anna"), 1, "what comes later is not hidden");
@@ -104,7 +109,7 @@ fn send_metrics(process: &OutriggerProcess, users: &[&str]) {
         ]
     });
     let request = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics.collect::<Vec<_>>() }] }] });
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
     assert_eq!(
         connection.request("POST", "/v1/metrics", &headers, request.to_string().as_bytes()).unwrap().status,
@@ -119,7 +124,7 @@ fn deleted_series_stay_deleted_through_a_kill_and_leave_the_disk() {
     let delete =
         |selector, what| run(&["delete", "metrics", selector, what, "--url", &format!("http://{}", process.web)]);
     let admin = |process: &OutriggerProcess, call: &str| {
-        let mut connection = HttpConnection::connect(process.web, NETWORK_DEADLINE).unwrap();
+        let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
         connection.request("POST", &format!("/api/v1/admin/tsdb/{call}"), &[], &[]).unwrap().status
     };
     let check_shown = |process: &OutriggerProcess, wanted: [bool; 3]| {
@@ -132,7 +137,7 @@ fn deleted_series_stay_deleted_through_a_kill_and_leave_the_disk() {
             "/api/v1/names?q=visits",
             "/metrics/fleet",
         ] {
-            let text = get(process.web, path, NETWORK_DEADLINE).unwrap().text();
+            let text = get(process.web, path, DEADLINE).unwrap().text();
             assert_eq!(["anna", "bob", "carl"].map(|user| text.contains(user)), wanted, "{path}: {text}");
         }
     };
@@ -153,14 +158,11 @@ fn deleted_series_stay_deleted_through_a_kill_and_leave_the_disk() {
     process.kill().unwrap();
 
     let mut process = start(dir.path());
-    process.wait_replayed(PATIENCE).unwrap();
+    process.wait_replayed(DEADLINE).unwrap();
     check_shown(&process, [false, true, false]);
     assert_eq!(admin(&process, "clean_tombstones"), 204);
-    let (tombstones, begun) = (data_dir(dir.path()).join("metrics/tombstones"), Instant::now());
-    while fs::read_dir(&tombstones).unwrap().next().is_some() {
-        assert!(begun.elapsed() < PATIENCE, "the tombstones stay");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    let tombstones = data_dir(dir.path()).join("metrics/tombstones");
+    eventually("the tombstones are gone", || fs::read_dir(&tombstones).unwrap().next().is_none());
     check_shown(&process, [false, true, false]);
     send_metrics(&process, &["anna"]);
     stopped_cleanly(process);
@@ -182,7 +184,8 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     };
     let history = History::default();
     let senders = Senders::start(process.otlp_http, &load("before"), &history);
-    std::thread::sleep(Duration::from_millis(1_500));
+    history.wait_for_more(21);
+    eventually("some records are in parts", || sealed_records(&process) > 0);
     senders.stop();
     let before = history.so_far();
     assert!(before.len() > 20, "too little was sent to prove anything");
@@ -201,7 +204,7 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     assert!(fs::read_dir(Path::new(data).join("backups")).unwrap().next().is_none(), "it was moved away");
     let collector_of = |process: &OutriggerProcess| {
         let page =
-            testkit::http_client::get(process.web, "/api/v1/logs/search?limit=1", PATIENCE).unwrap().json().unwrap();
+            testkit::http_client::get(process.web, "/api/v1/logs/search?limit=1", DEADLINE).unwrap().json().unwrap();
         page["records"][0]["id"].as_str().unwrap().rsplit('_').next().unwrap().to_owned()
     };
     let collector = collector_of(&process);
@@ -211,8 +214,8 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     assert!(checked.contains("every checksum is right"), "{checked}");
     let mut plan = ProcessPlan::in_dir(dir.path());
     plan.data_dir = to.clone();
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    process.wait_replayed(PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    process.wait_replayed(DEADLINE).unwrap();
     let found = search_all(process.web, "").unwrap();
     let kept = tests::oracle::check_kept(&before, &found.records);
     println!("{kept}; {} records in the backup", found.records.len());
@@ -223,8 +226,8 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     send(&process, &records_of("carol", 3));
     assert_eq!(count(&process, "carol"), 3);
     process.kill().unwrap();
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    process.wait_replayed(PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    process.wait_replayed(DEADLINE).unwrap();
     assert_eq!(count(&process, "carol"), 3);
     stopped_cleanly(process);
 }
@@ -233,7 +236,7 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
 fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
     let dir = tempfile::tempdir().unwrap();
     let history = History::default();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let load = LoadPlan {
         name: "once".to_owned(),
         senders: 2,
@@ -241,9 +244,7 @@ fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
         requests_max: 20,
         pause: Duration::ZERO,
     };
-    let senders = Senders::start(process.otlp_http, &load, &history);
-    std::thread::sleep(Duration::from_millis(800));
-    senders.stop();
+    Senders::start(process.otlp_http, &load, &history).join();
     // Killed: much of it is in the write-ahead log alone.
     process.kill().unwrap();
     let (data, to) = (data_dir(dir.path()), dir.path().join("backup-2"));
@@ -251,7 +252,7 @@ fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
     fs::remove_dir_all(&data).unwrap();
     let mut plan = ProcessPlan::in_dir(dir.path());
     plan.data_dir = to;
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     kept_whole(&mut process, &history.so_far());
     stopped_cleanly(process);
 }
@@ -266,13 +267,8 @@ fn damaged_indexes_are_made_anew_and_the_answers_are_as_before() {
     let (all, some) = (count(&process, ""), count(&process, "anna7"));
     assert_eq!((all, some), (10_000, 50));
     let parts = data_dir(dir.path()).join("logs/parts");
-    let give_up = Instant::now() + PATIENCE;
     let is_there = || fs::read_dir(&parts).unwrap().any(|part| part.unwrap().path().join("index").exists());
-    while !is_there() && Instant::now() < give_up {
-        std::thread::sleep(Duration::from_millis(50));
-    }
-    // It counts from the commit on, which follows at once.
-    std::thread::sleep(Duration::from_millis(500));
+    eventually("the records are in parts with an index", || sealed_records(&process) >= 10_000 && is_there());
     stopped_cleanly(process);
     let data = data_dir(dir.path());
     let mut indexes: Vec<PathBuf> = fs::read_dir(data.join("logs/parts"))
@@ -297,9 +293,9 @@ fn damaged_indexes_are_made_anew_and_the_answers_are_as_before() {
     assert!(told.contains(&format!("{} were rebuilt", indexes.len())), "{told}");
     assert!(printed(&run(&["data", "check", data])).contains("every checksum is right"));
     let mut process = start(dir.path());
-    process.wait_replayed(PATIENCE).unwrap();
+    process.wait_replayed(DEADLINE).unwrap();
     assert_eq!((count(&process, ""), count(&process, "anna7")), (all, some));
-    let metrics = get(process.web, "/metrics", NETWORK_DEADLINE).unwrap().text();
+    let metrics = get(process.web, "/metrics", DEADLINE).unwrap().text();
     assert!(metrics.contains("outrigger_damaged_index_parts{signal=\"logs\"} 0"), "{metrics}");
     let refused = run(&["data", "rebuild-index", data]);
     assert!(!refused.status.success(), "a process uses it: {refused:?}");

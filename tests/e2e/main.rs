@@ -2,6 +2,8 @@
 //!
 //! Each test ends with the loss ledger: received = stored + rejected + dropped + in_flight, and nothing in flight
 //! ([`endings::balanced`]).
+//!
+//! A test below a module `suite_NAME` runs with `cargo xtask test NAME`. All others need only our binary and `sh`.
 
 // All of this is test code, not only the functions that are marked as tests.
 #![allow(clippy::unwrap_used)]
@@ -15,10 +17,12 @@ mod compose;
 mod connections;
 mod counted;
 mod demo;
-mod encrypted;
 mod first_steps;
+mod forward;
 mod gate;
 mod histograms;
+mod incident;
+mod kill;
 mod kubernetes;
 mod log_api;
 mod loggers;
@@ -30,27 +34,42 @@ mod mcp;
 mod mesh;
 mod metrics;
 mod names;
-mod neighbours;
-mod outside_readers;
 mod overload;
 mod page;
 mod queue;
 mod readme;
-mod real_input;
 mod released_data;
 mod retention;
+mod retries;
 mod rules;
 mod sessions;
-mod shop;
 mod spans;
 mod starting;
 mod tokens;
 mod traces;
 
-mod disk_full;
-mod forward;
-mod incident;
-mod kill;
-mod power_cut;
-mod retries;
-mod syscall_faults;
+// Files whose tests all belong to one suite. The attribute keeps them in this folder.
+
+#[path = "."]
+mod suite_faults {
+    mod syscall_faults;
+}
+
+#[path = "."]
+mod suite_limits {
+    mod neighbours;
+}
+
+#[path = "."]
+mod suite_power_cut {
+    mod disk_full;
+    mod power_cut;
+}
+
+#[path = "."]
+mod suite_sdks {
+    mod encrypted;
+    mod outside_readers;
+    mod real_input;
+    mod shop;
+}

@@ -1,6 +1,6 @@
 //! Secrets that are sent by every protocol and coding are in no file, no forwarded request and no line of the log.
 
-use crate::endings::{PATIENCE, balanced};
+use crate::endings::balanced;
 use basics::Timestamp;
 use model::Telemetry;
 use serde_json::{Value, json};
@@ -11,9 +11,11 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 use std::time::{SystemTime, UNIX_EPOCH};
+use testkit::DEADLINE;
 use testkit::api_client::search_all;
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use tests::environment::require_program;
 use wire::deflate::deflate;
 use wire::inflate::{Coding, unsnap};
 use wire::otlp::records::RecordLimits;
@@ -144,15 +146,15 @@ fn send(process: &OutriggerProcess, request: &Sent) {
     let body = deflate(*coding, &request.body).unwrap_or_else(|| request.body.clone());
     if *content_type != "application/grpc" {
         let headers = [("content-type", *content_type), ("content-encoding", coding.name())];
-        let answer = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE)
-            .unwrap()
-            .request("POST", path, &headers, &body);
+        let answer =
+            HttpConnection::connect(process.otlp_http, DEADLINE).unwrap().request("POST", path, &headers, &body);
         let answer = answer.unwrap();
         return assert!(answer.status < 300, "{path}: {}", answer.text());
     }
     let mut file = tempfile::NamedTempFile::new().unwrap();
     let length = u32::try_from(body.len()).unwrap().to_be_bytes();
     file.write_all(&[&[u8::from(*coding != Coding::Identity)][..], &length, &body].concat()).unwrap();
+    require_program("curl");
     let mut curl = Command::new("curl");
     curl.args([
         "-s",
@@ -235,25 +237,25 @@ fn leaks(rules: &str, check: impl Fn(&OutriggerProcess)) -> BTreeMap<String, BTr
     let collector_yaml =
         format!("{rules}  forward: [{{ name: far, endpoint: \"http://{address}\", tenants: [default] }}]\n");
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) }.with_segments("1MiB");
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     requests.iter().for_each(|request| send(&process, request));
-    process.wait_until("forwarded all", PATIENCE, || Ok(forwarded.lock().unwrap().len() >= requests.len())).unwrap();
+    process.wait_until("forwarded all", DEADLINE, || Ok(forwarded.lock().unwrap().len() >= requests.len())).unwrap();
     check(&process);
     let before = balanced(&process);
     process.kill().unwrap();
     let mut places = BTreeMap::new();
     read_files(&plan.data_dir, &plan.data_dir, &mut places);
 
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    process.wait_replayed(PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    process.wait_replayed(DEADLINE).unwrap();
     requests.iter().for_each(|request| send(&process, request));
     let after = balanced(&process);
     assert_eq!((after.received, after.stored, after.dropped), (before.received, before.stored, before.dropped));
-    let ledger = get(process.web, "/api/v1/ingest", NETWORK_DEADLINE).unwrap().json().unwrap();
+    let ledger = get(process.web, "/api/v1/ingest", DEADLINE).unwrap().json().unwrap();
     let retries: u64 =
         ledger["accounts"].as_array().unwrap().iter().map(|account| account["retries"].as_u64().unwrap()).sum();
     assert_eq!(retries, requests.len() as u64);
-    let names = get(process.web, "/api/v1/names?q=hunter", NETWORK_DEADLINE).unwrap();
+    let names = get(process.web, "/api/v1/names?q=hunter", DEADLINE).unwrap();
     assert_eq!(names.status, 200, "{}", names.text());
     places.insert("names".into(), names.text());
     // A backup seals all stores.
@@ -261,7 +263,7 @@ fn leaks(rules: &str, check: impl Fn(&OutriggerProcess)) -> BTreeMap<String, BTr
     backup.args(["data", "backup"]).arg(dir.path().join("backup")).arg("--data-dir").arg(&plan.data_dir);
     let backup = backup.args(["--url", &format!("http://{}", process.web)]).output().unwrap();
     assert!(backup.status.success(), "{}", String::from_utf8_lossy(&backup.stderr));
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    assert!(process.terminate(DEADLINE).unwrap().success());
     read_files(&plan.data_dir, &plan.data_dir, &mut places);
     places.insert("log".into(), std::fs::read_to_string(dir.path().join("outrigger.log")).unwrap());
     places.insert("forwarded".into(), forwarded.lock().unwrap().iter().map(|body| unpacked(body)).collect());
@@ -272,47 +274,6 @@ fn leaks(rules: &str, check: impl Fn(&OutriggerProcess)) -> BTreeMap<String, BTr
     };
     let places = places.into_iter().map(|(place, text)| (place, found(&text)));
     places.filter(|(_, found): &(_, BTreeSet<_>)| !found.is_empty()).collect()
-}
-
-#[test]
-fn no_secret_is_written_or_forwarded() {
-    let found = leaks(RULES, |process| {
-        let account = balanced(process);
-        assert_eq!((account.received, account.stored, account.rejected, account.dropped), (27, 9, 9, 9));
-        let records = search_all(process.web, "service:shop paid").unwrap().records;
-        let line: Value = serde_json::from_str(records[0]["body"].as_str().unwrap()).unwrap();
-        let request = json!({ "password": "[masked]", "card": "[masked]" }).to_string();
-        assert_eq!(line, json!({ "msg": "주민번호[masked]인 [masked] paid with [masked]", "request": request }));
-        let metrics = get(process.web, "/metrics", NETWORK_DEADLINE).unwrap().text();
-        for line in [
-            "outrigger_masked_values_total{tenant=\"default\",signal=\"spans\",rule=\"email\"} 9",
-            "outrigger_rule_dropped_records_total{tenant=\"default\",signal=\"logs\",rule=\"health\"} 9",
-        ] {
-            assert!(metrics.lines().any(|own| own == line), "{line} is not in {metrics}");
-        }
-        // Rules that have matched nothing are listed too, but only for their signal.
-        let ledger = get(process.web, "/api/v1/ingest", NETWORK_DEADLINE).unwrap().json().unwrap();
-        let of = |signal: &str| {
-            let mut accounts = ledger["accounts"].as_array().unwrap().iter();
-            accounts.find(|account| account["tenant"] == "default" && account["signal"] == signal).unwrap()
-        };
-        assert_eq!(of("logs")["dropped_by_rule"], json!({ "health": 9, "idle": 0 }));
-        assert_eq!(of("spans")["dropped_by_rule"], json!({}));
-        assert_eq!([&of("spans")["masked"]["email"], &of("spans")["masked"]["idle"]], [9, 0]);
-        assert_eq!(of("spans")["masked"].get("foreign"), None);
-        let series =
-            || get(process.web, "/api/v1/query?query=count(logins)", NETWORK_DEADLINE).unwrap().json().unwrap();
-        assert_eq!(series()["data"]["result"][0]["value"][1], "11", "series that differ only in secrets stay apart");
-    });
-    assert_eq!(found, BTreeMap::new());
-}
-
-#[test]
-fn without_rules_the_same_search_finds_the_secrets() {
-    let found = leaks("", |_| {});
-    let count = |place: &str| found.get(place).map_or(0, BTreeSet::len);
-    assert_eq!([count("wal"), count("forward"), count("forwarded")], [31; 3], "{found:?}");
-    assert!(count("logs") >= 9 && count("spans") >= 9 && count("metrics") >= 9, "{found:?}");
 }
 
 #[test]
@@ -350,5 +311,53 @@ fn check_reports_each_mistake_in_the_rules_with_its_place() {
     ];
     for (line, key) in mistakes {
         assert!(told.lines().any(|own| own.contains(&format!(":{line}:")) && own.contains(key)), "{key}: {told}");
+    }
+}
+
+mod suite_sdks {
+    use super::*;
+
+    #[test]
+    fn no_secret_is_written_or_forwarded() {
+        let found = leaks(RULES, |process| {
+            let account = balanced(process);
+            assert_eq!((account.received, account.stored, account.rejected, account.dropped), (27, 9, 9, 9));
+            let records = search_all(process.web, "service:shop paid").unwrap().records;
+            let line: Value = serde_json::from_str(records[0]["body"].as_str().unwrap()).unwrap();
+            let request = json!({ "password": "[masked]", "card": "[masked]" }).to_string();
+            assert_eq!(line, json!({ "msg": "주민번호[masked]인 [masked] paid with [masked]", "request": request }));
+            let metrics = get(process.web, "/metrics", DEADLINE).unwrap().text();
+            for line in [
+                "outrigger_masked_values_total{tenant=\"default\",signal=\"spans\",rule=\"email\"} 9",
+                "outrigger_rule_dropped_records_total{tenant=\"default\",signal=\"logs\",rule=\"health\"} 9",
+            ] {
+                assert!(metrics.lines().any(|own| own == line), "{line} is not in {metrics}");
+            }
+            // Rules that have matched nothing are listed too, but only for their signal.
+            let ledger = get(process.web, "/api/v1/ingest", DEADLINE).unwrap().json().unwrap();
+            let of = |signal: &str| {
+                let mut accounts = ledger["accounts"].as_array().unwrap().iter();
+                accounts.find(|account| account["tenant"] == "default" && account["signal"] == signal).unwrap()
+            };
+            assert_eq!(of("logs")["dropped_by_rule"], json!({ "health": 9, "idle": 0 }));
+            assert_eq!(of("spans")["dropped_by_rule"], json!({}));
+            assert_eq!([&of("spans")["masked"]["email"], &of("spans")["masked"]["idle"]], [9, 0]);
+            assert_eq!(of("spans")["masked"].get("foreign"), None);
+            let series = || get(process.web, "/api/v1/query?query=count(logins)", DEADLINE).unwrap().json().unwrap();
+            assert_eq!(
+                series()["data"]["result"][0]["value"][1],
+                "11",
+                "series that differ only in secrets stay apart"
+            );
+        });
+        assert_eq!(found, BTreeMap::new());
+    }
+
+    #[test]
+    fn without_rules_the_same_search_finds_the_secrets() {
+        let found = leaks("", |_| {});
+        let count = |place: &str| found.get(place).map_or(0, BTreeSet::len);
+        assert_eq!([count("wal"), count("forward"), count("forwarded")], [31; 3], "{found:?}");
+        assert!(count("logs") >= 9 && count("spans") >= 9 && count("metrics") >= 9, "{found:?}");
     }
 }

@@ -1,11 +1,12 @@
 //! A fleet with sidecars: each service is one node, each call one edge, and what its proxies did is shown apart.
 
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::stopped_cleanly;
 use crate::traces::{ask, printed, start};
 use serde_json::{Value, json};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess};
+use testkit::outrigger_process::OutriggerProcess;
 use tests::mesh::Mesh;
 
 const GATEWAY: &str = "istio-ingressgateway";
@@ -61,7 +62,7 @@ impl Spans {
 
     fn send(self, process: &mut OutriggerProcess) {
         let body = json!({ "resourceSpans": self.0 }).to_string();
-        let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+        let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
         let answer = connection.request("POST", "/v1/traces", &[("content-type", "application/json")], body.as_bytes());
         assert_eq!(answer.unwrap().status, 200);
         wait_for(process, "spans", self.0.len());
@@ -75,7 +76,7 @@ fn wait_for(process: &mut OutriggerProcess, signal: &str, count: usize) {
         let accounts = testkit::api_client::ledger(web, None)?;
         Ok(accounts.iter().any(|own| own.tenant == "default" && own.signal == signal && own.stored >= count as u64))
     };
-    process.wait_until("stored all that was sent", PATIENCE, look).unwrap_or_else(|error| panic!("{error}"));
+    process.wait_until("stored all that was sent", DEADLINE, look).unwrap_or_else(|error| panic!("{error}"));
 }
 
 /// Each node or edge as `name requests/errors`, with what its proxy retried and refused.
@@ -99,120 +100,6 @@ fn lines(graph: &Value, list: &str) -> Vec<String> {
 fn count(process: &OutriggerProcess, signal: &str, query: &str) -> u64 {
     let query = percent_encoded(&format!("{query} | stats count()"));
     ask(process, &format!("/api/v1/{signal}/query?since=10m&q={query}"))["matched"].as_u64().unwrap()
-}
-
-#[test]
-fn real_envoys_with_the_names_of_istio_are_a_layer_of_their_services() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut process = start(dir.path());
-    // Findings need a calm time to compare with.
-    let mut calm = Spans::default();
-    for minutes in 15..115 {
-        let gateway = calm.add_proxy(
-            calm.begin(Duration::from_mins(minutes)),
-            "istio-ingressgateway.istio-system",
-            SERVER,
-            "stock",
-        );
-        calm.add_proxy(gateway, "stock.shop", SERVER, "stock");
-    }
-    let (mut spans, mut access_lines) = (calm.0.len(), 0);
-    calm.send(&mut process);
-
-    let mesh = Mesh::start(dir.path(), &process);
-    for (times, path, status, spans_each, lines_each) in [
-        (5, "/checkout/cart/9", 200, 9, 4),
-        (2, "/checkout/cart/stock/flaky", 200, 8, 5),
-        (3, "/checkout/cart/stock/full", 502, 6, 3),
-        (4, "/checkout/cart/stock/none", 502, 6, 3),
-        (1, "/checkout/cart/stock/limited", 502, 7, 4),
-        (1, "/stock/flaky", 200, 5, 3),
-        (20, "/stock/broken", 500, 3, 2),
-        (2, "/stock/secret", 403, 3, 2),
-        (1, "/nowhere", 404, 1, 1),
-    ] {
-        (0..times).for_each(|_| assert_eq!(mesh.get(path, status == 403), status, "{path}"));
-        (spans, access_lines) = (spans + times * spans_each, access_lines + times * lines_each);
-    }
-    wait_for(&mut process, "spans", spans);
-    // Each SDK logs two records for a request.
-    wait_for(&mut process, "logs", access_lines + 2 * (15 + 5));
-
-    let graph = ask(&process, "/api/v1/services/graph?since=10m");
-    let nodes = [
-        "cart 5/0",
-        "checkout 15/8 retries=2 circuit_breaker=3 no_healthy_host=4",
-        "istio-ingressgateway 39/28 retries=1 no_route=1",
-        "stock 29/23 rate_limit=1 unauthorised=2 (sidecar only)",
-        "postgresql/carts 5/0",
-    ];
-    assert_eq!(lines(&graph, "nodes"), nodes);
-    let edges = [
-        "cart > postgresql/carts 5/0",
-        "checkout > cart 5/0",
-        "checkout > stock 10/8 retries=2 circuit_breaker=3 rate_limit=1 no_healthy_host=4",
-        "istio-ingressgateway > checkout 15/8",
-        "istio-ingressgateway > stock 23/22 retries=1 unauthorised=2",
-    ];
-    assert_eq!(lines(&graph, "edges"), edges);
-    assert!(graph["nodes"][0]["proxy"]["p50_nano"].as_i64().unwrap() > 0, "{graph}");
-
-    let logs = [("checkout", "inbound"), ("checkout", "outbound"), ("stock.shop", "inbound"), (GATEWAY, "gateway")];
-    let logs =
-        logs.map(|(service, role)| count(&process, "logs", &format!("service={service} outrigger.proxy={role}")));
-    assert_eq!(logs, [15, 15, 29, 39]);
-    assert_eq!(count(&process, "spans", "service=stock service.name=stock.shop"), 29, "the sent name stays");
-
-    let services = printed(&process, &["services", "--since", "10m"]);
-    for words in [
-        "2 retries; 3 refused: circuit breaker open; 4 refused: no healthy host",
-        "2 refused: not authorised; only its sidecar",
-    ] {
-        assert!(services.contains(words), "{services}");
-    }
-    let refused = ask(&process, "/api/v1/traces/search?q=outrigger.proxy.refusal%3Dcircuit_breaker");
-    let id = refused["traces"][0]["trace_id"].as_str().unwrap();
-    let trace = printed(&process, &["trace", id]);
-    assert!(
-        trace.contains("! checkout [sidecar out] ") && trace.contains("refused by the proxy: circuit breaker open"),
-        "{trace}"
-    );
-    let journey = printed(&process, &["trace", id, "--journey"]);
-    let steps: Vec<&str> = journey.lines().skip(1).filter(|line| !line.is_empty()).collect();
-    assert!(
-        steps.len() == 3 && steps[1].contains("checkout: GET /checkout") && steps[2].contains("circuit breaker open"),
-        "{journey}"
-    );
-
-    let findings = printed(&process, &["findings"]);
-    let told: Vec<&str> = findings.lines().filter(|line| line.contains(" fails since ")).collect();
-    assert!(told.len() == 1 && told[0].starts_with("stock fails since"), "{findings}");
-    assert!(findings.contains("23 of 29 failed; before, 0 of "), "{findings}");
-
-    // The series from spans agree, once the sidecar of `stock` has waited in vain for a span of its service.
-    let query = |text: &str| format!("/api/v1/query?query={}", percent_encoded(text));
-    let web = process.web;
-    for (series, want) in [
-        (r#"traces_spanmetrics_calls_total{service="stock",span_kind="SPAN_KIND_SERVER"}"#, "29"),
-        (r#"traces_spanmetrics_calls_total{service="checkout",span_kind="SPAN_KIND_SERVER"}"#, "15"),
-        (r#"traces_service_graph_request_total{client="checkout",server="stock"}"#, "10"),
-        ("traces_service_graph_request_total", "58"),
-        ("traces_proxy_retries_total", "3"),
-        ("traces_proxy_refusals_total", "11"),
-    ] {
-        // The spans of the calm time count before the graph's ten minutes.
-        let path = query(&format!("sum({series}) - (sum({series} offset 10m) or vector(0))"));
-        let look = || {
-            Ok(testkit::http_client::get(web, &path, NETWORK_DEADLINE)?.json().unwrap()["data"]["result"][0]["value"]
-                [1]
-                == want)
-        };
-        process
-            .wait_until("counted the spans", PATIENCE, look)
-            .unwrap_or_else(|error| panic!("{series} is not {want}: {error}"));
-    }
-    mesh.stop();
-    stopped_cleanly(process);
 }
 
 #[test]
@@ -292,4 +179,123 @@ fn sixty_services_with_sidecars_and_a_gateway_are_61_nodes() {
     let trace = printed(&process, &["trace", found["data"][0]["traceID"].as_str().unwrap(), "--journey"]);
     assert!(trace.contains(" cart.admin: GET") && trace.contains(" cart.shop: GET"), "{trace}");
     stopped_cleanly(process);
+}
+
+mod suite_sdks {
+    use super::*;
+
+    #[test]
+    fn real_envoys_with_the_names_of_istio_are_a_layer_of_their_services() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut process = start(dir.path());
+        // Findings need a calm time to compare with.
+        let mut calm = Spans::default();
+        for minutes in 15..115 {
+            let gateway = calm.add_proxy(
+                calm.begin(Duration::from_mins(minutes)),
+                "istio-ingressgateway.istio-system",
+                SERVER,
+                "stock",
+            );
+            calm.add_proxy(gateway, "stock.shop", SERVER, "stock");
+        }
+        let (mut spans, mut access_lines) = (calm.0.len(), 0);
+        calm.send(&mut process);
+
+        let mesh = Mesh::start(dir.path(), &process);
+        for (times, path, status, spans_each, lines_each) in [
+            (5, "/checkout/cart/9", 200, 9, 4),
+            (2, "/checkout/cart/stock/flaky", 200, 8, 5),
+            (3, "/checkout/cart/stock/full", 502, 6, 3),
+            (4, "/checkout/cart/stock/none", 502, 6, 3),
+            (1, "/checkout/cart/stock/limited", 502, 7, 4),
+            (1, "/stock/flaky", 200, 5, 3),
+            (20, "/stock/broken", 500, 3, 2),
+            (2, "/stock/secret", 403, 3, 2),
+            (1, "/nowhere", 404, 1, 1),
+        ] {
+            (0..times).for_each(|_| assert_eq!(mesh.get(path, status == 403), status, "{path}"));
+            (spans, access_lines) = (spans + times * spans_each, access_lines + times * lines_each);
+        }
+        wait_for(&mut process, "spans", spans);
+        // Each SDK logs two records for a request.
+        wait_for(&mut process, "logs", access_lines + 2 * (15 + 5));
+
+        let graph = ask(&process, "/api/v1/services/graph?since=10m");
+        let nodes = [
+            "cart 5/0",
+            "checkout 15/8 retries=2 circuit_breaker=3 no_healthy_host=4",
+            "istio-ingressgateway 39/28 retries=1 no_route=1",
+            "stock 29/23 rate_limit=1 unauthorised=2 (sidecar only)",
+            "postgresql/carts 5/0",
+        ];
+        assert_eq!(lines(&graph, "nodes"), nodes);
+        let edges = [
+            "cart > postgresql/carts 5/0",
+            "checkout > cart 5/0",
+            "checkout > stock 10/8 retries=2 circuit_breaker=3 rate_limit=1 no_healthy_host=4",
+            "istio-ingressgateway > checkout 15/8",
+            "istio-ingressgateway > stock 23/22 retries=1 unauthorised=2",
+        ];
+        assert_eq!(lines(&graph, "edges"), edges);
+        assert!(graph["nodes"][0]["proxy"]["p50_nano"].as_i64().unwrap() > 0, "{graph}");
+
+        let logs = [("checkout", "inbound"), ("checkout", "outbound"), ("stock.shop", "inbound"), (GATEWAY, "gateway")];
+        let logs =
+            logs.map(|(service, role)| count(&process, "logs", &format!("service={service} outrigger.proxy={role}")));
+        assert_eq!(logs, [15, 15, 29, 39]);
+        assert_eq!(count(&process, "spans", "service=stock service.name=stock.shop"), 29, "the sent name stays");
+
+        let services = printed(&process, &["services", "--since", "10m"]);
+        for words in [
+            "2 retries; 3 refused: circuit breaker open; 4 refused: no healthy host",
+            "2 refused: not authorised; only its sidecar",
+        ] {
+            assert!(services.contains(words), "{services}");
+        }
+        let refused = ask(&process, "/api/v1/traces/search?q=outrigger.proxy.refusal%3Dcircuit_breaker");
+        let id = refused["traces"][0]["trace_id"].as_str().unwrap();
+        let trace = printed(&process, &["trace", id]);
+        assert!(
+            trace.contains("! checkout [sidecar out] ") && trace.contains("refused by the proxy: circuit breaker open"),
+            "{trace}"
+        );
+        let journey = printed(&process, &["trace", id, "--journey"]);
+        let steps: Vec<&str> = journey.lines().skip(1).filter(|line| !line.is_empty()).collect();
+        assert!(
+            steps.len() == 3
+                && steps[1].contains("checkout: GET /checkout")
+                && steps[2].contains("circuit breaker open"),
+            "{journey}"
+        );
+
+        let findings = printed(&process, &["findings"]);
+        let told: Vec<&str> = findings.lines().filter(|line| line.contains(" fails since ")).collect();
+        assert!(told.len() == 1 && told[0].starts_with("stock fails since"), "{findings}");
+        assert!(findings.contains("23 of 29 failed; before, 0 of "), "{findings}");
+
+        // The series from spans agree, once the sidecar of `stock` has waited in vain for a span of its service.
+        let query = |text: &str| format!("/api/v1/query?query={}", percent_encoded(text));
+        let web = process.web;
+        for (series, want) in [
+            (r#"traces_spanmetrics_calls_total{service="stock",span_kind="SPAN_KIND_SERVER"}"#, "29"),
+            (r#"traces_spanmetrics_calls_total{service="checkout",span_kind="SPAN_KIND_SERVER"}"#, "15"),
+            (r#"traces_service_graph_request_total{client="checkout",server="stock"}"#, "10"),
+            ("traces_service_graph_request_total", "58"),
+            ("traces_proxy_retries_total", "3"),
+            ("traces_proxy_refusals_total", "11"),
+        ] {
+            // The spans of the calm time count before the graph's ten minutes.
+            let path = query(&format!("sum({series}) - (sum({series} offset 10m) or vector(0))"));
+            let look = || {
+                Ok(testkit::http_client::get(web, &path, DEADLINE)?.json().unwrap()["data"]["result"][0]["value"][1]
+                    == want)
+            };
+            process
+                .wait_until("counted the spans", DEADLINE, look)
+                .unwrap_or_else(|error| panic!("{series} is not {want}: {error}"));
+        }
+        mesh.stop();
+        stopped_cleanly(process);
+    }
 }

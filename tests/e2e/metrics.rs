@@ -3,12 +3,13 @@
 use std::io::Write;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 use testkit::http_client::{self, HttpConnection};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 
 fn start(dir: &Path) -> OutriggerProcess {
-    OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir), Duration::from_secs(20)).unwrap()
+    OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir), DEADLINE).unwrap()
 }
 
 /// Sends a step of a counter.
@@ -19,7 +20,7 @@ fn send(process: &OutriggerProcess, orders: u64) {
          \"scopeMetrics\":[{{\"metrics\":[{{\"name\":\"orders\",\"description\":\"Orders \\\"so far\\\"\",\"sum\":{{\
          \"aggregationTemporality\":1,\"isMonotonic\":true,\"dataPoints\":[{{\"asInt\":\"{orders}\",\"timeUnixNano\":\"{nanos}\"}}]}}}}]}}]}}]}}"
     );
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
     let answer = connection.request("POST", "/v1/metrics", &headers, body.as_bytes()).unwrap();
     assert_eq!((answer.status, &*answer.text()), (200, "{}"));
@@ -28,15 +29,10 @@ fn send(process: &OutriggerProcess, orders: u64) {
 /// Waits until the counter is served with this value, and returns the whole page.
 fn see(process: &OutriggerProcess, orders: u64) -> String {
     let sample = format!("orders_total{{job=\"shop\"}} {orders}\n");
-    let give_up = Instant::now() + Duration::from_secs(20);
-    loop {
-        let text = http_client::get(process.web, "/metrics/fleet", NETWORK_DEADLINE).unwrap().text();
-        if text.contains(&sample) {
-            return text;
-        }
-        assert!(Instant::now() < give_up, "{sample} is not in {text}");
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    eventually(&format!("the page has {sample}"), || {
+        let text = http_client::get(process.web, "/metrics/fleet", DEADLINE).unwrap().text();
+        if text.contains(&sample) { Ok(text) } else { Err(text) }
+    })
 }
 
 #[test]
@@ -63,7 +59,7 @@ fn sums_go_on_after_a_kill_and_from_a_backup() {
     );
     send(&process, 100);
     see(&process, 107);
-    process.terminate(Duration::from_secs(20)).unwrap();
+    process.terminate(DEADLINE).unwrap();
 
     let restored = tempfile::tempdir().unwrap();
     std::fs::rename(&backup, &ProcessPlan::in_dir(restored.path()).data_dir).unwrap();
@@ -71,22 +67,26 @@ fn sums_go_on_after_a_kill_and_from_a_backup() {
     see(&process, 7);
     send(&process, 1);
     see(&process, 8);
-    process.terminate(Duration::from_secs(20)).unwrap();
+    process.terminate(DEADLINE).unwrap();
 }
 
-/// `promtool` comes with Debian's Prometheus and reads what that reads.
-#[test]
-fn promtool_can_read_the_page() {
-    let dir = tempfile::tempdir().unwrap();
-    let process = start(dir.path());
-    send(&process, 3);
-    let text = see(&process, 3);
-    let mut promtool = Command::new("promtool");
-    promtool.args(["check", "metrics"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut promtool = promtool.spawn().expect("`cargo xtask ready` installs promtool with Prometheus");
-    promtool.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
-    let read = promtool.wait_with_output().unwrap();
-    let told = format!("{}{}", String::from_utf8_lossy(&read.stdout), String::from_utf8_lossy(&read.stderr));
-    assert!(!told.contains("error while linting"), "{told}\n{text}");
-    process.terminate(Duration::from_secs(20)).unwrap();
+mod suite_prometheus {
+    use super::*;
+
+    /// `promtool` comes with Debian's Prometheus and reads what that reads.
+    #[test]
+    fn promtool_can_read_the_page() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = start(dir.path());
+        send(&process, 3);
+        let text = see(&process, 3);
+        let mut promtool = Command::new("promtool");
+        promtool.args(["check", "metrics"]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut promtool = promtool.spawn().expect("`cargo xtask test prometheus` installs promtool with Prometheus");
+        promtool.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
+        let read = promtool.wait_with_output().unwrap();
+        let told = format!("{}{}", String::from_utf8_lossy(&read.stdout), String::from_utf8_lossy(&read.stderr));
+        assert!(!told.contains("error while linting"), "{told}\n{text}");
+        process.terminate(DEADLINE).unwrap();
+    }
 }

@@ -1,20 +1,21 @@
 //! The index of names, through the API and `outrigger find`.
 
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::{start_ready, stopped_cleanly};
 use crate::tokens::{Token, new_token, write_tokens};
 use serde_json::{Value, json};
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use testkit::http_client::{self, HttpAnswer, HttpConnection, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 
 fn request(at: SocketAddr, method: &str, path: &str, token: &Token, body: &Value) -> HttpAnswer {
     let bearer = format!("Bearer {}", token.secret);
     let headers = [("content-type", "application/json"), ("authorization", &bearer)];
     let body = if body.is_null() { String::new() } else { body.to_string() };
-    HttpConnection::connect(at, NETWORK_DEADLINE).unwrap().request(method, path, &headers, body.as_bytes()).unwrap()
+    HttpConnection::connect(at, DEADLINE).unwrap().request(method, path, &headers, body.as_bytes()).unwrap()
 }
 
 #[track_caller]
@@ -26,17 +27,14 @@ fn send(at: SocketAddr, method: &str, path: &str, token: &Token, body: &Value) {
 /// Asks until a complete answer has these names, each written as `kind name`.
 #[track_caller]
 fn check(process: &OutriggerProcess, token: &Token, text: &str, want: &[&str]) {
-    let (path, started) = (format!("/api/v1/names?q={}", percent_encoded(text)), Instant::now());
-    loop {
+    let path = format!("/api/v1/names?q={}", percent_encoded(text));
+    eventually(&format!("{text} finds {want:?}"), || {
         let answer = request(process.web, "GET", &path, token, &Value::Null).json().unwrap();
         let show = |hit: &Value| format!("{} {}", hit["kind"].as_str().unwrap(), hit["name"].as_str().unwrap());
         let found: Vec<String> = answer["names"].as_array().into_iter().flatten().map(show).collect();
-        if found == want && answer["cut_short"].is_null() && answer["error"].is_null() {
-            return;
-        }
-        assert!(started.elapsed() < Duration::from_secs(10), "{text}: wanted {want:?}, got {answer}");
-        std::thread::sleep(Duration::from_millis(50));
-    }
+        let is_right = found == want && answer["cut_short"].is_null() && answer["error"].is_null();
+        if is_right { Ok(()) } else { Err(answer.to_string()) }
+    });
 }
 
 /// Runs a line in a shell that knows the binary and the token.
@@ -48,14 +46,6 @@ fn run(line: &str, token_file: &Path) -> String {
     let output = command.output().unwrap();
     assert!(output.status.success(), "{line}: {output:?}");
     String::from_utf8(output.stdout).unwrap()
-}
-
-fn start(plan: &ProcessPlan) -> OutriggerProcess {
-    let mut process = OutriggerProcess::start(plan).unwrap();
-    let web = process.web;
-    let is_ready = || Ok(http_client::get(web, "/readyz", NETWORK_DEADLINE)?.status == 200);
-    process.wait_until("was ready", PATIENCE, is_ready).unwrap();
-    process
 }
 
 fn send_telemetry(process: &OutriggerProcess, token: &Token) {
@@ -90,15 +80,15 @@ fn names_come_and_go_with_the_data_and_are_shown_only_to_their_tenant_and_scope(
     let member = new_token("member", "query,queue,cache", &["shop"]);
     write_tokens(&file, &[&owner, &member, &reader, &stranger]);
     std::fs::write(&token_file, &owner.secret).unwrap();
-    let [cache, queue] = [free_address().unwrap(), free_address().unwrap()];
     let mut plan = ProcessPlan::in_dir(dir.path());
     plan.more_yaml = format!(
-        "cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"{cache}\" }}, \
+        "cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"127.0.0.1:0\" }}, \
          namespaces: [{{ name: refund-limits }}, {{ name: vault }}] }}\n\
-         queue: {{ http: {{ listen: \"{queue}\" }} }}\nsecurity: {{ token_file: \"{}\" }}\n",
+         queue: {{ http: {{ listen: \"127.0.0.1:0\" }} }}\nsecurity: {{ token_file: \"{}\" }}\n",
         file.display()
     );
-    let process = start(&plan);
+    let process = start_ready(&plan);
+    let (cache, queue) = (process.cache_http(), process.queue_http());
     check(&process, &member, "refund", &[]);
     send_telemetry(&process, &owner);
     send(queue, "POST", "/api/v1/queue/topics/refund-requests/messages", &owner, &json!("hello"));
@@ -144,31 +134,34 @@ fn names_come_and_go_with_the_data_and_are_shown_only_to_their_tenant_and_scope(
     assert_eq!(answer["names"], json!([]), "deleted names are gone at once");
 
     process.kill().unwrap();
-    let process = start(&plan);
+    let process = start_ready(&plan);
     check(&process, &reader, "refund", &[service, metric, field, operation]);
     check(&process, &reader, "passport", &[]);
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+    assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
 }
 
-#[test]
-fn a_bridge_that_never_answers_is_named_and_does_not_hold_up_searches() {
-    let dir = tempfile::tempdir().unwrap();
-    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut plan = ProcessPlan::in_dir(dir.path());
-    plan.collector_yaml =
-        format!("  bridges:\n    queues: [{{ name: silent, url: \"http://{}\" }}]\n", silent.local_addr().unwrap());
-    let process = start(&plan);
-    let search = || {
-        let answer =
-            http_client::get(process.web, "/api/v1/names?kind=topic", NETWORK_DEADLINE).unwrap().json().unwrap();
-        assert_eq!(
-            (&answer["cut_short"], &answer["missing_bridges"]),
-            (&json!("bridge"), &json!(["queue-bridge silent"]))
-        );
-        answer["took_ms"].as_f64().unwrap()
-    };
-    assert!(search() < 5_000.0, "the first search does not wait for the deadline of bridges");
-    let fastest = std::iter::repeat_with(search).take(10).fold(f64::INFINITY, f64::min);
-    assert!(fastest < 100.0, "later ones do not wait at all: {fastest} ms");
-    stopped_cleanly(process);
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn a_bridge_that_never_answers_is_named_and_does_not_hold_up_searches() {
+        let dir = tempfile::tempdir().unwrap();
+        let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+        let mut plan = ProcessPlan::in_dir(dir.path());
+        plan.collector_yaml =
+            format!("  bridges:\n    queues: [{{ name: silent, url: \"http://{}\" }}]\n", silent.local_addr().unwrap());
+        let process = start_ready(&plan);
+        let search = || {
+            let answer = http_client::get(process.web, "/api/v1/names?kind=topic", DEADLINE).unwrap().json().unwrap();
+            assert_eq!(
+                (&answer["cut_short"], &answer["missing_bridges"]),
+                (&json!("bridge"), &json!(["queue-bridge silent"]))
+            );
+            answer["took_ms"].as_f64().unwrap()
+        };
+        assert!(search() < 5_000.0, "the first search does not wait for the deadline of bridges");
+        let fastest = std::iter::repeat_with(search).take(10).fold(f64::INFINITY, f64::min);
+        assert!(fastest < 100.0, "later ones do not wait at all: {fastest} ms");
+        stopped_cleanly(process);
+    }
 }

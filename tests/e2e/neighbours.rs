@@ -3,7 +3,7 @@
 //! The process has a budget of 256 MiB and a hard limit of 1,024 open files, and all callers have tokens. In the same run a telemetry
 //! destination, a webhook and a RabbitMQ refuse what they get, both temporarily and permanently.
 //!
-//! The test command runs a short form and checks only that every caller is answered, that memory is bounded and that nothing is lost.
+//! `cargo xtask test limits` runs a short form and checks only that every caller is answered, that memory is bounded and that nothing is lost.
 //! `cargo xtask soak neighbours` takes 30 seconds for each attack and holds the figures to their bounds.
 
 mod attacks;
@@ -12,7 +12,6 @@ mod generated;
 mod refusers;
 mod witnesses;
 
-use crate::endings::PATIENCE;
 use crate::tokens::{new_token, write_tokens};
 use attacks::ATTACKS;
 use refusers::Refusers;
@@ -24,8 +23,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
+use testkit::DEADLINE;
 use testkit::http_client::{HttpAnswer, HttpConnection};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::environment::is_soak;
 use witnesses::Witnesses;
 
@@ -64,7 +64,7 @@ impl Place {
 
 /// One request with a token, on a connection of its own.
 fn ask(at: SocketAddr, token: &str, method: &str, path: &str, body: &[u8]) -> std::io::Result<HttpAnswer> {
-    ask_on(&mut HttpConnection::connect(at, NETWORK_DEADLINE)?, token, method, path, body)
+    ask_on(&mut HttpConnection::connect(at, DEADLINE)?, token, method, path, body)
 }
 
 fn ask_on(
@@ -129,7 +129,7 @@ fn the_worst_that_one_caller_may_do_costs_that_caller() {
         assert!(senders.worst_wait.as_millis() <= 500, "a sender waited for {:?}", senders.worst_wait);
         assert!(worst_ms.saturating_sub(quiet_ms) <= 500, "a witness waited for {worst_ms} ms");
     }
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    assert!(process.terminate(DEADLINE).unwrap().success());
 }
 
 fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place) {
@@ -138,13 +138,12 @@ fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place
     let [ingest, query, cache_token, queue_token] = ["ingest", "query", "cache", "queue"].map(one);
     let file = dir.join("tokens.yaml");
     write_tokens(&file, &[&witness, &ingest, &query, &cache_token, &queue_token]);
-    let [cache, cache_http, queue] = [(); 3].map(|()| free_address().unwrap());
     let mut plan = ProcessPlan::in_dir(dir);
     plan.more_yaml = format!(
         "memory: {{ budget: 256MiB }}\n\
          security: {{ token_file: \"{}\" }}\n\
-         cache: {{ resp: {{ listen: \"{cache}\" }}, http: {{ listen: \"{cache_http}\" }} }}\n\
-         queue: {{ http: {{ listen: \"{queue}\" }}, webhooks: {{ allow_private: true }}, rabbitmq: {} }}\n",
+         cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"127.0.0.1:0\" }} }}\n\
+         queue: {{ http: {{ listen: \"127.0.0.1:0\" }}, webhooks: {{ allow_private: true }}, rabbitmq: {} }}\n",
         file.display(),
         refusers.broker_config()
     );
@@ -156,16 +155,16 @@ fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place
     let mut process = OutriggerProcess::start(&plan).unwrap();
     let web = process.web;
     process
-        .wait_until("listened", PATIENCE, || {
-            Ok(HttpConnection::connect(web, NETWORK_DEADLINE)?.request("GET", "/healthz", &[], &[])?.status == 200)
+        .wait_until("listened", DEADLINE, || {
+            Ok(HttpConnection::connect(web, DEADLINE)?.request("GET", "/healthz", &[], &[])?.status == 200)
         })
         .unwrap();
     let place = Place {
         otlp_http: process.otlp_http,
         web,
-        cache,
-        cache_http,
-        queue,
+        cache: process.cache_resp(),
+        cache_http: process.cache_http(),
+        queue: process.queue_http(),
         witness: witness.secret,
         ingest: ingest.secret,
         query: query.secret,

@@ -1,15 +1,15 @@
 //! Parts as others read them: DuckDB, pyarrow, polars and ClickHouse open the files of several parts together, by the names of their columns,
 //! and count what our own searches count.
 
-use crate::endings::{PATIENCE, balanced, stopped_cleanly};
+use crate::endings::{balanced, stopped_cleanly};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, Instant};
 use testkit::api_client::search_all;
 use testkit::http_client::{self, HttpConnection};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually};
 use tests::environment::{real_input_dir, repository};
 use tests::senders::start_time;
 
@@ -105,7 +105,7 @@ fn request(request: i64, time: &dyn Fn(i64) -> i64) -> Value {
 }
 
 fn send(process: &OutriggerProcess, request: &Value) {
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
     let answer = connection.request("POST", "/v1/logs", &headers, request.to_string().as_bytes()).unwrap();
     assert_eq!((answer.status, answer.text().as_str()), (200, "{}"));
@@ -113,7 +113,7 @@ fn send(process: &OutriggerProcess, request: &Value) {
 
 /// The value of a gauge of the logs' store.
 fn gauge(process: &OutriggerProcess, name: &str) -> u64 {
-    let page = http_client::get(process.web, "/metrics", NETWORK_DEADLINE).unwrap().text();
+    let page = http_client::get(process.web, "/metrics", DEADLINE).unwrap().text();
     let line = page.lines().find(|line| line.starts_with(name)).unwrap_or_else(|| panic!("{name} is not in\n{page}"));
     line.rsplit(' ').next().unwrap().parse().unwrap()
 }
@@ -142,10 +142,13 @@ fn read_with(reader: &str, files: &[PathBuf]) -> Value {
 
 #[test]
 fn other_programs_read_several_parts_together_and_count_the_same() {
-    assert!(real_input_dir().join("prepared").is_file(), "the real readers are not installed; run `cargo xtask ready`");
+    assert!(
+        real_input_dir().join("prepared").is_file(),
+        "the real readers are not installed; run `cargo xtask test sdks`"
+    );
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan::in_dir(dir.path()).with_small_heads();
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let first = start_time().0;
     let mut times = Vec::new();
     for number in 0..3 {
@@ -154,13 +157,8 @@ fn other_programs_read_several_parts_together_and_count_the_same() {
         times.extend((0..RECORDS).map(time));
         send(&process, &request(number, &time));
         // Each request becomes a part of its own.
-        let begun = Instant::now();
-        while gauge(&process, "outrigger_part_records{signal=\"logs\"}")
-            < u64::try_from((number + 1) * RECORDS).unwrap()
-        {
-            assert!(begun.elapsed() < PATIENCE, "the head is not sealed\n{}", process.printed());
-            std::thread::sleep(Duration::from_millis(50));
-        }
+        let sent = u64::try_from((number + 1) * RECORDS).unwrap();
+        eventually("the head is sealed", || gauge(&process, "outrigger_part_records{signal=\"logs\"}") >= sent);
     }
     times.sort_unstable();
     balanced(&process);
@@ -229,7 +227,7 @@ fn duckdb_reads_series_with_the_queries_of_the_format_page() {
         let query = format!("SELECT time_ms % 1000, {columns} FROM ({query}) ORDER BY ALL").replace("metrics/", "");
         let mut command = Command::new(real_input_dir().join("venv/bin/python"));
         let output = command.args(["-c", script, &query]).current_dir(repository().join("tests/formats/series-part-2"));
-        let output = output.output().expect("`cargo xtask ready` installs DuckDB");
+        let output = output.output().expect("`cargo xtask test sdks` installs DuckDB");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         String::from_utf8(output.stdout).unwrap().trim().to_owned()
     });

@@ -3,12 +3,12 @@
 mod bridges;
 mod pictures;
 
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::{start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use testkit::http_client;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::DEADLINE;
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 
 /// Names the folder in which the tests keep the pictures of the documents.
 const KEPT_PICTURES: &str = "OUTRIGGER_PICTURES";
@@ -18,8 +18,8 @@ const KEPT_PICTURES: &str = "OUTRIGGER_PICTURES";
 fn look(process: &OutriggerProcess, file: &str, variables: &[(&str, &str)]) {
     let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/ui/web");
     let is_ready = sources.join("node_modules/vitest").is_dir();
-    assert!(is_ready, "the page's packages are not installed; run `npm ci` in collector/ui/web");
-    // A browser takes all cores that it gets; tests beside this one measure how soon an answer comes.
+    assert!(is_ready, "the page's packages are not installed; run `cargo xtask test browser`");
+    // A browser takes all cores that it gets; the server and the tests beside this one need some too.
     let output = Command::new("nice")
         .args(["-n", "10", "npm", "run", "browser", "--", file])
         .current_dir(sources)
@@ -47,90 +47,95 @@ fn demo(process: &OutriggerProcess, more: &[&str]) {
     assert!(sent.status.success(), "{}", String::from_utf8_lossy(&sent.stderr));
 }
 
-#[test]
-fn an_operator_finds_the_causes_of_three_incidents_by_clicks() {
-    let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
-    let servers = dirs
-        .each_ref()
-        .map(|dir| OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap());
-    for (server, incident) in servers.iter().zip(["slow-tenant", "memory-leak", "poison-message"]) {
-        demo(server, &["--rate", "2", "--incident", incident]);
-    }
-    let [_, leak, poison] = servers.each_ref().map(|server| format!("http://{}", server.web));
-    look(&servers[0], "tasks", &[("OUTRIGGER_MEMORY_LEAK", &leak), ("OUTRIGGER_POISON_MESSAGE", &poison)]);
-    servers.into_iter().for_each(|server| {
-        stopped_cleanly(server);
-    });
-}
-
 #[track_caller]
 fn check(file: &str) {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     look(&process, file, &[]);
     stopped_cleanly(process);
 }
 
-#[test]
-fn an_operator_finds_the_way_on_every_page() {
-    check("pages");
-}
+mod suite_browser {
+    use super::*;
 
-#[test]
-fn an_operator_keeps_views_and_is_helped_over_mistakes() {
-    check("operator");
-}
+    #[test]
+    fn an_operator_finds_the_causes_of_three_incidents_by_clicks() {
+        let dirs = [(); 3].map(|()| tempfile::tempdir().unwrap());
+        let servers = dirs
+            .each_ref()
+            .map(|dir| OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap());
+        for (server, incident) in servers.iter().zip(["slow-tenant", "memory-leak", "poison-message"]) {
+            demo(server, &["--rate", "2", "--incident", incident]);
+        }
+        let [_, leak, poison] = servers.each_ref().map(|server| format!("http://{}", server.web));
+        look(&servers[0], "tasks", &[("OUTRIGGER_MEMORY_LEAK", &leak), ("OUTRIGGER_POISON_MESSAGE", &poison)]);
+        servers.into_iter().for_each(|server| {
+            stopped_cleanly(server);
+        });
+    }
 
-#[test]
-fn a_histogram_is_a_heatmap_whose_cells_lead_to_traces() {
-    check("heatmap");
-}
+    #[test]
+    fn an_operator_finds_the_way_on_every_page() {
+        check("pages");
+    }
 
-#[test]
-fn an_incident_is_saved_on_its_page_and_opens_at_the_same_page() {
-    let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
-    demo(&process, &["--rate", "2"]);
-    look(&process, "tests/file", &[("OUTRIGGER_BIN", &binary_path().to_string_lossy())]);
-    stopped_cleanly(process);
-}
+    #[test]
+    fn an_operator_keeps_views_and_is_helped_over_mistakes() {
+        check("operator");
+    }
 
-#[test]
-fn a_selection_leads_to_what_its_records_have_in_common() {
-    check("compare");
-}
+    #[test]
+    fn a_histogram_is_a_heatmap_whose_cells_lead_to_traces() {
+        check("heatmap");
+    }
 
-#[test]
-fn an_operator_opens_and_silences_an_alert_and_makes_one_from_a_search() {
-    let dir = tempfile::tempdir().unwrap();
-    let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/ui/web/tests/alerts.yml");
-    // The page shows the path, and docs/page.md has pictures of it.
-    std::fs::copy(rules, dir.path().join("alerts.yml")).unwrap();
-    // Nothing listens on the port of the webhook.
-    let rules = r#"{ files: [alerts.yml], interval: 1s, webhooks: ["http://127.0.0.1:1/hook"] }"#;
-    let plan = ProcessPlan { collector_yaml: format!("  rules: {rules}\n"), ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    look(&process, "tests/alerts", &[]);
-    stopped_cleanly(process);
-}
+    #[test]
+    fn an_incident_is_saved_on_its_page_and_opens_at_the_same_page() {
+        let dir = tempfile::tempdir().unwrap();
+        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        demo(&process, &["--rate", "2"]);
+        look(&process, "tests/file", &[("OUTRIGGER_BIN", &binary_path().to_string_lossy())]);
+        stopped_cleanly(process);
+    }
 
-#[test]
-fn nothing_that_is_stored_does_anything_on_a_page() {
-    check("hostile");
-}
+    #[test]
+    fn a_selection_leads_to_what_its_records_have_in_common() {
+        check("compare");
+    }
 
-#[test]
-fn a_token_is_typed_once_and_its_session_ends_with_it() {
-    let dir = tempfile::tempdir().unwrap();
-    let file = dir.path().join("tokens.yaml");
-    let reader = new_token("reader", "ingest,query", &["shop", "bank"]);
-    write_tokens(&file, &[&reader]);
-    let mut plan = ProcessPlan::in_dir(dir.path());
-    plan.more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());
-    let mut process = OutriggerProcess::start(&plan).unwrap();
-    let web = process.web;
-    let is_alive = || Ok(http_client::get(web, "/healthz", NETWORK_DEADLINE)?.status == 200);
-    process.wait_until("listened", PATIENCE, is_alive).unwrap();
-    look(&process, "token", &[("OUTRIGGER_TOKEN", &reader.secret), ("OUTRIGGER_TOKEN_FILE", file.to_str().unwrap())]);
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+    #[test]
+    fn an_operator_opens_and_silences_an_alert_and_makes_one_from_a_search() {
+        let dir = tempfile::tempdir().unwrap();
+        let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/ui/web/tests/alerts.yml");
+        // The page shows the path, and docs/page.md has pictures of it.
+        std::fs::copy(rules, dir.path().join("alerts.yml")).unwrap();
+        // Nothing listens on the port of the webhook.
+        let rules = r#"{ files: [alerts.yml], interval: 1s, webhooks: ["http://127.0.0.1:1/hook"] }"#;
+        let plan = ProcessPlan { collector_yaml: format!("  rules: {rules}\n"), ..ProcessPlan::in_dir(dir.path()) };
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        look(&process, "tests/alerts", &[]);
+        stopped_cleanly(process);
+    }
+
+    #[test]
+    fn nothing_that_is_stored_does_anything_on_a_page() {
+        check("hostile");
+    }
+
+    #[test]
+    fn a_token_is_typed_once_and_its_session_ends_with_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("tokens.yaml");
+        let reader = new_token("reader", "ingest,query", &["shop", "bank"]);
+        write_tokens(&file, &[&reader]);
+        let mut plan = ProcessPlan::in_dir(dir.path());
+        plan.more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());
+        let process = start_ready(&plan);
+        look(
+            &process,
+            "token",
+            &[("OUTRIGGER_TOKEN", &reader.secret), ("OUTRIGGER_TOKEN_FILE", file.to_str().unwrap())],
+        );
+        assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
+    }
 }

@@ -1,11 +1,12 @@
 //! Loss of power under load, on a real file system.
 
-use crate::endings::{PATIENCE, kept};
+use crate::endings::kept;
 use std::path::Path;
 use std::thread;
 use std::time::Duration;
+use testkit::DEADLINE;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
-use tests::environment::{is_not_run, missing_for_power_cut, require_program, rounds};
+use tests::environment::{require_program, rounds};
 use tests::oracle::Kept;
 use tests::power_cut::{CutDisk, CutImage};
 use tests::senders::{History, LoadPlan, Senders, SentRequest};
@@ -26,7 +27,7 @@ fn cut_and_check(wrapper: Vec<String>, count: usize) -> Vec<Kept> {
     let mut plan = ProcessPlan::in_dir(dir.path()).with_segments("1MiB").with_small_heads();
     plan.data_dir = disk.live().join("data");
     plan.wrapper = wrapper;
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let history = History::default();
     let load = LoadPlan {
         name: "cut".to_owned(),
@@ -38,6 +39,7 @@ fn cut_and_check(wrapper: Vec<String>, count: usize) -> Vec<Kept> {
     let senders = Senders::start(process.otlp_http, &load, &history);
     let mut cuts = Vec::new();
     for number in 0..count {
+        history.wait_for_more(6);
         thread::sleep(Duration::from_millis(40 + 37 * (number as u64 % 7)));
         // What was acknowledged is read before the cut, so that none of it may be missing after it.
         let told = history.so_far();
@@ -64,7 +66,7 @@ fn check_after(plan: &ProcessPlan, cut: Cut, all_sent: &[SentRequest], dir: &Pat
     let disk = cut.image.mount().unwrap();
     let work_dir = tempfile::tempdir_in(dir).unwrap();
     let plan = ProcessPlan { data_dir: disk.path().join("data"), work_dir: work_dir.path().to_owned(), ..plan.clone() };
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let kept = kept(&mut process, &history);
     process.kill().unwrap();
     kept
@@ -72,9 +74,6 @@ fn check_after(plan: &ProcessPlan, cut: Cut, all_sent: &[SentRequest], dir: &Pat
 
 #[test]
 fn nothing_acknowledged_is_lost_by_a_power_cut() {
-    if is_not_run(missing_for_power_cut()) {
-        return;
-    }
     require_program("mkfs.xfs");
     require_program("mkfs.ext4");
     let results = cut_and_check(Vec::new(), rounds(20, 100));
@@ -89,9 +88,6 @@ fn nothing_acknowledged_is_lost_by_a_power_cut() {
 /// The proof of the proof above: with a sync that only says it synced, acknowledged records must be missing.
 #[test]
 fn a_sync_that_does_nothing_is_seen_by_the_power_cut() {
-    if is_not_run(missing_for_power_cut()) {
-        return;
-    }
     require_program("mkfs.xfs");
     require_program("strace");
     let results = cut_and_check(lying_sync_wrapper(), 3);

@@ -2,7 +2,6 @@
 
 mod trace;
 
-use crate::endings::PATIENCE;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -11,9 +10,10 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, binary_path, free_address};
+use testkit::outrigger_process::{binary_path, listening_address};
+use testkit::{DEADLINE, eventually};
 use tests::environment::rounds;
 
 const MESSAGES: &str = "/api/v1/queue/topics/orders/messages";
@@ -31,27 +31,26 @@ impl QueueProcess {
     }
 
     pub(crate) fn start_with(dir: &Path, more_yaml: &str) -> QueueProcess {
-        let address = free_address().unwrap();
         let config = dir.join("outrigger.yaml");
         let text =
-            format!("data_dir: {}\nqueue: {{ http: {{ listen: \"{address}\" }} }}\n", dir.join("data").display());
+            format!("data_dir: {}\nqueue: {{ http: {{ listen: \"127.0.0.1:0\" }} }}\n", dir.join("data").display());
         fs::write(&config, text + more_yaml).unwrap();
-        let log = File::options().create(true).append(true).open(dir.join("log")).unwrap();
+        let log = File::create(dir.join("log")).unwrap();
         let mut command = Command::new(binary_path());
         command.args(["queue-bridge", "--config"]).arg(&config).stdin(Stdio::null());
         let child = command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
-        let mut process = QueueProcess { child, address };
-        let begun = Instant::now();
-        while !get(address, "/readyz", NETWORK_DEADLINE).is_ok_and(|answer| answer.status == 200) {
+        let mut process = QueueProcess { child, address: SocketAddr::from(([127, 0, 0, 1], 0)) };
+        process.address = eventually("the queue is ready", || {
             let printed = fs::read_to_string(dir.join("log")).unwrap_or_default();
-            assert!(process.child.try_wait().unwrap().is_none() && begun.elapsed() < PATIENCE, "not ready:\n{printed}");
-            std::thread::sleep(Duration::from_millis(5));
-        }
+            assert!(process.child.try_wait().unwrap().is_none(), "it ended; it printed:\n{printed}");
+            let is_ready = |at: &SocketAddr| get(*at, "/readyz", DEADLINE).is_ok_and(|answer| answer.status == 200);
+            listening_address(&printed, "queue HTTP").filter(is_ready).ok_or(printed)
+        });
         process
     }
 
     fn post(&self, path: &str, body: &Value) -> Value {
-        let mut connection = HttpConnection::connect(self.address, NETWORK_DEADLINE).unwrap();
+        let mut connection = HttpConnection::connect(self.address, DEADLINE).unwrap();
         let answer = connection.request("POST", path, &[], body.to_string().as_bytes()).unwrap();
         assert!(answer.status < 300, "{}", answer.text());
         answer.json().unwrap()
@@ -82,7 +81,7 @@ impl Drop for QueueProcess {
 
 /// Publishes one message after the other until the process is gone, and notes what was answered with yes.
 fn publish_until_killed(address: SocketAddr, name: &str, stop: &AtomicBool, answered: &Mutex<BTreeSet<String>>) {
-    let Ok(mut connection) = HttpConnection::connect(address, NETWORK_DEADLINE) else { return };
+    let Ok(mut connection) = HttpConnection::connect(address, DEADLINE) else { return };
     for number in 0.. {
         let id = format!("{name}-{number}");
         let answer = connection.request("POST", MESSAGES, &[("idempotency-key", &id)], &[b'x'; 1_000]);
@@ -110,11 +109,13 @@ fn no_acknowledged_message_is_lost_or_settled_one_comes_back_when_the_queue_is_k
         }
         let lost: Vec<String> = answered.lock().unwrap().difference(&settled).take(5).cloned().collect();
         assert!(lost.is_empty(), "round {round}: {lost:?} were answered with yes and are lost");
+        let wanted = answered.lock().unwrap().len() + 20;
         std::thread::scope(|scope| {
             for publisher in 0..4 {
                 let (answered, stop, address) = (&answered, &stop, process.address);
                 scope.spawn(move || publish_until_killed(address, &format!("{round}-{publisher}"), stop, answered));
             }
+            eventually("messages are published", || answered.lock().unwrap().len() >= wanted);
             std::thread::sleep(Duration::from_millis(100 + 50 * (round as u64 % 4)));
             process.child.kill().unwrap();
             process.child.wait().unwrap();

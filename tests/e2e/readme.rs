@@ -3,12 +3,10 @@
 //! They name the usual ports, so they run in a network of their own where those are free (`unshare --net`, for root);
 //! without root they run where we are, one page at a time, and the usual ports must be free.
 
-use crate::endings::PATIENCE;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use testkit::eventually;
 use testkit::outrigger_process::binary_path;
 use tests::environment::{is_root, repository, require_program};
 use tests::readme::{commands, first_missing};
@@ -19,13 +17,18 @@ mod scenarios;
 /// Pages that the test of all pages leaves out. Each has a test of its own, except the first: `cargo xtask release prove` installs.
 const RUN_ELSEWHERE: [&str; 3] = ["docs/install.md", "docs/operations/otlp.md", "docs/traces.md"];
 
-static USUAL_PORTS: Mutex<()> = Mutex::new(());
+/// Waits until no other test uses the usual ports. A lock on a file excludes other test processes as well as other threads.
+fn lock_usual_ports() -> fs::File {
+    let file = fs::File::open(repository().join("README.md")).unwrap();
+    file.lock().unwrap();
+    file
+}
 
 /// A process on the usual ports, and the network it is in. Dropping it sends SIGKILL.
 pub(crate) struct Collector {
     child: Child,
     has_own_network: bool,
-    _usual_ports: Option<MutexGuard<'static, ()>>,
+    _usual_ports: Option<fs::File>,
 }
 
 impl Collector {
@@ -33,9 +36,8 @@ impl Collector {
     pub(crate) fn start(dir: &Path, variables: &str) -> Collector {
         require_program("curl");
         let binary = binary_path();
-        assert!(binary.is_file(), "no binary at {}; build it with `cargo build --release`", binary.display());
         let has_own_network = is_root();
-        let usual_ports = (!has_own_network).then(|| USUAL_PORTS.lock().unwrap_or_else(PoisonError::into_inner));
+        let usual_ports = (!has_own_network).then(lock_usual_ports);
         let start = format!("exec env {variables} '{}' --data '{}'", binary.display(), dir.join("data").display());
         let mut command = if has_own_network {
             require_program("ip");
@@ -95,14 +97,12 @@ impl Collector {
     }
 
     fn wait_ready(&mut self, dir: &Path) {
-        let begun = Instant::now();
         let probe = "for port in 7070 7071 7072; do curl --silent --fail --output /dev/null http://127.0.0.1:$port/readyz; done";
-        while !self.shell(probe).status().unwrap().success() {
+        eventually("the collector is ready", || {
             let printed = fs::read_to_string(dir.join("log")).unwrap_or_default();
             assert!(self.child.try_wait().unwrap().is_none(), "the collector ended; it printed:\n{printed}");
-            assert!(begun.elapsed() < PATIENCE, "the collector is not ready; it printed:\n{printed}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
+            if self.shell(probe).status().unwrap().success() { Ok(()) } else { Err(printed) }
+        });
     }
 }
 
@@ -136,36 +136,40 @@ pub(crate) fn pages_in(folder: &str) -> Vec<String> {
     pages
 }
 
-#[test]
-fn every_command_of_the_readme_works_as_printed() {
-    check("README.md", 3);
-}
+mod suite_docs {
+    use super::*;
 
-#[test]
-fn every_command_of_the_page_for_senders_works_as_printed() {
-    check("docs/operations/otlp.md", 2);
-}
+    #[test]
+    fn every_command_of_the_readme_works_as_printed() {
+        check("README.md", 3);
+    }
 
-#[test]
-fn every_command_of_the_page_on_traces_works_as_printed() {
-    check("docs/traces.md", 4);
-}
+    #[test]
+    fn every_command_of_the_page_for_senders_works_as_printed() {
+        check("docs/operations/otlp.md", 2);
+    }
 
-#[test]
-fn every_command_of_the_korean_readme_works_as_printed() {
-    check("README.ko.md", 8);
-}
+    #[test]
+    fn every_command_of_the_page_on_traces_works_as_printed() {
+        check("docs/traces.md", 4);
+    }
 
-/// The pages share one process with the demo's data. `tests/e2e/readme/prepare.sh` makes what their examples take for granted.
-#[test]
-fn every_command_of_the_other_pages_works_as_printed() {
-    let [dir, work_dir] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    let collector = Collector::start(dir.path(), "");
-    let prepare = fs::read_to_string(repository().join("tests/e2e/readme/prepare.sh")).unwrap();
-    let output = collector.shell(&prepare).current_dir(work_dir.path()).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let mut pages = [pages_in("docs"), pages_in("docs/operations")].concat();
-    pages.retain(|page| !RUN_ELSEWHERE.contains(&page.as_str()));
-    let block_count: usize = pages.iter().map(|page| collector.run_page(page, work_dir.path())).sum();
-    assert!(block_count >= 25, "the pages show only {block_count} blocks of commands");
+    #[test]
+    fn every_command_of_the_korean_readme_works_as_printed() {
+        check("README.ko.md", 8);
+    }
+
+    /// The pages share one process with the demo's data. `tests/e2e/readme/prepare.sh` makes what their examples take for granted.
+    #[test]
+    fn every_command_of_the_other_pages_works_as_printed() {
+        let [dir, work_dir] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+        let collector = Collector::start(dir.path(), "");
+        let prepare = fs::read_to_string(repository().join("tests/e2e/readme/prepare.sh")).unwrap();
+        let output = collector.shell(&prepare).current_dir(work_dir.path()).output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let mut pages = [pages_in("docs"), pages_in("docs/operations")].concat();
+        pages.retain(|page| !RUN_ELSEWHERE.contains(&page.as_str()));
+        let block_count: usize = pages.iter().map(|page| collector.run_page(page, work_dir.path())).sum();
+        assert!(block_count >= 25, "the pages show only {block_count} blocks of commands");
+    }
 }

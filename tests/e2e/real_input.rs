@@ -1,26 +1,22 @@
 //! Real senders: an Envoy as gateway, a Python and a Node service behind it, each with the OpenTelemetry SDK of its
 //! language. A request's lines from gateway and service are found by its trace id.
 
-use crate::endings::{PATIENCE, balanced, stopped_cleanly};
+use crate::endings::{balanced, stopped_cleanly};
 use serde_json::Value;
-use std::time::{Duration, Instant};
 use testkit::api_client::{Found, search_all};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually};
 use tests::real_input::{Encoding, Fleet};
 
 /// Searches until `count` records are found.
 #[track_caller]
 fn find(process: &OutriggerProcess, query: &str, count: usize) -> Found {
-    let begun = Instant::now();
-    loop {
+    let found = eventually(&format!("{query} finds {count} records"), || {
         let found = search_all(process.web, query).unwrap();
-        if found.records.len() >= count {
-            assert_eq!(found.records.len(), count, "{found:#?}");
-            return found;
-        }
-        assert!(begun.elapsed() < PATIENCE, "{query}: {found:#?}\n{}", process.printed());
-        std::thread::sleep(Duration::from_millis(50));
-    }
+        if found.records.len() >= count { Ok(found) } else { Err(found) }
+    });
+    assert_eq!(found.records.len(), count, "{found:#?}");
+    found
 }
 
 fn bodies_of(found: &Found, service: &str) -> Vec<Value> {
@@ -31,7 +27,7 @@ fn bodies_of(found: &Found, service: &str) -> Vec<Value> {
 #[track_caller]
 fn check(python: Encoding, node: Encoding) {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let fleet = Fleet::start(dir.path(), &process, python, node);
     let gateway = &fleet.gateway;
 

@@ -3,12 +3,13 @@
 //! The process gets a clock that starts on the sample's day, so nothing in a sample ever expires.
 //! tests/formats/README.md says how the sample of a new version is made.
 
-use crate::endings::PATIENCE;
 use crate::readme::{Collector, pages_in};
 use basics::{OsDisk, StateFormat, StateLayout};
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use testkit::DEADLINE;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use tests::environment::{faketime_library, repository, require_program, run};
 
@@ -42,10 +43,12 @@ fn start_at(time: &str, dir: &Path) -> Collector {
 /// A directory with the configuration of a sample.
 fn configured(version: &str) -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
-    let files = folder(version).join("configuration/.");
-    run("cp", &["-r", "--no-preserve=mode", text(&files), text(dir.path())]).unwrap();
-    // A token file that others may write is refused, and a checkout may have any mode.
-    run("chmod", &["-R", "go-rwx", text(dir.path())]).unwrap();
+    for file in fs::read_dir(folder(version).join("configuration")).unwrap().map(Result::unwrap) {
+        let copy = dir.path().join(file.file_name());
+        fs::copy(file.path(), &copy).unwrap();
+        // A token file that others may write is refused, and a checkout may have any mode.
+        fs::set_permissions(copy, fs::Permissions::from_mode(0o600)).unwrap();
+    }
     dir
 }
 
@@ -81,32 +84,6 @@ fn check_data(dir: &Path) {
     run(text(&binary_path()), &["data", "check", text(&dir.join("data"))]).unwrap();
 }
 
-#[test]
-fn the_data_of_every_release_opens_and_answers() {
-    require_program("redis-cli");
-    // A sample that exists is never made again.
-    let is_wanted = folder(OWN_VERSION).is_dir() && !folder(OWN_VERSION).join("data.tar.gz").exists();
-    if is_wanted && std::env::var_os("UPDATE_EXPECT").is_some() {
-        make_sample();
-    }
-    let versions = released_versions();
-    assert!(!versions.is_empty());
-    for version in versions {
-        let dir = unpacked(&version);
-        assert_eq!(noted_versions(dir.path()), [version.as_str(); 3]);
-        check_data(dir.path());
-        let process = start_at(OPENED_AT, dir.path());
-        assert!(process.run_page(&format!("tests/formats/data-{version}/answers.md"), dir.path()) > 0);
-        drop(process);
-        let log = fs::read_to_string(dir.path().join("log")).unwrap().replace(" damages=0", "");
-        for word in ["ERROR", "damage", "corrupt", "quarantin", "checksum", "cannot"] {
-            assert!(!log.contains(word), "the log says {word:?} about the data of {version}:\n{log}");
-        }
-        assert_eq!(noted_versions(dir.path()), [OWN_VERSION; 3], "no service removes the file as a left-over");
-        check_data(dir.path());
-    }
-}
-
 fn all_files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
     for path in fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()) {
@@ -129,7 +106,7 @@ fn data_of_a_later_version_is_refused_and_no_byte_of_it_changes() {
         VERSION_FORMAT.write(&OsDisk, &plan.data_dir.join(file), &[b"99.0.0"]).unwrap();
         let before = all_files(&plan.data_dir);
         let mut process = OutriggerProcess::start(&plan).unwrap();
-        let status = process.wait_end(PATIENCE).unwrap_or_else(|error| panic!("{error}"));
+        let status = process.wait_end(DEADLINE).unwrap_or_else(|error| panic!("{error}"));
         let printed = process.printed();
         assert_eq!(status.code(), Some(78), "{file}: {printed}");
         assert!(printed.contains("written by version 99.0.0") && printed.contains("a backup"), "{file}: {printed}");
@@ -150,5 +127,35 @@ fn every_format_has_a_sample_and_a_test_that_reads_it() {
             _ => false,
         });
         assert!(is_listed, "{page} has no sample: add one with a test, and a row in tests/formats/README.md");
+    }
+}
+
+mod suite_faults {
+    use super::*;
+
+    #[test]
+    fn the_data_of_every_release_opens_and_answers() {
+        require_program("redis-cli");
+        // A sample that exists is never made again.
+        let is_wanted = folder(OWN_VERSION).is_dir() && !folder(OWN_VERSION).join("data.tar.gz").exists();
+        if is_wanted && std::env::var_os("UPDATE_EXPECT").is_some() {
+            make_sample();
+        }
+        let versions = released_versions();
+        assert!(!versions.is_empty());
+        for version in versions {
+            let dir = unpacked(&version);
+            assert_eq!(noted_versions(dir.path()), [version.as_str(); 3]);
+            check_data(dir.path());
+            let process = start_at(OPENED_AT, dir.path());
+            assert!(process.run_page(&format!("tests/formats/data-{version}/answers.md"), dir.path()) > 0);
+            drop(process);
+            let log = fs::read_to_string(dir.path().join("log")).unwrap().replace(" damages=0", "");
+            for word in ["ERROR", "damage", "corrupt", "quarantin", "checksum", "cannot"] {
+                assert!(!log.contains(word), "the log says {word:?} about the data of {version}:\n{log}");
+            }
+            assert_eq!(noted_versions(dir.path()), [OWN_VERSION; 3], "no service removes the file as a left-over");
+            check_data(dir.path());
+        }
     }
 }

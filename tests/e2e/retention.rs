@@ -1,12 +1,13 @@
 //! Retention by service, level and tenant, on records that were stored under another configuration.
 
-use crate::endings::{PATIENCE, balanced};
+use crate::endings::balanced;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
+use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 
 const RULES: &str = r#"  logs:
     head_age: 1s
@@ -30,7 +31,7 @@ fn send(process: &OutriggerProcess, ages: &[u64]) -> Value {
         json!({ "resource": resource, "scopeLogs": [{ "logRecords": records }] })
     };
     let body = json!({ "resourceLogs": [of_service("shop"), of_service("gateway")] }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     connection
         .request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes())
         .unwrap()
@@ -41,8 +42,8 @@ fn send(process: &OutriggerProcess, ages: &[u64]) -> Value {
 #[track_caller]
 fn wait_for(process: &mut OutriggerProcess, wanted: &[&str]) {
     let (web, mut found) = (process.web, BTreeSet::new());
-    let waited = process.wait_until("expired the records", PATIENCE, || {
-        let answer = get(web, "/api/v1/logs/search?since=1000d&limit=100", NETWORK_DEADLINE)?.json()?;
+    let waited = process.wait_until("expired the records", DEADLINE, || {
+        let answer = get(web, "/api/v1/logs/search?since=1000d&limit=100", DEADLINE)?.json()?;
         let records = answer["records"].as_array().cloned().unwrap_or_default();
         found = records.iter().map(|record| record["body"].as_str().unwrap().to_owned()).collect();
         Ok(found == wanted.iter().map(|body| (*body).to_owned()).collect())
@@ -54,15 +55,15 @@ fn wait_for(process: &mut OutriggerProcess, wanted: &[&str]) {
 fn new_rules_expire_stored_records_by_service_and_level() {
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan::in_dir(dir.path()).with_small_heads();
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     assert_eq!(send(&process, &[1, 5, 20]), json!({}));
     let web = process.web;
-    let parts = || Ok(get(web, "/api/v1/ingest", NETWORK_DEADLINE)?.json()?["parts"]["records"].as_u64() >= Some(12));
-    process.wait_until("sealed the records", PATIENCE, parts).unwrap();
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    let parts = || Ok(get(web, "/api/v1/ingest", DEADLINE)?.json()?["parts"]["records"].as_u64() >= Some(12));
+    process.wait_until("sealed the records", DEADLINE, parts).unwrap();
+    assert!(process.terminate(DEADLINE).unwrap().success());
 
     let plan = ProcessPlan { collector_yaml: RULES.to_owned(), ..plan };
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let mut kept = vec![
         "shop debug 1",
         "shop info 1",
@@ -92,7 +93,7 @@ fn new_rules_expire_stored_records_by_service_and_level() {
     ] {
         assert!(told.contains(line), "{line} is not in {told}");
     }
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    assert!(process.terminate(DEADLINE).unwrap().success());
 }
 
 #[test]

@@ -3,14 +3,15 @@
 //! A sender that has to reconnect also resends its last request, although it was answered. To the collector that looks like an answer lost
 //! with the process, which a kill alone causes only occasionally.
 
-use crate::endings::{PATIENCE, kept_whole, stopped_cleanly};
+use crate::endings::{kept_whole, stopped_cleanly};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 use testkit::http_client::HttpConnection;
 use testkit::log_load::LogLoad;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::rounds;
 use tests::senders::{Outcome, SentRequest, start_time};
 
@@ -21,21 +22,23 @@ const PAUSE: Duration = Duration::from_millis(2);
 #[test]
 fn what_is_sent_again_after_a_kill_is_stored_once() {
     let dir = tempfile::tempdir().unwrap();
-    let target = free_address().unwrap();
+    let target = reserve_address().unwrap();
     let plan = ProcessPlan::in_dir(dir.path()).with_segments("1MiB").with_small_heads();
     let plan = ProcessPlan { otlp_http: Some(target), ..plan };
     let (is_over, repeated) = (AtomicBool::new(false), AtomicU64::new(0));
+    let answered: Vec<AtomicU64> = (0..SENDERS).map(|_| AtomicU64::new(0)).collect();
     let (mut process, history) = thread::scope(|scope| {
-        let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+        let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
         let (is_over, repeated) = (&is_over, &repeated);
-        let run = |number| move || Sender::new(target, number).run(is_over, repeated);
-        let senders: Vec<_> = (0..SENDERS).map(|number| scope.spawn(run(number))).collect();
+        let run = |(number, answered)| move || Sender::new(target, number).run(is_over, answered, repeated);
+        let senders: Vec<_> = (0..).zip(&answered).map(|sender| scope.spawn(run(sender))).collect();
         for round in 0..rounds(6, 100) {
+            wait_for_answers(&answered);
             thread::sleep(Duration::from_millis(300 + 150 * (round as u64 % 4)));
             process.kill().unwrap();
-            process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+            process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
         }
-        thread::sleep(Duration::from_millis(300));
+        wait_for_answers(&answered);
         is_over.store(true, Ordering::Relaxed);
         let history: Vec<_> = senders.into_iter().flat_map(|sender| sender.join().unwrap()).collect();
         (process, history)
@@ -45,6 +48,15 @@ fn what_is_sent_again_after_a_kill_is_stored_once() {
     assert!(repeated >= SENDERS * rounds(6, 100) as u64 / 2, "{repeated} retries prove nothing");
     kept_whole(&mut process, &history);
     stopped_cleanly(process);
+}
+
+/// Waits until the running process has answered each sender. The first answer may still be from the process before it.
+#[track_caller]
+fn wait_for_answers(answered: &[AtomicU64]) {
+    for count in answered {
+        let wanted = count.load(Ordering::Relaxed) + 2;
+        eventually("a sender is answered", || count.load(Ordering::Relaxed) >= wanted);
+    }
 }
 
 struct Sender {
@@ -62,7 +74,7 @@ impl Sender {
     }
 
     /// Sends until it is over; returns what was sent, all of which was answered with yes.
-    fn run(mut self, is_over: &AtomicBool, repeated: &AtomicU64) -> Vec<SentRequest> {
+    fn run(mut self, is_over: &AtomicBool, answered: &AtomicU64, repeated: &AtomicU64) -> Vec<SentRequest> {
         let mut sent = Vec::new();
         while !is_over.load(Ordering::Relaxed) {
             let request = self.load.request(RECORDS);
@@ -76,6 +88,7 @@ impl Sender {
                 outcome: Outcome::Acknowledged,
             });
             self.last = Some(request.body);
+            answered.fetch_add(1, Ordering::Relaxed);
             thread::sleep(PAUSE);
         }
         sent
@@ -95,7 +108,7 @@ impl Sender {
     }
 
     fn connect_again(&mut self, repeated: &AtomicU64) -> Option<HttpConnection> {
-        let mut connection = HttpConnection::connect(self.target, NETWORK_DEADLINE).ok()?;
+        let mut connection = HttpConnection::connect(self.target, DEADLINE).ok()?;
         if let Some(last) = &self.last {
             if !is_taken(&mut connection, last) {
                 return None;

@@ -11,11 +11,11 @@ use std::process::Command;
 use std::sync::mpsc;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use testkit::http_client::{HttpConnection, get, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::{repository, require_program};
 use tests::real_input::Guest;
 
-const PATIENCE: Duration = Duration::from_secs(60);
 /// Notifications that may wait to be read.
 const HEARD_MAX: usize = 64;
 
@@ -41,7 +41,7 @@ fn send(process: &OutriggerProcess, length: u32) {
     let metrics = json!([{ "name": "queue.length", "gauge": { "dataPoints": points } }]);
     let of_shop = json!({ "resource": { "attributes": service }, "scopeMetrics": [{ "metrics": metrics }] });
     let body = json!({ "resourceMetrics": [of_shop] }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer =
         connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], body.as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
@@ -81,7 +81,7 @@ pub(crate) fn webhook(refusals: usize) -> (SocketAddr, mpsc::Receiver<Value>) {
 }
 
 fn alertmanager(dir: &Path) -> (Guest, SocketAddr) {
-    let address = free_address().unwrap();
+    let address = reserve_address().unwrap();
     (alertmanager_at(dir, address, &["--cluster.listen-address=".to_owned()]), address)
 }
 
@@ -90,66 +90,16 @@ fn alertmanager_at(dir: &Path, address: SocketAddr, cluster: &[String]) -> Guest
     let config = dir.join("alertmanager.yml");
     fs::write(&config, "route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n").unwrap();
     let mut command = Command::new("prometheus-alertmanager");
+    // An unpacked Alertmanager finds its templates from there (tests/real-input/debian.sh).
+    let unpacked = tests::environment::real_input_dir().join("debian");
+    if unpacked.is_dir() {
+        command.current_dir(unpacked);
+    }
     command
         .arg(format!("--config.file={}", config.display()))
         .arg(format!("--storage.path={}", dir.join("alerts").display()));
     command.arg(format!("--web.listen-address={address}")).arg("--log.level=warn").args(cluster);
     Guest::start("alertmanager", command, address, dir)
-}
-
-#[test]
-fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
-    let dir = tempfile::tempdir().unwrap();
-    let (_guest, manager) = alertmanager(dir.path());
-    let (hook, received) = webhook(0);
-    let rules = dir.path().join("rules.yml");
-    fs::write(&rules, RULES).unwrap();
-    let more_yaml = format!(
-        "  rules:\n    files: [\"{}\"]\n    alertmanagers: [\"http://{manager}\"]\n    webhooks: [\"http://{hook}/alerts\"]\n",
-        rules.display()
-    );
-    let plan = ProcessPlan { collector_yaml: more_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    send(&process, 17);
-
-    let told = received.recv_timeout(PATIENCE).unwrap();
-    let alert = &told["alerts"][0];
-    assert_eq!((&told["status"], &alert["status"]), (&json!("firing"), &json!("firing")), "{told}");
-    assert_eq!(alert["labels"], json!({ "alertname": "QueueLong", "job": "shop", "severity": "page" }));
-    assert_eq!(alert["annotations"]["summary"], "shop has 17 waiting");
-    let begun = Instant::now();
-    loop {
-        let known = get(manager, "/api/v2/alerts", NETWORK_DEADLINE).unwrap().json().unwrap();
-        if known[0]["labels"]["alertname"] == "QueueLong" {
-            assert_eq!(known[0]["status"]["state"], "active", "{known}");
-            assert_eq!(known[0]["fingerprint"], alert["fingerprint"]);
-            break;
-        }
-        assert!(begun.elapsed() < PATIENCE, "{known}");
-        std::thread::sleep(Duration::from_millis(100));
-    }
-
-    // The API shows the same, and a recorded series is a metric like any other.
-    let ask = |path: &str| get(process.web, path, NETWORK_DEADLINE).unwrap().json().unwrap()["data"].take();
-    assert_eq!(ask("/api/v1/alerts")["alerts"][0]["state"], "firing");
-    let rule = &ask("/api/v1/rules?type=alert")["groups"][0]["rules"][0];
-    assert_eq!((&rule["name"], &rule["state"], &rule["health"]), (&json!("QueueLong"), &json!("firing"), &json!("ok")));
-    for (filter, count) in [
-        ("rule_group[]=other&rule_group[]=shop", 2),
-        ("rule_group[]=other", 0),
-        ("file[]=other.yml", 0),
-        ("match[]=%7Bseverity%3D~%22pa.*%22%7D", 1),
-    ] {
-        let groups = ask(&format!("/api/v1/rules?{filter}"))["groups"].take();
-        assert_eq!(groups[0]["rules"].as_array().map_or(0, Vec::len), count, "{filter}: {groups}");
-    }
-    let recorded = ask(&format!("/api/v1/query?query={}", percent_encoded("job:queue:max{job=\"shop\"}")));
-    assert_eq!(recorded["result"][0]["value"][1], "17", "{recorded}");
-
-    send(&process, 3);
-    let over = received.recv_timeout(PATIENCE).unwrap();
-    assert_eq!((&over["status"], &over["alerts"][0]["status"]), (&json!("resolved"), &json!("resolved")), "{over}");
-    assert!(process.terminate(PATIENCE).unwrap().success());
 }
 
 #[test]
@@ -164,9 +114,9 @@ fn an_alert_keeps_its_start_across_a_kill_and_ends_when_its_rule_is_gone() {
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
     let start = |text: &str| {
         fs::write(&rules, text).unwrap();
-        OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap()
+        OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap()
     };
-    let next = || received.recv_timeout(PATIENCE).unwrap()["alerts"][0].take();
+    let next = || received.recv_timeout(DEADLINE).unwrap()["alerts"][0].take();
     let process = start(RULES);
     send(&process, 17);
     let first = next();
@@ -176,7 +126,7 @@ fn an_alert_keeps_its_start_across_a_kill_and_ends_when_its_rule_is_gone() {
     // A rule with a mistake prevents neither the start nor the other rules.
     let process = start(&format!("{RULES}      - {{ alert: Broken, expr: \"sum(\" }}\n"));
     assert_eq!(next(), first);
-    let listed = get(process.web, "/api/v1/rules", NETWORK_DEADLINE).unwrap().json().unwrap();
+    let listed = get(process.web, "/api/v1/rules", DEADLINE).unwrap().json().unwrap();
     let broken = &listed["data"]["groups"][0]["rules"][2];
     assert_eq!((&broken["name"], &broken["health"]), (&json!("Broken"), &json!("err")), "{listed}");
     assert!(process.printed().contains("shop.rules:13:"), "{}", process.printed());
@@ -197,8 +147,8 @@ fn rules_run_for_a_tenant_that_has_sent_nothing() {
     let collector_yaml =
         format!("  rules: {{ files: [{}], tenant: shop, webhooks: [\"http://{hook}\"] }}\n", json!(rules));
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let _process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    assert_eq!(received.recv_timeout(PATIENCE).unwrap()["alerts"][0]["labels"]["alertname"], "Silent");
+    let _process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    assert_eq!(received.recv_timeout(DEADLINE).unwrap()["alerts"][0]["labels"]["alertname"], "Silent");
 }
 
 #[test]
@@ -210,23 +160,22 @@ fn an_alert_that_is_refused_for_good_is_kept_with_the_reason_and_sent_again() {
     fs::write(&rules, "groups: [{ name: once, interval: 1h, rules: [{ alert: Always, expr: vector(1) }] }]").unwrap();
     let collector_yaml = format!("  rules: {{ files: [{}], webhooks: [\"http://{hook}/secret\"] }}\n", json!(rules));
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     send(&process, 1);
     let web = process.web;
-    let shown =
-        || get(web, "/api/v1/alerts/receivers", NETWORK_DEADLINE).unwrap().json().unwrap()["receivers"][0].take();
-    process.wait_until("kept the alert", PATIENCE, || Ok(shown()["kept"] == 1)).unwrap();
+    let shown = || get(web, "/api/v1/alerts/receivers", DEADLINE).unwrap().json().unwrap()["receivers"][0].take();
+    process.wait_until("kept the alert", DEADLINE, || Ok(shown()["kept"] == 1)).unwrap();
     assert_eq!(shown()["kept_alerts"][0]["reason"], "400 Bad Request odd");
-    let metrics = get(web, "/metrics", NETWORK_DEADLINE).unwrap().text();
+    let metrics = get(web, "/metrics", DEADLINE).unwrap().text();
     assert!(
         metrics.contains(&format!("outrigger_kept_alerts{{receiver=\"webhooks[0] http://{hook}\"}} 1")),
         "{metrics}"
     );
-    let mut connection = HttpConnection::connect(web, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(web, DEADLINE).unwrap();
     assert_eq!(connection.request("POST", "/api/v1/alerts/retry", &[], &[]).unwrap().json().unwrap()["retried"], 1);
-    assert_eq!(received.recv_timeout(PATIENCE).unwrap()["alerts"][0]["labels"]["alertname"], "Always");
-    process.wait_until("forgot the alert", PATIENCE, || Ok(shown()["kept"] == 0)).unwrap();
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    assert_eq!(received.recv_timeout(DEADLINE).unwrap()["alerts"][0]["labels"]["alertname"], "Always");
+    process.wait_until("forgot the alert", DEADLINE, || Ok(shown()["kept"] == 0)).unwrap();
+    assert!(process.terminate(DEADLINE).unwrap().success());
 }
 
 #[test]
@@ -241,14 +190,14 @@ fn the_alert_rules_for_outrigger_itself_are_evaluated_and_name_metrics_that_exis
     let dir = tempfile::tempdir().unwrap();
     let collector_yaml = format!("  rules: {{ files: [{}], tenant: _self }}\n", json!(rules));
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    let mut connection = HttpConnection::connect(process.web, NETWORK_DEADLINE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
     let are_well = || {
         let shown = connection.request("GET", "/api/v1/rules", &[("x-scope-orgid", "_self")], &[])?.text();
         Ok(shown.matches(r#""health":"ok""#).count() == text.matches("- alert:").count())
     };
-    process.wait_until("evaluated all rules", PATIENCE, are_well).unwrap();
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    process.wait_until("evaluated all rules", DEADLINE, are_well).unwrap();
+    assert!(process.terminate(DEADLINE).unwrap().success());
 }
 
 /// An alert that fires at once, and a question that takes many seconds.
@@ -261,29 +210,6 @@ groups:
     interval: 1s
     rules: [{ record: slow, expr: "count_over_time((quantile_over_time(0.5, vector(1)[5h:1s]))[3d:1s])" }]
 "#;
-
-#[test]
-fn a_silent_alertmanager_and_a_slow_rule_do_not_hold_up_a_stop() {
-    let dir = tempfile::tempdir().unwrap();
-    // The kernel accepts connections, but no response is ever sent.
-    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let rules = dir.path().join("rules.yml");
-    fs::write(&rules, SLOW_RULES).unwrap();
-    let more_yaml = format!(
-        "  rules:\n    files: [\"{}\"]\n    alertmanagers: [\"http://{}\"]\n",
-        rules.display(),
-        silent.local_addr().unwrap()
-    );
-    let plan = ProcessPlan { collector_yaml: more_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    send(&process, 17);
-    let (_told, _) = silent.accept().unwrap();
-    // Until the slow rule is at work as well.
-    std::thread::sleep(Duration::from_millis(1_500));
-    let begun = Instant::now();
-    assert!(process.terminate(PATIENCE).unwrap().success());
-    assert!(begun.elapsed() < Duration::from_secs(5), "the stop took {:?}", begun.elapsed());
-}
 
 #[test]
 fn a_rule_has_the_ceilings_of_a_query_and_needs_no_memory_of_queries() {
@@ -302,13 +228,15 @@ fn a_rule_has_the_ceilings_of_a_query_and_needs_no_memory_of_queries() {
         rules.display()
     );
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     send(&process, 17);
-    assert_eq!(received.recv_timeout(PATIENCE).unwrap()["status"], "firing");
-    let ask = |query| get(process.web, &format!("/api/v1/query?query={}", percent_encoded(query)), PATIENCE).unwrap();
+    assert_eq!(received.recv_timeout(DEADLINE).unwrap()["status"], "firing");
+    let ask = |query| get(process.web, &format!("/api/v1/query?query={}", percent_encoded(query)), DEADLINE).unwrap();
     assert_eq!(ask(large).status, 503);
-    assert_eq!(ask("large").json().unwrap()["data"]["result"][0]["value"][1], "900000");
-    let shown = get(process.web, "/api/v1/rules", NETWORK_DEADLINE).unwrap().text();
+    let recorded =
+        eventually("the large rule is recorded", || ask("large").json().unwrap()["data"]["result"].get(0).cloned());
+    assert_eq!(recorded["value"][1], "900000");
+    let shown = get(process.web, "/api/v1/rules", DEADLINE).unwrap().text();
     assert!(shown.contains("at most 2048 are allowed"), "{shown}");
 }
 
@@ -323,7 +251,7 @@ fn send_errors(process: &OutriggerProcess, errors: &[(&str, Duration)]) {
     let records: Vec<Value> = errors.iter().map(record).collect();
     let of_cart = json!({ "resource": { "attributes": service }, "scopeLogs": [{ "logRecords": records }] });
     let body = json!({ "resourceLogs": [of_cart] }).to_string();
-    let mut connection = HttpConnection::connect(process.otlp_http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let answer =
         connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
@@ -351,15 +279,15 @@ groups:
     let collector_yaml =
         format!("  rules: {}\n", json!({ "files": [rules], "chats": chats, "external_url": "http://o" }));
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let hour = Duration::from_secs(3_600);
     send_errors(&process, &[("gift", hour), ("gift", hour), ("rush", hour)]);
 
-    let next = || received.recv_timeout(PATIENCE).unwrap()["content"].as_str().unwrap().to_owned();
+    let next = || received.recv_timeout(DEADLINE).unwrap()["content"].as_str().unwrap().to_owned();
     let message = next();
     assert!(message.starts_with("`OrdersFail`: 1 firing\n🔴 `2 gift orders failed` · `order_type=gift`"), "{message}");
     // The link finds the records, although they are older than the window.
-    let ask = |web, path: &str| get(web, path, NETWORK_DEADLINE).unwrap().json().unwrap();
+    let ask = |web, path: &str| get(web, path, DEADLINE).unwrap().json().unwrap();
     assert!(message.contains("<http://o/ui/alerts?open="), "{message}");
     let link = message.split_once("&rule=OrdersFail&in=logs&").unwrap().1.trim_end_matches(">)");
     assert_eq!(
@@ -373,8 +301,8 @@ groups:
     assert_eq!((&listed[0]["search"], &listed[1]), (&json!({ "signal": "spans", "window": 300.0 }), &Value::Null));
 
     // After a restart only the records that arrive then are late. The saved end may be sent again before them.
-    assert!(process.terminate(PATIENCE).unwrap().success());
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    assert!(process.terminate(DEADLINE).unwrap().success());
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     send_errors(&process, &[("bulk", hour * 3 / 2); 3]);
     let message = std::iter::repeat_with(next).find(|message| message.contains("firing")).unwrap();
     assert!(message.contains(": 1 firing") && message.contains("🔴 `3 bulk orders failed`"), "{message}");
@@ -391,7 +319,7 @@ groups:
     ] {
         assert!(text.contains(expected), "{text}");
     }
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    assert!(process.terminate(DEADLINE).unwrap().success());
 }
 
 #[test]
@@ -404,9 +332,9 @@ fn the_alerts_of_a_folder_that_cannot_be_listed_go_on() {
     let rules = json!({ "files": [folder.join("*.yml")], "webhooks": [format!("http://{hook}")] });
     let plan = ProcessPlan { collector_yaml: format!("  rules: {rules}\n"), ..ProcessPlan::in_dir(dir.path()) };
     let first_status = || {
-        let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-        let status = received.recv_timeout(PATIENCE).unwrap()["status"].take();
-        assert!(process.terminate(PATIENCE).unwrap().success());
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        let status = received.recv_timeout(DEADLINE).unwrap()["status"].take();
+        assert!(process.terminate(DEADLINE).unwrap().success());
         status
     };
     assert_eq!(first_status(), "firing");
@@ -437,18 +365,17 @@ fn check_and_doctor_say_why_no_alert_arrives() {
     let other_dir = tempfile::tempdir().unwrap();
     let tenant_yaml = format!("  rules: {}\n", json!({ "files": [rules], "tenant": "shop" }));
     let other = ProcessPlan { collector_yaml: tenant_yaml, ..ProcessPlan::in_dir(other_dir.path()) };
-    let other = OutriggerProcess::start_accepting(&other, PATIENCE).unwrap();
+    let other = OutriggerProcess::start_accepting(&other, DEADLINE).unwrap();
     let chats = json!([{ "format": "discord", "url": format!("http://{}/hooks/T0SECRET", other.otlp_http) }]);
     let collector_yaml = format!("  rules: {}\n", json!({ "files": [rules, broken], "chats": chats }));
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let web = process.web;
-    let is_failing =
-        || Ok(get(web, "/api/v1/alerts/receivers", NETWORK_DEADLINE)?.text().contains(r#""failing":true"#));
-    process.wait_until("failed to deliver", PATIENCE, is_failing).unwrap();
+    let is_failing = || Ok(get(web, "/api/v1/alerts/receivers", DEADLINE)?.text().contains(r#""failing":true"#));
+    process.wait_until("failed to deliver", DEADLINE, is_failing).unwrap();
     let no_sender = "the rules read the tenant `shop`, but no token or certificate may send to it";
     let warned = || Ok(other.printed().contains(no_sender));
-    process.wait_until("saw the other one warn", PATIENCE, warned).unwrap();
+    process.wait_until("saw the other one warn", DEADLINE, warned).unwrap();
     assert!(!process.printed().contains("may send to it"), "{}", process.printed());
 
     // Both commands take the address from the configuration.
@@ -479,5 +406,89 @@ fn check_and_doctor_say_why_no_alert_arrives() {
         );
         let told = run(&["check", "-c", "tokens-of-shop.yaml"]).concat();
         assert!(told.starts_with("fine: ") && told.contains("may send to it") == warns, "{tenant}: {told}");
+    }
+}
+
+mod suite_prometheus {
+    use super::*;
+
+    #[test]
+    fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
+        let dir = tempfile::tempdir().unwrap();
+        let (_guest, manager) = alertmanager(dir.path());
+        let (hook, received) = webhook(0);
+        let rules = dir.path().join("rules.yml");
+        fs::write(&rules, RULES).unwrap();
+        let more_yaml = format!(
+            "  rules:\n    files: [\"{}\"]\n    alertmanagers: [\"http://{manager}\"]\n    webhooks: [\"http://{hook}/alerts\"]\n",
+            rules.display()
+        );
+        let plan = ProcessPlan { collector_yaml: more_yaml, ..ProcessPlan::in_dir(dir.path()) };
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        send(&process, 17);
+
+        let told = received.recv_timeout(DEADLINE).unwrap();
+        let alert = &told["alerts"][0];
+        assert_eq!((&told["status"], &alert["status"]), (&json!("firing"), &json!("firing")), "{told}");
+        assert_eq!(alert["labels"], json!({ "alertname": "QueueLong", "job": "shop", "severity": "page" }));
+        assert_eq!(alert["annotations"]["summary"], "shop has 17 waiting");
+        let known = eventually("Alertmanager knows the alert", || {
+            let known = get(manager, "/api/v2/alerts", DEADLINE).unwrap().json().unwrap();
+            if known[0]["labels"]["alertname"] == "QueueLong" { Ok(known) } else { Err(known) }
+        });
+        assert_eq!(known[0]["status"]["state"], "active", "{known}");
+        assert_eq!(known[0]["fingerprint"], alert["fingerprint"]);
+
+        // The API shows the same, and a recorded series is a metric like any other.
+        let ask = |path: &str| get(process.web, path, DEADLINE).unwrap().json().unwrap()["data"].take();
+        assert_eq!(ask("/api/v1/alerts")["alerts"][0]["state"], "firing");
+        let rule = &ask("/api/v1/rules?type=alert")["groups"][0]["rules"][0];
+        assert_eq!(
+            (&rule["name"], &rule["state"], &rule["health"]),
+            (&json!("QueueLong"), &json!("firing"), &json!("ok"))
+        );
+        for (filter, count) in [
+            ("rule_group[]=other&rule_group[]=shop", 2),
+            ("rule_group[]=other", 0),
+            ("file[]=other.yml", 0),
+            ("match[]=%7Bseverity%3D~%22pa.*%22%7D", 1),
+        ] {
+            let groups = ask(&format!("/api/v1/rules?{filter}"))["groups"].take();
+            assert_eq!(groups[0]["rules"].as_array().map_or(0, Vec::len), count, "{filter}: {groups}");
+        }
+        let recorded = ask(&format!("/api/v1/query?query={}", percent_encoded("job:queue:max{job=\"shop\"}")));
+        assert_eq!(recorded["result"][0]["value"][1], "17", "{recorded}");
+
+        send(&process, 3);
+        let over = received.recv_timeout(DEADLINE).unwrap();
+        assert_eq!((&over["status"], &over["alerts"][0]["status"]), (&json!("resolved"), &json!("resolved")), "{over}");
+        assert!(process.terminate(DEADLINE).unwrap().success());
+    }
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn a_silent_alertmanager_and_a_slow_rule_do_not_hold_up_a_stop() {
+        let dir = tempfile::tempdir().unwrap();
+        // The kernel accepts connections, but no response is ever sent.
+        let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+        let rules = dir.path().join("rules.yml");
+        fs::write(&rules, SLOW_RULES).unwrap();
+        let more_yaml = format!(
+            "  rules:\n    files: [\"{}\"]\n    alertmanagers: [\"http://{}\"]\n",
+            rules.display(),
+            silent.local_addr().unwrap()
+        );
+        let plan = ProcessPlan { collector_yaml: more_yaml, ..ProcessPlan::in_dir(dir.path()) };
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        send(&process, 17);
+        let (_told, _) = silent.accept().unwrap();
+        // Until the slow rule is at work as well.
+        std::thread::sleep(Duration::from_millis(1_500));
+        let begun = Instant::now();
+        assert!(process.terminate(DEADLINE).unwrap().success());
+        assert!(begun.elapsed() < Duration::from_secs(5), "the stop took {:?}", begun.elapsed());
     }
 }

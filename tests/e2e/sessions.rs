@@ -1,6 +1,6 @@
 //! Sessions that were opened with a token, over plain HTTP. What needs a browser or an identity provider is in `page.rs`.
 
-use crate::endings::PATIENCE;
+use crate::endings::start_ready;
 use crate::tokens::{Token, new_token, write_tokens};
 use serde_json::json;
 use std::io::{BufRead, BufReader, Write};
@@ -8,8 +8,9 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use testkit::http_client::{self, HttpAnswer, HttpConnection};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::http_client::{HttpAnswer, HttpConnection};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually};
 
 const SESSION: &str = "/api/v1/session";
 const SEARCH: &str = "/api/v1/logs/search";
@@ -22,8 +23,6 @@ struct Setup {
     plan: ProcessPlan,
     kim: Token,
     token_file: PathBuf,
-    cache: SocketAddr,
-    queue: SocketAddr,
     dir: TempDir,
 }
 
@@ -36,21 +35,19 @@ impl Setup {
         let dir = tempfile::tempdir().unwrap();
         let token_file = dir.path().join("tokens.yaml");
         write_tokens(&token_file, &[&kim]);
-        let [cache, queue] = [free_address().unwrap(), free_address().unwrap()];
         let mut plan = ProcessPlan::in_dir(dir.path());
         plan.more_yaml = format!(
-            "cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"{cache}\" }} }}\n\
-             queue: {{ http: {{ listen: \"{queue}\" }} }}\ntelemetry: {{ log: {{ level: debug }} }}\n\
+            "telemetry: {{ log: {{ level: debug }} }}\n\
              security: {{ token_file: \"{}\", allowed_origins: [\"{LISTED_ORIGIN}\"] }}\n",
             token_file.display()
         );
         plan.collector_yaml.push_str(collector_yaml);
-        Setup { process: started(&plan), plan, kim, token_file, cache, queue, dir }
+        Setup { process: start_ready(&plan), plan, kim, token_file, dir }
     }
 
     fn killed_and_started(self) -> Setup {
         self.process.kill().unwrap();
-        Setup { process: started(&self.plan), ..self }
+        Setup { process: start_ready(&self.plan), ..self }
     }
 
     fn origin(&self) -> String {
@@ -78,28 +75,20 @@ impl Setup {
     /// Opens a live tail, and returns its lines after the head of the answer.
     fn tail(&self, key: &str) -> impl Iterator<Item = String> + use<> {
         let mut stream = TcpStream::connect(self.process.web).unwrap();
-        stream.set_read_timeout(Some(NETWORK_DEADLINE)).unwrap();
+        stream.set_read_timeout(Some(DEADLINE)).unwrap();
         let (host, cookie) = (self.process.web, self.cookie(key));
         write!(stream, "GET /api/v1/logs/tail HTTP/1.1\r\nhost: {host}\r\ncookie: {cookie}\r\n\r\n").unwrap();
         let begun = Instant::now();
         let mut lines =
-            BufReader::new(stream).lines().map_while(Result::ok).take_while(move |_| begun.elapsed() < PATIENCE);
+            BufReader::new(stream).lines().map_while(Result::ok).take_while(move |_| begun.elapsed() < DEADLINE);
         assert_eq!(lines.next().unwrap(), "HTTP/1.1 200 OK");
         lines
     }
 }
 
-fn started(plan: &ProcessPlan) -> OutriggerProcess {
-    let mut process = OutriggerProcess::start(plan).unwrap();
-    let web = process.web;
-    let is_ready = || Ok(http_client::get(web, "/readyz", NETWORK_DEADLINE)?.status == 200);
-    process.wait_until("became ready", PATIENCE, is_ready).unwrap();
-    process
-}
-
 fn ask(at: SocketAddr, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> HttpAnswer {
     let headers = [headers, &[("content-type", "application/json")]].concat();
-    HttpConnection::connect(at, NETWORK_DEADLINE).unwrap().request(method, path, &headers, body.as_bytes()).unwrap()
+    HttpConnection::connect(at, DEADLINE).unwrap().request(method, path, &headers, body.as_bytes()).unwrap()
 }
 
 #[track_caller]
@@ -111,15 +100,6 @@ fn key_of(answer: &HttpAnswer) -> String {
 #[track_caller]
 fn check_ended(answer: &HttpAnswer, words: &str) {
     assert!(answer.status == 401 && answer.text().contains(words), "{} {}", answer.status, answer.text());
-}
-
-#[track_caller]
-fn wait_until(is_done: impl Fn() -> bool) {
-    let begun = Instant::now();
-    while !is_done() {
-        assert!(begun.elapsed() < PATIENCE);
-        std::thread::sleep(Duration::from_millis(50));
-    }
 }
 
 fn files_below(dir: &Path) -> Vec<PathBuf> {
@@ -155,7 +135,7 @@ fn a_session_follows_its_token_and_ends_with_it() {
 
     let entries = std::fs::read_to_string(&setup.token_file).unwrap();
     std::fs::write(&setup.token_file, entries.replace("admin, ", "").replace(", admin", "")).unwrap();
-    wait_until(|| setup.ask(&key, "GET", "/metrics").status == 403);
+    eventually("the session has lost a scope", || setup.ask(&key, "GET", "/metrics").status == 403);
     assert_eq!(for_tenant("bank"), 200);
 
     let sender = new_token("kim", "ingest", &["shop"]);
@@ -170,7 +150,7 @@ fn a_session_follows_its_token_and_ends_with_it() {
 fn a_session_ends_at_its_maximum_age() {
     let setup = Setup::new("  sign_in: { max_age: 1s }\n");
     let key = setup.sign_in();
-    wait_until(|| setup.ask(&key, "GET", SEARCH).status != 200);
+    eventually("the session has ended", || setup.ask(&key, "GET", SEARCH).status != 200);
     check_ended(&setup.ask(&key, "GET", SEARCH), "expired");
 }
 
@@ -212,8 +192,8 @@ fn other_sites_can_neither_use_a_session_nor_begin_or_end_one() {
 
     for (at, method, path) in [
         (setup.process.otlp_http, "POST", "/v1/logs"),
-        (setup.cache, "GET", "/v1/overview"),
-        (setup.queue, "GET", "/api/v1/queue/topics"),
+        (setup.process.cache_http(), "GET", "/v1/overview"),
+        (setup.process.queue_http(), "GET", "/api/v1/queue/topics"),
     ] {
         let cookies = format!("{cookie}; outrigger-{}={key}", at.port());
         let answer = ask(at, method, path, &[("cookie", &cookies), ("origin", &format!("http://{at}"))], "");
@@ -246,7 +226,7 @@ fn neither_files_nor_logs_hold_the_token_or_the_cookie_and_a_backup_holds_no_ses
     assert_eq!(setup.ask(&key, "GET", "/api/v1/caches/local/overview").status, 200);
     assert_eq!(setup.ask(&key, "POST", "/api/v1/backup").status, 200);
     assert!(setup.process.printed().contains("signed in"));
-    setup.process.terminate(PATIENCE).unwrap();
+    setup.process.terminate(DEADLINE).unwrap();
     let files = files_below(setup.dir.path());
     assert_eq!(files.iter().filter(|path| path.ends_with("sessions")).count(), 1, "{files:?}");
     for path in files {
@@ -276,7 +256,8 @@ fn bridges_elsewhere_get_the_token_of_a_session_and_a_header_can_take_scopes_fro
     let there = Setup::new("");
     let bridges = format!(
         "  bridges:\n    caches: [{{ name: shop, url: \"http://{}\" }}]\n    queues: [{{ name: shop, url: \"http://{}\" }}]\n",
-        there.cache, there.queue
+        there.process.cache_http(),
+        there.process.queue_http()
     );
     let bearer = format!("Bearer {}", there.kim.secret);
     let here = Setup::with(there.kim, &bridges);
@@ -285,7 +266,14 @@ fn bridges_elsewhere_get_the_token_of_a_session_and_a_header_can_take_scopes_fro
         assert_eq!(here.ask(&key, "GET", path).status, 200, "{path}");
     }
     let status = |scopes| {
-        ask(there.cache, "GET", "/metrics", &[("authorization", &bearer), ("x-outrigger-scopes", scopes)], "").status
+        ask(
+            there.process.cache_http(),
+            "GET",
+            "/metrics",
+            &[("authorization", &bearer), ("x-outrigger-scopes", scopes)],
+            "",
+        )
+        .status
     };
     assert_eq!([status("cache,admin"), status("query,cache")], [200, 403]);
 }

@@ -6,14 +6,13 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::process::Command;
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use testkit::http_client::{HttpConnection, get, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::repository;
 use tests::real_input::Guest;
 
-/// Until something is seen that needs a look of the rules, an export of metrics, or both.
-const PATIENCE: Duration = Duration::from_secs(90);
 /// Long enough to be noticed, and over before the test ends.
 const FAULT_SECONDS: u64 = 45;
 
@@ -24,15 +23,15 @@ struct Shop {
 }
 
 impl Shop {
-    fn open(process: &OutriggerProcess, cache: SocketAddr, queue: SocketAddr, dir: &std::path::Path) -> Shop {
-        let address = free_address().unwrap();
+    fn open(process: &OutriggerProcess, dir: &std::path::Path) -> Shop {
+        let address = reserve_address().unwrap();
         let mut command = Command::new(repository().join("examples/shop/start.sh"));
         command.args(["--port", &address.port().to_string(), "--orders", "5"]);
         for (option, address) in [
             ("--otlp-grpc", process.otlp_grpc),
             ("--otlp-http", process.otlp_http),
-            ("--cache", cache),
-            ("--queue", queue),
+            ("--cache", process.cache_resp()),
+            ("--queue", process.queue_http()),
         ] {
             command.args([option, &address.to_string()]);
         }
@@ -40,7 +39,7 @@ impl Shop {
     }
 
     fn post(&self, path: &str, body: &str) -> Value {
-        let mut connection = HttpConnection::connect(self.address, NETWORK_DEADLINE).unwrap();
+        let mut connection = HttpConnection::connect(self.address, DEADLINE).unwrap();
         let answer = connection.request("POST", path, &[("content-type", "application/json")], body.as_bytes());
         answer.unwrap().json().unwrap()
     }
@@ -53,22 +52,9 @@ impl Drop for Shop {
 }
 
 fn ask(process: &OutriggerProcess, path: &str) -> Value {
-    let answer = get(process.web, path, NETWORK_DEADLINE).unwrap();
+    let answer = get(process.web, path, DEADLINE).unwrap();
     assert_eq!(answer.status, 200, "{path}: {}", answer.text());
     answer.json().unwrap()
-}
-
-/// Looks until `found` finds something.
-#[track_caller]
-fn wait_for<Found>(what: &str, mut found: impl FnMut() -> Option<Found>) -> Found {
-    let begun = Instant::now();
-    loop {
-        if let Some(found) = found() {
-            return found;
-        }
-        assert!(begun.elapsed() < PATIENCE, "{what} is not seen");
-        thread::sleep(Duration::from_millis(500));
-    }
 }
 
 /// Whom alerts of this name are about at the moment.
@@ -99,17 +85,14 @@ fn journey(process: &OutriggerProcess) -> Option<Vec<(String, String)>> {
 #[test]
 fn an_order_is_followed_to_its_mail_and_a_fault_is_named_where_it_is() {
     let dir = tempfile::tempdir().unwrap();
-    let [cache, queue] = [free_address().unwrap(), free_address().unwrap()];
     let rules = repository().join("examples/shop/alerts.yml");
     let mut plan = ProcessPlan::in_dir(dir.path());
     plan.collector_yaml = format!("  rules: {{ files: [\"{}\"] }}\n", rules.display());
-    plan.more_yaml = format!(
-        "cache: {{ resp: {{ listen: \"{cache}\" }}, http: {{ listen: \"127.0.0.1:0\" }} }}\n\
-         queue: {{ http: {{ listen: \"{queue}\" }} }}\n"
-    );
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    let shop = Shop::open(&process, cache, queue, dir.path());
-    let order = wait_for("an order", || {
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+    let shop = Shop::open(&process, dir.path());
+    let order = eventually("an order is taken", || {
+        // Many orders that fail while the shop starts would raise an alert.
+        thread::sleep(Duration::from_millis(500));
         let answer = shop.post("/orders", r#"{"article": "cup"}"#);
         answer["left"].is_number().then_some(answer)
     });
@@ -121,23 +104,24 @@ fn an_order_is_followed_to_its_mail_and_a_fault_is_named_where_it_is() {
     }
 
     // From the gateway to the mail, through the cache and the queue.
-    let steps = wait_for("the journey of an order", || journey(&process));
+    let steps = eventually("an order has come to its end", || journey(&process));
     for kind in ["cache", "queue"] {
         assert!(steps.iter().any(|(found, _)| found == kind), "no {kind}: {steps:?}");
     }
 
     // `stock` fails, and with it all that ask it. It is named, and they are not.
     shop.post(&format!("/stock/fault?seconds={FAULT_SECONDS}"), "");
-    let named =
-        wait_for("the alert", || Some(alarmed(&process, "ServiceFails", "service")).filter(|who| !who.is_empty()));
+    let named = eventually("the alert fires", || {
+        Some(alarmed(&process, "ServiceFails", "service")).filter(|who| !who.is_empty())
+    });
     assert_eq!(named, BTreeSet::from(["stock".to_owned()]));
     let breakers =
-        wait_for("the open breaker", || Some(alarmed(&process, "BreakerOpen", "job")).filter(|who| !who.is_empty()));
+        eventually("a breaker is open", || Some(alarmed(&process, "BreakerOpen", "job")).filter(|who| !who.is_empty()));
     assert!(breakers.contains("checkout-sidecar"), "{breakers:?}");
     let refused = percent_encoded("service:checkout \"stock answered 503\"");
-    wait_for("what the breaker means to a service", || {
+    eventually("a service logs the refusal", || {
         let found = ask(&process, &format!("/api/v1/logs/search?q={refused}&since=5m&limit=1"));
-        found["records"].as_array().is_some_and(|records| !records.is_empty()).then_some(())
+        found["records"].as_array().is_some_and(|records| !records.is_empty())
     });
     let findings = ask(&process, "/api/v1/findings?since=1m");
     let failing: Vec<&Value> =
@@ -147,5 +131,5 @@ fn an_order_is_followed_to_its_mail_and_a_fault_is_named_where_it_is() {
     drop(shop);
     balanced_spans(&process);
     balanced(&process);
-    assert!(process.terminate(PATIENCE).unwrap().success());
+    assert!(process.terminate(DEADLINE).unwrap().success());
 }

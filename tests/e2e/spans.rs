@@ -1,15 +1,16 @@
 //! What holds for log records holds for spans: kept through kills, backed up and checked, deleted for good. And clients of
 //! Jaeger read them.
 
-use crate::endings::{PATIENCE, all_spans, balanced_spans, spans_kept_whole, stopped_cleanly};
+use crate::endings::{all_spans, balanced_spans, spans_kept_whole, stopped_cleanly};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 use std::thread;
 use std::time::Duration;
+use testkit::DEADLINE;
 use testkit::http_client::{HttpAnswer, HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use tests::environment::{is_soak, rounds};
 use tests::senders::{History, LoadPlan, Senders, start_time};
 use tests::span_load::SpanLoad;
@@ -22,7 +23,7 @@ fn plan(dir: &Path) -> ProcessPlan {
 }
 
 fn start(plan: &ProcessPlan) -> OutriggerProcess {
-    OutriggerProcess::start_accepting(plan, PATIENCE).unwrap()
+    OutriggerProcess::start_accepting(plan, DEADLINE).unwrap()
 }
 
 fn load(name: &str, requests_max: u64) -> LoadPlan {
@@ -40,31 +41,9 @@ fn send_trace(process: &OutriggerProcess, source: &str, spans: u64) -> String {
 }
 
 fn post(process: &OutriggerProcess, address: std::net::SocketAddr, path: &str, body: &[u8]) -> HttpAnswer {
-    let mut connection = HttpConnection::connect(address, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
     let answer = connection.request("POST", path, &[("content-type", "application/json")], body);
     answer.unwrap_or_else(|error| panic!("{error}\n{}", process.printed()))
-}
-
-#[test]
-fn no_acknowledged_span_is_lost_by_a_kill_under_load() {
-    let dir = tempfile::tempdir().unwrap();
-    let plan = plan(dir.path());
-    let history = History::default();
-    for round in 0..rounds(5, 100) {
-        let process = start(&plan);
-        let senders = Senders::start_spans(process.otlp_http, &load(&format!("life{round}"), u64::MAX), &history);
-        // At times the replay of the earlier lives still runs.
-        thread::sleep(Duration::from_millis(if round % 3 == 2 { 30 } else { 300 + 700 * (round as u64 % 2) }));
-        process.kill().unwrap();
-        senders.stop();
-        let mut process = start(&plan);
-        println!("kill {round}: {}", spans_kept_whole(&mut process, &history.so_far()));
-        process.kill().unwrap();
-    }
-    assert!(history.acknowledged_count() > 100, "too little was sent to prove anything");
-    let mut process = start(&plan);
-    spans_kept_whole(&mut process, &history.so_far());
-    stopped_cleanly(process);
 }
 
 #[test]
@@ -78,7 +57,7 @@ fn spans_are_in_a_backup_and_damage_to_them_is_named() {
     // Some of them are in parts by now, others in the log alone.
     let parts = plan.data_dir.join("spans/parts");
     let sealed = || Ok(fs::read_dir(&parts)?.next().is_some());
-    process.wait_until("written spans to parts", PATIENCE, sealed).unwrap();
+    process.wait_until("written spans to parts", DEADLINE, sealed).unwrap();
     Senders::start_spans(process.otlp_http, &load("late", 1), &history).join();
 
     let backup = dir.path().join("backup");
@@ -116,7 +95,7 @@ fn deleted_spans_are_gone_from_everything_that_shows_them_also_after_a_kill() {
     let check = |process: &mut OutriggerProcess| {
         let spans = all_spans(process);
         assert!(spans.len() == 4 && spans.iter().all(|span| span["trace_id"] == *kept), "{spans:#?}");
-        let status = |path: &str| get(process.web, path, NETWORK_DEADLINE).unwrap().status;
+        let status = |path: &str| get(process.web, path, DEADLINE).unwrap().status;
         assert_eq!(status(&format!("/api/v1/traces/{gone}")), 404);
         assert_eq!(status(&format!("/api/traces/{gone}")), 404);
         assert_eq!(status(&format!("/api/v1/traces/{kept}")), 200);
@@ -139,7 +118,7 @@ fn grafana_reads_services_traces_and_dependencies_as_from_jaeger() {
     let id = send_trace(&process, "shown", 4);
     send_trace(&process, "other", 2);
     let ask = |path: &str| {
-        let answer = get(process.web, path, NETWORK_DEADLINE).unwrap();
+        let answer = get(process.web, path, DEADLINE).unwrap();
         assert_eq!(answer.status, 200, "{path}: {}", answer.text());
         let mut answer = answer.json().unwrap();
         assert!(answer["errors"].is_null() && answer["total"].is_u64(), "{answer}");
@@ -222,7 +201,7 @@ fn clients_of_jaeger_find_old_services_with_slashes_in_both_versions_of_the_api(
     let web = process.web;
     let check = || {
         let ask = |path: &str| {
-            let answer = get(web, path, NETWORK_DEADLINE).unwrap();
+            let answer = get(web, path, DEADLINE).unwrap();
             assert_eq!(answer.status, 200, "{path}: {}", answer.text());
             answer.json().unwrap()
         };
@@ -231,7 +210,7 @@ fn clients_of_jaeger_find_old_services_with_slashes_in_both_versions_of_the_api(
         assert_eq!(ask("/api/v1/services/shop%2fcart/operations?since=8d")["operations"][0]["name"], "weekly");
         assert_eq!(ask("/api/v1/label/a%2Fb/values")["data"], json!([]));
         for path in ["/ui/a%2Fb", "/api/services/..%2F..%2Fmetrics/operations", "/api/services%2Fa/operations"] {
-            assert_eq!(get(web, path, NETWORK_DEADLINE).unwrap().status, 400, "{path}");
+            assert_eq!(get(web, path, DEADLINE).unwrap().status, 400, "{path}");
         }
         for (query, total) in [
             ("tag=a:1&tag=b:x", 1),
@@ -260,7 +239,7 @@ fn clients_of_jaeger_find_old_services_with_slashes_in_both_versions_of_the_api(
     };
     check();
     let parts = plan.data_dir.join("spans/parts");
-    process.wait_until("written spans to parts", PATIENCE, || Ok(fs::read_dir(&parts)?.next().is_some())).unwrap();
+    process.wait_until("written spans to parts", DEADLINE, || Ok(fs::read_dir(&parts)?.next().is_some())).unwrap();
     check();
     stopped_cleanly(process);
 }
@@ -283,10 +262,39 @@ fn a_trace_of_50_100_spans_keeps_its_root_and_warns() {
         assert_eq!(post(&process, process.otlp_http, "/v1/traces", body.as_bytes()).status, 200);
     }
     balanced_spans(&process);
-    let answer = get(process.web, "/api/traces/7", NETWORK_DEADLINE).unwrap().json().unwrap();
+    let answer = get(process.web, "/api/traces/7", DEADLINE).unwrap().json().unwrap();
     let trace = &answer["data"][0];
     assert_eq!(trace["spans"].as_array().map(Vec::len), Some(50_000), "{}", answer["errors"]);
     assert_eq!(trace["spans"][0]["spanID"], "0000000000000001");
     assert!(trace["warnings"][0].as_str().unwrap().contains("only 50000 spans"), "{}", trace["warnings"]);
     stopped_cleanly(process);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_acknowledged_span_is_lost_by_a_kill_under_load() {
+        let dir = tempfile::tempdir().unwrap();
+        let plan = plan(dir.path());
+        let history = History::default();
+        for round in 0..rounds(5, 100) {
+            let process = start(&plan);
+            let senders = Senders::start_spans(process.otlp_http, &load(&format!("life{round}"), u64::MAX), &history);
+            if round % 3 != 2 {
+                history.wait_for_more(30);
+            }
+            // At times the replay of the earlier lives still runs.
+            thread::sleep(Duration::from_millis(if round % 3 == 2 { 30 } else { 300 + 700 * (round as u64 % 2) }));
+            process.kill().unwrap();
+            senders.stop();
+            let mut process = start(&plan);
+            println!("kill {round}: {}", spans_kept_whole(&mut process, &history.so_far()));
+            process.kill().unwrap();
+        }
+        assert!(history.acknowledged_count() > 100, "too little was sent to prove anything");
+        let mut process = start(&plan);
+        spans_kept_whole(&mut process, &history.so_far());
+        stopped_cleanly(process);
+    }
 }

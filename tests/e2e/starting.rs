@@ -1,10 +1,11 @@
 //! What a person hears when a collector starts, and when it refuses to.
 
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::stopped_cleanly;
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
+use testkit::DEADLINE;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 
 fn outrigger(dir: &Path, arguments: &[&str]) -> Output {
@@ -27,7 +28,7 @@ pub(crate) fn ask_ready(address: SocketAddr) -> (Option<i32>, String) {
 #[track_caller]
 fn check_refusal(plan: &ProcessPlan, exit_code: i32, words: &[&str]) {
     let mut process = OutriggerProcess::start(plan).unwrap();
-    let status = process.wait_end(PATIENCE).unwrap_or_else(|error| panic!("{error}"));
+    let status = process.wait_end(DEADLINE).unwrap_or_else(|error| panic!("{error}"));
     let printed = process.printed();
     assert_eq!(status.code(), Some(exit_code), "{printed}");
     for word in words {
@@ -39,12 +40,7 @@ fn check_refusal(plan: &ProcessPlan, exit_code: i32, words: &[&str]) {
 fn the_start_up_text_says_what_is_where_and_what_to_try() {
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan::in_dir(dir.path());
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    // Requests are taken a moment before the text that says so is out.
-    let log_path = dir.path().join("outrigger.log");
-    process
-        .wait_until("said how to stop it", PATIENCE, || Ok(fs::read_to_string(&log_path)?.contains("Ctrl-C")))
-        .unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let printed = process.printed();
     let data_dir = plan.data_dir.display().to_string();
     for word in [
@@ -53,6 +49,7 @@ fn the_start_up_text_says_what_is_where_and_what_to_try() {
         &process.web.to_string(),
         &data_dir,
         "outrigger logs",
+        "Ctrl-C",
     ] {
         assert!(printed.contains(word), "{word:?} is not in:\n{printed}");
     }
@@ -62,7 +59,7 @@ fn the_start_up_text_says_what_is_where_and_what_to_try() {
 #[test]
 fn the_health_check_passes_only_while_the_service_runs() {
     let dir = tempfile::tempdir().unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let (code, printed) = ask_ready(process.web);
     assert!(code == Some(0) && (printed == "ready\n" || printed.starts_with("degraded\n  ")), "{code:?}: {printed}");
     stopped_cleanly(process);
@@ -74,11 +71,12 @@ fn the_health_check_passes_only_while_the_service_runs() {
 #[test]
 fn a_taken_port_names_itself_its_owner_and_the_key_to_change() {
     let dir = tempfile::tempdir().unwrap();
-    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let holder = std::net::TcpListener::bind(taken).unwrap();
+    let holder = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let taken = holder.local_addr().unwrap();
     let mut plan = ProcessPlan::in_dir(dir.path());
     plan.otlp_http = Some(taken);
-    let owner = std::process::id().to_string();
+    // Only /proc tells who listens on a port.
+    let owner = if cfg!(target_os = "linux") { std::process::id().to_string() } else { String::new() };
     check_refusal(&plan, 69, &[&taken.to_string(), "taken", &owner, "collector.otlp.http.listen"]);
     drop(holder);
 }
@@ -87,7 +85,7 @@ fn a_taken_port_names_itself_its_owner_and_the_key_to_change() {
 fn a_data_directory_has_one_process() {
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan::in_dir(dir.path());
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let work_dir = tempfile::tempdir().unwrap();
     let second = ProcessPlan { work_dir: work_dir.path().to_owned(), ..plan.clone() };
     let (data_dir, owner) = (plan.data_dir.display().to_string(), process.id().to_string());

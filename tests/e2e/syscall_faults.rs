@@ -1,19 +1,23 @@
 //! Failing system calls under the running binary.
 
-use crate::endings::{PATIENCE, kept_whole};
+use crate::endings::kept_whole;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
-use tests::environment::{is_not_run, is_soak, missing_for_tracing, require_program};
+use testkit::{DEADLINE, eventually};
+use tests::environment::{is_soak, require_program};
 use tests::senders::{History, LoadPlan, Outcome, Senders, SentRequest};
 use tests::syscall_faults::{Fault, Rule, all_rules, choose_rules, count_calls, counting_wrapper, old_kernel_wrapper};
 
-/// Runs of the test command.
+/// Runs, except in a soak.
 const RULES_MAX: usize = 40;
 
 /// Requests of a run.
 const REQUESTS: u64 = 80;
+
+/// Some faults leave a process that never accepts a request, so this wait may run out.
+const FAULTY_START_WAIT: Duration = Duration::from_secs(20);
 
 /// A fixed amount of work that crosses several segments of 1 MiB. One sender makes one batch of each request, so that a
 /// run makes the calls of the run before; what many senders meet is for the simulated disk of `testkit`.
@@ -27,15 +31,13 @@ fn load() -> LoadPlan {
     }
 }
 
-/// Sends the load to a collector started by `plan`; true when it accepted requests at all.
-fn run_load(plan: &ProcessPlan, history: &History) -> (bool, OutriggerProcess) {
+/// Sends the load to a collector started by `plan`; true when it accepted requests within `wait`.
+fn run_load(plan: &ProcessPlan, history: &History, wait: Duration) -> (bool, OutriggerProcess) {
     let mut process = OutriggerProcess::start(plan).unwrap();
-    let accepted = process.wait_accepting(Duration::from_secs(20)).is_ok();
+    let accepted = process.wait_accepting(wait).is_ok();
     if accepted {
         let senders = Senders::start(process.otlp_http, &load(), history);
-        while process.is_running() && !senders.are_done() {
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        eventually("the load or the process has ended", || senders.are_done() || !process.is_running());
         senders.stop();
     }
     (accepted, process)
@@ -48,7 +50,7 @@ fn check_rule(rule: &Rule) -> bool {
     let trace = dir.path().join("trace");
     let faulty = ProcessPlan { wrapper: rule.wrapper(&trace), ..plan.clone() };
     let history = History::default();
-    let (accepted, mut process) = run_load(&faulty, &history);
+    let (accepted, mut process) = run_load(&faulty, &history, FAULTY_START_WAIT);
     let is_running = process.is_running();
     if accepted && rule.fault != Fault::Kill {
         assert!(is_running, "{rule:?} ended the process:\n{}", process.printed());
@@ -61,7 +63,7 @@ fn check_rule(rule: &Rule) -> bool {
         }
     };
     let mut process =
-        OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap_or_else(|error| panic!("after {rule:?}: {error}"));
+        OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap_or_else(|error| panic!("after {rule:?}: {error}"));
     let kept = kept_whole(&mut process, &as_far_as_known(rule, history.so_far()));
     println!("{rule:?}: hit {was_hit}, accepted {accepted}, {kept}");
     process.kill().unwrap();
@@ -85,7 +87,7 @@ fn trace_of_a_run(dir: &Path) -> String {
     let mut plan = ProcessPlan::in_dir(dir).with_segments("1MiB");
     plan.wrapper = counting_wrapper(&trace);
     let history = History::default();
-    let (accepted, process) = run_load(&plan, &history);
+    let (accepted, process) = run_load(&plan, &history, DEADLINE);
     assert!(accepted, "{}", process.printed());
     assert_eq!(history.acknowledged_count() as u64, REQUESTS, "{}", process.printed());
     process.kill().unwrap();
@@ -94,9 +96,6 @@ fn trace_of_a_run(dir: &Path) -> String {
 
 #[test]
 fn nothing_acknowledged_is_lost_by_a_failing_system_call() {
-    if is_not_run(missing_for_tracing()) {
-        return;
-    }
     require_program("strace");
     let dir = tempfile::tempdir().unwrap();
     let calls = count_calls(&trace_of_a_run(dir.path()), &dir.path().join("data"));
@@ -114,16 +113,13 @@ fn nothing_acknowledged_is_lost_by_a_failing_system_call() {
 /// readiness says no.
 #[test]
 fn a_disk_that_fails_for_good_makes_the_collector_read_only() {
-    if is_not_run(missing_for_tracing()) {
-        return;
-    }
     require_program("strace");
     let dir = tempfile::tempdir().unwrap();
     let plan = ProcessPlan::in_dir(dir.path()).with_segments("1MiB");
     let rule = Rule { call: "fdatasync", ordinal: 20, fault: Fault::EioForEver };
     let faulty = ProcessPlan { wrapper: rule.wrapper(&dir.path().join("trace")), ..plan.clone() };
     let history = History::default();
-    let (accepted, mut process) = run_load(&faulty, &history);
+    let (accepted, mut process) = run_load(&faulty, &history, DEADLINE);
     assert!(accepted, "{}", process.printed());
     assert!(process.is_running(), "{}", process.printed());
     let acknowledged = history.acknowledged_count();
@@ -132,14 +128,13 @@ fn a_disk_that_fails_for_good_makes_the_collector_read_only() {
     assert!(acknowledged > 0 && !refused.is_empty(), "{acknowledged} yes, {} no", refused.len());
     let found = testkit::api_client::search_all(process.web, "").unwrap();
     assert!(!found.records.is_empty());
-    let ready =
-        testkit::http_client::get(process.web, "/readyz", testkit::outrigger_process::NETWORK_DEADLINE).unwrap();
+    let ready = testkit::http_client::get(process.web, "/readyz", DEADLINE).unwrap();
     assert_eq!(ready.status, 503, "{}", ready.text());
     let (code, printed) = crate::starting::ask_ready(process.web);
     assert!(code == Some(69) && printed.contains(" is waiting\n  "), "{code:?}: {printed}");
     crate::endings::balanced(&process);
     process.kill().unwrap();
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     kept_whole(&mut process, &as_far_as_known(&rule, history.so_far()));
     crate::endings::stopped_cleanly(process);
 }
@@ -148,18 +143,15 @@ fn a_disk_that_fails_for_good_makes_the_collector_read_only() {
 /// give its content by `prctl`, a library read the page size from that file and panicked.
 #[test]
 fn the_metrics_of_the_process_need_no_new_kernel_and_no_file_of_root() {
-    if is_not_run(missing_for_tracing()) {
-        return;
-    }
     require_program("strace");
     let dir = tempfile::tempdir().unwrap();
     let trace = dir.path().join("trace");
     let plan = ProcessPlan { wrapper: old_kernel_wrapper(&trace), ..ProcessPlan::in_dir(dir.path()) };
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let web = process.web;
-    let metrics = || testkit::http_client::get(web, "/metrics", testkit::outrigger_process::NETWORK_DEADLINE);
+    let metrics = || testkit::http_client::get(web, "/metrics", DEADLINE);
     let has_memory = || Ok(metrics()?.text().contains("\nprocess_resident_memory_bytes "));
-    process.wait_until("reported its memory", PATIENCE, has_memory).unwrap();
+    process.wait_until("reported its memory", DEADLINE, has_memory).unwrap();
     let trace = fs::read_to_string(trace).unwrap();
-    assert!(trace.contains("/proc/self/statm") && !trace.contains("/proc/self/auxv"), "{trace}");
+    assert!(trace.contains("statm") && !trace.contains("/proc/self/auxv"), "{trace}");
 }

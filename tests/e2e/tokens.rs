@@ -1,16 +1,17 @@
 //! Tokens: who may send, who may ask, for whom; and how one is replaced while everything runs.
 
-use crate::endings::PATIENCE;
+use crate::endings::start_ready;
 use std::fs;
 use std::io::{self, BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 use testkit::api_client::{ledger, ledger_at_rest_as};
-use testkit::http_client::{self, HttpAnswer, HttpConnection};
+use testkit::http_client::{HttpAnswer, HttpConnection};
 use testkit::log_load::LogLoad;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually};
 use tests::senders::start_time;
 
 /// A token, and the entry of the token file that lets it in.
@@ -52,7 +53,7 @@ fn ask(at: std::net::SocketAddr, method: &str, path: &str, token: Option<&Token>
     let bearer = token.map(|token| format!("Bearer {}", token.secret));
     let mut headers = vec![("content-type", "application/x-protobuf")];
     headers.extend(bearer.as_deref().map(|bearer| ("authorization", bearer)));
-    HttpConnection::connect(at, NETWORK_DEADLINE).unwrap().request(method, path, &headers, body).unwrap()
+    HttpConnection::connect(at, DEADLINE).unwrap().request(method, path, &headers, body).unwrap()
 }
 
 #[test]
@@ -65,10 +66,7 @@ fn a_token_opens_what_its_scope_and_tenant_say_and_is_replaced_without_a_restart
     write_tokens(&file, &[&shop, &reader, &other]);
     let mut plan = ProcessPlan::in_dir(dir.path());
     plan.more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());
-    let mut process = OutriggerProcess::start(&plan).unwrap();
-    let web = process.web;
-    let is_alive = || Ok(http_client::get(web, "/healthz", NETWORK_DEADLINE)?.status == 200);
-    process.wait_until("listened", PATIENCE, is_alive).unwrap();
+    let process = start_ready(&plan);
     // The same bytes again would be a retry, which is answered and not stored twice.
     let mut load = LogLoad::new("tokens", 1, start_time());
     let body = load.request(3).body;
@@ -77,31 +75,25 @@ fn a_token_opens_what_its_scope_and_tenant_say_and_is_replaced_without_a_restart
     assert_eq!(send(&process, Some(&shop), &body).status, 200);
     assert_eq!(search(&process, None).status, 401);
     assert_eq!(search(&process, Some(&shop)).status, 403, "a sender does not read");
-    let begun = Instant::now();
-    while search(&process, Some(&reader)).json().unwrap()["records"].as_array().unwrap().len() != 3 {
-        assert!(begun.elapsed() < PATIENCE);
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    let found_count = || search(&process, Some(&reader)).json().unwrap()["records"].as_array().unwrap().len();
+    eventually("the records are found", || found_count() == 3);
     let others = search(&process, Some(&other)).json().unwrap();
     assert_eq!(others["records"].as_array().unwrap().len(), 0, "one tenant never sees another's records");
 
     let renewed = new_token("shop-gateway", "ingest", &["shop"]);
     write_tokens(&file, &[&renewed, &reader, &other]);
-    let (begun, body) = (Instant::now(), load.request(3).body);
-    while send(&process, Some(&renewed), &body).status != 200 {
-        assert!(begun.elapsed() < PATIENCE, "the changed file is not read\n{}", process.printed());
-        std::thread::sleep(Duration::from_millis(50));
-    }
+    let body = load.request(3).body;
+    eventually("the changed file is read", || send(&process, Some(&renewed), &body).status == 200);
     assert_eq!(send(&process, Some(&shop), &body).status, 401, "the old token is out");
 
-    let account = ledger_at_rest_as(process.web, Some(&reader.secret), "shop", PATIENCE).unwrap();
+    let account = ledger_at_rest_as(process.web, Some(&reader.secret), "shop", DEADLINE).unwrap();
     assert_eq!((account.received, account.stored), (6, 6));
     let seen_by_other = ledger(process.web, Some(&other.secret)).unwrap();
     assert!(seen_by_other.iter().all(|account| account.tenant == "bank"), "{seen_by_other:?}");
 
     let send_one_more = || assert_eq!(send(&process, Some(&renewed), &load.request(1).body).status, 200);
     check_revoked_tail(&process, dir.path(), &reader, send_one_more, || write_tokens(&file, &[&renewed, &other]));
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+    assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
 }
 
 /// A live tail in a terminal ends when its token goes, and says why.
@@ -129,17 +121,12 @@ fn check_revoked_tail(
         basics::carry_on(io::copy(&mut stdout, &mut io::sink()), "the follower has gone");
     });
     // Records are sent until one comes: then the stream is open.
-    let begun = Instant::now();
-    while first_line.recv_timeout(Duration::from_millis(200)).is_err() {
-        assert!(begun.elapsed() < PATIENCE, "nothing is followed");
+    eventually("a record is followed", || {
         send_one_more();
-    }
+        first_line.recv_timeout(Duration::from_millis(200))
+    });
     revoke();
-    let begun = Instant::now();
-    while follower.try_wait().unwrap().is_none() && begun.elapsed() < PATIENCE {
-        std::thread::sleep(Duration::from_millis(50));
-    }
-    basics::carry_on(follower.kill(), "it has ended by itself, as it should");
+    eventually("the follower ends by itself", || follower.try_wait().unwrap());
     let told = follower.wait_with_output().unwrap();
     let text = String::from_utf8_lossy(&told.stderr);
     assert!(text.contains("the collector no longer permits this with this token"), "{told:?}");

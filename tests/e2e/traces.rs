@@ -1,21 +1,22 @@
 //! Traces of real senders: an Envoy as gateway, a Python service behind it, a Node service behind that, which asks a
 //! database. What an operator asks finds the span that was slow and the one that failed.
 
-use crate::endings::{PATIENCE, balanced, balanced_spans, stopped_cleanly};
+use crate::endings::{balanced, balanced_spans, stopped_cleanly};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
+use testkit::DEADLINE;
 use testkit::http_client::get;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use tests::real_input::{Encoding, Fleet};
 
 pub(crate) fn start(dir: &Path) -> OutriggerProcess {
-    OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir), PATIENCE).unwrap()
+    OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir), DEADLINE).unwrap()
 }
 
 #[track_caller]
 pub(crate) fn ask(process: &OutriggerProcess, path: &str) -> Value {
-    let answer = get(process.web, path, NETWORK_DEADLINE).unwrap();
+    let answer = get(process.web, path, DEADLINE).unwrap();
     assert_eq!(answer.status, 200, "{path}: {}", answer.text());
     answer.json().unwrap()
 }
@@ -41,7 +42,7 @@ fn wait_stored(process: &mut OutriggerProcess, spans: u64, logs: u64) {
         };
         Ok(stored("spans") >= spans && stored("logs") >= logs)
     };
-    process.wait_until("stored all that the services sent", PATIENCE, look).unwrap_or_else(|error| panic!("{error}"));
+    process.wait_until("stored all that the services sent", DEADLINE, look).unwrap_or_else(|error| panic!("{error}"));
     assert_eq!((balanced_spans(process).received, balanced(process).received), (spans, logs));
 }
 
@@ -109,57 +110,65 @@ fn check_whole(python: Encoding, node: Encoding) {
     stopped_cleanly(process);
 }
 
-#[test]
-fn a_request_is_one_trace_from_the_gateway_to_the_database_over_grpc_and_json() {
-    check_whole(Encoding::Grpc, Encoding::HttpJson);
-}
+mod suite_sdks {
+    use super::*;
 
-#[test]
-fn a_request_is_one_trace_from_the_gateway_to_the_database_over_protobuf() {
-    check_whole(Encoding::HttpProtobuf, Encoding::HttpProtobuf);
-}
-
-#[test]
-fn a_slow_database_and_an_error_two_services_down_are_found_by_name() {
-    let dir = tempfile::tempdir().unwrap();
-    let mut process = start(dir.path());
-    let fleet = Fleet::start(dir.path(), &process, Encoding::Grpc, Encoding::HttpJson);
-    for (path, status) in [("7/cart/9", 200), ("8/cart/slow/1", 200), ("9/cart/broken/1", 502), ("10/cart/3", 200)] {
-        assert_eq!(fleet.gateway.get_untraced(&format!("/checkout/{path}")).status, status, "{path}");
+    #[test]
+    fn a_request_is_one_trace_from_the_gateway_to_the_database_over_grpc_and_json() {
+        check_whole(Encoding::Grpc, Encoding::HttpJson);
     }
-    // The broken one does not reach the database.
-    wait_stored(&mut process, 6 * 4 - 1, 5 * 4);
 
-    let slow =
-        printed(&process, &["traces", "db.system.name=postgresql duration>200ms | fields service, name, duration"]);
-    let rows: Vec<&str> = slow.lines().skip(1).collect();
-    assert!(rows.len() == 1 && rows[0].starts_with("cart     SELECT articles  2"), "{slow}");
+    #[test]
+    fn a_request_is_one_trace_from_the_gateway_to_the_database_over_protobuf() {
+        check_whole(Encoding::HttpProtobuf, Encoding::HttpProtobuf);
+    }
 
-    let failed = ask(&process, "/api/v1/traces/search?q=status:error");
-    let ids: Vec<&str> = failed["traces"].as_array().unwrap().iter().filter_map(|t| t["trace_id"].as_str()).collect();
-    assert_eq!(ids.len(), 1, "{failed}");
-    let listed = printed(&process, &["traces", "status:error"]);
-    assert!(listed.lines().count() == 2 && listed.contains(ids[0]), "{listed}");
-    let drawn = printed(&process, &["trace", ids[0]]);
-    let marked: Vec<&str> = drawn.lines().map(str::trim_start).filter(|line| line.starts_with("! ")).collect();
-    assert_eq!(marked.len(), 5, "{drawn}");
-    assert!(marked[4].starts_with("! cart GET /cart "), "the innermost is where it began: {drawn}");
-    assert!(drawn.contains("the cart has no price for article a-17"), "{drawn}");
-    let thrown = printed(&process, &["traces", "events.attributes.exception.type:TypeError | fields service, name"]);
-    assert_eq!(thrown.lines().nth(1).map(str::trim_end), Some("cart     GET /cart"), "{thrown}");
+    #[test]
+    fn a_slow_database_and_an_error_two_services_down_are_found_by_name() {
+        let dir = tempfile::tempdir().unwrap();
+        let mut process = start(dir.path());
+        let fleet = Fleet::start(dir.path(), &process, Encoding::Grpc, Encoding::HttpJson);
+        for (path, status) in [("7/cart/9", 200), ("8/cart/slow/1", 200), ("9/cart/broken/1", 502), ("10/cart/3", 200)]
+        {
+            assert_eq!(fleet.gateway.get_untraced(&format!("/checkout/{path}")).status, status, "{path}");
+        }
+        // The broken one does not reach the database.
+        wait_stored(&mut process, 6 * 4 - 1, 5 * 4);
 
-    // Who calls whom, down to the database; the failure shows on the way to the cart and not behind it.
-    let graph = ask(&process, "/api/v1/services/graph");
-    let edges = graph["edges"].as_array().unwrap().iter();
-    let edges: Vec<_> = edges.map(|edge| (&edge["from"], &edge["to"], &edge["requests"], &edge["errors"])).collect();
-    let wanted = [("cart", "postgresql/carts", 3, 0), ("checkout", "cart", 4, 1), ("edge", "checkout", 4, 1)];
-    let wanted = wanted.map(|(from, to, requests, errors)| {
-        (Value::from(from), Value::from(to), Value::from(requests), Value::from(errors))
-    });
-    assert_eq!(edges, wanted.each_ref().map(|(from, to, requests, errors)| (from, to, requests, errors)));
-    let nodes = graph["nodes"].as_array().unwrap();
-    assert!(nodes.iter().any(|node| node["name"] == "postgresql/carts" && node["kind"] == "database"), "{nodes:?}");
+        let slow =
+            printed(&process, &["traces", "db.system.name=postgresql duration>200ms | fields service, name, duration"]);
+        let rows: Vec<&str> = slow.lines().skip(1).collect();
+        assert!(rows.len() == 1 && rows[0].starts_with("cart     SELECT articles  2"), "{slow}");
 
-    fleet.stop();
-    stopped_cleanly(process);
+        let failed = ask(&process, "/api/v1/traces/search?q=status:error");
+        let ids: Vec<&str> =
+            failed["traces"].as_array().unwrap().iter().filter_map(|t| t["trace_id"].as_str()).collect();
+        assert_eq!(ids.len(), 1, "{failed}");
+        let listed = printed(&process, &["traces", "status:error"]);
+        assert!(listed.lines().count() == 2 && listed.contains(ids[0]), "{listed}");
+        let drawn = printed(&process, &["trace", ids[0]]);
+        let marked: Vec<&str> = drawn.lines().map(str::trim_start).filter(|line| line.starts_with("! ")).collect();
+        assert_eq!(marked.len(), 5, "{drawn}");
+        assert!(marked[4].starts_with("! cart GET /cart "), "the innermost is where it began: {drawn}");
+        assert!(drawn.contains("the cart has no price for article a-17"), "{drawn}");
+        let thrown =
+            printed(&process, &["traces", "events.attributes.exception.type:TypeError | fields service, name"]);
+        assert_eq!(thrown.lines().nth(1).map(str::trim_end), Some("cart     GET /cart"), "{thrown}");
+
+        // Who calls whom, down to the database; the failure shows on the way to the cart and not behind it.
+        let graph = ask(&process, "/api/v1/services/graph");
+        let edges = graph["edges"].as_array().unwrap().iter();
+        let edges: Vec<_> =
+            edges.map(|edge| (&edge["from"], &edge["to"], &edge["requests"], &edge["errors"])).collect();
+        let wanted = [("cart", "postgresql/carts", 3, 0), ("checkout", "cart", 4, 1), ("edge", "checkout", 4, 1)];
+        let wanted = wanted.map(|(from, to, requests, errors)| {
+            (Value::from(from), Value::from(to), Value::from(requests), Value::from(errors))
+        });
+        assert_eq!(edges, wanted.each_ref().map(|(from, to, requests, errors)| (from, to, requests, errors)));
+        let nodes = graph["nodes"].as_array().unwrap();
+        assert!(nodes.iter().any(|node| node["name"] == "postgresql/carts" && node["kind"] == "database"), "{nodes:?}");
+
+        fleet.stop();
+        stopped_cleanly(process);
+    }
 }

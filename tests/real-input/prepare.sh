@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs what the real senders and readers of the end-to-end tests need: the gateway and the Python packages into
 # target/real-input/venv, the JavaScript packages and the service into target/real-input/node, and what checks Grafana's
-# boards and Kubernetes' manifests, including an API server, into folders beside them.
+# boards and Kubernetes' manifests into folders beside them.
 # Does nothing when that was done before with the same lists. Needs python3 with venv, node and npm.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
@@ -38,13 +38,3 @@ for checker in boards kubernetes; do
     cp "$here/$checker/check.mjs" "$target/$checker/"
 done
 cp "$here/boards/board.ts" "$target/boards/"
-
-# A real API server of Kubernetes, from conda-forge. Without micromamba its test says that it was not run.
-wanted="kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16"
-if [ "$(cat "$target/kubernetes-server/prepared" 2>/dev/null || true)" != "$wanted" ] && command -v micromamba > /dev/null; then
-    rm -rf "$target/kubernetes-server"
-    # shellcheck disable=SC2086
-    if micromamba create --yes --quiet --prefix "$target/kubernetes-server" --override-channels --channel conda-forge $wanted; then
-        printf '%s\n' "$wanted" > "$target/kubernetes-server/prepared"
-    fi
-fi

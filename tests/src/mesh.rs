@@ -14,7 +14,8 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::Command;
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, free_address};
+use testkit::outrigger_process::OutriggerProcess;
+use testkit::{DEADLINE, reserve_address};
 
 const RETRY_ONCE: &str = ", retry_policy: { retry_on: gateway-error, num_retries: 1 }";
 const ALWAYS_OPEN: &str = "circuit_breakers: { thresholds: [ { max_pending_requests: 0, max_requests: 0 } ] },";
@@ -47,10 +48,10 @@ impl Mesh {
     pub fn start(work_dir: &Path, collector: &OutriggerProcess) -> Mesh {
         assert!(
             real_input_dir().join("prepared").is_file(),
-            "the real senders are not installed; run `cargo xtask ready`"
+            "the real senders are not installed; run `cargo xtask test sdks`"
         );
         let [gateway, checkout_in, checkout_out, cart_in, stock_in] =
-            [(); 5].map(|()| free_address().expect("a port is free"));
+            [(); 5].map(|()| reserve_address().expect("a port is free"));
         let cart = Guest::node_service(work_dir, collector.otlp_http, Encoding::HttpJson);
         let checkout = Guest::python_service(work_dir, collector.otlp_grpc, Encoding::Grpc, checkout_out);
 
@@ -90,7 +91,7 @@ impl Mesh {
     /// Sends a request to the gateway, and returns the status of its answer. Sidecars deny a stranger.
     pub fn get(&self, path: &str, is_stranger: bool) -> u16 {
         let headers = [("x-stranger", if is_stranger { "INBOUND" } else { "no" })];
-        let mut connection = HttpConnection::connect(self.gateway, NETWORK_DEADLINE).expect("the gateway listens");
+        let mut connection = HttpConnection::connect(self.gateway, DEADLINE).expect("the gateway listens");
         connection.request("GET", path, &headers, &[]).expect("the gateway answers").status
     }
 

@@ -7,12 +7,11 @@
 //!
 //! Start at [`Network::enter`].
 
-use crate::environment::{require_program, run};
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+use crate::environment::{require_program, require_root, run};
 use std::fs::File;
 use std::io::Read;
 use std::net::Ipv4Addr;
-use std::os::fd::{AsFd, AsRawFd};
+use std::os::fd::AsRawFd;
 use std::process::{self, Command, Stdio};
 
 /// The address of the hub. Servers that all machines use listen there.
@@ -44,8 +43,9 @@ struct Visit {
 }
 
 impl Network {
-    /// Makes the network, and moves this thread into its hub. See [`missing_for_networks`](crate::environment::missing_for_networks).
+    /// Makes the network, and moves this thread into its hub.
     pub fn enter(machine_count: usize) -> Network {
+        require_root();
         require_program("ip");
         let hub = new_namespace();
         let visit = Visit::to(&hub);
@@ -105,8 +105,16 @@ impl Drop for Visit {
     }
 }
 
+#[cfg(target_os = "linux")]
 fn move_into(namespace: &File) {
+    use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+    use std::os::fd::AsFd;
     move_into_link_name_space(namespace.as_fd(), Some(LinkNameSpaceType::Network)).expect("root may enter a namespace");
+}
+
+#[cfg(not(target_os = "linux"))]
+fn move_into(_namespace: &File) {
+    panic!("network namespaces need Linux");
 }
 
 /// A child makes the namespace, because a thread cannot without `unsafe`. The open file keeps it.

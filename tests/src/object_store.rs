@@ -7,19 +7,20 @@
 //! Start at [`StoreKind::wanted`] and [`ObjectStore::start`].
 
 use crate::certificates::Authority;
-use crate::environment::{is_not_run, is_soak, real_input_dir, require_program};
+use crate::environment::{is_soak, real_input_dir, require_program};
 use crate::network::{HUB, Network};
 use crate::real_input::Guest;
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::sync::{Mutex, PoisonError};
 use std::{env, fs, thread};
 use tempfile::TempDir;
 use testkit::http_client::percent_encoded;
-use testkit::outrigger_process::free_address;
 use testkit::s3::{BUCKET, LyingBucket};
+use testkit::{eventually, reserve_address};
 
 /// All keys that clients may use begin with this folder.
 pub const PREFIX: &str = "fleet";
@@ -27,8 +28,6 @@ pub const PREFIX: &str = "fleet";
 pub const READER: &str = "reader";
 const ROOT_KEY: &str = "root";
 const ROOT_SECRET: &str = "secret-of-root";
-/// The longest wait for a new server to take its first object.
-const START_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Variables of the environment.
 pub type Variables = Vec<(&'static str, String)>;
@@ -83,11 +82,10 @@ impl StoreKind {
             kinds.retain(|kind| format!("{kind:?}").eq_ignore_ascii_case(&only));
             assert!(!kinds.is_empty(), "OUTRIGGER_SOAK_STORE is {only:?}; write lying, minio or seaweedfs");
         }
-        kinds.retain(|kind| {
-            let absent = kind.program().filter(|program| !program.is_file());
-            let hint = "`cargo xtask soak bucket` needs micromamba to install it";
-            !is_not_run(absent.map(|program| format!("{}; {hint}", program.display())).as_deref())
-        });
+        for program in kinds.iter().filter_map(|kind| kind.program()) {
+            let hint = "install micromamba, and run `cargo xtask soak bucket` or tests/real-input/stores/prepare.sh";
+            assert!(program.is_file(), "{} is not installed; {hint}", program.display());
+        }
         kinds
     }
 
@@ -222,15 +220,13 @@ impl RealStore {
             command.args(["--header", "x-amz-content-sha256: UNSIGNED-PAYLOAD"]);
         }
         command.args(arguments).arg(format!("{}/{path}", self.endpoint())).stdin(Stdio::null());
-        let begun = Instant::now();
-        loop {
+        eventually("the store accepts the request", || {
             let output = command.output().expect("curl is installed");
-            if output.status.success() {
-                return String::from_utf8_lossy(&output.stdout).into_owned();
+            match output.status.success() {
+                true => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
+                false => Err((output, self.server.printed())),
             }
-            assert!(begun.elapsed() < START_DEADLINE, "{output:?}\n{}", self.server.printed());
-            thread::sleep(Duration::from_millis(250));
-        }
+        })
     }
 
     fn endpoint(&self) -> String {
@@ -247,6 +243,13 @@ fn key_variables(values: [&str; 3]) -> Variables {
     names.into_iter().zip(values.map(str::to_owned)).collect()
 }
 
+/// A port that no other store of this process has had. A reservation alone holds only within one network namespace.
 fn free_port() -> u16 {
-    free_address().expect("a port is free").port()
+    static USED: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
+    loop {
+        let port = reserve_address().expect("a port is free").port();
+        if USED.lock().unwrap_or_else(PoisonError::into_inner).insert(port) {
+            return port;
+        }
+    }
 }

@@ -9,7 +9,7 @@
 //!
 //! Start at [`CutDisk::make`].
 
-use crate::environment::run;
+use crate::environment::{require_root, run};
 use basics::carry_on;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -63,6 +63,7 @@ pub struct AfterCut {
 impl CutDisk {
     /// Makes and mounts an empty disk. `dir` must be empty and stay until the value is dropped.
     pub fn make(dir: &Path) -> Result<CutDisk, String> {
+        require_root();
         let host_image = dir.join("host.img");
         run("truncate", &["--size", HOST_SIZE, text(&host_image)])?;
         run("mkfs.xfs", &["-q", "-m", "reflink=1", text(&host_image)])?;

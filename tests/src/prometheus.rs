@@ -13,15 +13,12 @@ use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
-use std::thread;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 use testkit::http_client::{HttpConnection, get, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, free_address};
+use testkit::{DEADLINE, eventually, reserve_address};
 
 /// How far back a panel looks. The range covers a whole test.
 const PANEL_SECONDS: u64 = 240;
-/// Prometheus takes some seconds until it looks for the first time.
-const LOOK_DEADLINE: Duration = Duration::from_secs(60);
 
 /// A running Prometheus, or another server that answers like one.
 #[derive(Debug)]
@@ -61,7 +58,7 @@ impl Prometheus {
         require_program("prometheus");
         let config_path = work_dir.join("prometheus.yaml");
         fs::write(&config_path, config).expect("the work directory can be written");
-        let address = free_address().expect("a port is free");
+        let address = reserve_address().expect("a port is free");
         let mut command = Command::new("prometheus");
         command.arg(format!("--config.file={}", config_path.display()));
         command.arg(format!("--storage.tsdb.path={}", work_dir.join("prometheus").display()));
@@ -69,13 +66,12 @@ impl Prometheus {
         command.args([&format!("--enable-feature={features}"), "--log.level=warn"]);
         let guest = Guest::start("prometheus", command, address, work_dir);
         let prometheus = Prometheus { _guest: Some(guest), ..Prometheus::at(address, None) };
-        let (begun, jobs) = (Instant::now(), config.matches("job_name").count());
+        let jobs = config.matches("job_name").count();
         // It refuses questions until its store is open.
-        let is_ready = || get(address, "/-/ready", NETWORK_DEADLINE).is_ok_and(|answer| answer.status == 200);
-        while !is_ready() || prometheus.now("up == 1").len() < jobs {
-            assert!(begun.elapsed() < LOOK_DEADLINE, "Prometheus does not reach all of {jobs} jobs:\n{config}");
-            thread::sleep(Duration::from_millis(100));
-        }
+        let is_ready = || get(address, "/-/ready", DEADLINE).is_ok_and(|answer| answer.status == 200);
+        eventually(&format!("Prometheus has scraped the {jobs} jobs of:\n{config}"), || {
+            is_ready() && prometheus.now("up == 1").len() >= jobs
+        });
         prometheus
     }
 
@@ -109,7 +105,7 @@ impl Prometheus {
     /// The data of the answer to a path below `/api/v1/`.
     pub fn ask(&self, question: &str) -> Value {
         let path = format!("/api/v1/{question}");
-        let mut connection = HttpConnection::connect(self.address, NETWORK_DEADLINE).expect("Prometheus is there");
+        let mut connection = HttpConnection::connect(self.address, DEADLINE).expect("Prometheus is there");
         let tenant = self.tenant.map(|tenant| ("x-scope-orgid", tenant));
         let headers: Vec<(&str, &str)> = tenant.into_iter().collect();
         let answer = connection.request("GET", &path, &headers, b"").expect("Prometheus answers");

@@ -1,11 +1,11 @@
 //! Real senders of others: a gateway and two services that report logs, spans and metrics through the OpenTelemetry SDKs.
 //!
-//! Their packages are installed by `tests/real-input/prepare.sh` (`cargo xtask ready` calls it). Always true: what is
+//! Their packages are installed by `tests/real-input/prepare.sh` (`cargo xtask test sdks` calls it). Always true: what is
 //! started here is ended here, by its id.
 //!
 //! Start at [`Fleet::start`].
 
-use crate::environment::{real_input_dir, repository};
+use crate::environment::{real_input_dir, repository, suite_command};
 use basics::carry_on;
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::{self, File};
@@ -13,16 +13,9 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread;
-use std::time::{Duration, Instant};
 use testkit::http_client::{self, HttpAnswer, HttpConnection};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, free_address};
-
-/// Interpreters on a busy machine take their time to start.
-const START_DEADLINE: Duration = Duration::from_secs(180);
-/// A service that was asked to stop first sends what it holds.
-const STOP_DEADLINE: Duration = Duration::from_secs(30);
-/// Pause between two looks at something that is waited for.
-const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+use testkit::outrigger_process::OutriggerProcess;
+use testkit::{DEADLINE, eventually, reserve_address};
 
 /// Which OTLP transport and encoding a service uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,7 +41,7 @@ impl Fleet {
     /// Starts all of them; they report to `collector`.
     pub fn start(work_dir: &Path, collector: &OutriggerProcess, python: Encoding, node: Encoding) -> Fleet {
         let is_prepared = real_input_dir().join("prepared").is_file();
-        assert!(is_prepared, "the real senders are not installed; run `cargo xtask ready`");
+        assert!(is_prepared, "the real senders are not installed; run {}", suite_command());
         let node = Guest::node_service(work_dir, collector.otlp_http, node);
         let target = if python == Encoding::Grpc { collector.otlp_grpc } else { collector.otlp_http };
         let python = Guest::python_service(work_dir, target, python, node.address);
@@ -77,7 +70,7 @@ pub struct Guest {
 impl Guest {
     /// Starts the service that reports through the OpenTelemetry SDK for Python. It asks `cart`.
     pub(crate) fn python_service(work_dir: &Path, otlp: SocketAddr, encoding: Encoding, cart: SocketAddr) -> Guest {
-        let address = free_address().expect("a port is free");
+        let address = reserve_address().expect("a port is free");
         let mut command = Command::new(real_input_dir().join("venv/bin/python"));
         let protocol = match encoding {
             Encoding::Grpc => "grpc",
@@ -92,7 +85,7 @@ impl Guest {
 
     /// Starts the service that reports through the OpenTelemetry SDK for JavaScript.
     pub(crate) fn node_service(work_dir: &Path, otlp: SocketAddr, encoding: Encoding) -> Guest {
-        let address = free_address().expect("a port is free");
+        let address = reserve_address().expect("a port is free");
         let encoding = match encoding {
             Encoding::HttpJson => "json",
             Encoding::HttpProtobuf => "protobuf",
@@ -112,20 +105,18 @@ impl Guest {
         let log_too = log.try_clone().expect("a file can be shared");
         command.stdin(Stdio::null()).stdout(log).stderr(log_too);
         let child =
-            command.spawn().unwrap_or_else(|error| panic!("cannot start {name} ({error}); run `cargo xtask ready`"));
+            command.spawn().unwrap_or_else(|error| panic!("cannot start {name} ({error}); run {}", suite_command()));
         let mut guest = Guest { name, child, log_path, address };
         guest.wait_listening();
         guest
     }
 
     fn wait_listening(&mut self) {
-        let begun = Instant::now();
-        while HttpConnection::connect(self.address, NETWORK_DEADLINE).is_err() {
+        eventually(&format!("{} listens", self.name), || {
             let ended = self.child.try_wait().expect("a child can be looked after");
-            assert!(ended.is_none(), "{} ended with {ended:?}; it printed:\n{}", self.name, self.printed());
-            assert!(begun.elapsed() < START_DEADLINE, "{} does not listen; it printed:\n{}", self.name, self.printed());
-            thread::sleep(LOOK_INTERVAL);
-        }
+            assert!(ended.is_none(), "{} ended with {ended:?}", self.name);
+            HttpConnection::connect(self.address, DEADLINE)
+        });
     }
 
     /// All it printed so far.
@@ -138,11 +129,9 @@ impl Guest {
         if let Some(id) = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw) {
             kill_process(id, Signal::TERM).expect("a running guest can be signalled");
         }
-        let begun = Instant::now();
-        while self.child.try_wait().expect("a child can be looked after").is_none() {
-            assert!(begun.elapsed() < STOP_DEADLINE, "{} does not stop; it printed:\n{}", self.name, self.printed());
-            thread::sleep(LOOK_INTERVAL);
-        }
+        eventually(&format!("{} has stopped", self.name), || {
+            self.child.try_wait().expect("a child can be looked after")
+        });
     }
 }
 
@@ -150,6 +139,9 @@ impl Drop for Guest {
     fn drop(&mut self) {
         carry_on(self.child.kill(), "the guest has ended already");
         carry_on(self.child.wait(), "the guest has been waited for already");
+        if thread::panicking() {
+            eprintln!("{} printed:\n{}", self.name, self.printed());
+        }
     }
 }
 
@@ -162,8 +154,8 @@ pub struct Gateway {
 impl Gateway {
     /// Starts it; its access log, its spans and its statistics go to `otlp_grpc`.
     fn start(work_dir: &Path, otlp_grpc: SocketAddr, python: &Guest, node: &Guest) -> Gateway {
-        let address = free_address().expect("a port is free");
-        let admin = free_address().expect("a port is free");
+        let address = reserve_address().expect("a port is free");
+        let admin = reserve_address().expect("a port is free");
         let mut config = fs::read_to_string(repository().join("tests/real-input/gateway/envoy.yaml"))
             .expect("the gateway's configuration is in the repository");
         for (name, address) in [
@@ -186,13 +178,12 @@ impl Gateway {
     /// Sends a request through the gateway, within the trace `trace_id` (32 hex digits).
     pub fn get(&self, path: &str, trace_id: &str) -> HttpAnswer {
         let traceparent = format!("00-{trace_id}-00f067aa0ba902b7-01");
-        let mut connection =
-            HttpConnection::connect(self.guest.address, NETWORK_DEADLINE).expect("the gateway listens");
+        let mut connection = HttpConnection::connect(self.guest.address, DEADLINE).expect("the gateway listens");
         connection.request("GET", path, &[("traceparent", &traceparent)], &[]).expect("the gateway answers")
     }
 
     /// Sends a request through the gateway without a trace; the gateway begins one.
     pub fn get_untraced(&self, path: &str) -> HttpAnswer {
-        http_client::get(self.guest.address, path, NETWORK_DEADLINE).expect("the gateway answers")
+        http_client::get(self.guest.address, path, DEADLINE).expect("the gateway answers")
     }
 }

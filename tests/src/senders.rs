@@ -17,7 +17,7 @@ use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use testkit::http_client::HttpConnection;
 use testkit::log_load::{IngestRequest, LogLoad};
-use testkit::outrigger_process::NETWORK_DEADLINE;
+use testkit::{DEADLINE, eventually};
 
 /// Pause of a sender that could not connect.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(5);
@@ -62,6 +62,13 @@ impl History {
     /// How many requests were acknowledged.
     pub fn acknowledged_count(&self) -> usize {
         self.lock().iter().filter(|request| request.outcome == Outcome::Acknowledged).count()
+    }
+
+    /// Waits until `count` more requests are acknowledged, so that a load proves something on a slow machine too.
+    #[track_caller]
+    pub fn wait_for_more(&self, count: usize) {
+        let wanted = self.acknowledged_count() + count;
+        eventually(&format!("{wanted} requests are acknowledged"), || self.acknowledged_count() >= wanted);
     }
 
     /// How often exporters have had to repeat a request.
@@ -234,7 +241,7 @@ fn send_all(target: SocketAddr, mut load: Load, plan: &LoadPlan, history: &Histo
             }
             match connection.take().filter(HttpConnection::is_open) {
                 Some(open) => break open,
-                None => match HttpConnection::connect(target, NETWORK_DEADLINE) {
+                None => match HttpConnection::connect(target, DEADLINE) {
                     Ok(open) => break open,
                     Err(_) => thread::sleep(RECONNECT_PAUSE),
                 },

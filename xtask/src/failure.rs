@@ -16,12 +16,15 @@ pub(crate) enum Failure {
     Exit { what: String, code: Option<i32> },
     /// What was checked does not hold; the findings are already printed.
     Refused(String),
+    /// Everything is already printed, and the last line must stay the last.
+    Reported,
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Failure::Usage(message) | Failure::Refused(message) => write!(out, "{message}"),
+            Failure::Reported => Ok(()),
             Failure::Disk { action, path, source } => write!(out, "cannot {action} {path}: {source}"),
             Failure::Start { program, source } => write!(out, "cannot start {program}: {source}"),
             Failure::Exit { what, code: Some(code) } => write!(out, "{what} ended with {code}"),

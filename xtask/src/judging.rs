@@ -1,7 +1,8 @@
 //! `cargo xtask judge`: programs and tests that others wrote for Redis, run against the cache.
 
 use crate::failure::Failure;
-use crate::{stage, test_command};
+use crate::runner::Profile;
+use crate::{ready, stage, suites};
 
 /// Runs the judge of the cache, which reads the arguments. Builds the binary unless they name one.
 pub(crate) fn judge(arguments: &[String]) -> Result<(), Failure> {
@@ -10,8 +11,8 @@ pub(crate) fn judge(arguments: &[String]) -> Result<(), Failure> {
     };
     let mut judge = stage::program("python3", &["tests/real-input/cache/judge.py"]);
     if !arguments.iter().any(|word| word.starts_with("--binary") || word == "--help") {
-        test_command::build_all()?;
-        judge.arg("--binary").arg(stage::target_folder().join("release/outrigger"));
+        ready::require(suites::named("redis")?.needs)?;
+        judge.arg("--binary").arg(Profile::Release.build_binary()?);
     }
-    stage::run(judge.args(arguments))
+    stage::run(ready::add_unpacked_programs(&mut judge).args(arguments))
 }

@@ -6,16 +6,16 @@
 //! Start at [`COMMANDS`], the list of all chores.
 
 mod benching;
-mod cargo_output;
 mod failure;
 mod fuzzing;
 mod judging;
-mod not_run;
 mod page;
 mod ready;
 mod release;
+mod runner;
 mod size;
 mod stage;
+mod suites;
 mod test_command;
 mod tidy;
 
@@ -36,11 +36,16 @@ struct Command {
 const COMMANDS: &[Command] = &[
     Command {
         name: "test",
-        arguments: "",
-        summary: "makes the machine ready, then runs every check and every test",
+        arguments: "[SUITE ...] [--all]",
+        summary: "runs the default tests, or named suites; `test --list` lists them",
         run: test_command::run,
     },
-    Command { name: "ready", arguments: "", summary: "installs what the tests need, or names it", run: ready::run },
+    Command {
+        name: "ready",
+        arguments: "[SUITE ...]",
+        summary: "installs what suites need, without running them",
+        run: ready::run,
+    },
     Command {
         name: "tidy",
         arguments: "",
@@ -107,6 +112,7 @@ fn main() -> ExitCode {
     };
     match (command.run)(rest) {
         Ok(()) => ExitCode::SUCCESS,
+        Err(Failure::Reported) => ExitCode::FAILURE,
         Err(failure) => {
             eprintln!("xtask {name}: {failure}");
             ExitCode::FAILURE

@@ -8,7 +8,8 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::failure::Failure;
-use crate::{stage, test_command};
+use crate::runner::Profile;
+use crate::{ready, stage, suites};
 
 /// The sources, from the repository's folder.
 const SOURCES: &str = "collector/ui/web";
@@ -17,13 +18,17 @@ const BUILT: &str = "collector/ui/dist";
 /// Where the README finds its pictures.
 const PICTURES: &str = "docs/pictures";
 
-/// Installs the page's packages, then checks and builds it anew.
+/// Installs the packages of the web UI.
+pub(crate) fn install() -> Result<(), Failure> {
+    stage::run(&mut npm(&["ci", "--no-audit", "--no-fund"]))
+}
+
+/// Checks the web UI's types and logic, and builds it anew.
 pub(crate) fn check() -> Result<(), Failure> {
     let fresh = stage::target_folder().join("page");
     let folder = fresh.display().to_string();
-    stage::run(&mut npm(&["ci", "--no-audit", "--no-fund"]))?;
-    // The binary prints the OpenAPI document, so this stage follows the build.
-    let binary = stage::target_folder().join("release/outrigger");
+    // The binary prints the OpenAPI document.
+    let binary = Profile::Release.build_binary()?;
     stage::run(npm(&["run", "api", "--", "--check"]).env("OUTRIGGER_BIN", binary))?;
     stage::run(&mut npm(&["run", "types"]))?;
     stage::run(&mut npm(&["run", "unit"]))?;
@@ -41,12 +46,9 @@ pub(crate) fn pictures(arguments: &[String]) -> Result<(), Failure> {
     if let Some(argument) = arguments.first() {
         return Err(Failure::Usage(format!("`{argument}` is not understood; `pictures` takes nothing")));
     }
-    stage::run(&mut npm(&["ci", "--no-audit", "--no-fund"]))?;
-    test_command::build_all()?;
-    // The whole workspace is named, so that the artefacts are those of the tests.
-    let words = ["test", "--release", "--locked", "--workspace", "--test", "e2e", "--", "page::"];
-    let mut command = stage::cargo(&words);
-    command.env("OUTRIGGER_BIN", stage::target_folder().join("release/outrigger"));
+    ready::require(suites::named("browser")?.needs)?;
+    let mut command = stage::cargo(&["test", "--locked", "--workspace", "--test", "e2e", "--", "page::"]);
+    ready::add_unpacked_programs(&mut command).env("OUTRIGGER_BIN", Profile::Release.build_binary()?);
     stage::run(command.env("OUTRIGGER_PICTURES", crate::repository().join(PICTURES)))
 }
 

@@ -1,156 +1,183 @@
-//! Makes a Debian machine ready for the tests: installs what is missing as root, and names it otherwise.
+//! Checks and installs what a suite needs beyond Rust and a C compiler.
 //!
-//! Start at [`PACKAGES`], the one list of what the tests need beyond Rust.
+//! Always true:
+//! - every installation is announced before it starts;
+//! - servers are unpacked into the target folder and never installed, so no system service is enabled;
+//! - only [`Need::System`] changes the machine, and only for root. Other users are told the command.
+//!
+//! Start at [`Need`].
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use crate::failure::Failure;
-use crate::stage;
+use crate::{release, stage, suites};
 
-/// Something of Debian that a test needs.
-struct Package {
-    /// Debian's name.
-    name: &'static str,
-    /// What shows that it is there.
-    proof: Proof,
-    /// Who needs it.
-    needed_for: &'static str,
-}
-
-/// What shows that a package is there.
-enum Proof {
-    /// A program is on the path or in a folder of the administrator.
-    Program(&'static str),
-    /// A program with arguments succeeds.
-    Succeeds(&'static str, &'static [&'static str]),
-}
-
-/// All that the tests need from Debian.
-const PACKAGES: &[Package] = &[
-    package("gcc", Proof::Program("cc"), "linking, and the C parts of ring, zstd and mimalloc"),
-    package("libc6-dev", Proof::Succeeds("sh", &["-c", "echo '#include <stdio.h>' | cc -E -"]), "the C parts"),
-    package("ca-certificates", Proof::Succeeds("test", &["-d", "/etc/ssl/certs"]), "downloads over HTTPS"),
-    package("curl", Proof::Program("curl"), "the commands of the README"),
-    package("git", Proof::Program("git"), "which files belong to a release"),
-    package("procps", Proof::Program("ps"), "looking at processes that a test started"),
-    package("python3", Proof::Succeeds(PYTHON, &["--version"]), "the Python service of the real-input tests"),
-    package("python3-venv", Proof::Succeeds(PYTHON, &["-c", "import ensurepip, venv"]), "its packages"),
-    package("nodejs", Proof::Program("node"), "the Node service of the real-input tests"),
-    package("npm", Proof::Program("npm"), "its packages"),
-    package("default-jdk-headless", Proof::Program("javac"), "a service in Java"),
-    package("maven", Proof::Program("mvn"), "its packages"),
-    package("chromium", Proof::Program("chromium"), "the page as people see it"),
-    package("fonts-noto-cjk", Proof::Succeeds("test", &["-d", "/usr/share/fonts/opentype/noto"]), "Korean text in it"),
-    package("iproute2", Proof::Program("ip"), "private networks for the README's commands and for collectors"),
-    package("prometheus", Proof::Program("promtool"), "scraping the metrics of the fleet"),
-    package("prometheus-alertmanager", Proof::Program("prometheus-alertmanager"), "hearing of alerts"),
-    package("docker-compose", Proof::Program("docker-compose"), "checking docker-compose.yml; nothing is run by it"),
-    package("rabbitmq-server", Proof::Program("rabbitmq-server"), "the broker behind the queue-bridge"),
-    package("redis-server", Proof::Program("redis-server"), "the server behind the cache-proxy"),
-    package("ruby-sidekiq", Proof::Program("sidekiq"), "a job queue on the cache"),
-    package("libfaketime", Proof::Succeeds("sh", &["-c", "test -d /usr/lib/*/faketime"]), "a clock that jumps"),
-    package("strace", Proof::Program("strace"), "system calls that fail"),
-    package("xfsprogs", Proof::Program("mkfs.xfs"), "power cuts: a file system with snapshots of files"),
-    package("e2fsprogs", Proof::Program("mkfs.ext4"), "power cuts: the file system that is cut"),
-    package("util-linux", Proof::Program("nsenter"), "the same network, entered by each command"),
-    package("mount", Proof::Program("losetup"), "power cuts: loop devices"),
-];
-
-/// Debian's own Python: another one may come first on the path, and `prepare.sh` prefers this one.
-const PYTHON: &str = "/usr/bin/python3";
+/// The oldest Node that the web UI's tools and the JavaScript clients run on.
+const NODE_OLDEST: [u32; 2] = [20, 19];
 /// Folders of programs that an ordinary user's path leaves out.
-const ADMINISTRATOR_FOLDERS: &str = "/usr/local/sbin:/usr/sbin:/sbin";
+const ADMINISTRATOR_FOLDERS: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
+/// Names the folder of Prometheus' test scripts.
+const PROMQL_SCRIPTS: &str = "OUTRIGGER_PROMQL_SCRIPTS";
 
-const fn package(name: &'static str, proof: Proof, needed_for: &'static str) -> Package {
-    Package { name, proof, needed_for }
+/// Something that a suite needs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Need {
+    /// Something that cannot be installed: its description, and a shell command that succeeds when the machine has it.
+    Machine(&'static str, &'static str),
+    /// Node, at least [`NODE_OLDEST`], with npm.
+    Node,
+    /// The test scripts of Prometheus, which are no part of this project.
+    PromqlScripts,
+    /// A Debian package that works only in its usual place, and a shell command that succeeds when it is installed.
+    System(&'static str, &'static str),
+    /// A Debian package to unpack into the target folder, and a shell command that succeeds when it is installed or
+    /// unpacked. The command finds the folder in `$UNPACKED`.
+    Unpacked(&'static str, &'static str),
+    /// A script that installs pinned packages into the target folder, and what they are.
+    Script(&'static str, &'static str),
+    /// Pinned tools of the release, and what they are.
+    Tools(fn() -> Result<(), Failure>, &'static str),
 }
 
-/// Fetches the real senders of the end-to-end tests: gateway, Python and JavaScript packages, by their lists.
-const REAL_SENDERS: &str = "tests/real-input/prepare.sh";
-/// Fetches the clients of Redis for the tests of the cache.
-const CACHE_CLIENTS: &str = "tests/real-input/cache/prepare.sh";
-/// Fetches the clients of RabbitMQ for the tests of the queue.
-const QUEUE_CLIENTS: &str = "tests/real-input/queue/prepare.sh";
-/// Fetches the official clients of the Model Context Protocol.
-const MCP_CLIENTS: &str = "tests/real-input/mcp/prepare.sh";
-
-/// Fetches what the shop of the examples runs on.
-const SHOP: &str = "examples/shop/prepare.sh";
-
-/// Installs or names what is missing.
-pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
-    install_tools()?;
-    download()
-}
-
-/// Installs or names the programs that are missing. A build needs these, and nothing of [`download`].
-pub(crate) fn install_tools() -> Result<(), Failure> {
-    ready_packages()?;
-    ready_cargo_tools()
-}
-
-/// Fetches the clients, senders and checkers that the tests run.
-pub(crate) fn download() -> Result<(), Failure> {
-    crate::release::ready()?;
-    stage::run(&mut stage::program("sh", &[CACHE_CLIENTS]))?;
-    stage::run(&mut stage::program("sh", &[QUEUE_CLIENTS]))?;
-    stage::run(&mut stage::program("sh", &[MCP_CLIENTS]))?;
-    stage::run(&mut stage::program("sh", &[REAL_SENDERS]))?;
-    stage::run(&mut stage::program("sh", &[SHOP]))
-}
-
-fn ready_packages() -> Result<(), Failure> {
-    let missing: Vec<&Package> = PACKAGES.iter().filter(|package| !is_there(&package.proof)).collect();
-    if missing.is_empty() {
-        println!("ready: all {} packages are there", PACKAGES.len());
-        return Ok(());
-    }
-    for package in &missing {
-        println!("ready: {} is missing ({})", package.name, package.needed_for);
-    }
-    let names: Vec<&str> = missing.iter().map(|package| package.name).collect();
-    if !is_root() || !is_there(&Proof::Program("apt-get")) {
-        let line = format!("as root: apt-get update && apt-get install -y {}", names.join(" "));
-        return Err(Failure::Refused(format!("the tests need more than is there; {line}")));
-    }
-    let mut install = vec!["install", "-y", "-q", "--no-install-recommends"];
-    install.extend(&names);
-    for arguments in [vec!["update", "-q"], install] {
-        stage::run(stage::program("apt-get", &arguments).env("DEBIAN_FRONTEND", "noninteractive"))?;
-    }
-    match missing.iter().find(|package| !is_there(&package.proof)) {
-        Some(package) => Err(Failure::Refused(format!("{} is installed and does not work", package.name))),
-        None => Ok(()),
-    }
-}
-
-/// Formatting and lints come with rustup's usual profile, and not with its minimal one.
-fn ready_cargo_tools() -> Result<(), Failure> {
-    for (tool, component) in [("fmt", "rustfmt"), ("clippy", "clippy")] {
-        if stage::succeeds(&mut stage::cargo(&[tool, "--version"])) {
-            continue;
+/// `cargo xtask ready`: installs what the named suites need, or what all of them need.
+pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
+    let named = arguments.iter().map(|name| suites::named(name)).collect::<Result<Vec<_>, _>>()?;
+    let chosen = if named.is_empty() { suites::SUITES.iter().collect() } else { named };
+    for suite in chosen {
+        match missing(suite.needs) {
+            Some(missing) => println!("ready: `{}` cannot run here: it needs {missing}", suite.name),
+            None => install(suite.needs)?,
         }
-        println!("ready: cargo {tool} is missing");
-        if !is_there(&Proof::Program("rustup")) {
-            return Err(Failure::Refused(format!("cargo {tool} is missing and so is rustup; install {component}")));
-        }
-        stage::run(&mut stage::program("rustup", &["component", "add", component]))?;
     }
     Ok(())
 }
 
-fn is_there(proof: &Proof) -> bool {
-    match proof {
-        Proof::Program(name) => {
-            let path = std::env::var("PATH").unwrap_or_default();
-            path.split(':').chain(ADMINISTRATOR_FOLDERS.split(':')).any(|folder| Path::new(folder).join(name).is_file())
+/// Describes the needs that this user cannot meet on this machine. Installs nothing.
+pub(crate) fn missing(needs: &[Need]) -> Option<String> {
+    let has_apt = holds("command -v apt-get");
+    let may_install = has_apt && holds("test \"$(id -u)\" = 0");
+    let (mut missing, mut packages) = (Vec::new(), Vec::new());
+    for need in needs {
+        match *need {
+            Need::Machine(what, proof) if !holds(proof) => missing.push(what.to_string()),
+            Need::Node => missing.extend(missing_node()),
+            Need::PromqlScripts if !promql_scripts().is_dir() => {
+                missing.push(format!("the folder promql/promqltest/testdata of Prometheus in {PROMQL_SCRIPTS}"));
+            }
+            Need::System(package, proof) if !may_install && !holds(proof) => packages.push(package),
+            Need::Unpacked(package, proof) if !has_apt && !holds(proof) => packages.push(package),
+            Need::Machine(..) | Need::PromqlScripts | Need::System(..) | Need::Unpacked(..) => {}
+            Need::Script(..) | Need::Tools(..) => {}
         }
-        Proof::Succeeds(name, arguments) => stage::succeeds(&mut stage::program(name, arguments)),
+    }
+    if !packages.is_empty() {
+        missing.push(format!("Debian packages (sudo apt-get install --no-install-recommends {})", packages.join(" ")));
+    }
+    (!missing.is_empty()).then(|| missing.join(", and "))
+}
+
+/// Installs the needs, or fails with those that cannot be met.
+pub(crate) fn require(needs: &[Need]) -> Result<(), Failure> {
+    match missing(needs) {
+        Some(missing) => Err(Failure::Refused(format!("this needs {missing}"))),
+        None => install(needs),
     }
 }
 
-/// Tells whether this process may install packages. `/proc/self` belongs to the user of the process.
-fn is_root() -> bool {
-    use std::os::unix::fs::MetadataExt;
-    std::fs::metadata("/proc/self").is_ok_and(|metadata| metadata.uid() == 0)
+/// Installs the needs that are not met yet.
+pub(crate) fn install(needs: &[Need]) -> Result<(), Failure> {
+    let (mut system, mut unpacked) = (Vec::new(), Vec::new());
+    for need in needs {
+        match *need {
+            Need::System(package, proof) if !holds(proof) => system.push(package),
+            Need::Unpacked(package, proof) if !holds(proof) => unpacked.push(package),
+            Need::Machine(..) | Need::Node | Need::PromqlScripts | Need::System(..) | Need::Unpacked(..) => {}
+            Need::Script(..) | Need::Tools(..) => {}
+        }
+    }
+    if !system.is_empty() {
+        println!("installing on this machine, with apt-get: {}", system.join(" "));
+        stage::run(&mut stage::program("apt-get", &["update", "-qq"]))?;
+        let mut install = stage::program("apt-get", &["install", "-y", "-qq", "--no-install-recommends"]);
+        stage::run(install.args(system).env("DEBIAN_FRONTEND", "noninteractive"))?;
+    }
+    if !unpacked.is_empty() {
+        println!("unpacking into {}: {}", unpacked_folder().display(), unpacked.join(" "));
+        stage::run(stage::program("sh", &["tests/real-input/debian.sh"]).args(unpacked))?;
+    }
+    for need in needs {
+        if let Need::Script(_, what) | Need::Tools(_, what) = need {
+            println!("installing into the target folder, unless already there: {what}");
+        }
+        match *need {
+            Need::Script(script, _) => stage::run(&mut stage::program("sh", &[script]))?,
+            Need::Tools(install, _) => install()?,
+            Need::System(package, proof) | Need::Unpacked(package, proof) if !holds(proof) => {
+                return Err(Failure::Refused(format!("{package} is installed, but `{proof}` fails")));
+            }
+            Need::Machine(..) | Need::Node | Need::PromqlScripts | Need::System(..) | Need::Unpacked(..) => {}
+        }
+    }
+    Ok(())
 }
+
+/// Returns cargo-nextest: the user's own, else the pinned one of conda-forge.
+pub(crate) fn nextest() -> Result<PathBuf, Failure> {
+    if stage::succeeds(&mut stage::program("cargo-nextest", &["nextest", "--version"])) {
+        return Ok(PathBuf::from("cargo-nextest"));
+    }
+    if !holds("command -v micromamba") {
+        return Err(Failure::Refused("cargo-nextest is faster, but is not installed (https://nexte.st)".to_string()));
+    }
+    release::install_nextest()
+}
+
+/// Where the suites install their programs.
+pub(crate) fn real_input_folder() -> PathBuf {
+    let given = std::env::var_os("OUTRIGGER_REAL_INPUT").map(PathBuf::from);
+    given.unwrap_or_else(|| crate::repository().join("target/real-input"))
+}
+
+/// Lets a command find the unpacked programs and their libraries, after those of the system, and the PromQL scripts.
+pub(crate) fn add_unpacked_programs(command: &mut Command) -> &mut Command {
+    let root = unpacked_folder();
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let system = std::env::split_paths(&path).chain(ADMINISTRATOR_FOLDERS.map(PathBuf::from));
+    let programs = system.chain(["usr/bin", "usr/sbin", "bin", "sbin"].map(|folder| root.join(folder)));
+    let libraries = ["usr/lib", "lib"].map(|lib| root.join(format!("{lib}/{}-linux-gnu", std::env::consts::ARCH)));
+    command.env("PATH", std::env::join_paths(programs).unwrap_or(path.clone()));
+    if libraries.iter().any(|folder| folder.is_dir()) {
+        command.env("LD_LIBRARY_PATH", std::env::join_paths(libraries).unwrap_or_default());
+    }
+    command.env(PROMQL_SCRIPTS, promql_scripts())
+}
+
+fn unpacked_folder() -> PathBuf {
+    real_input_folder().join("debian")
+}
+
+/// By default, test data lies in a folder beside the checkout.
+fn promql_scripts() -> PathBuf {
+    let beside = || crate::repository().with_file_name("shared").join("data/promqltest");
+    std::env::var_os(PROMQL_SCRIPTS).map_or_else(beside, |given| crate::repository().join(Path::new(&given)))
+}
+
+fn holds(proof: &str) -> bool {
+    stage::succeeds(add_unpacked_programs(&mut stage::program("sh", &["-c", proof])).env("UNPACKED", unpacked_folder()))
+}
+
+fn missing_node() -> Option<String> {
+    let printed = stage::program("node", &["--version"]).output().map(|output| output.stdout).unwrap_or_default();
+    node_problem(String::from_utf8_lossy(&printed).trim()).or_else(|| (!holds("command -v npm")).then(|| "npm".into()))
+}
+
+/// Checks what `node --version` printed, such as `v20.19.2`.
+fn node_problem(version: &str) -> Option<String> {
+    let numbers: Vec<u32> = version.trim_start_matches('v').split('.').map_while(|part| part.parse().ok()).collect();
+    let ([major, minor], found) = (NODE_OLDEST, if version.is_empty() { "none" } else { version });
+    (numbers.as_slice() < NODE_OLDEST.as_slice()).then(|| format!("Node {major}.{minor} or newer (found {found})"))
+}
+
+#[cfg(test)]
+mod tests;

@@ -68,12 +68,30 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     }
 }
 
-/// Installs helm and actionlint for the tests. Without them, those tests report that they were not run.
-pub(crate) fn ready() -> Result<(), Failure> {
-    if let Err(failure) = Tools::new()?.checkers() {
-        println!("ready: the chart and the workflows will not be tested: {failure}");
-    }
-    Ok(())
+/// Installs helm and actionlint for the tests.
+pub(crate) fn install_checkers() -> Result<(), Failure> {
+    Tools::new()?.checkers().map(drop)
+}
+
+/// Installs the pinned cargo-nextest, and returns its path.
+pub(crate) fn install_nextest() -> Result<PathBuf, Failure> {
+    Tools::new()?.nextest()
+}
+
+/// Checks that the program and its tests compile for macOS, without warnings. Zig compiles the C code. Nothing is linked
+/// or run: that needs Apple's SDK.
+pub(crate) fn check_macos() -> Result<(), Failure> {
+    const TARGET: &str = "aarch64-apple-darwin";
+    let zig = Tools::new()?.zig()?;
+    stage::run(&mut stage::program("rustup", &["target", "add", TARGET]))?;
+    let mut check = files::program(&zig.join("bin/cargo-zigbuild"));
+    check.args(["clippy", "--locked", "--workspace", "--all-targets", "--target", TARGET, "--", "--deny", "warnings"]);
+    stage::run(check.env("CARGO_ZIGBUILD_PYTHON_PATH", "false").env("CARGO_ZIGBUILD_ZIG_PATH", zig.join("ziglang/zig")))
+}
+
+/// Installs Zig for [`check_macos`].
+pub(crate) fn install_zig() -> Result<(), Failure> {
+    Tools::new()?.zig().map(drop)
 }
 
 fn release(request: &Request) -> Result<(), Failure> {

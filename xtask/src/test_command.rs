@@ -1,202 +1,208 @@
-//! `cargo xtask test`: every check and every test of this repository, in one set of artefacts.
-//!
-//! All stages run, whatever an earlier one found, so that one round shows all there is to mend. The last line says
-//! how many tests and checks passed and failed; the exit code is not 0 when one failed. A test that could not run on
-//! this machine counts as neither, and is named above that line.
+//! `cargo xtask test`: runs the default tests, or named suites.
 //!
 //! Always true:
-//! - nothing waits for a person: programs are started without stdin;
-//! - the release profile and the whole workspace are built once. Each stage names the whole workspace, since cargo
-//!   unites the features of outside crates over what it is asked to build; the last stage proves that a user's
-//!   `cargo run --release` then compiles no outside crate again;
-//! - the binary and the libraries are those that a user builds. Only test programs may be compiled without optimisation.
+//! - the needs of all chosen suites are checked and installed before anything is built;
+//! - every chosen suite runs, whatever an earlier one found, so one run shows all failures;
+//! - a suite that did not run is never counted. The last lines name it, with the command that runs it;
+//! - nothing waits for a person: programs are started without stdin.
 //!
-//! Start at [`STAGES`].
+//! Start at [`run`]; the suites are in [`suites::SUITES`].
 
-use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use crate::cargo_output::{Tally, compiled_outside_crate, outside_package};
 use crate::failure::Failure;
-use crate::not_run::NotRun;
-use crate::{page, ready, stage, tidy};
+use crate::runner::{Runner, Tally};
+use crate::suites::{self, SUITES, Step, Suite};
+use crate::{ready, stage};
 
-/// Seeds the random cases of property tests. It is the same in each run of the test command, unless the caller says
-/// another, so that what fails fails again, and for the change that caused it; the soak draws new cases.
-const RANDOM_SEED: &str = "PROPTEST_RNG_SEED";
+const USAGE: &str = "\
+usage: cargo xtask test [SUITE ...] [--all | --changed COMMIT] [--list] [-- FILTER ...]
 
-/// Names a program that cargo starts instead of the compiler. A wrapper of the caller's, such as a cache, is kept.
-const COMPILER_WRAPPER: &str = "RUSTC_WRAPPER";
+Without a suite, runs `default`, which needs only Rust and a C compiler.
 
-/// How many tests run at once. End-to-end tests often wait, so the default here is one more than there are cores.
-const TEST_THREADS: &str = "RUST_TEST_THREADS";
+  --all             every suite that this machine can run
+  --changed COMMIT  also the suites whose files have changed since COMMIT
+  --list            lists the suites, or the chosen ones, and runs nothing
+  -- FILTER         only the tests whose path contains FILTER, with the programs and the build of the suite
+";
 
-/// One part of the test command.
-struct Stage {
-    name: &'static str,
-    run: fn(&mut Tally) -> Result<(), Failure>,
+/// How many of the slowest tests are shown.
+const SLOWEST_SHOWN: usize = 10;
+
+/// What the command line asks for.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Request {
+    /// These must run: a missing need is a failure.
+    named: Vec<&'static str>,
+    is_all: bool,
+    changed_since: Option<String>,
+    is_list: bool,
+    filter: Vec<String>,
 }
 
-/// All parts, cheap ones first unless they need the build.
-const STAGES: &[Stage] = &[
-    Stage { name: "ready", run: |_| ready::install_tools() },
-    Stage { name: "format", run: |_| stage::run(&mut stage::cargo(&["fmt", "--all", "--check"])) },
-    Stage { name: "tidy", run: |_| tidy::run(&[]) },
-    Stage { name: "build, downloads", run: |_| build_and_download() },
-    Stage { name: "page", run: |_| page::check() },
-    Stage { name: "tests", run: tests },
-    Stage { name: "lints", run: |_| lints() },
-    Stage { name: "one artefact set", run: |_| one_artefact_set() },
-];
-
-/// What a stage took and whether it held.
+/// The result of a suite that ran.
 struct Outcome {
     name: &'static str,
     took: Duration,
-    failure: Option<Failure>,
+    is_ok: bool,
 }
 
-/// Runs all stages.
+/// What the last lines are made from.
+#[derive(Default)]
+struct Report {
+    outcomes: Vec<Outcome>,
+    /// Chosen suites that cannot run here, each with what it needs.
+    unavailable: Vec<(&'static str, String)>,
+}
+
+/// Runs the chosen suites.
 pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    if let Some(argument) = arguments.first() {
-        return Err(Failure::Usage(format!("`{argument}` is not understood; `test` takes nothing")));
-    }
-    let begun = Instant::now();
-    let mut tally = Tally::default();
-    let mut outcomes = Vec::new();
-    for stage in STAGES {
-        println!("\n== {}", stage.name);
-        let stage_begun = Instant::now();
-        let failure = (stage.run)(&mut tally).err();
-        if let Some(failure) = &failure {
-            println!("{}: {failure}", stage.name);
-        }
-        outcomes.push(Outcome { name: stage.name, took: stage_begun.elapsed(), failure });
-    }
-    let summary = summary(&outcomes, &tally, begun.elapsed());
-    println!("\n{}", summary.text);
-    if summary.failed == 0 { Ok(()) } else { Err(Failure::Refused("not everything holds".to_string())) }
-}
-
-/// The end of the output.
-struct Summary {
-    text: String,
-    failed: u64,
-}
-
-/// A stage other than `tests` counts as one check; so does a test program that died before it could count.
-fn summary(outcomes: &[Outcome], tally: &Tally, took: Duration) -> Summary {
-    let mut text = String::new();
-    let not_run = u64::try_from(tally.not_run.len()).unwrap_or(u64::MAX);
-    let (mut passed, mut failed) = (tally.passed.saturating_sub(not_run), tally.failed);
-    for outcome in outcomes {
-        let word = if outcome.failure.is_some() { "FAILED" } else { "ok" };
-        text.push_str(&format!("{:<18} {word:<6} {:>7.1} s\n", outcome.name, outcome.took.as_secs_f64()));
-        match (outcome.name, &outcome.failure) {
-            ("tests", None) => {}
-            ("tests", Some(_)) => failed += u64::from(tally.failed == 0),
-            (_, None) => passed += 1,
-            (_, Some(_)) => failed += 1,
-        }
-    }
-    for name in &tally.failures {
-        text.push_str(&format!("failed: {name}\n"));
-    }
-    if not_run > 0 {
-        text.push_str(&format!("not run on this machine: {not_run}\n"));
-    }
-    for note in &tally.not_run {
-        text.push_str(&format!("not run: {note}\n"));
-    }
-    text.push_str(&format!("all of it took {:.0} s\n", took.as_secs_f64()));
-    text.push_str(&format!("{passed} passed, {failed} failed"));
-    Summary { text, failed }
-}
-
-/// Downloads mostly wait for the network, so they run beside the build.
-fn build_and_download() -> Result<(), Failure> {
-    std::thread::scope(|scope| {
-        let downloads = scope.spawn(ready::download);
-        let built = build_all();
-        let downloaded = downloads.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        built.and(downloaded)
-    })
-}
-
-/// Builds the binary and every test program. `--tests` is what makes cargo count the features that tests add.
-pub(crate) fn build_all() -> Result<(), Failure> {
-    let mut command = stage::cargo(&["build", "--release", "--locked", "--workspace", "--bins", "--tests"]);
-    if std::env::var_os(COMPILER_WRAPPER).is_none() {
-        command.env(COMPILER_WRAPPER, crate::repository().join("xtask/compile-test-program.sh"));
-    }
-    stage::run(&mut command)
-}
-
-fn tests(tally: &mut Tally) -> Result<(), Failure> {
-    let binary = stage::target_folder().join("release/outrigger");
-    let not_run = NotRun::begin()?;
-    let mut command = stage::cargo(&["test", "--release", "--locked", "--workspace", "--no-fail-fast"]);
-    command.env("OUTRIGGER_BIN", binary);
-    if std::env::var_os(RANDOM_SEED).is_none() {
-        command.env(RANDOM_SEED, "1");
-    }
-    if std::env::var_os(TEST_THREADS).is_none() {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        command.env(TEST_THREADS, (cores + 1).to_string());
-    }
-    let ran = stage::run_reading(not_run.tell(&mut command), &mut |line| {
-        println!("{line}");
-        tally.read(line);
-    });
-    tally.not_run = not_run.noted()?;
-    ran
-}
-
-/// Lints of code and tests. Uses the release profile too, where build scripts and macros are already built.
-fn lints() -> Result<(), Failure> {
-    stage::run(&mut stage::cargo(&[
-        "clippy",
-        "--release",
-        "--locked",
-        "--workspace",
-        "--all-targets",
-        "--quiet",
-        "--",
-        "--deny",
-        "warnings",
-    ]))
-}
-
-/// Builds what `cargo run --release` builds, and refuses when an outside crate had to be compiled for it.
-///
-/// Cargo keeps artefacts of several sets of features side by side, so on a machine that has built both, nothing is
-/// compiled again. The features are therefore compared first: that finds the difference wherever it runs.
-fn one_artefact_set() -> Result<(), Failure> {
-    let tests = resolved_packages(&["--workspace", "--edges", "normal,build,dev"])?;
-    let user = resolved_packages(&["--edges", "normal,build"])?;
-    let mut compiled: Vec<String> = user.difference(&tests).map(|line| format!("{line} (features)")).collect();
-    let mut command = stage::cargo(&["build", "--release", "--locked", "--message-format=json"]);
-    stage::run_reading(&mut command, &mut |line| {
-        compiled.extend(compiled_outside_crate(line).map(str::to_string));
-    })?;
-    for package in &compiled {
-        println!("compiled again: {package}");
-    }
-    if compiled.is_empty() {
+    if arguments.iter().any(|word| word == "--help" || word == "-h") {
+        print!("{USAGE}");
         return Ok(());
     }
-    let count = compiled.len();
-    let hint = "name the features that tests add in the root manifest";
-    Err(Failure::Refused(format!("{count} outside crates are compiled again for `cargo run --release`; {hint}")))
+    let request = Request::parse(arguments)?;
+    let mut chosen = request.chosen()?;
+    if request.is_list {
+        list(&chosen);
+        return Ok(());
+    }
+    let mut report = Report::default();
+    for suite in &chosen {
+        let Some(missing) = ready::missing(suite.needs) else { continue };
+        if request.named.contains(&suite.name) {
+            return Err(Failure::Refused(format!("not run: the suite `{}` needs {missing}", suite.name)));
+        }
+        report.unavailable.push((suite.name, missing));
+    }
+    let mut runner = Runner::new();
+    chosen.retain(|suite| report.unavailable.iter().all(|(name, _)| *name != suite.name));
+    let installed: Vec<_> = chosen.iter().map(|suite| ready::install(suite.needs)).collect();
+    for (suite, installed) in chosen.into_iter().zip(installed) {
+        println!("\n== {}: {}", suite.name, suite.summary);
+        let begun = Instant::now();
+        let is_ok = run_suite(suite, installed, &request.filter, &mut runner);
+        report.outcomes.push(Outcome { name: suite.name, took: begun.elapsed(), is_ok });
+    }
+    let is_ok = report.outcomes.iter().all(|outcome| outcome.is_ok);
+    println!("\n{}", report.text(&runner.tally));
+    if is_ok { Ok(()) } else { Err(Failure::Reported) }
 }
 
-/// The outside packages that cargo would build, each with its version and features.
-fn resolved_packages(arguments: &[&str]) -> Result<BTreeSet<String>, Failure> {
-    let mut words = vec!["tree", "--locked", "--prefix", "none", "--no-dedupe", "--format", "{p} {f}"];
-    words.extend(arguments);
-    let mut packages = BTreeSet::new();
-    stage::run_reading(&mut stage::cargo(&words), &mut |line| packages.extend(outside_package(line)))?;
-    Ok(packages)
+/// A check counts as one test, and so does a failure that no test accounts for, such as that of a build.
+fn run_suite(suite: &Suite, installed: Result<(), Failure>, filter: &[String], runner: &mut Runner) -> bool {
+    let failed_before = runner.tally.failed;
+    if let Err(failure) = installed {
+        runner.tally.fail(format!("{}: installation: {failure}", suite.name));
+        return false;
+    }
+    for step in suite.steps {
+        let failed_before = runner.tally.failed;
+        let (name, result) = match step {
+            Step::Check(..) if !filter.is_empty() => continue,
+            Step::Check(name, check) => (*name, check().inspect(|()| runner.tally.passed += 1)),
+            Step::Tests(selection, _) if !filter.is_empty() => ("tests", runner.run(*selection, filter)),
+            Step::Tests(selection, tests) => ("tests", runner.run(*selection, &tests.filter(suite))),
+        };
+        if let Err(failure) = result
+            && runner.tally.failed == failed_before
+        {
+            runner.tally.fail(format!("{}: {name}: {failure}", suite.name));
+        }
+    }
+    runner.tally.failed == failed_before
+}
+
+fn list(chosen: &[&Suite]) {
+    for suite in chosen {
+        println!("{:<11} {}", suite.name, suite.summary);
+        if let Some(missing) = ready::missing(suite.needs) {
+            println!("{:<11} cannot run here: it needs {missing}", "");
+        }
+    }
+}
+
+impl Request {
+    fn parse(arguments: &[String]) -> Result<Request, Failure> {
+        let mut request = Request::default();
+        let mut words = arguments.iter();
+        while let Some(word) = words.next() {
+            match word.as_str() {
+                "--all" => request.is_all = true,
+                "--list" => request.is_list = true,
+                "--changed" => {
+                    let commit = words.next().ok_or_else(|| Failure::Usage("--changed needs a commit".to_string()))?;
+                    request.changed_since = Some(commit.clone());
+                }
+                "--" => request.filter.extend(words.by_ref().cloned()),
+                option if option.starts_with('-') => {
+                    return Err(Failure::Usage(format!("unknown option `{option}`\n\n{USAGE}")));
+                }
+                name => request.named.push(suites::named(name)?.name),
+            }
+        }
+        Ok(request)
+    }
+
+    /// The suites to run, in the order of the table.
+    fn chosen(&self) -> Result<Vec<&'static Suite>, Failure> {
+        let has_choice = !self.named.is_empty() || self.changed_since.is_some();
+        let changed = self.changed_since.as_deref().map(changed_files).transpose()?.unwrap_or_default();
+        let is_chosen = |suite: &&Suite| {
+            self.is_all
+                || self.named.contains(&suite.name)
+                || changed.iter().any(|(path, text)| suite.is_affected_by(path, text))
+                || (!has_choice && (self.is_list || suite.name == suites::DEFAULT))
+        };
+        Ok(SUITES.iter().filter(is_chosen).collect())
+    }
+}
+
+/// The path and the current text of each file that differs from a commit.
+fn changed_files(commit: &str) -> Result<Vec<(String, String)>, Failure> {
+    let mut files = Vec::new();
+    stage::run_reading(
+        &mut stage::program("git", &["diff", "--name-only", "--no-renames", commit, "--"]),
+        &mut |path| {
+            let text = std::fs::read_to_string(crate::repository().join(path)).unwrap_or_default();
+            files.push((path.to_string(), text));
+        },
+    )?;
+    Ok(files)
+}
+
+impl Report {
+    fn text(&self, tally: &Tally) -> String {
+        let mut lines = Vec::new();
+        let mut times: Vec<_> = tally.times.iter().collect();
+        times.sort_by(|a, b| b.0.total_cmp(&a.0));
+        if times.len() > SLOWEST_SHOWN {
+            lines.push("slowest tests:".to_string());
+            lines.extend(times.iter().take(SLOWEST_SHOWN).map(|(seconds, name)| format!("{seconds:>8.1} s  {name}")));
+            lines.push(String::new());
+        }
+        for Outcome { name, took, is_ok } in &self.outcomes {
+            let word = if *is_ok { "ok" } else { "FAILED" };
+            lines.push(format!("{name:<11} {word:<6} {:>5.0} s", took.as_secs_f64()));
+        }
+        lines.extend(tally.failures.iter().map(|name| format!("failed: {name}")));
+        for (name, missing) in &self.unavailable {
+            lines.push(format!("not run: `cargo xtask test {name}` needs {missing}"));
+        }
+        let is_left_out = |name: &&str| {
+            self.outcomes.iter().all(|outcome| outcome.name != *name)
+                && self.unavailable.iter().all(|(other, _)| other != name)
+        };
+        let left_out: Vec<&str> = SUITES.iter().map(|suite| suite.name).filter(is_left_out).collect();
+        if !left_out.is_empty() {
+            lines.push(format!("not run: {}", left_out.join(", ")));
+            lines.push(
+                "         run one with `cargo xtask test NAME`, or all with `cargo xtask test --all`".to_string(),
+            );
+        }
+        lines.push(format!("{} passed, {} failed", tally.passed, tally.failed));
+        lines.join("\n")
+    }
 }
 
 #[cfg(test)]

@@ -3,8 +3,6 @@
 //! An address counts as loopback by what it resolves to, never by its name. Everything else needs a token
 //! file or client certificates; there is no switch that turns this off.
 
-mod owner;
-
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -16,8 +14,6 @@ use crate::config::ListenAddress;
 use crate::limits::ACCEPT_BACKLOG;
 use crate::server::Listener;
 use crate::tls::Tls;
-
-pub(crate) use owner::describe as owner_of_process;
 
 /// A listener as it is configured.
 #[derive(Debug, Clone)]
@@ -154,7 +150,8 @@ fn explain(key: &str, address: SocketAddr, source: io::Error) -> BindError {
     let key = key.to_owned();
     match source.kind() {
         io::ErrorKind::AddrInUse => {
-            let owner = owner::of_port(address.port()).map(|owner| format!(" by {owner}")).unwrap_or_default();
+            let owner = crate::platform::port_owner(address.port()).map(crate::machine::describe_process);
+            let owner = owner.map(|owner| format!(" by {owner}")).unwrap_or_default();
             BindError::Taken { key, address, owner }
         }
         io::ErrorKind::PermissionDenied => BindError::NotAllowed { key, address },

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use basics::ErrorClass;
 use rustix::fs::{FlockOperation, flock};
 
-use crate::bind::owner_of_process;
+use crate::machine::describe_process;
 
 const FILE_NAME: &str = "lock";
 /// A process id and a newline; anything longer was not written by us.
@@ -106,7 +106,7 @@ fn read_owner(file: &mut File) -> String {
     let mut text = String::new();
     let read = file.take(OWNER_BYTES_MAX).read_to_string(&mut text);
     match (read, text.trim().parse::<u32>()) {
-        (Ok(_), Ok(pid)) => owner_of_process(pid),
+        (Ok(_), Ok(pid)) => describe_process(pid),
         (Ok(_) | Err(_), _) => "another process".to_owned(),
     }
 }

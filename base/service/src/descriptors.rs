@@ -7,6 +7,9 @@ use crate::limits::{
     CACHE_CLIENTS_MAX, CONNECTIONS_PER_PORT_MAX, HTTP_PORTS, LEAVING_CONNECTIONS_MAX, OWN_FILES_MAX, PAGE_SHARES,
 };
 
+/// macOS has no hard limit of open files, but by default allows a process no more than this (`OPEN_MAX`).
+const PORTABLE_OPEN_FILES_MAX: u64 = 10_240;
+
 /// How many connections of each kind there may be at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectionPlan {
@@ -37,13 +40,12 @@ impl ConnectionPlan {
 ///
 /// Shells and systemd set 1,024 for the sake of old programs that use select(2), and let others ask for more.
 pub fn raise_open_files_limit() -> u64 {
-    use rustix::process::{Resource, getrlimit, setrlimit};
-    let mut limit = getrlimit(Resource::Nofile);
-    let given = limit.current;
-    limit.current = limit.maximum;
-    let raised = basics::carry_on(setrlimit(Resource::Nofile, limit), "the lower limit is planned with");
-    let current = if raised.is_some() { limit.maximum } else { given };
-    current.unwrap_or(u64::MAX)
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    let given = getrlimit(Resource::Nofile);
+    let raise = |current| setrlimit(Resource::Nofile, Rlimit { current, ..given });
+    let raised = raise(given.maximum).or_else(|_| raise(given.current.map(|now| now.max(PORTABLE_OPEN_FILES_MAX))));
+    basics::carry_on(raised, "the lower limit is planned with");
+    getrlimit(Resource::Nofile).current.unwrap_or(PORTABLE_OPEN_FILES_MAX)
 }
 
 #[cfg(test)]

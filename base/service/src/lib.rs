@@ -1,6 +1,6 @@
 //! The process kit: what every service needs to be a well-behaved process.
 //!
-//! It reads the configuration ([`config`]), inspects the machine ([`clock`], [`machine`]), binds the ports ([`bind`]),
+//! It reads the configuration ([`config`]), inspects the machine ([`clock`], [`machine`], [`platform`]), binds the ports ([`bind`]),
 //! serves HTTP and gRPC on them ([`server`], protected by [`access_control`], [`guard`] and [`auth`]), starts and stops
 //! tasks ([`tasks`]), and reports on itself ([`telemetry`], [`metrics`], [`health`]). An HTTP API declares its routes
 //! and its document with [`openapi`].
@@ -35,6 +35,7 @@ mod loop_watch;
 pub mod machine;
 pub mod metrics;
 pub mod openapi;
+pub mod platform;
 mod priority;
 pub mod refusal;
 mod reload;
@@ -69,4 +70,4 @@ pub use server::{
     Body, BodyError, BodyLimits, BoxError, CollectError, ConnectionInfo, Listener, ResponseBody, Server,
     ServerSettings, collect, paid, serve,
 };
-pub use tasks::{Shutdown, Tasks, ThreadKind};
+pub use tasks::{BoxFuture, Shutdown, Tasks, ThreadKind};

@@ -36,7 +36,7 @@ impl ListenerGroup {
         access_control: Arc<AccessControl>,
         app: A,
     ) where
-        A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + 'static,
+        A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + Sync + 'static,
         A::Future: Future + Send + 'static,
         B: http_body::Body<Data = Bytes> + Send + 'static,
         B::Error: Into<BoxError>,

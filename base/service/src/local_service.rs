@@ -1,9 +1,8 @@
 //! How one service calls another in the same process: with a request, but without a socket.
 
 use crate::server::{Body, ResponseBody};
+use crate::tasks::BoxFuture;
 use http::{Request, Response};
-use std::future::Future;
-use std::pin::Pin;
 use std::sync::Arc;
 
 /// Answers requests from another service of this process. That service has authenticated the caller, and the
@@ -11,4 +10,4 @@ use std::sync::Arc;
 pub type LocalService = Arc<dyn Fn(Request<Body>) -> LocalAnswer + Send + Sync>;
 
 /// A pending answer.
-pub type LocalAnswer = Pin<Box<dyn Future<Output = Response<ResponseBody>> + Send>>;
+pub type LocalAnswer = BoxFuture<'static, Response<ResponseBody>>;

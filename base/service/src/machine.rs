@@ -1,58 +1,39 @@
-//! Finds out how much memory this process may use.
+//! Facts about the machine: its memory, its name, and the names of its processes.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use basics::GIB;
+use sysinfo::{MemoryRefreshKind, Pid, Process, ProcessRefreshKind, ProcessesToUpdate, RefreshKind, System};
 
-use basics::{GIB, KIB};
+use crate::escape::escaped;
+use crate::platform;
 
 /// Bytes of memory this process may use: the RAM, or the limit of its control group when that is lower.
 ///
 /// Falls back to 1 GiB where neither can be read: small enough for any machine that runs this.
 pub fn memory_bytes() -> u64 {
-    read_memory_bytes(Path::new("/"))
+    let system =
+        System::new_with_specifics(RefreshKind::nothing().with_memory(MemoryRefreshKind::nothing().with_ram()));
+    let ram = system.ok().map(|system| system.total_memory()).filter(|bytes| *bytes > 0);
+    ram.into_iter().chain(platform::memory_limit_bytes()).min().unwrap_or(GIB)
 }
 
-/// Like `memory_bytes`, below another root directory.
-fn read_memory_bytes(root: &Path) -> u64 {
-    let ram = fs::read_to_string(root.join("proc/meminfo")).ok().and_then(|text| parse_ram(&text));
-    let group = fs::read_to_string(root.join("proc/self/cgroup")).ok();
-    let limits = group.iter().flat_map(|text| limit_files(root, text)).filter_map(|path| read_limit(&path));
-    ram.into_iter().chain(limits).min().unwrap_or(GIB)
+/// The name of the machine, or of the container.
+pub fn host_name() -> Option<String> {
+    System::host_name().ok()
 }
 
-fn parse_ram(meminfo: &str) -> Option<u64> {
-    let line = meminfo.lines().find_map(|line| line.strip_prefix("MemTotal:"))?;
-    let kib: u64 = line.trim().strip_suffix("kB")?.trim().parse().ok()?;
-    kib.checked_mul(KIB)
-}
-
-/// The files that may hold a limit: of the process's group and of every group above it, in both versions.
-fn limit_files(root: &Path, groups: &str) -> Vec<PathBuf> {
-    let mut files = Vec::new();
-    for line in groups.lines() {
-        let mut columns = line.splitn(3, ':');
-        let (Some(number), Some(controllers), Some(path)) = (columns.next(), columns.next(), columns.next()) else {
-            continue;
-        };
-        let (mount, file) = if number == "0" && controllers.is_empty() {
-            ("sys/fs/cgroup", "memory.max")
-        } else if controllers.split(',').any(|controller| controller == "memory") {
-            ("sys/fs/cgroup/memory", "memory.limit_in_bytes")
-        } else {
-            continue;
-        };
-        // In a container the path is that of the host, and only the top of the mount exists.
-        for group in Path::new(path.trim_start_matches('/')).ancestors() {
-            files.push(root.join(mount).join(group).join(file));
-        }
+/// Formats a process as `process 17 (name)`, or without the name when that cannot be read.
+pub(crate) fn describe_process(id: u32) -> String {
+    match System::new().ok().as_mut().and_then(|system| read_process(system, id)) {
+        Some(process) => format!("process {id} ({})", escaped(&process.name().to_string_lossy())),
+        None => format!("process {id}"),
     }
-    files
 }
 
-fn read_limit(path: &Path) -> Option<u64> {
-    let limit: u64 = fs::read_to_string(path).ok()?.trim().parse().ok()?;
-    // Version 1 writes "no limit" as a number near 2^63.
-    (limit > 0 && limit < 1 << 60).then_some(limit)
+/// Reads the name and the memory of one process.
+pub(crate) fn read_process(system: &mut System, id: u32) -> Option<&Process> {
+    let (pid, memory) = (Pid::from_u32(id), ProcessRefreshKind::nothing().without_tasks().with_memory());
+    system.refresh_processes_specifics(ProcessesToUpdate::Some(&[pid]), false, memory);
+    system.process(pid)
 }
 
 #[cfg(test)]

@@ -26,10 +26,7 @@ pub fn stand_back() {
     if STANDS_BACK.replace(true) {
         return;
     }
-    #[cfg(target_os = "linux")]
-    if let Err(error) = rustix::process::setpriority_process(None, NICE) {
-        tracing::debug!(%error, "this thread keeps its priority");
-    }
+    crate::platform::lower_thread_priority(NICE);
 }
 
 /// Threads for low-priority work. One is started when none is free, and ends after being idle for a while.

@@ -20,7 +20,7 @@ mod watch;
 mod websocket;
 
 use std::convert::Infallible;
-use std::future::Future;
+use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -39,12 +39,13 @@ pub use settings::ServerSettings;
 pub use websocket::accept_websocket;
 
 use crate::access_control::AccessControl;
-use crate::connections::{ConnectionSlot, Connections};
+use crate::connections::Connections;
 use crate::descriptors::ConnectionPlan;
 use crate::limits::{CONNECTION_SHARE_OF_BUDGET, PROCESS_DRAIN};
+use crate::local_service::LocalService;
 use crate::metrics::Registry;
 use crate::request_metrics;
-use crate::tasks::Shutdown;
+use crate::tasks::{BoxFuture, Shutdown};
 use accept::Arrival;
 use connection::Connection;
 
@@ -138,22 +139,51 @@ impl Server {
 
 /// Serves one listener until `shutdown` is requested and its connections are closed.
 ///
-/// `app` is cloned for every connection. It sees requests that `access_control` has admitted, with a
+/// `app` is cloned for every request. It sees requests that `access_control` has admitted, with a
 /// [`Caller`](crate::Caller) and a [`ConnectionInfo`] in their extensions, and a [`Body`] that ends with
 /// [`BodyError::TooSlow`] when its sender is too slow. A panic in `app` fails only that request.
-pub async fn serve<A, B>(
+pub fn serve<A, B>(
     listener: Listener,
     server: Arc<Server>,
     access_control: Arc<AccessControl>,
     app: A,
     shutdown: Shutdown,
-) where
-    A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + 'static,
+) -> BoxFuture<'static, ()>
+where
+    A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + Sync + 'static,
     A::Future: Future + Send + 'static,
     B: http_body::Body<Data = Bytes> + Send + 'static,
     B::Error: Into<BoxError>,
 {
-    let mut listener = listener;
+    // Behind a pointer, all listeners share one copy of hyper's HTTP/1 and HTTP/2 servers, which are slow to compile.
+    let app: LocalService = Arc::new(move |request| {
+        let mut app = app.clone();
+        Box::pin(async move {
+            let Ok(()) = poll_fn(|cx| app.poll_ready(cx)).await;
+            let Ok(response) = app.call(request).await;
+            response.map(answer::boxed)
+        })
+    });
+    serve_boxed(listener, server, access_control, app, shutdown)
+}
+
+fn serve_boxed(
+    listener: Listener,
+    server: Arc<Server>,
+    access_control: Arc<AccessControl>,
+    app: LocalService,
+    shutdown: Shutdown,
+) -> BoxFuture<'static, ()> {
+    Box::pin(accept_all(listener, server, access_control, app, shutdown))
+}
+
+async fn accept_all(
+    mut listener: Listener,
+    server: Arc<Server>,
+    access_control: Arc<AccessControl>,
+    app: LocalService,
+    shutdown: Shutdown,
+) {
     let mut open = JoinSet::new();
     loop {
         let arrival = tokio::select! {
@@ -177,23 +207,12 @@ pub async fn serve<A, B>(
             app: app.clone(),
             shutdown: shutdown.clone(),
         };
-        open.spawn(run(connection, stream, slot));
+        open.spawn(async move { connection.run(stream, &slot).await });
     }
     drop(listener);
     let deadline = Instant::now() + server.settings.drain + crate::limits::CLOSE_GRACE;
     while let Ok(Some(_ended)) = tokio::time::timeout_at(deadline, open.join_next()).await {}
     open.shutdown().await;
-}
-
-async fn run<A, B>(connection: Connection<A>, stream: tokio::net::TcpStream, slot: ConnectionSlot)
-where
-    A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + 'static,
-    A::Future: Future + Send + 'static,
-    B: http_body::Body<Data = Bytes> + Send + 'static,
-    B::Error: Into<BoxError>,
-{
-    connection.run(stream, &slot).await;
-    drop(slot);
 }
 
 #[cfg(test)]

@@ -20,6 +20,12 @@ use tokio::time::Instant;
 
 use crate::exit_code::ExitCode;
 
+/// A future behind a pointer.
+///
+/// An `async fn` is compiled again in every crate that awaits it, and with that crate's optimisation. A plain function that
+/// returns this type is compiled once, in its own crate.
+pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+
 /// The shutdown signal. Clones share it; a request cannot be withdrawn.
 #[derive(Debug, Clone)]
 pub struct Shutdown {
@@ -104,8 +110,13 @@ impl Tasks {
     }
 
     /// Starts a task on the runtime of the caller.
-    #[expect(clippy::disallowed_methods, reason = "this is the place where tasks start")]
     pub fn spawn(&self, name: &'static str, work: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_boxed(name, Box::pin(work));
+    }
+
+    /// Not generic, so that tokio's task machinery is compiled once.
+    #[expect(clippy::disallowed_methods, reason = "this is the place where tasks start")]
+    fn spawn_boxed(&self, name: &'static str, work: BoxFuture<'static, ()>) {
         self.keep(Running { name, handle: Handle::Task(tokio::spawn(work)) });
     }
 
@@ -202,7 +213,7 @@ pub struct Stage {
     /// How long it may take.
     pub within: Duration,
     /// Stops it and waits for the end.
-    pub stop: Pin<Box<dyn Future<Output = ()> + Send>>,
+    pub stop: BoxFuture<'static, ()>,
 }
 
 /// Stops the stages one after another, in the order data flows; returns those that missed their deadline.

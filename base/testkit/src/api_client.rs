@@ -2,8 +2,8 @@
 //!
 //! Start at [`search_all`] and [`ledger_at_rest`].
 
+use crate::DEADLINE;
 use crate::http_client::{HttpConnection, percent_encoded};
-use crate::outrigger_process::NETWORK_DEADLINE;
 use serde_json::Value;
 use std::io;
 use std::net::SocketAddr;
@@ -28,7 +28,7 @@ pub struct Found {
 ///
 /// Fails when an answer is not 200, or when a page brings nothing new.
 pub fn search_all(web: SocketAddr, query: &str) -> io::Result<Found> {
-    let mut connection = HttpConnection::connect(web, NETWORK_DEADLINE)?;
+    let mut connection = HttpConnection::connect(web, DEADLINE)?;
     let mut found = Found { records: Vec::new(), cut_short: None };
     let mut cursor: Option<String> = None;
     loop {
@@ -92,7 +92,7 @@ impl LedgerAccount {
 pub fn ledger(web: SocketAddr, token: Option<&str>) -> io::Result<Vec<LedgerAccount>> {
     let bearer = token.map(|token| format!("Bearer {token}"));
     let headers: Vec<(&str, &str)> = bearer.iter().map(|bearer| ("authorization", bearer.as_str())).collect();
-    let mut connection = HttpConnection::connect(web, NETWORK_DEADLINE)?;
+    let mut connection = HttpConnection::connect(web, DEADLINE)?;
     let answer = connection.request("GET", "/api/v1/ingest", &headers, &[])?;
     if answer.status != 200 {
         return Err(io::Error::other(format!("the ledger answered {}: {}", answer.status, answer.text())));

@@ -15,6 +15,9 @@ pub mod store_faults;
 
 pub mod faulty_disk;
 
+mod ports;
+mod waiting;
+
 pub mod outrigger_process;
 pub mod rabbitmq;
 pub mod s3;
@@ -25,3 +28,6 @@ mod state_file_proofs;
 pub mod api_client;
 pub mod http_client;
 pub mod log_load;
+
+pub use ports::reserve_address;
+pub use waiting::{DEADLINE, Polled, eventually, eventually_async};

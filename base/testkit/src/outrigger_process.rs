@@ -2,28 +2,28 @@
 //!
 //! Always true:
 //! - a process started here is ended here, by its id: when the value is dropped, at the latest;
-//! - it listens on loopback only, on ports that were free a moment before;
-//! - what it prints goes to a file beside its configuration, so that a failing test can show it.
+//! - it listens on loopback only, on ports that the kernel chooses and the start text reports;
+//! - what it prints goes to a file beside its configuration, and a failing test shows it.
 //!
-//! The binary is the one that the plan names, else that of `OUTRIGGER_BIN`, else `target/release/outrigger`.
+//! The binary is the one that the plan names, else [`binary_path`].
 //!
 //! Start at [`OutriggerProcess::start`].
 
+use crate::DEADLINE;
 use crate::http_client::{self, HttpConnection};
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::{self, File};
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::sync::atomic::{AtomicU16, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// One read, write or connection attempt of a test against the product.
-pub const NETWORK_DEADLINE: Duration = Duration::from_secs(30);
-/// Pause between two looks at something that is waited for.
-const LOOK_INTERVAL: Duration = Duration::from_millis(2);
+/// Pause between two polls. Unlike those of [`eventually`](crate::eventually) it does not grow, because benchmarks time a start with it.
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
+/// The address of a service that does not run. Connecting to it fails at once.
+const NOT_LISTENING: SocketAddr = SocketAddr::V4(SocketAddrV4::new(Ipv4Addr::LOCALHOST, 0));
 
 /// How a process is to be started.
 #[derive(Debug, Clone)]
@@ -36,7 +36,7 @@ pub struct ProcessPlan {
     pub collector_yaml: String,
     /// More configuration beside the section `collector`.
     pub more_yaml: String,
-    /// Where OTLP over HTTP is to be taken; `None` is a port that is free.
+    /// Where OTLP over HTTP is to be taken; `None` is any free port.
     pub otlp_http: Option<SocketAddr>,
     /// A program and its arguments to run the binary under, for example a tracer.
     pub wrapper: Vec<String>,
@@ -81,7 +81,10 @@ impl ProcessPlan {
 #[derive(Debug, thiserror::Error)]
 pub enum ProcessError {
     /// There is no binary.
-    #[error("no binary at {}; build it with `cargo build --release`, or name another one with OUTRIGGER_BIN", path.display())]
+    #[error(
+        "no binary at {}; build it in the same profile with `cargo build -p outrigger`, or name another one with OUTRIGGER_BIN",
+        path.display()
+    )]
     NoBinary {
         /// Where it was looked for.
         path: PathBuf,
@@ -122,6 +125,8 @@ pub struct OutriggerProcess {
     child: Child,
     started: Instant,
     log_path: PathBuf,
+    /// How much of the file is from earlier processes of the same plan.
+    earlier_bytes: u64,
     /// Where OTLP over HTTP is taken.
     pub otlp_http: SocketAddr,
     /// Where OTLP over gRPC is taken.
@@ -131,23 +136,24 @@ pub struct OutriggerProcess {
 }
 
 impl OutriggerProcess {
-    /// Starts the binary and returns at once; see [`OutriggerProcess::wait_accepting`].
+    /// Starts the binary and waits until it listens or has ended; see [`OutriggerProcess::wait_accepting`].
+    ///
+    /// A refused start is no error here, so that a test can check it. A service that does not run has port 0.
     pub fn start(plan: &ProcessPlan) -> Result<OutriggerProcess, ProcessError> {
-        let binary = plan.binary.clone().unwrap_or_else(binary_path);
-        if !binary.is_file() {
-            return Err(ProcessError::NoBinary { path: binary });
-        }
-        let otlp_http = plan.otlp_http.map_or_else(free_address, Ok)?;
-        let [otlp_grpc, web] = [free_address()?, free_address()?];
+        OutriggerProcess::start_within(plan, DEADLINE)
+    }
+
+    fn start_within(plan: &ProcessPlan, deadline: Duration) -> Result<OutriggerProcess, ProcessError> {
+        let binary = existing(plan.binary.clone().unwrap_or_else(default_binary))?;
         let config_path = plan.work_dir.join("outrigger.yaml");
-        let config = config_text(plan, otlp_grpc, otlp_http, web);
-        fs::write(&config_path, config).map_err(failed("write the configuration"))?;
+        fs::write(&config_path, config_text(plan)).map_err(failed("write the configuration"))?;
         let log_path = plan.work_dir.join("outrigger.log");
         let log = File::options()
             .create(true)
             .append(true)
             .open(&log_path)
             .map_err(failed("open the file for what it prints"))?;
+        let earlier_bytes = log.metadata().map_err(failed("measure the file for what it prints"))?.len();
         let log_too = log.try_clone().map_err(failed("share the file for what it prints"))?;
         let mut words = plan.wrapper.iter().map(String::as_str).chain([binary.to_str().unwrap_or("outrigger")]);
         let mut command = Command::new(words.next().unwrap_or("outrigger"));
@@ -155,12 +161,20 @@ impl OutriggerProcess {
         command.current_dir(&plan.work_dir).stdin(Stdio::null()).stdout(log).stderr(log_too);
         let started = Instant::now();
         let child = command.spawn().map_err(failed("start the process"))?;
-        Ok(OutriggerProcess { child, started, log_path, otlp_http, otlp_grpc, web })
+        let [otlp_http, otlp_grpc, web] = [NOT_LISTENING; 3];
+        let mut process = OutriggerProcess { child, started, log_path, earlier_bytes, otlp_http, otlp_grpc, web };
+        // The start text is written at once, and this is the only row that a read-only process has too.
+        process.poll("printed its addresses", deadline, |process| {
+            Ok((process.address("page, API") != NOT_LISTENING || !process.is_running()).then_some(()))
+        })?;
+        [process.otlp_http, process.otlp_grpc, process.web] =
+            ["OTLP HTTP", "OTLP gRPC", "page, API"].map(|name| process.address(name));
+        Ok(process)
     }
 
     /// Starts the binary and waits until it takes requests.
     pub fn start_accepting(plan: &ProcessPlan, deadline: Duration) -> Result<OutriggerProcess, ProcessError> {
-        let mut process = OutriggerProcess::start(plan)?;
+        let mut process = OutriggerProcess::start_within(plan, deadline)?;
         process.wait_accepting(deadline)?;
         Ok(process)
     }
@@ -169,7 +183,7 @@ impl OutriggerProcess {
     pub fn wait_accepting(&mut self, deadline: Duration) -> Result<Duration, ProcessError> {
         let address = self.otlp_http;
         self.wait_until("accepted a request", deadline, || {
-            let answer = HttpConnection::connect(address, NETWORK_DEADLINE)?.request(
+            let answer = HttpConnection::connect(address, DEADLINE)?.request(
                 "POST",
                 "/v1/logs",
                 &[("content-type", "application/x-protobuf")],
@@ -183,7 +197,7 @@ impl OutriggerProcess {
     pub fn wait_replayed(&mut self, deadline: Duration) -> Result<Duration, ProcessError> {
         let address = self.web;
         self.wait_until("replayed its log", deadline, || {
-            let answer = http_client::get(address, "/api/v1/logs/search?limit=1", NETWORK_DEADLINE)?;
+            let answer = http_client::get(address, "/api/v1/logs/search?limit=1", DEADLINE)?;
             Ok(answer.status == 200 && answer.json()?.get("cut_short").is_none_or(serde_json::Value::is_null))
         })
     }
@@ -195,19 +209,55 @@ impl OutriggerProcess {
         deadline: Duration,
         mut look: impl FnMut() -> io::Result<bool>,
     ) -> Result<Duration, ProcessError> {
+        self.poll(awaited, deadline, |process| {
+            if look().unwrap_or(false) {
+                return Ok(Some(process.age()));
+            }
+            match process.child.try_wait().map_err(failed("look after the process"))? {
+                Some(status) => Err(ProcessError::Ended { status, awaited, printed: process.printed() }),
+                None => Ok(None),
+            }
+        })
+    }
+
+    /// Like [`eventually`](crate::eventually), but a timeout is an error, as benchmarks need it.
+    fn poll<T>(
+        &mut self,
+        awaited: &'static str,
+        deadline: Duration,
+        mut look: impl FnMut(&mut OutriggerProcess) -> Result<Option<T>, ProcessError>,
+    ) -> Result<T, ProcessError> {
         let begun = Instant::now();
         loop {
-            if look().unwrap_or(false) {
-                return Ok(self.started.elapsed());
-            }
-            if let Some(status) = self.child.try_wait().map_err(failed("look after the process"))? {
-                return Err(ProcessError::Ended { status, awaited, printed: self.printed() });
+            if let Some(value) = look(self)? {
+                return Ok(value);
             }
             if begun.elapsed() > deadline {
                 return Err(ProcessError::TooSlow { awaited, waited: deadline, printed: self.printed() });
             }
-            thread::sleep(LOOK_INTERVAL);
+            thread::sleep(POLL_INTERVAL);
         }
+    }
+
+    /// Where the cache takes the protocol of Redis.
+    pub fn cache_resp(&self) -> SocketAddr {
+        self.address("cache, Redis")
+    }
+
+    /// Where the cache takes HTTP.
+    pub fn cache_http(&self) -> SocketAddr {
+        self.address("cache HTTP")
+    }
+
+    /// Where the queue takes HTTP.
+    pub fn queue_http(&self) -> SocketAddr {
+        self.address("queue HTTP")
+    }
+
+    fn address(&self, name: &str) -> SocketAddr {
+        let all = fs::read(&self.log_path).unwrap_or_default();
+        let own = usize::try_from(self.earlier_bytes).ok().and_then(|start| all.get(start..)).unwrap_or_default();
+        listening_address(&String::from_utf8_lossy(own), name).unwrap_or(NOT_LISTENING)
     }
 
     /// The id of the process; with a wrapper, of the wrapper.
@@ -244,17 +294,7 @@ impl OutriggerProcess {
 
     /// Waits for its end.
     pub fn wait_end(&mut self, deadline: Duration) -> Result<ExitStatus, ProcessError> {
-        let begun = Instant::now();
-        loop {
-            if let Some(status) = self.child.try_wait().map_err(failed("look after the process"))? {
-                return Ok(status);
-            }
-            if begun.elapsed() > deadline {
-                let printed = self.printed();
-                return Err(ProcessError::TooSlow { awaited: "ended", waited: deadline, printed });
-            }
-            thread::sleep(LOOK_INTERVAL);
-        }
+        self.poll("ended", deadline, |process| process.child.try_wait().map_err(failed("look after the process")))
     }
 
     /// Sends a signal.
@@ -270,48 +310,62 @@ impl Drop for OutriggerProcess {
         // Fails only when it has ended already, which is what is wanted.
         basics::carry_on(self.child.kill(), "the process has ended already");
         basics::carry_on(self.child.wait(), "the process has been waited for already");
-    }
-}
-
-/// The binary under test.
-pub fn binary_path() -> PathBuf {
-    match std::env::var_os("OUTRIGGER_BIN") {
-        Some(path) => PathBuf::from(path),
-        None => Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/release/outrigger"),
-    }
-}
-
-/// An unused loopback address, with a port below the kernel's ephemeral range.
-pub fn free_address() -> Result<SocketAddr, ProcessError> {
-    static STEP: AtomicU16 = AtomicU16::new(0);
-    const FIRST: u16 = 20_000;
-    const COUNT: u16 = 12_000;
-    // Test processes that run side by side begin at different places.
-    let begin = u16::try_from(std::process::id().wrapping_mul(97) % u32::from(COUNT)).unwrap_or(0);
-    for _ in 0..COUNT {
-        let step = STEP.fetch_add(1, Ordering::Relaxed) % COUNT;
-        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, FIRST + (begin + step) % COUNT));
-        if TcpListener::bind(address).is_ok() {
-            return Ok(address);
+        if thread::panicking() {
+            eprintln!("{}:\n{}", self.log_path.display(), self.printed());
         }
     }
-    Err(failed("find a free port")(io::ErrorKind::AddrInUse.into()))
 }
 
-/// Services that a test does not use listen on any free port, because several processes run at a time.
+/// The binary under test: that of `OUTRIGGER_BIN`, else the one of the profile that the running program was built in.
+///
+/// # Panics
+/// When it does not exist.
+#[track_caller]
+pub fn binary_path() -> PathBuf {
+    existing(default_binary()).unwrap_or_else(|error| panic!("{error}"))
+}
+
+fn default_binary() -> PathBuf {
+    let beside_this_program = || binary_beside(&std::env::current_exe().unwrap_or_default());
+    std::env::var_os("OUTRIGGER_BIN").map_or_else(beside_this_program, PathBuf::from)
+}
+
+/// Cargo puts binaries into the folder of their profile, and test programs into `deps` below it.
+fn binary_beside(program: &Path) -> PathBuf {
+    let profile = program.ancestors().skip(1).find(|folder| !folder.ends_with("deps"));
+    profile.unwrap_or(program).join("outrigger")
+}
+
+fn existing(path: PathBuf) -> Result<PathBuf, ProcessError> {
+    if path.is_file() { Ok(path) } else { Err(ProcessError::NoBinary { path }) }
+}
+
+/// The address in the row `name` of the start text, such as `OTLP HTTP` or `cache, Redis`; of the last start, if there are several.
+pub fn listening_address(printed: &str, name: &str) -> Option<SocketAddr> {
+    printed.lines().rev().find_map(|line| {
+        let (scheme, rest) = line.strip_prefix("  ")?.strip_prefix(name)?.trim_start().split_once("://")?;
+        // The key follows the address, so a row that is only half written is not taken for a shorter port.
+        let (address, _key) = rest.split_once(' ')?;
+        address.parse().ok().filter(|_| !scheme.contains(' '))
+    })
+}
+
+/// The cache and the queue listen on any free port too, unless the plan configures one of them.
 const ON_ANY_PORT: &str = "cache: { resp: { listen: \"127.0.0.1:0\" }, http: { listen: \"127.0.0.1:0\" } }\n\
                            queue: { http: { listen: \"127.0.0.1:0\" } }\n";
 
-fn config_text(plan: &ProcessPlan, otlp_grpc: SocketAddr, otlp_http: SocketAddr, web: SocketAddr) -> String {
+fn config_text(plan: &ProcessPlan) -> String {
+    let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     format!(
         "data_dir: {data}\n\
          {others}\
          {beside}\
          collector:\n\
-         \x20 otlp: {{ grpc: {{ listen: \"{otlp_grpc}\" }}, http: {{ listen: \"{otlp_http}\" }} }}\n\
-         \x20 http: {{ listen: \"{web}\" }}\n\
+         \x20 otlp: {{ grpc: {{ listen: \"{any_port}\" }}, http: {{ listen: \"{otlp_http}\" }} }}\n\
+         \x20 http: {{ listen: \"{any_port}\" }}\n\
          {more}",
         data = plan.data_dir.display(),
+        otlp_http = plan.otlp_http.unwrap_or(any_port),
         others = if plan.more_yaml.contains("cache:") || plan.more_yaml.contains("queue:") { "" } else { ON_ANY_PORT },
         beside = plan.more_yaml,
         more = plan.collector_yaml,
@@ -321,3 +375,6 @@ fn config_text(plan: &ProcessPlan, otlp_grpc: SocketAddr, otlp_http: SocketAddr,
 fn failed(action: &'static str) -> impl FnOnce(io::Error) -> ProcessError {
     move |source| ProcessError::Io { action, source }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,11 +1,11 @@
 //! A real RabbitMQ for a test or a measurement: its own directory, its own ports on loopback, and an end.
 //!
-//! Version 4 where `tests/real-input/queue/prepare.sh` could install it, else the one of Debian. One broker runs at a time in a test
-//! program: several that start together keep each other from answering in time.
+//! Version 4 where `tests/real-input/queue/prepare.sh` could install it, else the one of Debian. Tests that start a broker must run
+//! one at a time: several that start together keep each other from answering in time.
 //!
 //! Start at [`RabbitMq::start`].
 
-use crate::outrigger_process::free_address;
+use crate::reserve_address;
 use rustix::process::{Pid, Signal, kill_process_group};
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
@@ -13,12 +13,12 @@ use std::net::{Ipv4Addr, TcpStream};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-/// Debian's start scripts without their change of user.
-const OF_DEBIAN: &str = "/usr/lib/rabbitmq/bin";
+/// Debian's start scripts without their change of user, below the root of the system or of the unpacked packages.
+const OF_DEBIAN: &str = "usr/lib/rabbitmq/bin";
+const ERLANG_OF_DEBIAN: &str = "usr/lib/erlang/bin";
 const NODE: &str = "outrigger-test@localhost";
 /// Longest wait until it takes connections.
 const START_DEADLINE: Duration = Duration::from_secs(160);
@@ -29,8 +29,6 @@ const ANSWER_DEADLINE: Duration = Duration::from_secs(5);
 /// What a client of AMQP 0-9-1 begins with. A broker that is there answers with a method.
 const GREETING: &[u8] = b"AMQP\0\0\x09\x01";
 const METHOD: u8 = 1;
-
-static ONE_BROKER: Mutex<()> = Mutex::new(());
 
 /// A running RabbitMQ with an empty directory; started again it has what it had. Ended when it is dropped.
 #[derive(Debug)]
@@ -44,13 +42,16 @@ pub struct RabbitMq {
     scripts: PathBuf,
     erlang: Option<PathBuf>,
     running: Option<Child>,
-    _alone: MutexGuard<'static, ()>,
 }
 
 /// Where `prepare.sh` installs what the tests of the queue need.
 pub fn prepared() -> PathBuf {
+    real_input_dir().join("queue")
+}
+
+fn real_input_dir() -> PathBuf {
     let given = std::env::var_os("OUTRIGGER_REAL_INPUT").map(PathBuf::from);
-    given.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/real-input")).join("queue")
+    given.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/real-input"))
 }
 
 impl RabbitMq {
@@ -66,17 +67,18 @@ impl RabbitMq {
         }
     }
 
-    /// Starts Debian's version.
+    /// Starts Debian's version: the one unpacked in `target/real-input/debian`, else the system's.
     ///
     /// # Errors
     /// As [`RabbitMq::start`].
     pub fn start_of_debian(dir: &Path) -> io::Result<RabbitMq> {
-        RabbitMq::start_of(dir, OF_DEBIAN.into(), None)
+        let unpacked = |path| Some(real_input_dir().join("debian").join(path)).filter(|path| path.is_dir());
+        let scripts = unpacked(OF_DEBIAN).unwrap_or_else(|| Path::new("/").join(OF_DEBIAN));
+        RabbitMq::start_of(dir, scripts, unpacked(ERLANG_OF_DEBIAN))
     }
 
     fn start_of(dir: &Path, scripts: PathBuf, erlang: Option<PathBuf>) -> io::Result<RabbitMq> {
-        let alone = ONE_BROKER.lock().unwrap_or_else(PoisonError::into_inner);
-        let port = || free_address().map(|address| address.port()).map_err(io::Error::other);
+        let port = || reserve_address().map(|address| address.port());
         let mut broker = RabbitMq {
             dir: dir.to_owned(),
             port: port()?,
@@ -85,7 +87,6 @@ impl RabbitMq {
             scripts,
             erlang,
             running: None,
-            _alone: alone,
         };
         broker.run()?;
         Ok(broker)
@@ -127,7 +128,7 @@ impl RabbitMq {
     pub fn run(&mut self) -> io::Result<()> {
         let server = self.scripts.join("rabbitmq-server");
         if !server.is_file() {
-            let missing = format!("no RabbitMQ at {}; run `cargo xtask ready`", server.display());
+            let missing = format!("no RabbitMQ at {}; run `cargo xtask test rabbitmq`", server.display());
             return Err(io::Error::new(io::ErrorKind::NotFound, missing));
         }
         fs::write(self.dir.join("plugins"), "[].")?;

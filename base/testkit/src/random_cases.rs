@@ -1,4 +1,4 @@
-//! How many random cases a property test tries: few in the test command, many in a soak.
+//! How many random cases a property test tries: few in the default tests, all in the suite `proofs`, many in a soak.
 //!
 //! The test command draws the same cases in each run (`PROPTEST_RNG_SEED`), so that what passed once does not fail for
 //! another change; the soak draws others each time, and more of them ([`ROUNDS`]). `PROPTEST_CASES` would give every
@@ -9,6 +9,21 @@ use std::env;
 
 /// How many times as many cases as in the test command.
 const ROUNDS: &str = "OUTRIGGER_PROPERTY_ROUNDS";
+
+/// The default tests, which are not optimised, try this fraction of the cases of a costly property.
+const UNOPTIMISED_DIVISOR: u32 = 32;
+
+/// Scales the number of cases of a costly test: `count` in an optimised build, and a fraction of it in the default tests.
+///
+/// The suite `proofs` must list the test's crate, so that all cases are tried somewhere.
+pub fn scaled(count: u32) -> u32 {
+    if cfg!(debug_assertions) { count.div_ceil(UNOPTIMISED_DIVISOR) } else { count }
+}
+
+/// Like [`cases`], for a property whose cases take more than a few seconds without optimisation; see [`scaled`].
+pub fn costly_cases(count: u32) -> Config {
+    cases(scaled(count))
+}
 
 /// The configuration of a property for which the test command tries `in_tests` cases.
 pub fn cases(in_tests: u32) -> Config {

@@ -13,8 +13,9 @@ use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::Duration;
+use testkit::DEADLINE;
 use testkit::http_client;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess};
+use testkit::outrigger_process::OutriggerProcess;
 
 const GOAL: f64 = 1.25;
 const SENDERS: usize = 4;
@@ -96,7 +97,7 @@ fn ask(processes: &[OutriggerProcess], load: &Load, queries: usize) -> io::Resul
     for (process, word) in processes.iter().cycle().zip(Fleet::words()).take(queries) {
         thread::sleep(QUERY_INTERVAL / 2);
         let target = format!("/api/v1/logs/search?start={}&limit=100&q={word}", load.fleet.start());
-        let answer = http_client::get(process.web, &target, NETWORK_DEADLINE)?;
+        let answer = http_client::get(process.web, &target, DEADLINE)?;
         if answer.status != 200 {
             return Err(io::Error::other(format!("{word} was answered {}: {}", answer.status, answer.text())));
         }

@@ -7,8 +7,9 @@ use crate::day::now;
 use crate::load::{Bodies, OverHttp, Target};
 use std::io;
 use std::time::{Duration, Instant};
+use testkit::DEADLINE;
 use testkit::http_client;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess};
+use testkit::outrigger_process::OutriggerProcess;
 
 const GOAL_SECONDS: f64 = 30.0;
 const REQUESTS: usize = 20;
@@ -53,7 +54,7 @@ pub(super) fn measure(run: &mut Run<'_>) -> io::Result<()> {
 fn wait_evaluated(process: &OutriggerProcess) -> io::Result<Instant> {
     let since = now().0 as f64 / 1e9;
     wait_until("the rules are evaluated", LOOK_INTERVAL, || {
-        let page = http_client::get(process.web, "/api/v1/query?query=max(beat)", NETWORK_DEADLINE)?.json()?;
+        let page = http_client::get(process.web, "/api/v1/query?query=max(beat)", DEADLINE)?.json()?;
         let newest = page["data"]["result"][0]["value"][1].as_str().and_then(|value| value.parse::<f64>().ok());
         Ok(newest.is_some_and(|newest| newest > since))
     })

@@ -12,8 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 use testkit::http_client;
-use testkit::outrigger_process::{NETWORK_DEADLINE, free_address};
 use testkit::s3::BUCKET;
+use testkit::{DEADLINE, reserve_address};
 
 /// Added to each call.
 pub(super) const DELAY: Duration = Duration::from_millis(20);
@@ -40,7 +40,7 @@ impl Store {
             |error| io::Error::other(format!("cannot run MinIO as {}: {error}; {INSTALL}", program.display()));
         let version = Command::new(&program).arg("--version").output().map_err(missing)?.stdout;
         let version = String::from_utf8_lossy(&version).split_whitespace().take(3).collect::<Vec<_>>().join(" ");
-        let (address, objects) = (free_address().map_err(io::Error::other)?, dir.join("objects"));
+        let (address, objects) = (reserve_address()?, dir.join("objects"));
         // MinIO takes a folder for a bucket.
         fs::create_dir_all(objects.join(BUCKET))?;
         let (proxy, log_path) = (delay_calls(address)?, dir.join("minio.log"));
@@ -59,7 +59,7 @@ impl Store {
             if store.minio.try_wait()?.is_some() {
                 return Err(io::Error::other(format!("MinIO has ended:\n{}", fs::read_to_string(&log_path)?)));
             }
-            Ok(http_client::get(address, "/minio/health/cluster", NETWORK_DEADLINE).is_ok_and(|is| is.status == 200))
+            Ok(http_client::get(address, "/minio/health/cluster", DEADLINE).is_ok_and(|is| is.status == 200))
         })?;
         Ok(store)
     }

@@ -6,7 +6,8 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
-use testkit::outrigger_process::{binary_path, free_address};
+use testkit::outrigger_process::binary_path;
+use testkit::reserve_address;
 
 /// Who answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,10 +60,10 @@ pub(super) struct Sides(Vec<(Side, SocketAddr, Running)>);
 
 impl Sides {
     pub(super) fn start(dir: &Path, wanted: &[Side]) -> io::Result<Sides> {
-        let server = free_address().map_err(io::Error::other)?;
+        let server = reserve_address()?;
         let mut sides = Vec::new();
         for &side in wanted {
-            let address = if side == Side::Direct { server } else { free_address().map_err(io::Error::other)? };
+            let address = if side == Side::Direct { server } else { reserve_address()? };
             let folder = dir.join(format!("{side:?}"));
             fs::create_dir_all(&folder)?;
             let mut command = match side {
@@ -113,14 +114,14 @@ fn nutcracker(folder: &Path, address: SocketAddr, server: SocketAddr) -> io::Res
         "bench:\n  listen: {address}\n  hash: fnv1a_64\n  distribution: ketama\n  redis: true\n  servers:\n   - {server}:1\n"
     );
     fs::write(folder.join("nutcracker.yml"), settings)?;
-    let stats = free_address().map_err(io::Error::other)?.port().to_string();
+    let stats = reserve_address()?.port().to_string();
     let mut command = Command::new("nutcracker");
     command.args(["-c", "nutcracker.yml", "-s", &stats]);
     Ok(command)
 }
 
 fn outrigger(folder: &Path, side: Side, address: SocketAddr, server: SocketAddr) -> io::Result<Command> {
-    let http = free_address().map_err(io::Error::other)?;
+    let http = reserve_address()?;
     let more = match side {
         Side::Proxy => format!("  backend: {{ url: \"redis://{server}\" }}\n"),
         Side::Near => {

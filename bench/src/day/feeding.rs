@@ -14,9 +14,10 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
+use testkit::DEADLINE;
 use testkit::api_client::{LedgerAccount, ledger};
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess};
+use testkit::outrigger_process::OutriggerProcess;
 
 /// Pause before a request that was turned away is sent again.
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
@@ -68,7 +69,7 @@ pub(super) fn feed<D: Day>(process: &OutriggerProcess, day: &D) -> io::Result<Fe
 
 /// Says how many requests were taken, and how often one was turned away.
 fn send_all<D: Day>(address: SocketAddr, day: &D, next: &AtomicU64) -> io::Result<(u64, u64)> {
-    let mut connection = HttpConnection::connect(address, NETWORK_DEADLINE)?;
+    let mut connection = HttpConnection::connect(address, DEADLINE)?;
     let (mut requests, mut refused) = (0, 0);
     loop {
         let number = next.fetch_add(1, Ordering::Relaxed);

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use testkit::http_client::{self, HttpConnection};
-use testkit::outrigger_process::{binary_path, free_address};
+use testkit::outrigger_process::binary_path;
+use testkit::reserve_address;
 
 /// Who answers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -50,8 +51,11 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 impl Sides {
     pub(super) fn start(dir: &Path) -> io::Result<Sides> {
-        let free = || free_address().map_err(io::Error::other);
-        Ok(Sides { dir: dir.to_path_buf(), addresses: [free()?, free()?, free()?], running: Vec::new() })
+        Ok(Sides {
+            dir: dir.to_path_buf(),
+            addresses: [reserve_address()?, reserve_address()?, reserve_address()?],
+            running: Vec::new(),
+        })
     }
 
     /// Ends all others, and starts this one.
@@ -159,8 +163,7 @@ impl Sides {
 }
 
 fn outrigger(folder: &Path, address: SocketAddr) -> io::Result<Command> {
-    let free = || free_address().map_err(io::Error::other);
-    let (grpc, http) = (free()?, free()?);
+    let (grpc, http) = (reserve_address()?, reserve_address()?);
     let settings = format!(
         "data_dir: data\ncollector:\n  http: {{ listen: \"{address}\" }}\n  otlp: {{ grpc: {{ listen: \"{grpc}\" }}, http: {{ listen: \"{http}\" }} }}\n"
     );

@@ -10,7 +10,8 @@ use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, binary_path, free_address};
+use testkit::outrigger_process::binary_path;
+use testkit::{DEADLINE, reserve_address};
 
 /// Longest wait until it is ready.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -32,7 +33,7 @@ impl HttpSide {
     /// Starts one with its files in `dir`. `more` are lines below `queue:`, indented by two.
     pub(super) fn start(dir: &Path, more: &str) -> io::Result<HttpSide> {
         fs::create_dir_all(dir)?;
-        let address = free_address().map_err(io::Error::other)?;
+        let address = reserve_address()?;
         let config = dir.join("outrigger.yaml");
         let data = dir.join("data");
         let text = format!("data_dir: {}\nqueue:\n  http: {{ listen: \"{address}\" }}\n{more}", data.display());
@@ -43,7 +44,7 @@ impl HttpSide {
         let process = command.stdout(log.try_clone()?).stderr(log).spawn()?;
         let side = HttpSide { process, address };
         let begun = Instant::now();
-        while !get(address, "/readyz", NETWORK_DEADLINE).is_ok_and(|answer| answer.status == 200) {
+        while !get(address, "/readyz", DEADLINE).is_ok_and(|answer| answer.status == 200) {
             if begun.elapsed() > PATIENCE {
                 let printed = fs::read_to_string(dir.join("log"))?;
                 return Err(io::Error::other(format!("the queue-bridge does not become ready:\n{printed}")));
@@ -66,7 +67,7 @@ impl HttpSide {
 
     /// Publishes over all connections, one message in each request, and tells how many there were.
     pub(super) fn publish_for_a_round(&self, begun: Instant) -> io::Result<u64> {
-        let connect = |_| HttpConnection::connect(self.address, NETWORK_DEADLINE);
+        let connect = |_| HttpConnection::connect(self.address, DEADLINE);
         let connections = (0..OUTSTANDING).map(connect).collect::<io::Result<Vec<_>>>()?;
         thread::scope(|scope| {
             let publish = |connection| scope.spawn(move || publish_for_a_round(connection, begun));

@@ -14,8 +14,8 @@ use std::io;
 use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
+use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::NETWORK_DEADLINE;
 use testkit::rabbitmq::RabbitMq;
 use tokio::runtime::Runtime;
 use tokio::task::JoinSet;
@@ -95,7 +95,7 @@ impl RabbitSide {
         let body = json!({ "messages": vec![message; BATCH] }).to_string();
         let begun = Instant::now();
         let publish = || {
-            let mut connection = HttpConnection::connect(self.http.address, NETWORK_DEADLINE)?;
+            let mut connection = HttpConnection::connect(self.http.address, DEADLINE)?;
             let mut count = 0;
             while begun.elapsed() < ROUND {
                 let answer = connection.request("POST", &format!("{MESSAGES}/batch"), &[], body.as_bytes())?;
@@ -117,7 +117,7 @@ impl RabbitSide {
     }
 
     fn rate_once_forwarded(&self, count: u64, begun: Instant) -> io::Result<f64> {
-        while get(self.http.address, ROUTE, NETWORK_DEADLINE)?.json()?["depth"] != 0 {
+        while get(self.http.address, ROUTE, DEADLINE)?.json()?["depth"] != 0 {
             if begun.elapsed() > PATIENCE {
                 return Err(io::Error::other("messages do not reach the broker"));
             }

@@ -8,8 +8,8 @@ use std::io;
 use std::path::Path;
 use std::thread;
 use std::time::Instant;
+use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::NETWORK_DEADLINE;
 
 const MESSAGES: u64 = 10_000_000;
 const BATCH: u16 = 5_000;
@@ -25,7 +25,7 @@ pub(super) fn measure(dir: &Path) -> io::Result<(f64, f64)> {
     let body = json!({ "messages": vec![message; usize::from(BATCH)] }).to_string();
     let address = bridge.address;
     let publish = || {
-        let mut connection = HttpConnection::connect(address, NETWORK_DEADLINE)?;
+        let mut connection = HttpConnection::connect(address, DEADLINE)?;
         let mut left = MESSAGES / u64::from(BATCH) / PUBLISHERS;
         while left > 0 {
             let path = "/api/v1/queue/topics/orders/messages/batch";
@@ -48,10 +48,10 @@ pub(super) fn measure(dir: &Path) -> io::Result<(f64, f64)> {
     drop(bridge);
     let begun = Instant::now();
     let bridge = HttpSide::start(dir, SETTINGS)?;
-    let mut connection = HttpConnection::connect(bridge.address, NETWORK_DEADLINE)?;
+    let mut connection = HttpConnection::connect(bridge.address, DEADLINE)?;
     let answer = connection.request("POST", &format!("{SUBSCRIPTION}/pull"), &[], b"{}")?.json()?;
     let seconds = begun.elapsed().as_secs_f64();
-    let state = testkit::http_client::get(bridge.address, SUBSCRIPTION, NETWORK_DEADLINE)?.json()?;
+    let state = testkit::http_client::get(bridge.address, SUBSCRIPTION, DEADLINE)?.json()?;
     let (pulled, depth) = (answer["messages"].as_array().map_or(0, Vec::len), state["depth"].as_u64());
     if pulled == 0 || depth.is_none_or(|depth| depth < MESSAGES) {
         return Err(io::Error::other(format!("{pulled} messages pulled, {depth:?} of {MESSAGES} are there")));

@@ -17,7 +17,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 use testkit::http_client::{self, HttpConnection, percent_encoded};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, reserve_address};
 
 /// The release of VictoriaLogs that is built.
 pub(super) const PEER_VERSION: &str = "v1.52.2";
@@ -94,16 +95,14 @@ impl Side {
                 Ok(Side { name, process: Process::Outrigger(process), store: plan.data_dir.join(Signal::Logs.name()) })
             }
             Program::VictoriaLogs(binary) => {
-                let (address, store) = (free_address().map_err(io::Error::other)?, dir.join("data"));
+                let (address, store) = (reserve_address()?, dir.join("data"));
                 let child = Command::new(binary)
                     .arg(format!("-httpListenAddr={address}"))
                     .arg(format!("-storageDataPath={}", store.display()))
                     .stderr(File::create(dir.join("victoria-logs.log"))?)
                     .spawn()?;
                 let peer = Peer { child, address };
-                wait_until("VictoriaLogs to listen", || {
-                    Ok(http_client::get(address, "/health", NETWORK_DEADLINE).is_ok())
-                })?;
+                wait_until("VictoriaLogs to listen", || Ok(http_client::get(address, "/health", DEADLINE).is_ok()))?;
                 Ok(Side { name, process: Process::VictoriaLogs(peer), store })
             }
         }

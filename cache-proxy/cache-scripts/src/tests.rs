@@ -90,35 +90,6 @@ fn no_script_exceeds_its_memory() {
 }
 
 #[test]
-fn what_would_overflow_a_stack_or_a_counter_is_an_ordinary_error() {
-    let scripts = tenant();
-    let deep = "local t = {} for i = 1, 999 do t = {a = t} end local json = cjson.encode(t)";
-    let nested =
-        "local function f(n) if n == 0 then cjson.encode(t) cjson.decode(json) cmsgpack.unpack(('\\145'):rep(1001)) end
-                  assert(pcall(f, n - 1)) end f(190)";
-    for (script, wanted) in [
-        (format!("{deep} {nested}").as_str(), "too many nested"),
-        ("local function f() return ('x'):gsub('x', f) end f()", "stack overflow"),
-        ("local function f() return coroutine.wrap(f)() end f()", "stack overflow"),
-        ("local t = setmetatable({}, {__index = function(t, k) return t[k] + 1 end}) return t.x", "stack overflow"),
-        ("return loadstring(('('):rep(1000)) or 'refused'", "refused"),
-        ("return ('a'):rep(9000):find(('a?'):rep(9000))", "pattern too complex"),
-        ("return unpack({}, -2^31, 2^31 - 1)", "too many results"),
-        ("return unpack({}, 0, 2^32 - 2^31 - 1)", "too many results"),
-        ("table.insert({}, -2^31, 1)", "position out of bounds"),
-        ("return #string.rep('', 2^50)", ":0"),
-        ("return cmsgpack.unpack(('\\1'):rep(9000))", "too many return values"),
-        ("return cmsgpack.unpack(('\\160'):rep(7999))", "out of Lua stack"),
-        ("local t = {} for i = 1, 7997 do t[i] = 'k' end return redis.call('del', unpack(t))", "out of Lua stack"),
-        ("local t = {} t[1] = t return t", "*1 -ERR reached lua stack limit"),
-        ("return bit.tohex(1, -2^31)", "00000001"),
-    ] {
-        let reply = say(&scripts, script);
-        assert!(reply.contains(wanted), "{script}: {reply:.300}");
-    }
-}
-
-#[test]
 fn a_script_leaves_nothing_behind_for_the_next() {
     let scripts = tenant();
     // It visits all that a script can reach, and tries every way to mark it.
@@ -194,4 +165,44 @@ fn evaluated_scripts_are_evicted_and_loaded_ones_stay() {
     assert_eq!(refused, Some(ScriptError::StoreFull.to_string()));
     assert_eq!([manage(&scripts, &["exists", &loaded]), say(&scripts, &large(100))[..6].to_owned()], [":1", "$50000"]);
     assert_eq!([manage(&scripts, &["flush"]), manage(&scripts, &["exists", &loaded])], ["+OK", ":0"]);
+}
+
+mod suite_limits {
+    use super::*;
+
+    /// The stack of a thread that runs scripts. Unoptimised code needs far more.
+    const STACK_BYTES: usize = if cfg!(debug_assertions) { 64 << 20 } else { 2 << 20 };
+
+    #[test]
+    fn what_would_overflow_a_stack_or_a_counter_is_an_ordinary_error() {
+        std::thread::Builder::new().stack_size(STACK_BYTES).spawn(check_overflows).unwrap().join().unwrap();
+    }
+
+    fn check_overflows() {
+        let scripts = tenant();
+        let deep = "local t = {} for i = 1, 999 do t = {a = t} end local json = cjson.encode(t)";
+        let nested =
+            "local function f(n) if n == 0 then cjson.encode(t) cjson.decode(json) cmsgpack.unpack(('\\145'):rep(1001)) end
+                      assert(pcall(f, n - 1)) end f(190)";
+        for (script, wanted) in [
+            (format!("{deep} {nested}").as_str(), "too many nested"),
+            ("local function f() return ('x'):gsub('x', f) end f()", "stack overflow"),
+            ("local function f() return coroutine.wrap(f)() end f()", "stack overflow"),
+            ("local t = setmetatable({}, {__index = function(t, k) return t[k] + 1 end}) return t.x", "stack overflow"),
+            ("return loadstring(('('):rep(1000)) or 'refused'", "refused"),
+            ("return ('a'):rep(9000):find(('a?'):rep(9000))", "pattern too complex"),
+            ("return unpack({}, -2^31, 2^31 - 1)", "too many results"),
+            ("return unpack({}, 0, 2^32 - 2^31 - 1)", "too many results"),
+            ("table.insert({}, -2^31, 1)", "position out of bounds"),
+            ("return #string.rep('', 2^50)", ":0"),
+            ("return cmsgpack.unpack(('\\1'):rep(9000))", "too many return values"),
+            ("return cmsgpack.unpack(('\\160'):rep(7999))", "out of Lua stack"),
+            ("local t = {} for i = 1, 7997 do t[i] = 'k' end return redis.call('del', unpack(t))", "out of Lua stack"),
+            ("local t = {} t[1] = t return t", "*1 -ERR reached lua stack limit"),
+            ("return bit.tohex(1, -2^31)", "00000001"),
+        ] {
+            let reply = say(&scripts, script);
+            assert!(reply.contains(wanted), "{script}: {reply:.300}");
+        }
+    }
 }

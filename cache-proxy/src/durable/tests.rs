@@ -9,6 +9,7 @@ use service::{BackgroundThreads, SystemClock};
 use std::path::Path;
 use std::thread::JoinHandle;
 use std::time::Duration;
+use testkit::eventually_async;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 
 /// Turns of the workload, and the length of its jobs: together they take a rewrite of several steps.
@@ -136,10 +137,14 @@ async fn a_refused_change_is_logged_before_those_that_follow_it() {
         let in_memory = running.turns().await;
         assert!(!running.work(in_memory).await, "call {call}");
         disk.fail_no_more();
-        while running.durable.log.is_failing() {
-            running.durable.tick();
-            tokio::task::yield_now().await;
-        }
+        eventually_async("the log recovers", async || {
+            let is_failing = running.durable.log.is_failing();
+            if is_failing {
+                running.durable.tick();
+            }
+            !is_failing
+        })
+        .await;
         let in_memory = running.turns().await;
         assert!(running.work(in_memory).await && running.work(in_memory + 1).await, "call {call}");
         disk.cut_power(Unsynced::Lost);

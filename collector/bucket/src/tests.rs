@@ -22,12 +22,3 @@ fn content(length: u64) -> Bytes {
     let (length, period) = (usize::try_from(length).unwrap(), (0..=250).collect::<Vec<u8>>());
     Bytes::from(period.repeat(length / period.len() + 1)).slice(..length)
 }
-
-#[track_caller]
-fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let begun = std::time::Instant::now();
-    while !holds() {
-        assert!(begun.elapsed().as_secs() < 60, "never happened: {what}");
-        std::thread::sleep(std::time::Duration::from_millis(5));
-    }
-}

@@ -360,7 +360,7 @@ fn selection() -> impl Strategy<Value = SeriesSelection> {
 }
 
 proptest! {
-    #![proptest_config(cases(100))]
+    #![proptest_config(testkit::random_cases::costly_cases(100))]
 
     #[test]
     fn the_store_answers_as_a_plain_map_would(steps in steps(), selections in prop::collection::vec(selection(), 6)) {

@@ -247,7 +247,7 @@ impl Disk for SlowDisk {
 
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {
         if self.is_slow.load(Ordering::Acquire) {
-            let opened = self.gate.lock().unwrap().recv_timeout(Duration::from_secs(10));
+            let opened = self.gate.lock().unwrap().recv_timeout(testkit::DEADLINE);
             opened.map_err(|_| io::Error::other("nobody else was served meanwhile"))?;
         }
         self.inner.sync_dir(dir)

@@ -10,9 +10,6 @@ use replication::{Adoption, Folder, PublishError, PublishedData, Publisher, Publ
 use service::Environment;
 use std::path::Path;
 
-/// Where Linux shows the name of the machine, or of the container.
-const HOST_NAME_FILE: &str = "/proc/sys/kernel/hostname";
-
 /// The folder of a data directory: that of the name it has published under, else of the configured name or the host name.
 pub(super) fn folder_of(config: &BucketConfig, disk: &dyn Disk, dir: &Path) -> Result<Folder, CollectorError> {
     let name = match (replication::published_name(disk, dir)?, config.name.clone()) {
@@ -20,7 +17,7 @@ pub(super) fn folder_of(config: &BucketConfig, disk: &dyn Disk, dir: &Path) -> R
             return Err(CollectorError::Renamed { known, configured });
         }
         (Some(name), _) | (None, Some(name)) => name,
-        (None, None) => std::fs::read_to_string(HOST_NAME_FILE).unwrap_or_default().trim().to_owned(),
+        (None, None) => service::machine::host_name().unwrap_or_default(),
     };
     Folder::new(&name).ok_or(CollectorError::Name { name })
 }

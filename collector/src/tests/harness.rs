@@ -25,8 +25,8 @@ use std::path::Path;
 use std::sync::mpsc::SyncSender;
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
 use testkit::faulty_disk::FaultyDisk;
+use testkit::{DEADLINE, eventually, eventually_async};
 
 pub(crate) const PROTOBUF: &str = "application/x-protobuf";
 pub(crate) const JSON: &str = "application/json";
@@ -68,7 +68,7 @@ impl Default for Setup {
             memory_bytes: GIB,
             wal_budget_bytes: 64 * MIB,
             ingest: IngestSettings::default(),
-            api: ApiSettings::default(),
+            api: api_settings(),
             sealing: Sealing::default(),
         }
     }
@@ -101,6 +101,11 @@ impl Setup {
             Place::Faulty(disk) => Arc::new(disk.clone()),
         }
     }
+}
+
+/// The defaults, with a timeout that no query of a test reaches.
+pub(super) fn api_settings() -> ApiSettings {
+    ApiSettings { query_timeout: DEADLINE, ..ApiSettings::default() }
 }
 
 fn copy_dir(from: &Path, to: &Path) {
@@ -142,9 +147,7 @@ impl Harness {
         let collector = Harness::open_held(setup);
         collector.begin_replay();
         // What is sent now waits to be readable only behind a replay that is over.
-        while collector.components.metrics.ingest.is_replaying() {
-            std::thread::sleep(Duration::from_millis(1));
-        }
+        eventually("the replay is over", || !collector.components.metrics.ingest.is_replaying());
         collector
     }
 
@@ -329,11 +332,7 @@ impl Harness {
         let (clock, instance) = (Arc::new(SystemClock::new()), "here".to_owned());
         let own = OwnMetrics { registry: Registry::new(), fleet, history, ingest, clock, instance };
         own.move_log();
-        let begun = Instant::now();
-        while own.fleet.next() <= own.history.sealed() {
-            assert!(begun.elapsed() < Duration::from_secs(30), "the log of metrics does not move");
-            std::thread::sleep(Duration::from_millis(1));
-        }
+        eventually("the log of metrics has moved", || own.fleet.next() > own.history.sealed());
     }
 
     /// Moves all records into parts.
@@ -344,13 +343,11 @@ impl Harness {
 
     /// Waits until the spans that were acknowledged are searchable.
     pub(super) async fn wait_for_spans(&self) {
-        let give_up = Instant::now() + Duration::from_secs(20);
-        while self.components.spans.ingest.ledger().view().values().any(|account| account.in_flight > 0)
-            || !self.get("/api/v1/spans/search?limit=1").await.1["cut_short"].is_null()
-        {
-            assert!(Instant::now() < give_up, "spans stay in flight");
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
+        eventually_async("no span is in flight", async || {
+            self.components.spans.ingest.ledger().view().values().all(|account| account.in_flight == 0)
+                && self.get("/api/v1/spans/search?limit=1").await.1["cut_short"].is_null()
+        })
+        .await;
     }
 
     /// Moves all spans into parts.
@@ -439,16 +436,13 @@ impl Harness {
 
     /// Waits for the records of all tenants.
     pub(super) async fn wait_until_stored(&self) {
-        let give_up = Instant::now() + Duration::from_secs(20);
-        loop {
+        eventually_async("no record is in flight", async || {
             let view = self.components.logs.ingest.ledger().view();
             let (_, answer) = self.get("/api/v1/logs/search?limit=1").await;
-            if view.values().all(|account| account.in_flight + account.doubtful == 0) && answer["cut_short"].is_null() {
-                return;
-            }
-            assert!(Instant::now() < give_up, "records stay in flight: {view:?}");
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
+            let is_stored = view.values().all(|account| account.in_flight + account.doubtful == 0);
+            if is_stored && answer["cut_short"].is_null() { Ok(()) } else { Err(view) }
+        })
+        .await;
     }
 }
 

@@ -1,8 +1,8 @@
 //! Answers say what they are: whole or cut short, mistaken and where, empty because nothing is there.
 
 use super::harness::{
-    Harness, JSON, PROTOBUF, Setup, TokenHolder, attribute, caller, encoded, encoded_request, post, record, request,
-    text,
+    Harness, JSON, PROTOBUF, Setup, TokenHolder, api_settings, attribute, caller, encoded, encoded_request, post,
+    record, request, text,
 };
 use api::ApiSettings;
 use basics::{Clock, MIB};
@@ -310,7 +310,7 @@ async fn the_histogram_agrees_with_the_search() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_without_memory_for_all_says_so_and_where_it_goes_on() {
-    let api = ApiSettings { query_memory_bytes: MIB, ..ApiSettings::default() };
+    let api = ApiSettings { query_memory_bytes: MIB, ..api_settings() };
     let collector = Harness::open(Setup { api, ..Setup::default() });
     for number in 0..40 {
         send(&collector, vec![record(&format!("{number} {}", "long ".repeat(10_000)))]).await;
@@ -355,7 +355,7 @@ async fn an_answer_that_nobody_reads_stays_in_the_memory_budget() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_that_grows_by_its_escapes_stays_within_the_memory_of_queries() {
-    let api = ApiSettings { query_memory_bytes: 4 * MIB, ..ApiSettings::default() };
+    let api = ApiSettings { query_memory_bytes: 4 * MIB, ..api_settings() };
     let collector = Harness::open(Setup { api, ..Setup::default() });
     for number in 0..12 {
         // Six characters of JSON for each of the text.

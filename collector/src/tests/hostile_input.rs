@@ -69,65 +69,6 @@ impl Attack {
 }
 
 #[test]
-fn two_million_empty_records_in_four_kilobytes_are_too_large() {
-    let body = around(&[0x12, 0x00].repeat(2_000_000));
-    let packed = {
-        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
-        std::io::Write::write_all(&mut encoder, &body).unwrap();
-        encoder.finish().unwrap()
-    };
-    assert!(packed.len() < 6_000, "{} bytes", packed.len());
-    let json = format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{}{{}}]}}]}}]}}"#, "{},".repeat(1_999_999));
-    let attack = Attack::begin();
-    assert_eq!(attack.http(PROTOBUF, "gzip", packed.clone()).status, 413);
-    assert_eq!(attack.http(JSON, "gzip", gzip(json.as_bytes())).status, 413);
-    assert_eq!(attack.grpc(&packed, Some("gzip")), "8");
-    let zstd = zstd::encode_all(&body[..], 19).unwrap();
-    assert_eq!(attack.http(PROTOBUF, "zstd", zstd).status, 413);
-    attack.end();
-}
-
-#[test]
-fn many_attacks_at_once_leave_room_for_others() {
-    let packed = gzip(&around(&[0x12, 0x00].repeat(2_000_000)));
-    let attack = Attack::begin();
-    attack.runtime.block_on(async {
-        let hostile = async {
-            for _ in 0..8 {
-                assert_eq!(attack.collector.export(&packed, Some("gzip")).await.grpc_status(), "8");
-            }
-        };
-        let good = async {
-            for number in 0..20 {
-                let request = encoded_request(vec![record(&format!("served {number}"))]);
-                assert_eq!(attack.collector.export(&request, None).await.grpc_status(), "0");
-            }
-        };
-        tokio::join!(hostile, good);
-        assert_eq!(attack.collector.found("served").await.len(), 20);
-    });
-    attack.end();
-}
-
-#[test]
-fn nesting_without_end_rejects_the_record_or_refuses_the_text() {
-    let value = (0..20_000).fold(vec![0x18, 1], |inner: Vec<u8>, _| nest(0x2a, &nest(0x0a, &inner)));
-    let deep = around(&[nest(0x12, &nest(0x2a, &value)), nest(0x12, &[])].concat());
-    let attack = Attack::begin();
-    let partial = attack.http(PROTOBUF, "identity", deep.clone()).protobuf().partial_success.unwrap();
-    assert_eq!(partial.rejected_log_records, 1);
-    assert!(partial.error_message.contains("nested"), "{partial:?}");
-    assert_eq!(attack.grpc(&deep, None), "0");
-    for opener in ["[", "{\"a\":", "{\"resourceLogs\":[", "{\"resourceLogs\":[{\"scopeLogs\":["] {
-        let answer = attack.http(JSON, "gzip", gzip(format!("{{\"a\":{}", opener.repeat(500_000)).as_bytes()));
-        assert_eq!(answer.status, 400, "{opener}");
-    }
-    let groups = vec![0x0b; 1_000_000];
-    assert_eq!(attack.http(PROTOBUF, "gzip", gzip(&groups)).status, 400);
-    attack.end();
-}
-
-#[test]
 fn over_long_ids_are_dropped_and_their_records_kept() {
     let odd =
         |trace: usize, span: usize| LogRecord { trace_id: vec![1; trace], span_id: vec![1; span], ..record("odd") };
@@ -179,25 +120,6 @@ fn lengths_that_lie_are_invalid_and_reserve_nothing() {
 }
 
 #[test]
-fn requests_that_grow_when_they_are_decoded_are_too_large() {
-    let name = nest(0x0a, &[nest(0x0a, b"k"), nest(0x12, &nest(0x0a, &[b'v'; 100_000]))].concat());
-    let scopes = nest(0x12, &[0x12, 0x00]).repeat(10_000);
-    let attributes = nest(0x12, &[0x32, 0x00].repeat(1_000)).repeat(10_000);
-    let attack = Attack::begin();
-    for (what, body) in [
-        ("one resource under many scopes", nest(0x0a, &[nest(0x0a, &name), scopes].concat())),
-        ("envelopes", [0x0a, 0x00].repeat(1_000_000)),
-        ("attributes", around(&attributes)),
-    ] {
-        let answer = attack
-            .runtime
-            .block_on(attack.collector.post(&[("content-type", PROTOBUF), ("content-encoding", "gzip")], gzip(&body)));
-        assert_eq!(answer.status, 413, "{what}");
-    }
-    attack.end();
-}
-
-#[test]
 fn the_most_records_that_are_taken_are_paid_for() {
     let attack = Attack::begin();
     let packed = gzip(&around(&[0x12, 0x00].repeat(262_144)));
@@ -211,17 +133,100 @@ fn the_most_records_that_are_taken_are_paid_for() {
     });
 }
 
-#[test]
-fn a_bomb_of_any_coding_takes_a_small_multiple_of_the_limit() {
-    // A quarter of what is left to requests is the limit: 6 MiB.
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-    let collector = runtime.block_on(async { Harness::with_memory(32 * MIB) });
-    let zeroes = vec![0; 200 << 20];
-    for (coding, bomb) in [("gzip", gzip(&zeroes)), ("zstd", zstd::encode_all(&zeroes[..], 3).unwrap())] {
-        let headers = [("content-type", PROTOBUF), ("content-encoding", coding)];
-        let (answer, taken) = measure(|| runtime.block_on(collector.post(&headers, bomb)));
-        assert_eq!(answer.status, 413, "{coding}");
-        assert!(taken.peak_bytes < 20 * MIB, "{coding}: {taken:?}");
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn two_million_empty_records_in_four_kilobytes_are_too_large() {
+        let body = around(&[0x12, 0x00].repeat(2_000_000));
+        let packed = {
+            let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::best());
+            std::io::Write::write_all(&mut encoder, &body).unwrap();
+            encoder.finish().unwrap()
+        };
+        assert!(packed.len() < 6_000, "{} bytes", packed.len());
+        let json =
+            format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{}{{}}]}}]}}]}}"#, "{},".repeat(1_999_999));
+        let attack = Attack::begin();
+        assert_eq!(attack.http(PROTOBUF, "gzip", packed.clone()).status, 413);
+        assert_eq!(attack.http(JSON, "gzip", gzip(json.as_bytes())).status, 413);
+        assert_eq!(attack.grpc(&packed, Some("gzip")), "8");
+        let zstd = zstd::encode_all(&body[..], 19).unwrap();
+        assert_eq!(attack.http(PROTOBUF, "zstd", zstd).status, 413);
+        attack.end();
     }
-    assert_eq!(collector.used_memory(), 0);
+
+    #[test]
+    fn many_attacks_at_once_leave_room_for_others() {
+        let packed = gzip(&around(&[0x12, 0x00].repeat(2_000_000)));
+        let attack = Attack::begin();
+        attack.runtime.block_on(async {
+            let hostile = async {
+                for _ in 0..8 {
+                    assert_eq!(attack.collector.export(&packed, Some("gzip")).await.grpc_status(), "8");
+                }
+            };
+            let good = async {
+                for number in 0..20 {
+                    let request = encoded_request(vec![record(&format!("served {number}"))]);
+                    assert_eq!(attack.collector.export(&request, None).await.grpc_status(), "0");
+                }
+            };
+            tokio::join!(hostile, good);
+            assert_eq!(attack.collector.found("served").await.len(), 20);
+        });
+        attack.end();
+    }
+
+    #[test]
+    fn nesting_without_end_rejects_the_record_or_refuses_the_text() {
+        let value = (0..20_000).fold(vec![0x18, 1], |inner: Vec<u8>, _| nest(0x2a, &nest(0x0a, &inner)));
+        let deep = around(&[nest(0x12, &nest(0x2a, &value)), nest(0x12, &[])].concat());
+        let attack = Attack::begin();
+        let partial = attack.http(PROTOBUF, "identity", deep.clone()).protobuf().partial_success.unwrap();
+        assert_eq!(partial.rejected_log_records, 1);
+        assert!(partial.error_message.contains("nested"), "{partial:?}");
+        assert_eq!(attack.grpc(&deep, None), "0");
+        for opener in ["[", "{\"a\":", "{\"resourceLogs\":[", "{\"resourceLogs\":[{\"scopeLogs\":["] {
+            let answer = attack.http(JSON, "gzip", gzip(format!("{{\"a\":{}", opener.repeat(500_000)).as_bytes()));
+            assert_eq!(answer.status, 400, "{opener}");
+        }
+        let groups = vec![0x0b; 1_000_000];
+        assert_eq!(attack.http(PROTOBUF, "gzip", gzip(&groups)).status, 400);
+        attack.end();
+    }
+
+    #[test]
+    fn requests_that_grow_when_they_are_decoded_are_too_large() {
+        let name = nest(0x0a, &[nest(0x0a, b"k"), nest(0x12, &nest(0x0a, &[b'v'; 100_000]))].concat());
+        let scopes = nest(0x12, &[0x12, 0x00]).repeat(10_000);
+        let attributes = nest(0x12, &[0x32, 0x00].repeat(1_000)).repeat(10_000);
+        let attack = Attack::begin();
+        for (what, body) in [
+            ("one resource under many scopes", nest(0x0a, &[nest(0x0a, &name), scopes].concat())),
+            ("envelopes", [0x0a, 0x00].repeat(1_000_000)),
+            ("attributes", around(&attributes)),
+        ] {
+            let answer = attack.runtime.block_on(
+                attack.collector.post(&[("content-type", PROTOBUF), ("content-encoding", "gzip")], gzip(&body)),
+            );
+            assert_eq!(answer.status, 413, "{what}");
+        }
+        attack.end();
+    }
+
+    #[test]
+    fn a_bomb_of_any_coding_takes_a_small_multiple_of_the_limit() {
+        // A quarter of what is left to requests is the limit: 6 MiB.
+        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
+        let collector = runtime.block_on(async { Harness::with_memory(32 * MIB) });
+        let zeroes = vec![0; 200 << 20];
+        for (coding, bomb) in [("gzip", gzip(&zeroes)), ("zstd", zstd::encode_all(&zeroes[..], 3).unwrap())] {
+            let headers = [("content-type", PROTOBUF), ("content-encoding", coding)];
+            let (answer, taken) = measure(|| runtime.block_on(collector.post(&headers, bomb)));
+            assert_eq!(answer.status, 413, "{coding}");
+            assert!(taken.peak_bytes < 20 * MIB, "{coding}: {taken:?}");
+        }
+        assert_eq!(collector.used_memory(), 0);
+    }
 }

@@ -1,6 +1,8 @@
 //! Answers that go on for as long as their readers like: the live tail and the export.
 
-use super::harness::{Harness, PROTOBUF, Setup, TokenHolder, attribute, caller, encoded_request, record, text};
+use super::harness::{
+    Harness, PROTOBUF, Setup, TokenHolder, api_settings, attribute, caller, encoded_request, record, text,
+};
 use api::ApiSettings;
 use basics::{Clock, MIB};
 use http::Response;
@@ -9,9 +11,8 @@ use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use serde_json::{Value, json};
 use service::{Caller, ResponseBody, Scope, SystemClock};
 use std::time::Duration;
+use testkit::{DEADLINE, eventually_async};
 use tokio::time::timeout;
-
-const PATIENCE: Duration = Duration::from_secs(20);
 
 async fn send(collector: &Harness, records: Vec<LogRecord>) {
     assert_eq!(collector.post(&[("content-type", PROTOBUF)], encoded_request(records)).await.status, 200);
@@ -39,19 +40,19 @@ impl Stream {
     }
 
     async fn open(collector: &Harness, path: &str) -> Stream {
-        Stream::of(timeout(PATIENCE, collector.get_unread(path)).await.expect("the stream begins"))
+        Stream::of(timeout(DEADLINE, collector.get_unread(path)).await.expect("the stream begins"))
     }
 
     /// Goes on behind an event.
     async fn reopen(collector: &Harness, path: &str, id: &str) -> Stream {
         let answer = collector.get_with(path, "last-event-id", id);
-        Stream::of(timeout(PATIENCE, answer).await.expect("the stream begins"))
+        Stream::of(timeout(DEADLINE, answer).await.expect("the stream begins"))
     }
 
     /// The next event; `None` when the stream has ended.
     async fn next(&mut self) -> Option<Event> {
         // For the whole event: a stream without one goes on with comments for ever.
-        timeout(PATIENCE, self.next_of_all()).await.expect("an event comes")
+        timeout(DEADLINE, self.next_of_all()).await.expect("an event comes")
     }
 
     async fn next_of_all(&mut self) -> Option<Event> {
@@ -365,40 +366,43 @@ async fn the_tail_ends_when_its_token_goes() {
     assert!(stream.next().await.is_none());
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn exports_hold_little_however_much_matches_and_are_bounded() {
-    let api = ApiSettings { query_memory_bytes: 16 * MIB, ..ApiSettings::default() };
-    let collector = Harness::open(Setup { api, ..Setup::default() });
-    let long = "x".repeat(4_000);
-    for _ in 0..6 {
-        send_bodies(&collector, (0..1_000).map(|number| format!("export {number} {long}"))).await;
+mod suite_proofs {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn exports_hold_little_however_much_matches_and_are_bounded() {
+        let api = ApiSettings { query_memory_bytes: 16 * MIB, ..api_settings() };
+        let collector = Harness::open(Setup { api, ..Setup::default() });
+        let long = "x".repeat(4_000);
+        for _ in 0..6 {
+            send_bodies(&collector, (0..1_000).map(|number| format!("export {number} {long}"))).await;
+        }
+        let before = collector.used_memory_in_all();
+        let mut bodies = Vec::new();
+        for _ in 0..16 {
+            let mut body = collector.get_unread("/api/v1/logs/export?q=export").await.into_body();
+            // Its reader takes the first chunk, and then no more for a while.
+            drop(timeout(DEADLINE, body.frame()).await.unwrap());
+            bodies.push(body);
+        }
+        let held = collector.used_memory_in_all() - before;
+        assert!(held <= 4 * MIB, "{held} bytes are held for answers of 400 MB");
+        let (status, answer) = collector.get("/api/v1/logs/export").await;
+        assert_eq!((status.as_u16(), &answer["error"]["class"]), (503, &json!("overloaded")), "{answer}");
+        // Another tenant exports, though all of these are read slowly.
+        let other = Caller { tenant: "other".parse().unwrap(), ..caller() };
+        let mut export = collector.get_unread_as(other, "/api/v1/logs/export").await;
+        assert_eq!(export.status(), 200);
+        assert!(timeout(DEADLINE, export.body_mut().frame()).await.unwrap().is_some());
+        // A search has its memory all the same.
+        let (status, _) = collector.get("/api/v1/logs/search?limit=10").await;
+        assert_eq!(status, 200);
+        drop(bodies);
+        eventually_async("the threads of readers that have gone end", async || {
+            collector.used_memory_in_all() <= before
+        })
+        .await;
+        let text = interrupted(&collector, "/api/v1/logs/export?q=export", async || ()).await;
+        assert_eq!(text.lines().count(), 6_001);
     }
-    let before = collector.used_memory_in_all();
-    let mut bodies = Vec::new();
-    for _ in 0..16 {
-        let mut body = collector.get_unread("/api/v1/logs/export?q=export").await.into_body();
-        // Its reader takes the first chunk, and then no more for a while.
-        drop(timeout(PATIENCE, body.frame()).await.unwrap());
-        bodies.push(body);
-    }
-    let held = collector.used_memory_in_all() - before;
-    assert!(held <= 4 * MIB, "{held} bytes are held for answers of 400 MB");
-    let (status, answer) = collector.get("/api/v1/logs/export").await;
-    assert_eq!((status.as_u16(), &answer["error"]["class"]), (503, &json!("overloaded")), "{answer}");
-    // Another tenant exports, though all of these are read slowly.
-    let other = Caller { tenant: "other".parse().unwrap(), ..caller() };
-    let mut export = collector.get_unread_as(other, "/api/v1/logs/export").await;
-    assert_eq!(export.status(), 200);
-    assert!(timeout(PATIENCE, export.body_mut().frame()).await.unwrap().is_some());
-    // A search has its memory all the same.
-    let (status, _) = collector.get("/api/v1/logs/search?limit=10").await;
-    assert_eq!(status, 200);
-    drop(bodies);
-    let give_up = std::time::Instant::now() + PATIENCE;
-    while collector.used_memory_in_all() > before {
-        assert!(std::time::Instant::now() < give_up, "threads of readers that have gone end");
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
-    let text = interrupted(&collector, "/api/v1/logs/export?q=export", async || ()).await;
-    assert_eq!(text.lines().count(), 6_001);
 }

@@ -10,7 +10,7 @@ use opentelemetry_proto::tonic::metrics::v1::{
 };
 use opentelemetry_proto::tonic::resource::v1::Resource;
 use prost::Message;
-use std::time::Duration;
+use testkit::eventually_async;
 use testkit::faulty_disk::{FaultyDisk, Unsynced};
 
 const EXPORT: &str = "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
@@ -44,15 +44,11 @@ async fn send(collector: &Harness, body: Vec<u8>) {
 
 /// Waits until a sample is served.
 async fn see(collector: &Harness, sample: &str) {
-    let mut text = String::new();
-    for _ in 0..500 {
-        text = collector.get_text("/metrics/fleet").await;
-        if text.contains(sample) {
-            return;
-        }
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
-    panic!("{sample} is not in {text}");
+    eventually_async(&format!("{sample} is served"), async || {
+        let text = collector.get_text("/metrics/fleet").await;
+        if text.contains(sample) { Ok(()) } else { Err(text) }
+    })
+    .await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -54,18 +54,6 @@ async fn send_series(collector: &Harness, sender: Caller, name: &str, count: usi
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn series_of_one_tenant_leave_memory_for_requests_and_for_series_of_others() {
-    let collector = Harness::with_memory(32 * MIB);
-    for round in 0..30 {
-        assert_eq!(send_series(&collector, greedy(), &format!("many{round}"), 500).await, 200, "round {round}");
-    }
-    assert!(collector.used_memory() < 18 * MIB, "{} of 24 MiB", collector.used_memory() / MIB);
-    assert_eq!(send_series(&collector, caller(), "few", 20).await, 200);
-    let (_, answer) = collector.get("/api/v1/query?query=count(few)").await;
-    assert_eq!(answer["data"]["result"][0]["value"][1], "20", "{answer}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn telemetry_that_one_tenant_never_finishes_leaves_memory_for_others() {
     let collector = Harness::with_memory(32 * MIB);
     assert_eq!(send_series(&collector, greedy(), "known", 1).await, 200);
@@ -133,5 +121,21 @@ async fn exemplars_are_charged_and_only_those_of_the_metric_that_is_asked_for() 
     for (query, status) in [("wide_bucket", 503), ("wide_bucket{k0=`none`}", 200), ("other", 200)] {
         let path = format!("/api/v1/query_exemplars?start=0&end=4000000000&query={}", encoded(query));
         assert_eq!(collector.get(&path).await.0, status, "{query}");
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn series_of_one_tenant_leave_memory_for_requests_and_for_series_of_others() {
+        let collector = Harness::with_memory(32 * MIB);
+        for round in 0..30 {
+            assert_eq!(send_series(&collector, greedy(), &format!("many{round}"), 500).await, 200, "round {round}");
+        }
+        assert!(collector.used_memory() < 18 * MIB, "{} of 24 MiB", collector.used_memory() / MIB);
+        assert_eq!(send_series(&collector, caller(), "few", 20).await, 200);
+        let (_, answer) = collector.get("/api/v1/query?query=count(few)").await;
+        assert_eq!(answer["data"]["result"][0]["value"][1], "20", "{answer}");
     }
 }

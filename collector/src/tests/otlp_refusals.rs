@@ -148,25 +148,6 @@ async fn too_large_on_the_wire_is_final() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn too_large_after_decompression_is_final() {
-    let collector = Harness::with_memory(16 * MIB);
-    let long = encoded_request((0..6).map(|_| record(&"x".repeat(900_000))).collect());
-    let json = format!(r#"{{"x":"{}"}}"#, "x".repeat(5 << 20));
-    for (coding, message, json) in [
-        ("gzip", gzip(&long), gzip(json.as_bytes())),
-        ("zstd", zstd::encode_all(&long[..], 3).unwrap(), zstd::encode_all(json.as_bytes(), 3).unwrap()),
-    ] {
-        assert!(message.len() < 100_000);
-        check_grpc(&collector.export(&message, Some(coding)).await, 8, false);
-        for (kind, body) in [(PROTOBUF, message), (JSON, json)] {
-            let answer = collector.post(&[("content-type", kind), ("content-encoding", coding)], body).await;
-            check_http(&answer, 413, 8, false);
-        }
-    }
-    assert_eq!((refused(&collector, "too_large").await, collector.used_memory()), (6, 0));
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn more_records_than_a_request_may_hold_are_too_large_and_final() {
     let collector = Harness::start();
     let message = encoded_request(vec![LogRecord::default(); 262_145]);
@@ -385,4 +366,27 @@ async fn a_person_at_the_port_for_telemetry_is_told_what_to_do() {
     assert!(exporter.contains("/v1/logs") && !exporter.contains("web page"), "{exporter}");
     let curl = told(collector.post(&[], "{}").await, 415, 3);
     assert!(curl.contains("-H 'content-type: application/json'"), "{curl}");
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn too_large_after_decompression_is_final() {
+        let collector = Harness::with_memory(16 * MIB);
+        let long = encoded_request((0..6).map(|_| record(&"x".repeat(900_000))).collect());
+        let json = format!(r#"{{"x":"{}"}}"#, "x".repeat(5 << 20));
+        for (coding, message, json) in [
+            ("gzip", gzip(&long), gzip(json.as_bytes())),
+            ("zstd", zstd::encode_all(&long[..], 3).unwrap(), zstd::encode_all(json.as_bytes(), 3).unwrap()),
+        ] {
+            assert!(message.len() < 100_000);
+            check_grpc(&collector.export(&message, Some(coding)).await, 8, false);
+            for (kind, body) in [(PROTOBUF, message), (JSON, json)] {
+                let answer = collector.post(&[("content-type", kind), ("content-encoding", coding)], body).await;
+                check_http(&answer, 413, 8, false);
+            }
+        }
+        assert_eq!((refused(&collector, "too_large").await, collector.used_memory()), (6, 0));
+    }
 }

@@ -3,7 +3,7 @@
 use super::harness::{Harness, JSON, Setup, caller, post};
 use serde_json::{Value, json};
 use service::Caller;
-use std::time::Duration;
+use testkit::eventually_async;
 use testkit::faulty_disk::{FaultyDisk, Unsynced};
 
 const MINUTE_MS: i64 = 60_000;
@@ -50,16 +50,14 @@ pub(super) async fn write(collector: &Harness, body: &[u8]) -> (u16, String) {
 
 /// The series of an answer with their values; waits until there are some.
 pub(super) async fn ask(collector: &Harness, query: &str) -> Value {
-    for _ in 0..500 {
+    eventually_async(&format!("{query} finds something"), async || {
         let (status, answer) =
             collector.get(&format!("/api/v1/query?query={}", testkit::http_client::percent_encoded(query))).await;
         assert_eq!(status, 200, "{answer}");
-        if answer["data"]["result"].as_array().is_some_and(|result| !result.is_empty()) {
-            return answer["data"]["result"].clone();
-        }
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
-    panic!("{query} finds nothing");
+        let result = &answer["data"]["result"];
+        result.as_array().is_some_and(|series| !series.is_empty()).then(|| result.clone())
+    })
+    .await
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
+use testkit::eventually_async;
 use testkit::faulty_disk::{FaultyDisk, Unsynced};
 
 const DAY: Duration = Duration::from_secs(86_400);
@@ -117,9 +118,7 @@ async fn check_crashes(collector: &Harness, moments: u32, leave: impl Fn(u32) ->
         let mut left = Vec::new();
         for moment in 0..moments {
             let goal = usize::try_from(moment + 1).unwrap() * 30;
-            while acknowledged.lock().unwrap().len() < goal {
-                tokio::task::yield_now().await;
-            }
+            eventually_async("more is acknowledged", async || acknowledged.lock().unwrap().len() >= goal).await;
             let before = acknowledged.lock().unwrap().clone();
             left.push((before, leave(moment)));
         }
@@ -250,23 +249,27 @@ async fn tenants_find_their_own_again() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn what_filled_the_memory_is_found_again() {
-    let collector = Harness::with_memory(16 * basics::MIB);
-    let taken = AtomicU64::new(0);
-    loop {
-        // Small requests, whose estimate is the furthest from what they take.
-        let body = format!("number {}", taken.load(Ordering::Relaxed));
-        let filler = LogRecord { severity_text: "x".repeat(20_000), ..record(&body) };
-        let answer = collector.post(&[("content-type", PROTOBUF)], encoded_request(vec![filler])).await;
-        if answer.status != 200 {
-            break;
+mod suite_proofs {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn what_filled_the_memory_is_found_again() {
+        let collector = Harness::with_memory(16 * basics::MIB);
+        let taken = AtomicU64::new(0);
+        loop {
+            // Small requests, whose estimate is the furthest from what they take.
+            let body = format!("number {}", taken.load(Ordering::Relaxed));
+            let filler = LogRecord { severity_text: "x".repeat(20_000), ..record(&body) };
+            let answer = collector.post(&[("content-type", PROTOBUF)], encoded_request(vec![filler])).await;
+            if answer.status != 200 {
+                break;
+            }
+            taken.fetch_add(1, Ordering::Relaxed);
         }
-        taken.fetch_add(1, Ordering::Relaxed);
+        let taken = taken.into_inner();
+        assert!(taken > 100, "{taken}");
+        let collector = Harness::open(collector.stop());
+        collector.wait_until_stored().await;
+        assert_eq!(collector.account().await["stored"], taken);
     }
-    let taken = taken.into_inner();
-    assert!(taken > 100, "{taken}");
-    let collector = Harness::open(collector.stop());
-    collector.wait_until_stored().await;
-    assert_eq!(collector.account().await["stored"], taken);
 }

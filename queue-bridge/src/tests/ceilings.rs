@@ -1,6 +1,6 @@
 //! Valid requests that cost far more than their length.
 
-use super::harness::{Harness, PATIENCE};
+use super::harness::Harness;
 use basics::MIB;
 use serde_json::json;
 use std::io::{Read, Write};
@@ -43,7 +43,7 @@ fn readers_that_do_not_read_are_charged_and_then_refused() {
     let _others =
         bridge.budget.try_reserve(bridge.budget.limit_bytes() - bridge.budget.used_bytes() - 30 * MIB).unwrap();
     let mut slow = TcpStream::connect(bridge.address).unwrap();
-    slow.set_read_timeout(Some(PATIENCE)).unwrap();
+    slow.set_read_timeout(Some(testkit::DEADLINE)).unwrap();
     write!(slow, "GET {TOPIC}/messages HTTP/1.1\r\nhost: localhost\r\n\r\n").unwrap();
     let mut status = [0; 12];
     slow.read_exact(&mut status).unwrap();

@@ -9,13 +9,10 @@ use service::{Environment, Guard, Health, Registry, Server, SystemClock};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 use tempfile::TempDir;
+use testkit::DEADLINE;
 use testkit::http_client::{HttpAnswer, HttpConnection};
 use tokio::runtime::Runtime;
-
-/// Longest wait for anything here; far more than it takes.
-pub(super) const PATIENCE: Duration = Duration::from_secs(40);
 
 pub(super) struct Harness {
     runtime: Runtime,
@@ -70,12 +67,18 @@ impl Harness {
 
     pub(super) fn stop(&mut self) {
         if let Some(running) = self.running.take() {
-            assert_eq!(self.runtime.block_on(running.stop(PATIENCE)), Vec::<&str>::new());
+            assert_eq!(self.runtime.block_on(running.stop(DEADLINE)), Vec::<&str>::new());
         }
     }
 
     pub(super) fn request(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> HttpAnswer {
-        HttpConnection::connect(self.address, PATIENCE).unwrap().request(method, path, headers, body).unwrap()
+        HttpConnection::connect(self.address, DEADLINE).unwrap().request(method, path, headers, body).unwrap()
+    }
+
+    /// The value of a series of `/metrics`, named with its labels.
+    pub(super) fn metric(&self, series: &str) -> Option<u64> {
+        let page = self.request("GET", "/metrics", &[], &[]).text();
+        page.lines().find_map(|line| line.strip_prefix(series)?.strip_prefix(' ')?.parse().ok())
     }
 
     /// Publishes to `orders`.

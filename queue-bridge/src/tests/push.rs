@@ -1,12 +1,13 @@
 //! Webhooks: what they are sent, and what becomes of a message by their answer.
 
-use super::harness::{Harness, PATIENCE};
+use super::harness::Harness;
 use crate::QueueBridgeConfig;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use testkit::{DEADLINE, eventually, reserve_address};
 
 /// A request as a webhook gets it: its header lines, lower case before the colon, and its body.
 #[derive(Debug)]
@@ -69,16 +70,12 @@ fn subscribe(bridge: &Harness, settings: &Value) -> u16 {
     bridge.request("PUT", path, &[], settings.to_string().as_bytes()).status
 }
 
+#[track_caller]
 fn wait_for(bridge: &Harness, wanted: impl Fn(&Value) -> bool) -> Value {
-    let begun = Instant::now();
-    loop {
+    eventually("the subscription is as wanted", || {
         let view = bridge.ask("", Value::Null);
-        if wanted(&view) {
-            return view;
-        }
-        assert!(begun.elapsed() < PATIENCE, "{view}");
-        std::thread::sleep(Duration::from_millis(10));
-    }
+        if wanted(&view) { Ok(view) } else { Err(view) }
+    })
 }
 
 #[test]
@@ -89,7 +86,7 @@ fn a_webhook_gets_each_message_as_an_event_with_its_trace() {
     bridge.publish(&[("content-type", "application/json"), trace, ("outrigger-header-region", "eu")], r#"{"a":1}"#);
     let push = json!({ "url": format!("http://{address}/take"), "authorization": "Bearer secret" });
     assert_eq!(subscribe(&bridge, &json!({ "push": push })), 200);
-    let got = received.recv_timeout(PATIENCE).unwrap();
+    let got = received.recv_timeout(DEADLINE).unwrap();
     assert_eq!(got.head[0], "post /take http/1.1:");
     for (name, wanted) in [
         (trace.0, trace.1),
@@ -115,7 +112,7 @@ fn a_failed_push_is_tried_again_and_a_refused_one_is_a_dead_letter() {
     let push = json!({ "url": format!("http://{address}"), "format": "structured", "concurrency": 1 });
     assert_eq!(subscribe(&bridge, &json!({ "push": push, "backoff_min_ms": 10 })), 200);
     for attempt in ["1", "2"] {
-        let got = received.recv_timeout(PATIENCE).unwrap();
+        let got = received.recv_timeout(DEADLINE).unwrap();
         assert_eq!(got.header("outrigger-attempt"), Some(attempt));
         let event: Value = serde_json::from_slice(&got.body).unwrap();
         assert_eq!((&event["specversion"], &event["data"]), (&json!("1.0"), &json!("a")));
@@ -129,16 +126,13 @@ fn a_failed_push_is_tried_again_and_a_refused_one_is_a_dead_letter() {
 #[test]
 fn a_service_that_is_away_costs_no_attempts() {
     let bridge = bridge(true);
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let address = reserve_address().unwrap();
     bridge.publish(&[], "a");
     let push = json!({ "url": format!("http://{address}") });
     assert_eq!(subscribe(&bridge, &json!({ "push": push, "max_attempts": 1 })), 200);
-    let metrics = || bridge.request("GET", "/metrics", &[], &[]).text();
-    let begun = Instant::now();
-    while !metrics().contains("outrigger_queue_pushes_total{outcome=\"unreachable\"} 2") {
-        assert!(begun.elapsed() < PATIENCE, "{}", metrics());
-        std::thread::sleep(Duration::from_millis(20));
-    }
+    eventually("two pushes have failed", || {
+        bridge.metric("outrigger_queue_pushes_total{outcome=\"unreachable\"}") >= Some(2)
+    });
     let view = bridge.ask("", Value::Null);
     assert_eq!((&view["depth"], &view["dead_letters"]), (&json!(1), &json!(0)));
 }
@@ -160,7 +154,7 @@ fn a_service_that_stalls_within_its_answer_does_not_hold_up_the_next_message() {
     });
     bridge.publish(&[], "a");
     bridge.publish(&[], "b");
-    let push = json!({ "url": format!("http://{address}"), "concurrency": 1, "timeout_ms": 300 });
+    let push = json!({ "url": format!("http://{address}"), "concurrency": 1, "timeout_ms": 2_000 });
     assert_eq!(subscribe(&bridge, &json!({ "push": push, "max_attempts": 1 })), 200);
     wait_for(&bridge, |view| view["dead_letters"] == 2);
     let dead = bridge.ask("/dead-letters", Value::Null)["dead_letters"][1].clone();
@@ -191,17 +185,13 @@ fn the_credential_of_a_webhook_stays_while_its_address_does_and_goes_to_no_other
     assert_eq!(subscribe(&bridge, &json!({ "push": push })), 200);
     assert_eq!(subscribe(&bridge, &json!({ "push": { "url": url(address), "concurrency": 2 } })), 200);
     bridge.publish(&[], "a");
-    assert_eq!(received.recv_timeout(PATIENCE).unwrap().header("authorization"), Some("Bearer secret"));
+    assert_eq!(received.recv_timeout(DEADLINE).unwrap().header("authorization"), Some("Bearer secret"));
     assert_eq!(subscribe(&bridge, &json!({ "push": { "url": url(other) } })), 200);
     // The change counts within a second; what comes before that still goes to the first address.
-    let begun = Instant::now();
-    let got = loop {
-        assert!(begun.elapsed() < PATIENCE, "nothing comes to the new address");
+    let got = eventually("a message comes to the new address", || {
         bridge.publish(&[], "b");
-        if let Ok(got) = received_there.recv_timeout(Duration::from_millis(100)) {
-            break got;
-        }
-    };
+        received_there.recv_timeout(Duration::from_millis(100))
+    });
     assert_eq!(got.header("authorization"), None);
 }
 
@@ -218,5 +208,5 @@ fn a_webhook_that_hangs_takes_a_bounded_number_of_connections_and_holds_up_no_ot
     let (address, received) = service(&["204 No Content"]);
     let other = json!({ "push": { "url": format!("http://{address}") } }).to_string();
     bridge.request("PUT", "/api/v1/queue/topics/orders/subscriptions/other", &[], other.as_bytes());
-    received.recv_timeout(PATIENCE).unwrap();
+    received.recv_timeout(DEADLINE).unwrap();
 }

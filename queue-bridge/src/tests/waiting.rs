@@ -1,8 +1,8 @@
 //! Pulls that wait: woken by a publish, by a lease that ends, and by a stop.
 
-use super::harness::{Harness, PATIENCE};
+use super::harness::Harness;
 use crate::config::RabbitMqConfig;
-use crate::limits::WAITING_PULLS_MAX;
+use crate::limits::{WAIT_MAX, WAITING_PULLS_MAX};
 use crate::pull::next_messages;
 use crate::rabbitmq::status::BrokerRoutes;
 use crate::routes::ApiState;
@@ -16,13 +16,19 @@ use service::SystemClock;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
+use testkit::{DEADLINE, eventually};
 
 fn pull(address: std::net::SocketAddr, body: &Value) -> Vec<Value> {
     let path = "/api/v1/queue/topics/orders/subscriptions/billing/pull";
-    let mut connection = HttpConnection::connect(address, PATIENCE).unwrap();
+    let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
     let answer = connection.request("POST", path, &[], body.to_string().as_bytes()).unwrap();
     assert_eq!(answer.status, 200, "{}", answer.text());
     answer.json().unwrap()["messages"].as_array().unwrap().clone()
+}
+
+#[track_caller]
+fn until_pulls_wait(bridge: &Harness, count: u64) {
+    eventually("the pulls wait", || bridge.metric("outrigger_queue_waiting_pulls") == Some(count));
 }
 
 #[test]
@@ -30,13 +36,12 @@ fn a_pull_that_waits_gets_a_message_as_soon_as_it_is_published() {
     let bridge = Harness::new();
     bridge.publish(&[], "first");
     bridge.pull(json!({}));
-    let address = bridge.address;
+    let (address, begun) = (bridge.address, Instant::now());
     let waiting = std::thread::spawn(move || pull(address, &json!({ "wait_ms": 30_000 })));
-    std::thread::sleep(Duration::from_millis(50));
-    let begun = Instant::now();
+    until_pulls_wait(&bridge, 1);
     bridge.publish(&[], "second");
     assert_eq!(waiting.join().unwrap()[0]["data"], "second");
-    assert!(begun.elapsed() < Duration::from_secs(10), "it was woken, not timed out");
+    assert!(begun.elapsed() < WAIT_MAX, "it was woken, not timed out");
 }
 
 #[test]
@@ -44,7 +49,7 @@ fn each_of_many_waiting_pulls_gets_one_message_of_a_batch() {
     let bridge = Harness::new();
     bridge.publish(&[], "first");
     bridge.pull(json!({}));
-    let address = bridge.address;
+    let (address, begun) = (bridge.address, Instant::now());
     let ask = json!({ "wait_ms": 30_000, "max_messages": 1 });
     let waiting: Vec<_> = (0..40)
         .map(|_| {
@@ -52,25 +57,24 @@ fn each_of_many_waiting_pulls_gets_one_message_of_a_batch() {
             std::thread::spawn(move || pull(address, &ask).len())
         })
         .collect();
-    std::thread::sleep(Duration::from_millis(100));
+    until_pulls_wait(&bridge, 40);
     let messages: Vec<Value> = (0..40).map(|number| json!({ "data": number })).collect();
     let body = json!({ "messages": messages }).to_string();
-    let begun = Instant::now();
     bridge.request("POST", "/api/v1/queue/topics/orders/messages/batch", &[], body.as_bytes());
     let got: usize = waiting.into_iter().map(|waiting| waiting.join().unwrap()).sum();
     assert_eq!(got, 40);
-    assert!(begun.elapsed() < Duration::from_secs(20), "nobody waited to the end");
+    assert!(begun.elapsed() < WAIT_MAX, "nobody waited to the end");
 }
 
 #[test]
 fn a_pull_that_waits_gets_a_message_whose_lease_ends() {
     let bridge = Harness::new();
     bridge.publish(&[], "a");
-    bridge.pull(json!({ "lease_ms": 300 }));
     let begun = Instant::now();
+    bridge.pull(json!({ "lease_ms": 300 }));
     let again = bridge.pull(json!({ "wait_ms": 30_000 }));
     assert_eq!(again[0]["attempt"], 2);
-    assert!((Duration::from_millis(200)..Duration::from_secs(10)).contains(&begun.elapsed()));
+    assert!((Duration::from_millis(200)..WAIT_MAX).contains(&begun.elapsed()));
 }
 
 #[test]
@@ -78,13 +82,12 @@ fn a_stop_answers_the_pulls_that_wait() {
     let mut bridge = Harness::new();
     bridge.publish(&[], "a");
     bridge.pull(json!({}));
-    let address = bridge.address;
+    let (address, begun) = (bridge.address, Instant::now());
     let waiting = std::thread::spawn(move || pull(address, &json!({ "wait_ms": 30_000 })));
-    std::thread::sleep(Duration::from_millis(100));
-    let begun = Instant::now();
+    until_pulls_wait(&bridge, 1);
     bridge.stop();
     assert!(waiting.join().unwrap().is_empty());
-    assert!(begun.elapsed() < Duration::from_secs(10));
+    assert!(begun.elapsed() < WAIT_MAX);
 }
 
 #[test]

@@ -29,80 +29,88 @@ pub(super) fn sealing_plan(fleet: &Fleet, name: &str, settings: &str) -> Process
         .with_small_heads()
 }
 
-#[test]
-fn a_rotten_bit_in_a_part_or_a_log_object_is_named_and_costs_only_their_records() {
-    let fleet = Fleet::new();
-    let (a, b) = (start(&sealing_plan(&fleet, "a", "")), fleet.start("b", "wait: true"));
-    send_logs(&a, &["sealed and rotten"]);
-    eventually(&a, "uploaded a part", || has_uploaded_logs(&fleet, "a"));
-    let part = log_parts(&fleet, "a").remove(0);
-    fleet.send(&a, 1);
-    stopped_cleanly(a);
-    rot(&fleet, &part, 20);
-    let reader = fleet.start_reader("reader");
-    eventually(&reader, "named the damage", || {
-        let found = search_all(reader.web, "").unwrap();
-        found.cut_short.as_deref() == Some("damaged") && check_kept(&fleet.history.so_far(), &found.records).is_whole()
-    });
-    drop(reader);
-    rot(&fleet, &part, 20);
+mod suite_bucket {
+    use super::*;
 
-    let log_objects = || fleet.bucket.keys("fleet/collectors/b/log/");
-    send_logs(&b, &["earlier"]);
-    let sound = log_objects();
-    send_logs(&b, &["unsealed and rotten"]);
-    let rotten: Vec<String> = log_objects().into_iter().filter(|key| !sound.contains(key)).collect();
-    send_logs(&b, &["later"]);
-    stopped_cleanly(b);
-    rotten.iter().for_each(|key| rot(&fleet, key, 20));
-    let reader = fleet.start_reader("second");
-    eventually(&reader, "read on behind the damage", || count(&reader, "earlier OR later") == 2);
-    eventually(&reader, "named only the owner of the object", || missing(&reader) == json!(["b"]));
-    assert_eq!((count(&reader, "unsealed"), count(&reader, "rotten")), (0, 1));
-    let refused = fleet.run(&["data", "adopt", "b", "--bucket", &fleet.url(), "--data-dir", &dir(&fleet, "new")]);
-    assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("--force"), "{refused:?}");
-    // The refusal has not taken the name from the disk that still has the records.
-    let b = start(&sealing_plan(&fleet, "b", "wait: true"));
-    eventually(&b, "repaired the loss with a part", || count(&reader, "unsealed") == 1);
-}
-
-#[test]
-fn evicted_parts_are_merged_and_deleted_while_a_reader_sleeps_and_it_reads_again() {
-    let fleet = Fleet::new();
-    let owner = start(&sealing_plan(&fleet, "a", "local_size: 1B, delete_after: 1s"));
-    let add_part = || {
-        let before = log_parts(&fleet, "a");
-        fleet.send(&owner, 1);
-        eventually(&owner, "evicted a new part", || {
-            log_parts(&fleet, "a").iter().any(|key| !before.contains(key)) && local_parts(&fleet, "a") == 0
+    #[test]
+    fn a_rotten_bit_in_a_part_or_a_log_object_is_named_and_costs_only_their_records() {
+        let fleet = Fleet::new();
+        let (a, b) = (start(&sealing_plan(&fleet, "a", "")), fleet.start("b", "wait: true"));
+        send_logs(&a, &["sealed and rotten"]);
+        eventually(&a, "uploaded a part", || has_uploaded_logs(&fleet, "a"));
+        let part = log_parts(&fleet, "a").remove(0);
+        fleet.send(&a, 1);
+        stopped_cleanly(a);
+        rot(&fleet, &part, 20);
+        let reader = fleet.start_reader("reader");
+        eventually(&reader, "named the damage", || {
+            let found = search_all(reader.web, "").unwrap();
+            found.cut_short.as_deref() == Some("damaged")
+                && check_kept(&fleet.history.so_far(), &found.records).is_whole()
         });
-    };
-    add_part();
-    let first = log_parts(&fleet, "a").remove(0);
-    // The reader learns of the part and never gets it into its cache. Then it hears nothing more of the owner.
-    fleet.bucket.lie_to(Requests::of("reader").about("/files/logs-"), Lie::Refuse(404, "NoSuchKey"));
-    let reader = fleet.start_reader("reader");
-    sees(&reader, "a", "live");
-    fleet.bucket.lie_to(Requests::of("reader").about("/a/log/"), Lie::Down);
-    fleet.bucket.lie_to(Requests::of("reader").about("/a/state/"), Lie::Down);
-    // Eight parts of one day are merged. A midnight among them takes more.
-    for _ in 0..16 {
-        if owner.printed().contains("parts merged") {
-            break;
-        }
-        add_part();
-    }
-    eventually(&owner, "deleted a merged part", || fleet.bucket.object(&first).is_none());
-    fleet.shows_all(&owner);
+        drop(reader);
+        rot(&fleet, &part, 20);
 
-    let asked = || fleet.bucket.seen(&Requests::of("reader").about(&first)).len();
-    let before = asked();
-    eventually(&reader, "asked for the deleted part", || {
-        let found = search_all(reader.web, "").unwrap();
-        assert!(matches!(found.cut_short.as_deref(), Some("unreachable" | "missing")), "{found:?}");
-        asked() > before
-    });
-    fleet.mend("reader");
-    fleet.shows_all(&reader);
-    finds(&reader, "", fleet.history.acknowledged_count() * 10);
+        let log_objects = || fleet.bucket.keys("fleet/collectors/b/log/");
+        send_logs(&b, &["earlier"]);
+        let sound = log_objects();
+        send_logs(&b, &["unsealed and rotten"]);
+        let rotten: Vec<String> = log_objects().into_iter().filter(|key| !sound.contains(key)).collect();
+        send_logs(&b, &["later"]);
+        stopped_cleanly(b);
+        rotten.iter().for_each(|key| rot(&fleet, key, 20));
+        let reader = fleet.start_reader("second");
+        eventually(&reader, "read on behind the damage", || count(&reader, "earlier OR later") == 2);
+        eventually(&reader, "named only the owner of the object", || missing(&reader) == json!(["b"]));
+        assert_eq!((count(&reader, "unsealed"), count(&reader, "rotten")), (0, 1));
+        let refused = fleet.run(&["data", "adopt", "b", "--bucket", &fleet.url(), "--data-dir", &dir(&fleet, "new")]);
+        assert!(
+            !refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("--force"),
+            "{refused:?}"
+        );
+        // The refusal has not taken the name from the disk that still has the records.
+        let b = start(&sealing_plan(&fleet, "b", "wait: true"));
+        eventually(&b, "repaired the loss with a part", || count(&reader, "unsealed") == 1);
+    }
+
+    #[test]
+    fn evicted_parts_are_merged_and_deleted_while_a_reader_sleeps_and_it_reads_again() {
+        let fleet = Fleet::new();
+        let owner = start(&sealing_plan(&fleet, "a", "local_size: 1B, delete_after: 1s"));
+        let add_part = || {
+            let before = log_parts(&fleet, "a");
+            fleet.send(&owner, 1);
+            eventually(&owner, "evicted a new part", || {
+                log_parts(&fleet, "a").iter().any(|key| !before.contains(key)) && local_parts(&fleet, "a") == 0
+            });
+        };
+        add_part();
+        let first = log_parts(&fleet, "a").remove(0);
+        // The reader learns of the part and never gets it into its cache. Then it hears nothing more of the owner.
+        fleet.bucket.lie_to(Requests::of("reader").about("/files/logs-"), Lie::Refuse(404, "NoSuchKey"));
+        let reader = fleet.start_reader("reader");
+        sees(&reader, "a", "live");
+        fleet.bucket.lie_to(Requests::of("reader").about("/a/log/"), Lie::Down);
+        fleet.bucket.lie_to(Requests::of("reader").about("/a/state/"), Lie::Down);
+        // Eight parts of one day are merged. A midnight among them takes more.
+        for _ in 0..16 {
+            if owner.printed().contains("parts merged") {
+                break;
+            }
+            add_part();
+        }
+        eventually(&owner, "deleted a merged part", || fleet.bucket.object(&first).is_none());
+        fleet.shows_all(&owner);
+
+        let asked = || fleet.bucket.seen(&Requests::of("reader").about(&first)).len();
+        let before = asked();
+        eventually(&reader, "asked for the deleted part", || {
+            let found = search_all(reader.web, "").unwrap();
+            assert!(matches!(found.cut_short.as_deref(), Some("unreachable" | "missing")), "{found:?}");
+            asked() > before
+        });
+        fleet.mend("reader");
+        fleet.shows_all(&reader);
+        finds(&reader, "", fleet.history.acknowledged_count() * 10);
+    }
 }

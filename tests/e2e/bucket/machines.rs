@@ -10,18 +10,18 @@ mod witness;
 
 use super::answers::missing;
 use super::owner::{adopt_into, printed};
-use super::{Fleet, LOOK_INTERVAL, start};
-use crate::endings::PATIENCE;
+use super::{Fleet, start};
 use rustix::process::Signal;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use std::{env, thread};
+use testkit::DEADLINE;
 use testkit::faulty_disk::Chance;
 use testkit::http_client::HttpConnection;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::s3::{Lie, Requests};
-use tests::environment::{is_not_run, is_soak, missing_for_networks};
+use tests::environment::is_soak;
 use tests::network::{Cut, Network};
 use tests::object_store::{ObjectStore, READER, StoreKind};
 use tests::senders::exporters::Balancer;
@@ -33,6 +33,7 @@ const NAMES: [&str; 3] = ["a", "b", "c"];
 const OTLP: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 4318);
 /// An exporter waits this long for an answer. A collector that cannot reach the bucket refuses only later.
 const EXPORT_TIMEOUT: Duration = Duration::from_millis(1_500);
+const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 const SOAK_FAULTS: u64 = 40;
 /// In a soak, one fault in four lasts this long: its collector then counts as silent, and its connections have timed out.
 const LONG_FAULT: Duration = Duration::from_secs(20);
@@ -56,7 +57,7 @@ enum Fault {
 }
 
 impl Fault {
-    /// The default suite runs the first six, in this order.
+    /// The suite `network` runs the first six, in this order.
     const ALL: [Fault; 8] = [
         Fault::Link(Cut::Down),
         Fault::Kill,
@@ -199,8 +200,8 @@ impl Machines {
     fn wait_for<E: std::fmt::Display>(&self, awaited: &str, mut look: impl FnMut() -> Result<(), E>) {
         let (begun, mut is_last) = (Instant::now(), false);
         while let Err(objection) = look() {
-            // The last look begins after the deadline: in a soak, one look can take longer than all the patience.
-            if std::mem::replace(&mut is_last, begun.elapsed() > PATIENCE) {
+            // Unlike in `eventually`, the last look begins after the deadline: in a soak, one look can outlast it.
+            if std::mem::replace(&mut is_last, begun.elapsed() > DEADLINE) {
                 for (name, collector) in NAMES.iter().zip(&self.collectors) {
                     let printed = collector.as_ref().map(OutriggerProcess::printed).unwrap_or_default();
                     let lines = printed.lines().filter(|line| !line.contains("written to parts"));
@@ -208,7 +209,7 @@ impl Machines {
                 }
                 panic!("waited in vain for {awaited}: {objection}");
             }
-            thread::sleep(2 * LOOK_INTERVAL);
+            thread::sleep(LOOK_INTERVAL);
         }
     }
 }
@@ -269,13 +270,14 @@ fn prove(kind: StoreKind, seed: u64) {
     );
 }
 
-#[test]
-fn every_yes_is_found_once_on_three_machines_whose_links_processes_and_disks_fail() {
-    if is_not_run(missing_for_networks()) {
-        return;
+mod suite_network {
+    use super::*;
+
+    #[test]
+    fn every_yes_is_found_once_on_three_machines_whose_links_processes_and_disks_fail() {
+        let drawn = if is_soak() { start_time().0.unsigned_abs() } else { 1 };
+        let seed = number_in("OUTRIGGER_SOAK_SEED").unwrap_or(drawn);
+        println!("OUTRIGGER_SOAK_SEED={seed}");
+        StoreKind::wanted().into_iter().for_each(|kind| prove(kind, seed));
     }
-    let drawn = if is_soak() { start_time().0.unsigned_abs() } else { 1 };
-    let seed = number_in("OUTRIGGER_SOAK_SEED").unwrap_or(drawn);
-    println!("OUTRIGGER_SOAK_SEED={seed}");
-    StoreKind::wanted().into_iter().for_each(|kind| prove(kind, seed));
 }

@@ -1,14 +1,15 @@
 //! What a collector acknowledged survives in the bucket: kills, cut links, lost disks, adoption and eviction.
 
 use super::{Fleet, ask, count, eventually, send_json, start};
-use crate::endings::{PATIENCE, all_spans, balanced, stopped_cleanly};
+use crate::endings::{all_spans, balanced, stopped_cleanly};
 use serde_json::json;
 use std::fs;
 use std::process::Output;
 use std::time::Duration;
+use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
 use testkit::log_load::LogLoad;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::s3::{Lie, Requests};
 use tests::environment::{is_soak, rounds};
 use tests::object_store::Store;
@@ -29,7 +30,7 @@ pub(super) fn printed(output: &Output) -> String {
 /// Starts a process that must end by itself with an error, and returns what it printed.
 #[track_caller]
 fn ends_with_error(mut process: OutriggerProcess) -> String {
-    let status = process.wait_end(PATIENCE).unwrap_or_else(|error| panic!("{error}"));
+    let status = process.wait_end(DEADLINE).unwrap_or_else(|error| panic!("{error}"));
     assert!(!status.success(), "{}", process.printed());
     process.printed()
 }
@@ -128,287 +129,291 @@ pub(super) fn local_parts(fleet: &Fleet, machine: &str) -> usize {
     parts.filter(|part| part.as_ref().unwrap().path().join("records.parquet").exists()).count()
 }
 
-#[test]
-fn a_read_only_process_answers_from_the_bucket_alone_and_changes_nothing() {
-    let fleet = Fleet::new();
-    let early = fleet.start_reader("early");
-    eventually(&early, "a warning of the empty bucket", || early.printed().contains("no collector has published"));
-    assert_eq!(early.terminate(PATIENCE).unwrap().code(), Some(0));
-    let owner = fleet.start("a", "");
-    fleet.send(&owner, 3);
-    let trace = send_trace_and_gauge(&owner);
-    stopped_cleanly(owner);
-    fleet.lose_disk("a");
+mod suite_bucket {
+    use super::*;
 
-    let mut reader = fleet.start_reader("reader");
-    fleet.shows_all(&reader);
-    shows_trace_and_gauge(&mut reader, &trace);
-    let deleted = fleet.run(&["delete", "logs", "load.id:*", "--yes", "--url", &format!("http://{}", reader.web)]);
-    assert!(String::from_utf8_lossy(&deleted.stderr).contains("read-only"), "{deleted:?}");
-    assert!(HttpConnection::connect(reader.otlp_http, NETWORK_DEADLINE).is_err(), "it takes no data");
-    let seen = fleet.bucket.seen(&Requests::of("reader"));
-    assert!(seen.iter().all(|seen| ["GET", "LIST"].contains(&seen.method.as_str())), "{seen:?}");
-    assert_eq!(reader.terminate(PATIENCE).unwrap().code(), Some(0));
-}
+    #[test]
+    fn a_read_only_process_answers_from_the_bucket_alone_and_changes_nothing() {
+        let fleet = Fleet::new();
+        let early = fleet.start_reader("early");
+        eventually(&early, "a warning of the empty bucket", || early.printed().contains("no collector has published"));
+        assert_eq!(early.terminate(DEADLINE).unwrap().code(), Some(0));
+        let owner = fleet.start("a", "");
+        fleet.send(&owner, 3);
+        let trace = send_trace_and_gauge(&owner);
+        stopped_cleanly(owner);
+        fleet.lose_disk("a");
 
-#[test]
-fn every_yes_is_found_once_on_every_collector_after_kills_a_cut_link_and_a_lost_disk() {
-    let fleet = Fleet::new();
-    let plans = ["a", "b", "c"].map(|name| fleet.plan(name, WAIT_AND_CLEAN_UP).with_small_heads());
-    let [mut a, b, c] = plans.each_ref().map(start);
-    let on_b = fleet.load(&b, u64::MAX, 5 * PAUSE);
-    let on_c = fleet.load(&c, u64::MAX, 5 * PAUSE);
-    for _ in 0..rounds(2, 30) {
-        let on_a = fleet.load(&a, u64::MAX, PAUSE);
-        fleet.cut("b");
-        wait_for_yeses(&fleet, &a);
-        fleet.mend("b");
-        wait_for_yeses(&fleet, &a);
-        a.kill().unwrap();
-        on_a.stop();
-        a = start(&plans[0]);
+        let mut reader = fleet.start_reader("reader");
+        fleet.shows_all(&reader);
+        shows_trace_and_gauge(&mut reader, &trace);
+        let deleted = fleet.run(&["delete", "logs", "load.id:*", "--yes", "--url", &format!("http://{}", reader.web)]);
+        assert!(String::from_utf8_lossy(&deleted.stderr).contains("read-only"), "{deleted:?}");
+        assert!(HttpConnection::connect(reader.otlp_http, DEADLINE).is_err(), "it takes no data");
+        let seen = fleet.bucket.seen(&Requests::of("reader"));
+        assert!(seen.iter().all(|seen| ["GET", "LIST"].contains(&seen.method.as_str())), "{seen:?}");
+        assert_eq!(reader.terminate(DEADLINE).unwrap().code(), Some(0));
     }
-    on_b.stop();
-    on_c.stop();
 
-    // The disk is lost with a request that cannot have reached the bucket.
-    fleet.cut("c");
-    let late = send_unpublished(&fleet, &c);
-    c.kill().unwrap();
-    late.stop();
-    fleet.lose_disk("c");
-    fleet.mend("c");
-    adopt_into(&fleet, "c", "c");
-    let c = start(&plans[2]);
-    fleet.send(&c, 2);
-    [&a, &b, &c].into_iter().for_each(|process| fleet.shows_all(process));
-}
+    #[test]
+    fn every_yes_is_found_once_on_every_collector_after_kills_a_cut_link_and_a_lost_disk() {
+        let fleet = Fleet::new();
+        let plans = ["a", "b", "c"].map(|name| fleet.plan(name, WAIT_AND_CLEAN_UP).with_small_heads());
+        let [mut a, b, c] = plans.each_ref().map(start);
+        let on_b = fleet.load(&b, u64::MAX, 5 * PAUSE);
+        let on_c = fleet.load(&c, u64::MAX, 5 * PAUSE);
+        for _ in 0..rounds(2, 30) {
+            let on_a = fleet.load(&a, u64::MAX, PAUSE);
+            fleet.cut("b");
+            wait_for_yeses(&fleet, &a);
+            fleet.mend("b");
+            wait_for_yeses(&fleet, &a);
+            a.kill().unwrap();
+            on_a.stop();
+            a = start(&plans[0]);
+        }
+        on_b.stop();
+        on_c.stop();
 
-#[test]
-fn lost_replies_and_the_clean_up_of_old_objects_lose_and_double_nothing() {
-    let fleet = Fleet::new();
-    let plan = hasty_plan(&fleet, "a");
-    let owner = start(&plan);
-    let trace = send_trace_and_gauge(&owner);
-    fleet.send(&owner, 2);
-    let owner = restart_and_clean_up(&fleet, owner, &plan, &newest_log_object(&fleet));
-    let load = fleet.load(&owner, u64::MAX, PAUSE);
-    for lie in
-        [Lie::LoseReply, Lie::Twice, Lie::Late, Lie::Refuse(503, "SlowDown"), Lie::Refuse(409, "OperationAborted")]
-    {
-        fleet.bucket.lie_to(Requests::of("a").method("PUT").about("collectors/").next(2), lie);
-        wait_for_yeses(&fleet, &owner);
-        fleet.bucket.apply_late();
+        // The disk is lost with a request that cannot have reached the bucket.
+        fleet.cut("c");
+        let late = send_unpublished(&fleet, &c);
+        c.kill().unwrap();
+        late.stop();
+        fleet.lose_disk("c");
+        fleet.mend("c");
+        adopt_into(&fleet, "c", "c");
+        let c = start(&plans[2]);
+        fleet.send(&c, 2);
+        [&a, &b, &c].into_iter().for_each(|process| fleet.shows_all(process));
     }
-    let states = || fleet.bucket.keys("fleet/collectors/a/state/");
-    let oldest = states().remove(0);
-    eventually(&owner, "deleted an old state", || !states().contains(&oldest) && has_uploaded_logs(&fleet, "a"));
-    owner.kill().unwrap();
-    load.stop();
-    fleet.shows_all(&fleet.start_reader("reader"));
-    // A start on an empty disk adopts too, but first watches the dead collector for a quarter of a minute.
-    if !is_soak() {
+
+    #[test]
+    fn lost_replies_and_the_clean_up_of_old_objects_lose_and_double_nothing() {
+        let fleet = Fleet::new();
+        let plan = hasty_plan(&fleet, "a");
+        let owner = start(&plan);
+        let trace = send_trace_and_gauge(&owner);
+        fleet.send(&owner, 2);
+        let owner = restart_and_clean_up(&fleet, owner, &plan, &newest_log_object(&fleet));
+        let load = fleet.load(&owner, u64::MAX, PAUSE);
+        for lie in
+            [Lie::LoseReply, Lie::Twice, Lie::Late, Lie::Refuse(503, "SlowDown"), Lie::Refuse(409, "OperationAborted")]
+        {
+            fleet.bucket.lie_to(Requests::of("a").method("PUT").about("collectors/").next(2), lie);
+            wait_for_yeses(&fleet, &owner);
+            fleet.bucket.apply_late();
+        }
+        let states = || fleet.bucket.keys("fleet/collectors/a/state/");
+        let oldest = states().remove(0);
+        eventually(&owner, "deleted an old state", || !states().contains(&oldest) && has_uploaded_logs(&fleet, "a"));
+        owner.kill().unwrap();
+        load.stop();
+        fleet.shows_all(&fleet.start_reader("reader"));
+        // A start on an empty disk adopts too, but first watches the dead collector for a quarter of a minute.
+        if !is_soak() {
+            adopt_into(&fleet, "a", "second");
+        }
+        let mut second = start(&fleet.plan_on("second", "a", WAIT));
+        fleet.shows_all(&second);
+        shows_trace_and_gauge(&mut second, &trace);
+        stopped_cleanly(second);
+    }
+
+    #[test]
+    fn a_request_that_is_repeated_gets_its_yes_only_from_the_bucket_and_is_stored_once() {
+        let fleet = Fleet::new();
+        let owner = fleet.start("a", WAIT);
+        fleet.send(&owner, 1);
+        let request = LogLoad::new("repeated", 1, start_time()).request(10);
+        let send = || {
+            let mut connection = HttpConnection::connect(owner.otlp_http, DEADLINE).unwrap();
+            connection
+                .request("POST", "/v1/logs", &[("content-type", "application/x-protobuf")], &request.body)
+                .unwrap()
+                .status
+        };
+        fleet.cut("a");
+        assert_eq!([send(), send()], [503, 503]);
+        fleet.mend("a");
+        eventually(&owner, "said yes", || send() == 200);
+        owner.kill().unwrap();
+        let reader = fleet.start_reader("reader");
+        eventually(&reader, "shown both requests once", || count(&reader, "") == 20);
+    }
+
+    #[test]
+    fn data_from_before_the_bucket_is_uploaded() {
+        let fleet = Fleet::new();
+        let alone = start(&fleet.machine("a"));
+        fleet.send(&alone, 3);
+        let trace = send_trace_and_gauge(&alone);
+        stopped_cleanly(alone);
+        let owner = fleet.start("a", "");
+        fleet.send(&owner, 1);
+        let mut reader = fleet.start_reader("reader");
+        fleet.shows_all(&reader);
+        shows_trace_and_gauge(&mut reader, &trace);
+        stopped_cleanly(owner);
+
+        // So is what it took in between two starts with the bucket.
+        let alone = start(&fleet.machine("a"));
+        fleet.send(&alone, 2);
+        stopped_cleanly(alone);
+        let owner = fleet.start("a", "");
+        fleet.shows_all(&reader);
+        stopped_cleanly(owner);
+    }
+
+    #[test]
+    fn a_collector_works_while_the_bucket_is_away_and_publishes_all_when_it_is_back() {
+        let fleet = Fleet::new();
+        let plan = fleet.plan("a", "").with_small_heads();
+        let owner = start(&plan);
+        fleet.send(&owner, 2);
+        fleet.cut("a");
+        fleet.send(&owner, 2);
+        eventually(&owner, "sealed", || local_parts(&fleet, "a") > 0);
+        owner.kill().unwrap();
+        let owner = start(&plan);
+        fleet.send(&owner, 2);
+        fleet.shows_all(&owner);
+        fleet.mend("a");
+        fleet.shows_all(&fleet.start_reader("reader"));
+        stopped_cleanly(owner);
+    }
+
+    #[test]
+    fn a_log_that_fills_while_the_bucket_is_silent_refuses_senders_until_it_is_published() {
+        let fleet = Fleet::new();
+        let mut plan = fleet.plan("a", "").with_small_heads();
+        plan.collector_yaml.push_str("  wal: { segment_size: 1MiB, budget: 16MiB }\n");
+        let owner = start(&plan);
+        let mut number = 0;
+        let mut send = || {
+            number += 1;
+            let body = json!({ "stringValue": format!("large {number}") });
+            let record = json!({ "timeUnixNano": start_time().0.to_string(), "body": body });
+            let request = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] });
+            // The log keeps a request as it arrived, so spaces fill it at little cost.
+            let request = format!("{request}{}", " ".repeat(500_000));
+            let mut connection = HttpConnection::connect(owner.otlp_http, DEADLINE).unwrap();
+            connection
+                .request("POST", "/v1/logs", &[("content-type", "application/json")], request.as_bytes())
+                .unwrap()
+                .status
+        };
+        fleet.bucket.lie_to(Requests::of("a"), Lie::Silent);
+        let taken = (0..100).take_while(|_| send() == 200).count();
+        assert!((10..40).contains(&taken), "{taken}\n{}", owner.printed());
+        eventually(&owner, "sealed", || local_parts(&fleet, "a") > 0);
+        assert_eq!(send(), 503, "a seal does not free what is unpublished");
+        fleet.mend("a");
+        eventually(&owner, "taken a request again", || send() == 200);
+        let reader = fleet.start_reader("reader");
+        eventually(&reader, "shown every record once", || count(&reader, "large") == taken + 1);
+        fleet.bucket.lie_to(Requests::of("a"), Lie::Silent);
+        stopped_cleanly(owner);
+    }
+
+    #[test]
+    fn a_second_process_of_one_name_is_refused_and_one_that_lost_its_name_says_no_more_yes() {
+        let fleet = Fleet::new();
+        let first = fleet.start("a", WAIT);
+        fleet.send(&first, 2);
+        let trace = send_trace_and_gauge(&first);
+        let second = hasty_plan(&fleet, "second");
+        let said = ends_with_error(OutriggerProcess::start(&second).unwrap());
+        assert!(said.contains("a is running and publishes to the bucket"), "{said}");
+        fleet.send(&first, 1);
+        let old = newest_log_object(&fleet);
+
+        // The first does not learn that it was replaced until its link is back, when the log has long moved on.
+        fleet.cut("a");
         adopt_into(&fleet, "a", "second");
+        let mut second = restart_and_clean_up(&fleet, start(&second), &second, &old);
+        let late = send_unpublished(&fleet, &first);
+        fleet.mend("a");
+        late.join();
+        assert_ne!(fleet.history.so_far().last().unwrap().outcome, Outcome::Acknowledged);
+        let said = ends_with_error(first);
+        assert!(said.contains("another process has taken over the name a"), "{said}");
+        let said = ends_with_error(OutriggerProcess::start(&fleet.plan("a", WAIT)).unwrap());
+        assert!(said.contains("this data directory is older than what a has published"), "{said}");
+        fleet.send(&second, 1);
+        fleet.shows_all(&second);
+        shows_trace_and_gauge(&mut second, &trace);
+        stopped_cleanly(second);
     }
-    let mut second = start(&fleet.plan_on("second", "a", WAIT));
-    fleet.shows_all(&second);
-    shows_trace_and_gauge(&mut second, &trace);
-    stopped_cleanly(second);
-}
 
-#[test]
-fn a_request_that_is_repeated_gets_its_yes_only_from_the_bucket_and_is_stored_once() {
-    let fleet = Fleet::new();
-    let owner = fleet.start("a", WAIT);
-    fleet.send(&owner, 1);
-    let request = LogLoad::new("repeated", 1, start_time()).request(10);
-    let send = || {
-        let mut connection = HttpConnection::connect(owner.otlp_http, NETWORK_DEADLINE).unwrap();
-        connection
-            .request("POST", "/v1/logs", &[("content-type", "application/x-protobuf")], &request.body)
-            .unwrap()
-            .status
-    };
-    fleet.cut("a");
-    assert_eq!([send(), send()], [503, 503]);
-    fleet.mend("a");
-    eventually(&owner, "said yes", || send() == 200);
-    owner.kill().unwrap();
-    let reader = fleet.start_reader("reader");
-    eventually(&reader, "shown both requests once", || count(&reader, "") == 20);
-}
-
-#[test]
-fn data_from_before_the_bucket_is_uploaded() {
-    let fleet = Fleet::new();
-    let alone = start(&fleet.machine("a"));
-    fleet.send(&alone, 3);
-    let trace = send_trace_and_gauge(&alone);
-    stopped_cleanly(alone);
-    let owner = fleet.start("a", "");
-    fleet.send(&owner, 1);
-    let mut reader = fleet.start_reader("reader");
-    fleet.shows_all(&reader);
-    shows_trace_and_gauge(&mut reader, &trace);
-    stopped_cleanly(owner);
-
-    // So is what it took in between two starts with the bucket.
-    let alone = start(&fleet.machine("a"));
-    fleet.send(&alone, 2);
-    stopped_cleanly(alone);
-    let owner = fleet.start("a", "");
-    fleet.shows_all(&reader);
-    stopped_cleanly(owner);
-}
-
-#[test]
-fn a_collector_works_while_the_bucket_is_away_and_publishes_all_when_it_is_back() {
-    let fleet = Fleet::new();
-    let plan = fleet.plan("a", "").with_small_heads();
-    let owner = start(&plan);
-    fleet.send(&owner, 2);
-    fleet.cut("a");
-    fleet.send(&owner, 2);
-    eventually(&owner, "sealed", || local_parts(&fleet, "a") > 0);
-    owner.kill().unwrap();
-    let owner = start(&plan);
-    fleet.send(&owner, 2);
-    fleet.shows_all(&owner);
-    fleet.mend("a");
-    fleet.shows_all(&fleet.start_reader("reader"));
-    stopped_cleanly(owner);
-}
-
-#[test]
-fn a_log_that_fills_while_the_bucket_is_silent_refuses_senders_until_it_is_published() {
-    let fleet = Fleet::new();
-    let mut plan = fleet.plan("a", "").with_small_heads();
-    plan.collector_yaml.push_str("  wal: { segment_size: 1MiB, budget: 16MiB }\n");
-    let owner = start(&plan);
-    let mut number = 0;
-    let mut send = || {
-        number += 1;
-        let body = json!({ "stringValue": format!("large {number}") });
-        let record = json!({ "timeUnixNano": start_time().0.to_string(), "body": body });
-        let request = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] });
-        // The log keeps a request as it arrived, so spaces fill it at little cost.
-        let request = format!("{request}{}", " ".repeat(500_000));
-        let mut connection = HttpConnection::connect(owner.otlp_http, NETWORK_DEADLINE).unwrap();
-        connection
-            .request("POST", "/v1/logs", &[("content-type", "application/json")], request.as_bytes())
-            .unwrap()
-            .status
-    };
-    fleet.bucket.lie_to(Requests::of("a"), Lie::Silent);
-    let taken = (0..100).take_while(|_| send() == 200).count();
-    assert!((10..40).contains(&taken), "{taken}\n{}", owner.printed());
-    eventually(&owner, "sealed", || local_parts(&fleet, "a") > 0);
-    assert_eq!(send(), 503, "a seal does not free what is unpublished");
-    fleet.mend("a");
-    eventually(&owner, "taken a request again", || send() == 200);
-    let reader = fleet.start_reader("reader");
-    eventually(&reader, "shown every record once", || count(&reader, "large") == taken + 1);
-    fleet.bucket.lie_to(Requests::of("a"), Lie::Silent);
-    stopped_cleanly(owner);
-}
-
-#[test]
-fn a_second_process_of_one_name_is_refused_and_one_that_lost_its_name_says_no_more_yes() {
-    let fleet = Fleet::new();
-    let first = fleet.start("a", WAIT);
-    fleet.send(&first, 2);
-    let trace = send_trace_and_gauge(&first);
-    let second = hasty_plan(&fleet, "second");
-    let said = ends_with_error(OutriggerProcess::start(&second).unwrap());
-    assert!(said.contains("a is running and publishes to the bucket"), "{said}");
-    fleet.send(&first, 1);
-    let old = newest_log_object(&fleet);
-
-    // The first does not learn that it was replaced until its link is back, when the log has long moved on.
-    fleet.cut("a");
-    adopt_into(&fleet, "a", "second");
-    let mut second = restart_and_clean_up(&fleet, start(&second), &second, &old);
-    let late = send_unpublished(&fleet, &first);
-    fleet.mend("a");
-    late.join();
-    assert_ne!(fleet.history.so_far().last().unwrap().outcome, Outcome::Acknowledged);
-    let said = ends_with_error(first);
-    assert!(said.contains("another process has taken over the name a"), "{said}");
-    let said = ends_with_error(OutriggerProcess::start(&fleet.plan("a", WAIT)).unwrap());
-    assert!(said.contains("this data directory is older than what a has published"), "{said}");
-    fleet.send(&second, 1);
-    fleet.shows_all(&second);
-    shows_trace_and_gauge(&mut second, &trace);
-    stopped_cleanly(second);
-}
-
-#[test]
-fn an_empty_disk_continues_from_the_bucket_under_the_old_name() {
-    let fleet = Fleet::new();
-    let owner = fleet.start("a", "");
-    fleet.send(&owner, 3);
-    let trace = send_trace_and_gauge(&owner);
-    stopped_cleanly(owner);
-    fleet.lose_disk("a");
-    let mut owner = fleet.start("a", "");
-    fleet.send(&owner, 1);
-    fleet.shows_all(&owner);
-    shows_trace_and_gauge(&mut owner, &trace);
-    stopped_cleanly(owner);
-}
-
-#[test]
-fn a_running_collector_adopts_a_dead_one_and_keeps_it_through_a_restart() {
-    let fleet = Fleet::new();
-    let (dead, host) = (fleet.start("a", WAIT), fleet.start("b", WAIT));
-    fleet.send(&dead, 3);
-    let trace = send_trace_and_gauge(&dead);
-    let url = format!("http://{}", host.web);
-    dead.kill().unwrap();
-    let said = printed(&fleet.run(&["data", "adopt", "a", "--force", "--url", &url]));
-    assert!(said.contains("has adopted a"), "{said}");
-    eventually(&host, "sealed the adopted records", || has_uploaded_logs(&fleet, "a"));
-    fleet.shows_all(&host);
-    let said = ends_with_error(OutriggerProcess::start(&fleet.plan("a", WAIT)).unwrap());
-    assert!(said.contains("a was adopted by b"), "{said}");
-    host.kill().unwrap();
-    let published = || fleet.bucket.seen(&Requests::of("b").method("PUT").about("collectors/a/log/")).len();
-    let before = published();
-    let mut host = fleet.start("b", WAIT);
-    fleet.shows_all(&host);
-    shows_trace_and_gauge(&mut host, &trace);
-    eventually(&host, "resumed for the adopted collector", || published() > before + 1);
-    stopped_cleanly(host);
-}
-
-#[test]
-fn evicted_parts_are_searched_through_a_restart_and_data_fetch_brings_them_back() {
-    let fleet = Fleet::new();
-    let plan = fleet.plan("a", "local_size: 1B").with_small_heads();
-    let owner = start(&plan);
-    fleet.send(&owner, 5);
-    eventually(&owner, "evicted a part", || has_uploaded_logs(&fleet, "a") && local_parts(&fleet, "a") == 0);
-    fleet.shows_all(&owner);
-    let (backup, url) = (dir(&fleet, "backup"), format!("http://{}", owner.web));
-    let backed_up = fleet.run(&["data", "backup", &backup, "--data-dir", &dir(&fleet, "a"), "--url", &url]);
-    assert!(String::from_utf8_lossy(&backed_up.stderr).contains("only in the bucket"), "{backed_up:?}");
-    printed(&fleet.run(&["data", "fetch", &backup, "--bucket", &fleet.url()]));
-    fleet.shows_all(&start(&fleet.machine("backup")));
-    owner.kill().unwrap();
-    let owner = start(&plan);
-    fleet.shows_all(&owner);
-    stopped_cleanly(owner);
-
-    let alone = fleet.machine("a");
-    let said = ends_with_error(OutriggerProcess::start(&alone).unwrap());
-    assert!(said.contains("outrigger data fetch"), "{said}");
-    for command in ["check", "rebuild-index"] {
-        let said = printed(&fleet.run(&["data", command, &dir(&fleet, "a")]));
-        assert!(said.contains("only in the bucket"), "{said}");
+    #[test]
+    fn an_empty_disk_continues_from_the_bucket_under_the_old_name() {
+        let fleet = Fleet::new();
+        let owner = fleet.start("a", "");
+        fleet.send(&owner, 3);
+        let trace = send_trace_and_gauge(&owner);
+        stopped_cleanly(owner);
+        fleet.lose_disk("a");
+        let mut owner = fleet.start("a", "");
+        fleet.send(&owner, 1);
+        fleet.shows_all(&owner);
+        shows_trace_and_gauge(&mut owner, &trace);
+        stopped_cleanly(owner);
     }
-    printed(&fleet.run(&["data", "fetch", &dir(&fleet, "a"), "--bucket", &fleet.url()]));
-    fleet.cut("a");
-    let owner = start(&alone);
-    fleet.shows_all(&owner);
-    stopped_cleanly(owner);
+
+    #[test]
+    fn a_running_collector_adopts_a_dead_one_and_keeps_it_through_a_restart() {
+        let fleet = Fleet::new();
+        let (dead, host) = (fleet.start("a", WAIT), fleet.start("b", WAIT));
+        fleet.send(&dead, 3);
+        let trace = send_trace_and_gauge(&dead);
+        let url = format!("http://{}", host.web);
+        dead.kill().unwrap();
+        let said = printed(&fleet.run(&["data", "adopt", "a", "--force", "--url", &url]));
+        assert!(said.contains("has adopted a"), "{said}");
+        eventually(&host, "sealed the adopted records", || has_uploaded_logs(&fleet, "a"));
+        fleet.shows_all(&host);
+        let said = ends_with_error(OutriggerProcess::start(&fleet.plan("a", WAIT)).unwrap());
+        assert!(said.contains("a was adopted by b"), "{said}");
+        host.kill().unwrap();
+        let published = || fleet.bucket.seen(&Requests::of("b").method("PUT").about("collectors/a/log/")).len();
+        let before = published();
+        let mut host = fleet.start("b", WAIT);
+        fleet.shows_all(&host);
+        shows_trace_and_gauge(&mut host, &trace);
+        eventually(&host, "resumed for the adopted collector", || published() > before + 1);
+        stopped_cleanly(host);
+    }
+
+    #[test]
+    fn evicted_parts_are_searched_through_a_restart_and_data_fetch_brings_them_back() {
+        let fleet = Fleet::new();
+        let plan = fleet.plan("a", "local_size: 1B").with_small_heads();
+        let owner = start(&plan);
+        fleet.send(&owner, 5);
+        eventually(&owner, "evicted a part", || has_uploaded_logs(&fleet, "a") && local_parts(&fleet, "a") == 0);
+        fleet.shows_all(&owner);
+        let (backup, url) = (dir(&fleet, "backup"), format!("http://{}", owner.web));
+        let backed_up = fleet.run(&["data", "backup", &backup, "--data-dir", &dir(&fleet, "a"), "--url", &url]);
+        assert!(String::from_utf8_lossy(&backed_up.stderr).contains("only in the bucket"), "{backed_up:?}");
+        printed(&fleet.run(&["data", "fetch", &backup, "--bucket", &fleet.url()]));
+        fleet.shows_all(&start(&fleet.machine("backup")));
+        owner.kill().unwrap();
+        let owner = start(&plan);
+        fleet.shows_all(&owner);
+        stopped_cleanly(owner);
+
+        let alone = fleet.machine("a");
+        let said = ends_with_error(OutriggerProcess::start(&alone).unwrap());
+        assert!(said.contains("outrigger data fetch"), "{said}");
+        for command in ["check", "rebuild-index"] {
+            let said = printed(&fleet.run(&["data", command, &dir(&fleet, "a")]));
+            assert!(said.contains("only in the bucket"), "{said}");
+        }
+        printed(&fleet.run(&["data", "fetch", &dir(&fleet, "a"), "--bucket", &fleet.url()]));
+        fleet.cut("a");
+        let owner = start(&alone);
+        fleet.shows_all(&owner);
+        stopped_cleanly(owner);
+    }
 }

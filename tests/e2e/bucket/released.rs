@@ -2,10 +2,11 @@
 
 use super::answers::post;
 use super::{Fleet, ask, eventually, start};
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::stopped_cleanly;
 use serde_json::json;
 use std::fs;
 use std::path::Path;
+use testkit::DEADLINE;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::environment::{repository, run};
 
@@ -43,27 +44,31 @@ fn unpacked(archive: &str) -> (Fleet, ProcessPlan) {
     (fleet, plan)
 }
 
-/// `UPDATE_EXPECT=1` writes the sample if it is missing.
-#[test]
-fn a_directory_that_has_published_keeps_its_name_its_starts_and_its_token() {
-    let archive = repository().join("tests/formats/published-1/data.tar.gz").display().to_string();
-    if std::env::var_os("UPDATE_EXPECT").is_some() && !Path::new(&archive).exists() {
-        make_sample(&archive);
-    }
-    let (_fleet, plan) = unpacked(&archive);
-    let token = fs::read(plan.data_dir.join("bucket-token")).unwrap();
-    let process = start(&plan);
-    eventually(&process, "published", || process.printed().contains("publishing to the bucket"));
-    assert!(process.printed().contains("name in bucket   a "), "{}", process.printed());
-    assert_eq!(ask(&process, "/api/v1/views")["views"][0]["name"], "declined");
-    post(&process, "/api/v1/views", &json!({ "name": "later", "path": "/ui/logs?q=later" }));
-    assert_eq!(fs::read(plan.data_dir.join("bucket-token")).unwrap(), token, "an unreadable token is replaced");
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+mod suite_bucket {
+    use super::*;
 
-    // Without its starts, the same directory is taken for an old backup.
-    let (fleet, plan) = unpacked(&archive);
-    fs::remove_file(plan.data_dir.join("published")).unwrap();
-    let mut process = OutriggerProcess::start(&fleet.plan("a", "")).unwrap();
-    assert!(!process.wait_end(PATIENCE).unwrap().success());
-    assert!(process.printed().contains("older than what a has published"), "{}", process.printed());
+    /// `UPDATE_EXPECT=1` writes the sample if it is missing.
+    #[test]
+    fn a_directory_that_has_published_keeps_its_name_its_starts_and_its_token() {
+        let archive = repository().join("tests/formats/published-1/data.tar.gz").display().to_string();
+        if std::env::var_os("UPDATE_EXPECT").is_some() && !Path::new(&archive).exists() {
+            make_sample(&archive);
+        }
+        let (_fleet, plan) = unpacked(&archive);
+        let token = fs::read(plan.data_dir.join("bucket-token")).unwrap();
+        let process = start(&plan);
+        eventually(&process, "published", || process.printed().contains("publishing to the bucket"));
+        assert!(process.printed().contains("name in bucket   a "), "{}", process.printed());
+        assert_eq!(ask(&process, "/api/v1/views")["views"][0]["name"], "declined");
+        post(&process, "/api/v1/views", &json!({ "name": "later", "path": "/ui/logs?q=later" }));
+        assert_eq!(fs::read(plan.data_dir.join("bucket-token")).unwrap(), token, "an unreadable token is replaced");
+        assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
+
+        // Without its starts, the same directory is taken for an old backup.
+        let (fleet, plan) = unpacked(&archive);
+        fs::remove_file(plan.data_dir.join("published")).unwrap();
+        let mut process = OutriggerProcess::start(&fleet.plan("a", "")).unwrap();
+        assert!(!process.wait_end(DEADLINE).unwrap().success());
+        assert!(process.printed().contains("older than what a has published"), "{}", process.printed());
+    }
 }

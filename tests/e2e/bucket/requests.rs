@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::thread;
 use testkit::faulty_disk::{Fault, FaultyDisk};
 use testkit::s3::BUCKET;
-use tests::environment::{is_not_run, missing_for_networks};
 use tests::network::Network;
 use tests::object_store::{ObjectStore, PREFIX, READER, Store, StoreKind};
 
@@ -91,21 +90,22 @@ fn check_permissions(store: &ObjectStore) {
     }
 }
 
-#[test]
-fn every_request_of_the_client_gets_the_same_answer_from_every_store() {
-    if is_not_run(missing_for_networks()) {
-        return;
-    }
-    for kind in StoreKind::wanted() {
-        println!("the requests of the client against {kind:?}");
-        let network = Network::enter(0);
-        let store = ObjectStore::start(kind, &network);
-        let bucket = client(&store, "a", PREFIX);
-        check_creates(&bucket);
-        check_large_file(&bucket, &store);
-        check_lists_and_deletes(&bucket);
-        if kind == StoreKind::Minio {
-            check_permissions(&store);
+mod suite_network {
+    use super::*;
+
+    #[test]
+    fn every_request_of_the_client_gets_the_same_answer_from_every_store() {
+        for kind in StoreKind::wanted() {
+            println!("the requests of the client against {kind:?}");
+            let network = Network::enter(0);
+            let store = ObjectStore::start(kind, &network);
+            let bucket = client(&store, "a", PREFIX);
+            check_creates(&bucket);
+            check_large_file(&bucket, &store);
+            check_lists_and_deletes(&bucket);
+            if kind == StoreKind::Minio {
+                check_permissions(&store);
+            }
         }
     }
 }

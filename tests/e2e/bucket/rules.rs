@@ -3,11 +3,12 @@
 use super::answers::{gauge, post};
 use super::owner::printed;
 use super::{Fleet, ask, eventually, send_json, start};
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::stopped_cleanly;
 use crate::rules::webhook;
 use serde_json::{Value, json};
 use std::fs;
 use std::sync::mpsc::Receiver;
+use testkit::DEADLINE;
 use testkit::outrigger_process::OutriggerProcess;
 
 const RULES: &str = "groups: [{ name: shop, interval: 1s, rules: [{ alert: QueueLong, expr: 'queue_length > 10' }] }]";
@@ -35,94 +36,106 @@ fn notified(webhook: &Receiver<Value>) -> Vec<String> {
     alerts.map(|alert| format!("{} {}", text(&alert["status"]), text(&alert["labels"]["job"]))).collect()
 }
 
-#[test]
-fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silences_and_can_be_adopted() {
-    let fleet = Fleet::new();
-    let (a, from_a) = start_with_webhook(&fleet, "a");
-    eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
-    let [(b, from_b), (c, from_c)] = ["b", "c"].map(|name| start_with_webhook(&fleet, name));
-    let matchers = json!([{ "name": "job", "value": "silenced" }]);
-    post(&b, "/api/v1/silences/add", &json!({ "matchers": matchers, "for": "1h", "reason": "known", "by": "mina" }));
-    eventually(&a, "shown the silence", || ask(&a, "/api/v1/silences")["silences"][0]["reason"] == "known");
-    let set_length = |service, length| send_json(&c, "/v1/metrics", &gauge("queue.length", service, length));
-    // The silenced alert fires no later than the other.
-    ["silenced", "early"].into_iter().for_each(|service| set_length(service, 17));
-    let mut told = Vec::new();
-    eventually(&a, "notified", || {
-        told.extend(notified(&from_a));
-        !told.is_empty()
-    });
-    eventually(&b, "shown both alerts", || firing(&b) == 2);
-    assert_eq!(told, ["firing early"]);
+mod suite_bucket {
+    use super::*;
 
-    let adopt = || fleet.run(&["data", "adopt", "a", "--url", &format!("http://{}", b.web)]);
-    let refused = adopt();
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("a is running"), "{refused:?}");
-    fleet.send(&a, 1);
-    fleet.shows_all(&b);
-    assert!(notified(&from_a).iter().all(|told| told == "firing early"));
-    assert_eq!([notified(&from_b), notified(&from_c)].concat(), [""; 0]);
-
-    // An alert begins while no collector evaluates. The adoption waits about as long as the lease lasts.
-    a.kill().unwrap();
-    set_length("late", 17);
-    assert!(printed(&adopt()).contains("has adopted a"));
-    fleet.shows_all(&c);
-    let mut told = [Vec::new(), Vec::new()];
-    let mut has_heard = |wanted: &str| {
-        told.iter_mut().zip([&from_b, &from_c]).for_each(|(told, webhook)| told.extend(notified(webhook)));
-        told.concat().iter().any(|told| told == wanted)
-    };
-    eventually(&b, "notified of the new alert", || has_heard("firing late"));
-    set_length("late", 3);
-    eventually(&b, "notified of its end", || has_heard("resolved late"));
-    assert!(told.iter().any(Vec::is_empty), "both collectors have notified: {told:?}");
-    // As after a restart, the alert that fired before may be sent again.
-    let news: Vec<String> = told.concat().into_iter().filter(|told| told != "firing early").collect();
-    assert_eq!(news, ["firing late", "resolved late"]);
-}
-
-#[test]
-fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
-    let fleet = Fleet::new();
-    let (a, from_a) = start_with_webhook(&fleet, "a");
-    eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
-    let ((b, from_b), reader) = (start_with_webhook(&fleet, "b"), fleet.start_reader("reader"));
-    send_json(&b, "/v1/metrics", &gauge("queue.length", "shop", 17));
-    let fired = from_a.recv_timeout(PATIENCE).unwrap();
-    assert_eq!(fired["status"], "firing");
-    for process in [&a, &b, &reader] {
-        eventually(process, "shown the alert", || firing(process) == 1);
-    }
-    assert!(!b.printed().contains(EVALUATES) && from_b.try_recv().is_err(), "{}", b.printed());
-
-    stopped_cleanly(a);
-    eventually(&b, "taken the rules over", || b.printed().contains(EVALUATES));
-    assert_eq!(firing(&b), 1);
-    send_json(&b, "/v1/metrics", &gauge("queue.length", "shop", 3));
-    // As after a restart, the alert may be sent again, but it is still the same alert.
-    let mut told = std::iter::repeat_with(|| from_b.recv_timeout(PATIENCE).unwrap()).take(3);
-    let ended = told.find(|told| told["status"] == "resolved").unwrap();
-    assert_eq!(ended["alerts"][0]["startsAt"], fired["alerts"][0]["startsAt"]);
-    eventually(&reader, "shown the end of the alert", || firing(&reader) == 0);
-    stopped_cleanly(reader);
-}
-
-#[test]
-fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
-    let fleet = Fleet::new();
-    let (a, b, reader) = (fleet.start("a", ""), fleet.start("b", ""), fleet.start_reader("reader"));
-    post(&a, "/api/v1/views", &json!({ "name": "first", "path": "/ui/logs?q=first" }));
-    post(&b, "/api/v1/views", &json!({ "name": "second", "path": "/ui/logs?q=second" }));
-    let matchers = json!([{ "name": "alertname", "value": "Fails" }]);
-    post(&a, "/api/v1/silences/add", &json!({ "matchers": matchers, "for": "1h", "reason": "known", "by": "mina" }));
-    let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
-    post(&b, "/api/v1/rules/saved/add", &rule);
-    for process in [&a, &b, &reader] {
-        eventually(process, "shown all that was saved", || {
-            ask(process, "/api/v1/views")["views"].as_array().unwrap().len() == 2
-                && ask(process, "/api/v1/silences")["silences"][0]["reason"] == "known"
-                && ask(process, "/api/v1/rules/saved")["yaml"].to_string().contains("Fails")
+    #[test]
+    fn a_dead_holder_of_the_rules_is_replaced_by_one_collector_that_keeps_the_silences_and_can_be_adopted() {
+        let fleet = Fleet::new();
+        let (a, from_a) = start_with_webhook(&fleet, "a");
+        eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
+        let [(b, from_b), (c, from_c)] = ["b", "c"].map(|name| start_with_webhook(&fleet, name));
+        let matchers = json!([{ "name": "job", "value": "silenced" }]);
+        post(
+            &b,
+            "/api/v1/silences/add",
+            &json!({ "matchers": matchers, "for": "1h", "reason": "known", "by": "mina" }),
+        );
+        eventually(&a, "shown the silence", || ask(&a, "/api/v1/silences")["silences"][0]["reason"] == "known");
+        let set_length = |service, length| send_json(&c, "/v1/metrics", &gauge("queue.length", service, length));
+        // The silenced alert fires no later than the other.
+        ["silenced", "early"].into_iter().for_each(|service| set_length(service, 17));
+        let mut told = Vec::new();
+        eventually(&a, "notified", || {
+            told.extend(notified(&from_a));
+            !told.is_empty()
         });
+        eventually(&b, "shown both alerts", || firing(&b) == 2);
+        assert_eq!(told, ["firing early"]);
+
+        let adopt = || fleet.run(&["data", "adopt", "a", "--url", &format!("http://{}", b.web)]);
+        let refused = adopt();
+        assert!(String::from_utf8_lossy(&refused.stderr).contains("a is running"), "{refused:?}");
+        fleet.send(&a, 1);
+        fleet.shows_all(&b);
+        assert!(notified(&from_a).iter().all(|told| told == "firing early"));
+        assert_eq!([notified(&from_b), notified(&from_c)].concat(), [""; 0]);
+
+        // An alert begins while no collector evaluates. The adoption waits about as long as the lease lasts.
+        a.kill().unwrap();
+        set_length("late", 17);
+        assert!(printed(&adopt()).contains("has adopted a"));
+        fleet.shows_all(&c);
+        let mut told = [Vec::new(), Vec::new()];
+        let mut has_heard = |wanted: &str| {
+            told.iter_mut().zip([&from_b, &from_c]).for_each(|(told, webhook)| told.extend(notified(webhook)));
+            told.concat().iter().any(|told| told == wanted)
+        };
+        eventually(&b, "notified of the new alert", || has_heard("firing late"));
+        set_length("late", 3);
+        eventually(&b, "notified of its end", || has_heard("resolved late"));
+        assert!(told.iter().any(Vec::is_empty), "both collectors have notified: {told:?}");
+        // As after a restart, the alert that fired before may be sent again.
+        let news: Vec<String> = told.concat().into_iter().filter(|told| told != "firing early").collect();
+        assert_eq!(news, ["firing late", "resolved late"]);
+    }
+
+    #[test]
+    fn an_alert_is_notified_once_and_the_other_collector_takes_the_rules_over() {
+        let fleet = Fleet::new();
+        let (a, from_a) = start_with_webhook(&fleet, "a");
+        eventually(&a, "taken the rules", || a.printed().contains(EVALUATES));
+        let ((b, from_b), reader) = (start_with_webhook(&fleet, "b"), fleet.start_reader("reader"));
+        send_json(&b, "/v1/metrics", &gauge("queue.length", "shop", 17));
+        let fired = from_a.recv_timeout(DEADLINE).unwrap();
+        assert_eq!(fired["status"], "firing");
+        for process in [&a, &b, &reader] {
+            eventually(process, "shown the alert", || firing(process) == 1);
+        }
+        assert!(!b.printed().contains(EVALUATES) && from_b.try_recv().is_err(), "{}", b.printed());
+
+        stopped_cleanly(a);
+        eventually(&b, "taken the rules over", || b.printed().contains(EVALUATES));
+        assert_eq!(firing(&b), 1);
+        send_json(&b, "/v1/metrics", &gauge("queue.length", "shop", 3));
+        // As after a restart, the alert may be sent again, but it is still the same alert.
+        let mut told = std::iter::repeat_with(|| from_b.recv_timeout(DEADLINE).unwrap()).take(3);
+        let ended = told.find(|told| told["status"] == "resolved").unwrap();
+        assert_eq!(ended["alerts"][0]["startsAt"], fired["alerts"][0]["startsAt"]);
+        eventually(&reader, "shown the end of the alert", || firing(&reader) == 0);
+        stopped_cleanly(reader);
+    }
+
+    #[test]
+    fn views_silences_and_rules_that_are_saved_at_one_collector_hold_on_all() {
+        let fleet = Fleet::new();
+        let (a, b, reader) = (fleet.start("a", ""), fleet.start("b", ""), fleet.start_reader("reader"));
+        post(&a, "/api/v1/views", &json!({ "name": "first", "path": "/ui/logs?q=first" }));
+        post(&b, "/api/v1/views", &json!({ "name": "second", "path": "/ui/logs?q=second" }));
+        let matchers = json!([{ "name": "alertname", "value": "Fails" }]);
+        post(
+            &a,
+            "/api/v1/silences/add",
+            &json!({ "matchers": matchers, "for": "1h", "reason": "known", "by": "mina" }),
+        );
+        let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
+        post(&b, "/api/v1/rules/saved/add", &rule);
+        for process in [&a, &b, &reader] {
+            eventually(process, "shown all that was saved", || {
+                ask(process, "/api/v1/views")["views"].as_array().unwrap().len() == 2
+                    && ask(process, "/api/v1/silences")["silences"][0]["reason"] == "known"
+                    && ask(process, "/api/v1/rules/saved")["yaml"].to_string().contains("Fails")
+            });
+        }
     }
 }

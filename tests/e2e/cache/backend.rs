@@ -3,7 +3,6 @@
 
 use super::process::{CacheProcess, Typist};
 use super::{ask, check_bounds, check_http, run_client};
-use crate::endings::PATIENCE;
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener, TcpStream};
@@ -11,8 +10,8 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, free_address};
-use tests::environment::{real_input_dir, require_program, rounds, run};
+use testkit::{DEADLINE, eventually, reserve_address};
+use tests::environment::{real_input_dir, require_program, rounds, run, suite_command};
 
 /// A server that is killed when it is dropped.
 pub(super) struct RedisServer(Child);
@@ -30,13 +29,15 @@ impl RedisServer {
     /// The server of Valkey that `tests/real-input/cache/prepare.sh` has brought.
     pub(super) fn valkey(address: SocketAddr, more: &[&str]) -> RedisServer {
         let program = real_input_dir().join("cache/valkey-server");
-        assert!(program.is_file(), "the server of Valkey is not installed; run `cargo xtask ready`");
+        assert!(program.is_file(), "the server of Valkey is not installed; run {}", suite_command());
         RedisServer::run(&program, address, more)
     }
 
     /// The server of Redis 8 that was installed together with that of Valkey.
     fn redis_8(address: SocketAddr) -> RedisServer {
-        RedisServer::run(&real_input_dir().join("cache/redis/bin/redis-server"), address, &[])
+        let program = real_input_dir().join("cache/redis/bin/redis-server");
+        assert!(program.is_file(), "the server of Redis 8 is not installed; run `cargo xtask test redis`");
+        RedisServer::run(&program, address, &[])
     }
 
     /// A Sentinel that knows the primary as `shop`, and replaces it after it has been silent for `patience`.
@@ -50,7 +51,7 @@ impl RedisServer {
             patience.as_millis()
         );
         std::fs::write(&file, config).unwrap();
-        RedisServer(Command::new("redis-server").arg(&file).arg("--sentinel").stdout(Stdio::null()).spawn().unwrap())
+        RedisServer::spawn(Command::new("redis-server").arg(&file).arg("--sentinel"), address)
     }
 
     fn run(program: &Path, address: SocketAddr, more: &[&str]) -> RedisServer {
@@ -60,13 +61,13 @@ impl RedisServer {
         // And what another server has left there is none of its business.
         let file = format!("redis-{}-{port}.rdb", std::process::id());
         let arguments = ["--port", &port, "--bind", "127.0.0.1", "--save", "", "--dir", &folder, "--dbfilename", &file];
-        let child = Command::new(program).args(arguments).args(more).stdout(Stdio::null()).spawn().unwrap();
-        let begun = Instant::now();
-        while TcpStream::connect(address).is_err() {
-            assert!(begun.elapsed() < PATIENCE, "{} does not start", program.display());
-            std::thread::sleep(Duration::from_millis(5));
-        }
-        RedisServer(child)
+        RedisServer::spawn(Command::new(program).args(arguments).args(more), address)
+    }
+
+    fn spawn(command: &mut Command, address: SocketAddr) -> RedisServer {
+        let server = RedisServer(command.stdout(Stdio::null()).spawn().unwrap());
+        eventually(&format!("{command:?} listens"), || TcpStream::connect(address));
+        server
     }
 }
 
@@ -94,64 +95,14 @@ impl Drop for RedisServer {
 }
 
 fn before(address: SocketAddr) -> (tempfile::TempDir, CacheProcess) {
+    before_with_timeout(address, "1m")
+}
+
+fn before_with_timeout(address: SocketAddr, timeout: &str) -> (tempfile::TempDir, CacheProcess) {
     let dir = tempfile::tempdir().unwrap();
-    let backend = format!("backend: {{ url: \"redis://:behind@{address}\", timeout: 500ms }}");
+    let backend = format!("backend: {{ url: \"redis://:behind@{address}\", timeout: {timeout} }}");
     let cache = CacheProcess::start_in(dir.path(), &backend, "");
     (dir, cache)
-}
-
-#[test]
-fn services_use_a_real_server_through_the_same_address() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::start(address);
-    let (_dir, cache) = before(address);
-    run_client(&cache, "venv/bin/python", "clients.py", "backend");
-    run_client(&cache, "node", "clients.js", "backend");
-    cache.stop();
-}
-
-#[test]
-fn a_script_reads_and_writes_the_keys_of_a_server_over_http() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::start(address);
-    let (_dir, cache) = before(address);
-    let path = "/v1/cache/page/home?lease=10s&wait=1s";
-    let mut connection = HttpConnection::connect(cache.http, NETWORK_DEADLINE).unwrap();
-    let first = connection.request("GET", path, &[], &[]).unwrap();
-    let lease = first.header("cache-lease").unwrap().to_owned();
-    assert_eq!(ask(&cache, "GET", path, &[], "").0, 404, "another caller makes it");
-    let put = || ask(&cache, "PUT", "/v1/cache/page/home", &[("cache-lease", &lease)], "<h1>").0;
-    assert_eq!([put(), put()], [204, 409]);
-    assert_eq!(ask(&cache, "GET", path, &[], ""), (200, "<h1>".to_owned()));
-    check_http(cache);
-}
-
-#[test]
-fn before_a_server_a_client_that_lies_or_does_not_read_hurts_nobody_else_either() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &[]);
-    let dir = tempfile::tempdir().unwrap();
-    // On a busy machine the server takes its time to send what the deaf one has asked for.
-    check_bounds(CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), ""));
-}
-
-#[test]
-fn a_client_that_keeps_values_itself_is_told_of_changes_by_the_server() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::start(address);
-    let (_dir, cache) = before(address);
-    let (mut client, mut other) = (cache.open(), cache.open());
-    other.say("set a 1");
-    assert!(client.say("hello 3").parse::<u8>().is_ok(), "a map of so many entries");
-    (0..14).for_each(|_| drop(client.hear()));
-    // As valkey-go reads through its cache.
-    let lines = ["client tracking on optin", "client caching yes", "multi", "pttl a", "get a"];
-    assert_eq!(lines.map(|line| client.say(line)), ["OK", "OK", "OK", "QUEUED", "QUEUED"]);
-    assert_eq!([client.say("exec"), client.hear(), client.hear()], ["2", "-1", "1"]);
-    assert_eq!(other.say("set a 2"), "OK");
-    assert_eq!([(); 4].map(|()| client.hear()), ["2", "invalidate", "1", "a"]);
-    assert_eq!(client.say("get a"), "2");
-    cache.stop();
 }
 
 /// A cluster says where a request belongs, and a script can say the same of any address.
@@ -169,39 +120,6 @@ pub(super) fn check_script_leads_nowhere(cache: &CacheProcess) {
     assert_eq!(cache.say("ping"), "PONG");
 }
 
-#[test]
-fn a_script_cannot_lead_the_proxy_to_another_server() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::start(address);
-    let (_dir, cache) = before(address);
-    check_script_leads_nowhere(&cache);
-    cache.stop();
-}
-
-#[test]
-fn a_read_is_sent_again_when_the_connection_breaks_and_a_write_is_not() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &["--requirepass", "behind", "--enable-debug-command", "yes"]);
-    let (_dir, cache) = before(address);
-    let (mut client, mut control) = (cache.open(), Typist::to(address));
-    assert_eq!([client.say("set a 1"), control.say("auth behind")], ["OK", "OK"]);
-    let mut say_while_it_breaks = |line: &str| {
-        // Reads and writes have a connection each, which must be open before it can break.
-        assert_eq!([client.say("set a 1"), client.say("get a")], ["OK", "1"]);
-        // The server closes all other connections before it reads what has come meanwhile.
-        control.send("debug sleep 0.2\r\nclient kill type normal");
-        std::thread::sleep(Duration::from_millis(50));
-        let told = client.say(line);
-        assert_eq!(control.hear(), "OK");
-        assert!(control.hear().parse::<u8>().unwrap() > 0);
-        told
-    };
-    assert_eq!(say_while_it_breaks("get a"), "1");
-    let told = say_while_it_breaks("incr a");
-    assert!(told.contains("is not known"), "{told}");
-    cache.stop();
-}
-
 /// Makes a key and a certificate.
 pub(super) fn certify(dir: &Path, name: &str, more: &[&str]) {
     let path = |end: &str| dir.join(format!("{name}.{end}")).display().to_string();
@@ -212,152 +130,6 @@ pub(super) fn certify(dir: &Path, name: &str, more: &[&str]) {
     words.extend(["-noenc", "-days", "2", "-subj", &subject, "-keyout", &key, "-out", &certificate]);
     words.extend(more);
     run("openssl", &words).unwrap();
-}
-
-#[test]
-fn a_server_is_reached_by_tls_when_its_url_wants_that() {
-    let dir = tempfile::tempdir().unwrap();
-    let path = |file: &str| dir.path().join(file).display().to_string();
-    certify(dir.path(), "ca", &["-addext", "basicConstraints=critical,CA:TRUE"]);
-    let (ca, ca_key) = (path("ca.pem"), path("ca.key"));
-    certify(dir.path(), "server", &["-CA", &ca, "-CAkey", &ca_key, "-addext", "subjectAltName=IP:127.0.0.1"]);
-    let [clear, encrypted] = [free_address().unwrap(), free_address().unwrap()];
-    let (port, certificate, key) = (encrypted.port().to_string(), path("server.pem"), path("server.key"));
-    let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &ca];
-    let settings = ["--tls-port", &port, "--tls-auth-clients", "no"];
-    let _server = RedisServer::with(clear, &[settings.as_slice(), &files].concat());
-    let start = |ca: &str| {
-        let backend = format!("backend: {{ url: \"rediss://{encrypted}\"{ca} }}");
-        CacheProcess::start_in(dir.path(), &backend, "")
-    };
-    let cache = start(&format!(", ca_file: \"{ca}\""));
-    run_client(&cache, "venv/bin/python", "clients.py", "backend");
-    let long = "x".repeat(60_000);
-    assert_eq!([cache.say(&format!("set long {long}")), cache.say("get long")], ["OK".to_owned(), long]);
-    assert_eq!(cache.say("flushall"), "OK");
-    super::http::check_cases(&cache);
-    cache.stop();
-    let stranger = start("");
-    let told = stranger.say("get a");
-    assert!(told.contains("cannot be used") && told.contains("certificate"), "{told}");
-    stranger.stop();
-}
-
-#[test]
-fn services_use_valkey_through_the_same_address() {
-    if tests::environment::is_not_run(tests::environment::missing_valkey()) {
-        return;
-    }
-    let address = free_address().unwrap();
-    let _server = RedisServer::valkey(address, &["--requirepass", "behind"]);
-    let (_dir, cache) = before(address);
-    run_client(&cache, "venv/bin/python", "clients.py", "backend");
-    run_client(&cache, "node", "clients.js", "backend");
-    cache.stop();
-}
-
-#[test]
-fn a_client_keeps_its_connection_while_the_server_is_away() {
-    let address = free_address().unwrap();
-    let server = RedisServer::start(address);
-    let (_dir, cache) = before(address);
-    let mut client = cache.open();
-    assert_eq!(client.say("select 3"), "OK");
-    assert_eq!(client.say("set a 1"), "OK");
-    drop(server);
-    let begun = Instant::now();
-    let refusals = [client.say("get a"), client.say("get a")];
-    assert!(refusals.iter().all(|refusal| refusal.starts_with("UNAVAILABLE the backend of the cache")), "{refusals:?}");
-    assert!(refusals[1].contains("was not carried out"), "{refusals:?}");
-    assert!(begun.elapsed() < Duration::from_secs(3), "nobody waits for a server that is away");
-
-    let server = RedisServer::start(address);
-    let begun = Instant::now();
-    while client.say("set b 2") != "OK" {
-        assert!(begun.elapsed() < Duration::from_secs(5), "the server is back, and the client does not notice");
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    assert!(client.say("client info").contains(" db=3 "), "the database is the one that was selected");
-
-    // A server that hangs is noticed by its silence.
-    server.freeze();
-    let refusal = client.say("get b");
-    assert!(refusal.contains("did not answer in time"), "{refusal}");
-    server.thaw();
-    assert_eq!(client.say("get b"), "2");
-    cache.stop();
-}
-
-#[test]
-fn long_values_pass_whole_also_when_the_client_reads_slowly() {
-    use std::io::{Read, Write};
-    const BYTES: usize = 64_000_000;
-    let address = free_address().unwrap();
-    let _server = RedisServer::start(address);
-    let (_dir, cache) = before(address);
-    let mut client = cache.connect();
-    let begun = Instant::now();
-    client.write_all(format!("*3\r\n$3\r\nset\r\n$1\r\na\r\n${BYTES}\r\n").as_bytes()).unwrap();
-    client.write_all(&vec![b'x'; BYTES]).unwrap();
-    client.write_all(b"\r\nget a\r\n").unwrap();
-    let mut ok = [0; 5];
-    client.read_exact(&mut ok).unwrap();
-    assert_eq!(&ok, b"+OK\r\n");
-    assert!(begun.elapsed() < Duration::from_secs(10), "{:?}", begun.elapsed());
-    // Longer than the backend may take.
-    std::thread::sleep(Duration::from_millis(1500));
-    let mut value = vec![0; format!("${BYTES}\r\n").len() + BYTES + 2];
-    client.read_exact(&mut value).unwrap();
-    assert!(value.ends_with(b"xx\r\n"));
-    assert_eq!(cache.say("strlen a"), BYTES.to_string());
-    cache.stop();
-}
-
-#[test]
-fn a_login_at_the_server_is_never_exchanged_for_that_of_the_configuration() {
-    use std::io::{Read, Write};
-    let address = free_address().unwrap();
-    let user = ["--requirepass", "behind", "--user", "kim", "on", ">secret", "~*", "+@all"];
-    let server = RedisServer::with(address, &user);
-    let (_dir, cache) = before(address);
-    let mut client = cache.open();
-    assert_eq!(client.say("acl whoami"), "default");
-    let mut other = cache.connect();
-    other.write_all(b"auth kim secret\r\nacl whoami\r\n").unwrap();
-    let mut told = [0; 14];
-    other.read_exact(&mut told).unwrap();
-    assert_eq!(&told, b"+OK\r\n$3\r\nkim\r\n");
-    drop(server);
-    let _server = RedisServer::with(address, &user);
-    let begun = Instant::now();
-    while client.say("acl whoami") != "default" {
-        assert!(begun.elapsed() < PATIENCE);
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    basics::carry_on(other.write_all(b"acl whoami\r\n"), "it is closed already");
-    let mut rest = Vec::new();
-    basics::carry_on(other.read_to_end(&mut rest), "it is closed already");
-    assert!(!String::from_utf8_lossy(&rest).contains("default"), "{}", String::from_utf8_lossy(&rest));
-    cache.stop();
-}
-
-#[test]
-fn the_embedded_cache_answers_random_commands_as_redis_does() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &[]);
-    compare_with(address, "basic", rounds(3, 100));
-    compare_with(address, "streams", rounds(1, 100));
-}
-
-#[test]
-fn the_embedded_cache_answers_the_new_commands_as_redis_8_and_valkey_9_do() {
-    if tests::environment::is_not_run(tests::environment::missing_valkey()) {
-        return;
-    }
-    let [redis, valkey] = [(); 2].map(|()| free_address().unwrap());
-    let _servers = (RedisServer::redis_8(redis), RedisServer::valkey(valkey, &[]));
-    compare_with(redis, "redis8", rounds(2, 100));
-    compare_with(valkey, "valkey9", rounds(1, 100));
 }
 
 /// Sends the same random commands of one family to a real server and to the embedded cache.
@@ -375,60 +147,284 @@ fn compare_with(server: SocketAddr, family: &str, seeds: usize) {
     cache.stop();
 }
 
-#[test]
-fn new_commands_reach_a_backend_and_drop_near_values() {
-    if tests::environment::is_not_run(tests::environment::missing_valkey()) {
-        return;
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn services_use_a_real_server_through_the_same_address() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::start(address);
+        let (_dir, cache) = before(address);
+        run_client(&cache, "venv/bin/python", "clients.py", "backend");
+        run_client(&cache, "node", "clients.js", "backend");
+        cache.stop();
     }
-    let address = free_address().unwrap();
-    let _server = RedisServer::redis_8(address);
-    let backend = format!("backend: {{ url: \"redis://{address}\" }}\n  namespaces: [{{ name: n, near: true }}]");
-    let dir = tempfile::tempdir().unwrap();
-    let cache = CacheProcess::start_in(dir.path(), &backend, "");
-    let mut client = cache.open();
-    let steps = [
-        ("msetex 2 n:a 1 n:b 2 ex 100", "get n:b", "2"),
-        ("msetex 2 n:a 3 n:b 4 ex 100", "get n:b", "4"),
-        ("set n:b 5 ifeq 4", "get n:b", "5"),
-        ("delex n:b ifeq 5", "strlen n:b", "0"),
-        ("hsetex n:h ex 100 fields 1 f 6", "hlen n:h", "1"),
-        ("hsetex n:h ex 0 fields 1 f 7", "hlen n:h", "0"),
-        // The server would reply twice.
-        ("set n:a 8 ifdeq short get", "strlen n:a", "1"),
-    ];
-    for (write, read, want) in steps {
-        client.say(read);
-        client.say(write);
-        assert_eq!(client.say(read), want, "{write}");
+
+    #[test]
+    fn a_script_reads_and_writes_the_keys_of_a_server_over_http() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::start(address);
+        let (_dir, cache) = before(address);
+        let path = "/v1/cache/page/home?lease=1h&wait=1s";
+        let mut connection = HttpConnection::connect(cache.http, DEADLINE).unwrap();
+        let first = connection.request("GET", path, &[], &[]).unwrap();
+        let lease = first.header("cache-lease").unwrap().to_owned();
+        assert_eq!(ask(&cache, "GET", path, &[], "").0, 404, "another caller makes it");
+        let put = || ask(&cache, "PUT", "/v1/cache/page/home", &[("cache-lease", &lease)], "<h1>").0;
+        assert_eq!([put(), put()], [204, 409]);
+        assert_eq!(ask(&cache, "GET", path, &[], ""), (200, "<h1>".to_owned()));
+        check_http(cache);
     }
-    cache.stop();
+
+    #[test]
+    fn a_client_that_keeps_values_itself_is_told_of_changes_by_the_server() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::start(address);
+        let (_dir, cache) = before(address);
+        let (mut client, mut other) = (cache.open(), cache.open());
+        other.say("set a 1");
+        assert!(client.say("hello 3").parse::<u8>().is_ok(), "a map of so many entries");
+        (0..14).for_each(|_| drop(client.hear()));
+        // As valkey-go reads through its cache.
+        let lines = ["client tracking on optin", "client caching yes", "multi", "pttl a", "get a"];
+        assert_eq!(lines.map(|line| client.say(line)), ["OK", "OK", "OK", "QUEUED", "QUEUED"]);
+        assert_eq!([client.say("exec"), client.hear(), client.hear()], ["2", "-1", "1"]);
+        assert_eq!(other.say("set a 2"), "OK");
+        assert_eq!([(); 4].map(|()| client.hear()), ["2", "invalidate", "1", "a"]);
+        assert_eq!(client.say("get a"), "2");
+        cache.stop();
+    }
+
+    #[test]
+    fn a_script_cannot_lead_the_proxy_to_another_server() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::start(address);
+        let (_dir, cache) = before(address);
+        check_script_leads_nowhere(&cache);
+        cache.stop();
+    }
+
+    #[test]
+    fn a_read_is_sent_again_when_the_connection_breaks_and_a_write_is_not() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &["--requirepass", "behind", "--enable-debug-command", "yes"]);
+        let (_dir, cache) = before(address);
+        let (mut client, mut control) = (cache.open(), Typist::to(address));
+        assert_eq!([client.say("set a 1"), control.say("auth behind")], ["OK", "OK"]);
+        let mut say_while_it_breaks = |line: &str| {
+            // Reads and writes have a connection each, which must be open before it can break.
+            assert_eq!([client.say("set a 1"), client.say("get a")], ["OK", "1"]);
+            // The server closes all other connections before it reads what has come meanwhile.
+            control.send("debug sleep 2\r\nclient kill type normal");
+            std::thread::sleep(Duration::from_millis(500));
+            let told = client.say(line);
+            assert_eq!(control.hear(), "OK");
+            assert!(control.hear().parse::<u8>().unwrap() > 0);
+            told
+        };
+        assert_eq!(say_while_it_breaks("get a"), "1");
+        let told = say_while_it_breaks("incr a");
+        assert!(told.contains("is not known"), "{told}");
+        cache.stop();
+    }
+
+    #[test]
+    fn a_server_is_reached_by_tls_when_its_url_wants_that() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |file: &str| dir.path().join(file).display().to_string();
+        certify(dir.path(), "ca", &["-addext", "basicConstraints=critical,CA:TRUE"]);
+        let (ca, ca_key) = (path("ca.pem"), path("ca.key"));
+        certify(dir.path(), "server", &["-CA", &ca, "-CAkey", &ca_key, "-addext", "subjectAltName=IP:127.0.0.1"]);
+        let [clear, encrypted] = [reserve_address().unwrap(), reserve_address().unwrap()];
+        let (port, certificate, key) = (encrypted.port().to_string(), path("server.pem"), path("server.key"));
+        let files = ["--tls-cert-file", &certificate, "--tls-key-file", &key, "--tls-ca-cert-file", &ca];
+        let settings = ["--tls-port", &port, "--tls-auth-clients", "no"];
+        let _server = RedisServer::with(clear, &[settings.as_slice(), &files].concat());
+        let start = |ca: &str| {
+            let backend = format!("backend: {{ url: \"rediss://{encrypted}\"{ca} }}");
+            CacheProcess::start_in(dir.path(), &backend, "")
+        };
+        let cache = start(&format!(", ca_file: \"{ca}\""));
+        run_client(&cache, "venv/bin/python", "clients.py", "backend");
+        let long = "x".repeat(60_000);
+        assert_eq!([cache.say(&format!("set long {long}")), cache.say("get long")], ["OK".to_owned(), long]);
+        assert_eq!(cache.say("flushall"), "OK");
+        crate::cache::http::check_cases(&cache);
+        cache.stop();
+        let stranger = start("");
+        let told = stranger.say("get a");
+        assert!(told.contains("cannot be used") && told.contains("certificate"), "{told}");
+        stranger.stop();
+    }
+
+    #[test]
+    fn services_use_valkey_through_the_same_address() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::valkey(address, &["--requirepass", "behind"]);
+        let (_dir, cache) = before(address);
+        run_client(&cache, "venv/bin/python", "clients.py", "backend");
+        run_client(&cache, "node", "clients.js", "backend");
+        cache.stop();
+    }
+
+    #[test]
+    fn a_login_at_the_server_is_never_exchanged_for_that_of_the_configuration() {
+        use std::io::{Read, Write};
+        let address = reserve_address().unwrap();
+        let user = ["--requirepass", "behind", "--user", "kim", "on", ">secret", "~*", "+@all"];
+        let server = RedisServer::with(address, &user);
+        let (_dir, cache) = before(address);
+        let mut client = cache.open();
+        assert_eq!(client.say("acl whoami"), "default");
+        let mut other = cache.connect();
+        other.write_all(b"auth kim secret\r\nacl whoami\r\n").unwrap();
+        let mut told = [0; 14];
+        other.read_exact(&mut told).unwrap();
+        assert_eq!(&told, b"+OK\r\n$3\r\nkim\r\n");
+        drop(server);
+        let _server = RedisServer::with(address, &user);
+        eventually("the server is used again", || client.say("acl whoami") == "default");
+        basics::carry_on(other.write_all(b"acl whoami\r\n"), "it is closed already");
+        let mut rest = Vec::new();
+        basics::carry_on(other.read_to_end(&mut rest), "it is closed already");
+        assert!(!String::from_utf8_lossy(&rest).contains("default"), "{}", String::from_utf8_lossy(&rest));
+        cache.stop();
+    }
+
+    #[test]
+    fn the_embedded_cache_answers_random_commands_as_redis_does() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        compare_with(address, "basic", rounds(3, 100));
+        compare_with(address, "streams", rounds(1, 100));
+    }
+
+    #[test]
+    fn the_embedded_cache_answers_the_new_commands_as_redis_8_and_valkey_9_do() {
+        let [redis, valkey] = [(); 2].map(|()| reserve_address().unwrap());
+        let _servers = (RedisServer::redis_8(redis), RedisServer::valkey(valkey, &[]));
+        compare_with(redis, "redis8", rounds(2, 100));
+        compare_with(valkey, "valkey9", rounds(1, 100));
+    }
+
+    #[test]
+    fn new_commands_reach_a_backend_and_drop_near_values() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::redis_8(address);
+        let backend = format!("backend: {{ url: \"redis://{address}\" }}\n  namespaces: [{{ name: n, near: true }}]");
+        let dir = tempfile::tempdir().unwrap();
+        let cache = CacheProcess::start_in(dir.path(), &backend, "");
+        let mut client = cache.open();
+        let steps = [
+            ("msetex 2 n:a 1 n:b 2 ex 100", "get n:b", "2"),
+            ("msetex 2 n:a 3 n:b 4 ex 100", "get n:b", "4"),
+            ("set n:b 5 ifeq 4", "get n:b", "5"),
+            ("delex n:b ifeq 5", "strlen n:b", "0"),
+            ("hsetex n:h ex 100 fields 1 f 6", "hlen n:h", "1"),
+            ("hsetex n:h ex 0 fields 1 f 7", "hlen n:h", "0"),
+            // The server would reply twice.
+            ("set n:a 8 ifdeq short get", "strlen n:a", "1"),
+        ];
+        for (write, read, want) in steps {
+            client.say(read);
+            client.say(write);
+            assert_eq!(client.say(read), want, "{write}");
+        }
+        cache.stop();
+    }
+
+    #[test]
+    fn a_client_keeps_its_connection_when_the_primary_fails_over() {
+        let [first, second, sentinel] = [(); 3].map(|()| reserve_address().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let primary = RedisServer::with(first, &[]);
+        let _replica = RedisServer::with(second, &["--replicaof", "127.0.0.1", &first.port().to_string()]);
+        let _sentinel = RedisServer::sentinel(sentinel, first, dir.path(), Duration::from_millis(300));
+        let backend = format!("backend: {{ url: \"redis://shop\", sentinels: [\"{sentinel}\"], timeout: 500ms }}");
+        let cache = CacheProcess::start_in(dir.path(), &backend, "");
+        let mut client = cache.open();
+        eventually("the primary is found and has a replica", || {
+            client.say("set a 1") == "OK" && client.say("info replication").contains("slave0:")
+        });
+        assert_eq!(ask(&cache, "POST", "/v1/cache/n/1", &[], ""), (200, "1".to_owned()));
+        // Sentinels learn of replicas from the primary, every ten seconds.
+        eventually("the Sentinel knows the replica", || Typist::to(sentinel).say("info sentinel").contains("slaves=1"));
+        eventually("the replica has the last write", || Typist::to(second).say("get n:1") == "1");
+        drop(primary);
+        eventually("a new primary is found", || client.say("set b 2") == "OK");
+        assert_eq!(client.say("get a"), "1");
+        assert_eq!(ask(&cache, "POST", "/v1/cache/n/1", &[], ""), (200, "2".to_owned()));
+        cache.stop();
+    }
 }
 
-#[test]
-fn a_client_keeps_its_connection_when_the_primary_fails_over() {
-    let [first, second, sentinel] = [(); 3].map(|()| free_address().unwrap());
-    let dir = tempfile::tempdir().unwrap();
-    let primary = RedisServer::with(first, &[]);
-    let _replica = RedisServer::with(second, &["--replicaof", "127.0.0.1", &first.port().to_string()]);
-    let _sentinel = RedisServer::sentinel(sentinel, first, dir.path(), Duration::from_millis(300));
-    let backend = format!("backend: {{ url: \"redis://shop\", sentinels: [\"{sentinel}\"], timeout: 500ms }}");
-    let cache = CacheProcess::start_in(dir.path(), &backend, "");
-    let mut client = cache.open();
-    let begun = Instant::now();
-    while client.say("set a 1") != "OK" || !client.say("info replication").contains("slave0:") {
-        assert!(begun.elapsed() < PATIENCE, "{}", client.say("info replication"));
-        std::thread::sleep(Duration::from_millis(50));
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn before_a_server_a_client_that_lies_or_does_not_read_hurts_nobody_else_either() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        let dir = tempfile::tempdir().unwrap();
+        // On a busy machine the server takes its time to send what the deaf one has asked for.
+        check_bounds(CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), ""));
     }
-    assert_eq!(ask(&cache, "POST", "/v1/cache/n/1", &[], ""), (200, "1".to_owned()));
-    // Sentinels learn of replicas from the primary, every ten seconds.
-    std::thread::sleep(Duration::from_secs(11));
-    drop(primary);
-    let begun = Instant::now();
-    while client.say("set b 2") != "OK" {
-        assert!(begun.elapsed() < PATIENCE, "no new primary is found: {}", client.say("get a"));
-        std::thread::sleep(Duration::from_millis(50));
+
+    #[test]
+    fn a_client_keeps_its_connection_while_the_server_is_away() {
+        let address = reserve_address().unwrap();
+        let server = RedisServer::start(address);
+        let (_dir, cache) = before_with_timeout(address, "500ms");
+        let mut client = cache.open();
+        assert_eq!(client.say("select 3"), "OK");
+        assert_eq!(client.say("set a 1"), "OK");
+        drop(server);
+        let begun = Instant::now();
+        let refusals = [client.say("get a"), client.say("get a")];
+        assert!(
+            refusals.iter().all(|refusal| refusal.starts_with("UNAVAILABLE the backend of the cache")),
+            "{refusals:?}"
+        );
+        assert!(refusals[1].contains("was not carried out"), "{refusals:?}");
+        assert!(begun.elapsed() < Duration::from_secs(3), "nobody waits for a server that is away");
+
+        let server = RedisServer::start(address);
+        let begun = Instant::now();
+        eventually("the server is used again", || client.say("set b 2") == "OK");
+        assert!(begun.elapsed() < Duration::from_secs(5), "the server is back, and the client does not notice");
+        assert!(client.say("client info").contains(" db=3 "), "the database is the one that was selected");
+
+        // A server that hangs is noticed by its silence.
+        server.freeze();
+        let refusal = client.say("get b");
+        assert!(refusal.contains("did not answer in time"), "{refusal}");
+        server.thaw();
+        assert_eq!(client.say("get b"), "2");
+        cache.stop();
     }
-    assert_eq!(client.say("get a"), "1");
-    assert_eq!(ask(&cache, "POST", "/v1/cache/n/1", &[], ""), (200, "2".to_owned()));
-    cache.stop();
+
+    #[test]
+    fn long_values_pass_whole_also_when_the_client_reads_slowly() {
+        use std::io::{Read, Write};
+        const BYTES: usize = 64_000_000;
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::start(address);
+        let (_dir, cache) = before_with_timeout(address, "500ms");
+        let mut client = cache.connect();
+        let begun = Instant::now();
+        client.write_all(format!("*3\r\n$3\r\nset\r\n$1\r\na\r\n${BYTES}\r\n").as_bytes()).unwrap();
+        client.write_all(&vec![b'x'; BYTES]).unwrap();
+        client.write_all(b"\r\nget a\r\n").unwrap();
+        let mut ok = [0; 5];
+        client.read_exact(&mut ok).unwrap();
+        assert_eq!(&ok, b"+OK\r\n");
+        assert!(begun.elapsed() < Duration::from_secs(10), "{:?}", begun.elapsed());
+        // Longer than the backend may take.
+        std::thread::sleep(Duration::from_millis(1500));
+        let mut value = vec![0; format!("${BYTES}\r\n").len() + BYTES + 2];
+        client.read_exact(&mut value).unwrap();
+        assert!(value.ends_with(b"xx\r\n"));
+        assert_eq!(cache.say("strlen a"), BYTES.to_string());
+        cache.stop();
+    }
 }

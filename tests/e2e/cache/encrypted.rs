@@ -7,7 +7,8 @@ use super::services::{security, token};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
-use testkit::outrigger_process::{binary_path, free_address};
+use testkit::outrigger_process::binary_path;
+use testkit::reserve_address;
 
 /// Certificates of a server and of two services, one of which the configuration names.
 fn certificates(dir: &Path) {
@@ -72,40 +73,47 @@ fn check(cache: &CacheProcess, dir: &Path, token: &str, before: &str) {
     assert!(cache.say("ping").contains("rediss://"), "{}", cache.say("ping"));
 }
 
-#[test]
-fn a_certificate_is_the_identity_of_a_service() {
-    let dir = tempfile::tempdir().unwrap();
-    certificates(dir.path());
-    let (token, entry) = token("batch");
-    let security = security(dir.path(), &[&entry]).replace(" }", &format!(", {SHOP} }}"));
-    let more = tls(dir.path()) + &security;
-    let rules = "services: [{ name: \"dns:shop.test\", prefix: \"shop:\", commands: [read, write, publish, subscribe, evalsha, eval, \
-                 script, client] }]";
-    let cache = CacheProcess::start_in(dir.path(), rules, &more);
-    check(&cache, dir.path(), &token, "embedded");
-    cache.stop();
+mod suite_redis {
+    use super::*;
 
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &[]);
-    let backend = format!("backend: {{ url: \"redis://{address}\" }}\n  {rules}");
-    let cache = CacheProcess::start_in(dir.path(), &backend, &more);
-    check(&cache, dir.path(), &token, "backend");
-    cache.stop();
-}
+    #[test]
+    fn a_certificate_is_the_identity_of_a_service() {
+        let dir = tempfile::tempdir().unwrap();
+        certificates(dir.path());
+        let (token, entry) = token("batch");
+        let security = security(dir.path(), &[&entry]).replace(" }", &format!(", {SHOP} }}"));
+        let more = tls(dir.path()) + &security;
+        let rules = "services: [{ name: \"dns:shop.test\", prefix: \"shop:\", commands: [read, write, publish, subscribe, evalsha, eval, \
+                     script, client] }]";
+        let cache = CacheProcess::start_in(dir.path(), rules, &more);
+        check(&cache, dir.path(), &token, "embedded");
+        cache.stop();
 
-#[test]
-fn a_cache_that_the_network_can_reach_wants_to_know_who_comes() {
-    let dir = tempfile::tempdir().unwrap();
-    certificates(dir.path());
-    let file = dir.path().join("outrigger.yaml");
-    let check = |more: &str| {
-        let listen = "cache: { resp: { listen: \"0.0.0.0:6380\" } }";
-        fs::write(&file, format!("data_dir: {}\n{listen}\n{more}", dir.path().display())).unwrap();
-        let output = Command::new(binary_path()).args(["check", "--config"]).arg(&file).output().unwrap();
-        (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
-    };
-    let (code, told) = check("");
-    assert!(code == Some(78) && told.contains("token_file") && told.contains("client_certificates"), "{code:?} {told}");
-    let (code, told) = check(&format!("{}security: {{ {SHOP} }}\n", tls(dir.path())));
-    assert_eq!(code, Some(0), "{told}");
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        let backend = format!("backend: {{ url: \"redis://{address}\" }}\n  {rules}");
+        let cache = CacheProcess::start_in(dir.path(), &backend, &more);
+        check(&cache, dir.path(), &token, "backend");
+        cache.stop();
+    }
+
+    #[test]
+    fn a_cache_that_the_network_can_reach_wants_to_know_who_comes() {
+        let dir = tempfile::tempdir().unwrap();
+        certificates(dir.path());
+        let file = dir.path().join("outrigger.yaml");
+        let check = |more: &str| {
+            let listen = "cache: { resp: { listen: \"0.0.0.0:6380\" } }";
+            fs::write(&file, format!("data_dir: {}\n{listen}\n{more}", dir.path().display())).unwrap();
+            let output = Command::new(binary_path()).args(["check", "--config"]).arg(&file).output().unwrap();
+            (output.status.code(), String::from_utf8_lossy(&output.stderr).into_owned())
+        };
+        let (code, told) = check("");
+        assert!(
+            code == Some(78) && told.contains("token_file") && told.contains("client_certificates"),
+            "{code:?} {told}"
+        );
+        let (code, told) = check(&format!("{}security: {{ {SHOP} }}\n", tls(dir.path())));
+        assert_eq!(code, Some(0), "{told}");
+    }
 }

@@ -3,11 +3,10 @@
 use super::ask;
 use super::backend::RedisServer;
 use super::process::{CacheProcess, Typist};
-use crate::endings::PATIENCE;
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use testkit::outrigger_process::free_address;
+use testkit::{DEADLINE, eventually, reserve_address};
 
 /// Well below the 8 seconds or more after which a Sentinel turns the old primary into a replica.
 const NOTICED_WITHIN: Duration = Duration::from_secs(3);
@@ -25,13 +24,14 @@ struct Setup {
 impl Setup {
     fn start() -> Setup {
         let ([first, second, sentinel], dir) =
-            ([(); 3].map(|()| free_address().unwrap()), tempfile::tempdir().unwrap());
+            ([(); 3].map(|()| reserve_address().unwrap()), tempfile::tempdir().unwrap());
         let primary = RedisServer::with(first, &["--repl-diskless-sync-delay", "0"]);
         let replica = RedisServer::with(second, &["--replicaof", "127.0.0.1", &first.port().to_string()]);
         // A Sentinel that starts after the replica learns of it at once.
-        wait_until(PATIENCE, || Typist::to(second).say("info replication").contains("master_link_status:up"));
-        let others = [replica, RedisServer::sentinel(sentinel, first, dir.path(), PATIENCE)];
-        wait_until(PATIENCE, || TcpStream::connect(sentinel).is_ok());
+        eventually("the replica is in sync", || {
+            Typist::to(second).say("info replication").contains("master_link_status:up")
+        });
+        let others = [replica, RedisServer::sentinel(sentinel, first, dir.path(), DEADLINE)];
         let config = format!(
             "backend: {{ url: \"redis://shop\", sentinels: [\"{sentinel}\"] }}\n  namespaces: [{{ name: near, near: true }}]"
         );
@@ -41,8 +41,8 @@ impl Setup {
 
     /// Returns once the Sentinel names the replica as the primary.
     fn fail_over(&mut self) -> Typist {
-        wait_until(PATIENCE, || self.sentinel.say("sentinel failover shop") == "OK");
-        wait_until(PATIENCE, || {
+        eventually("the failover begins", || self.sentinel.say("sentinel failover shop") == "OK");
+        eventually("the replica is the primary", || {
             self.sentinel.send("sentinel get-master-addr-by-name shop");
             [(); 3].map(|()| self.sentinel.hear())[2] == self.replica.port().to_string()
         });
@@ -51,47 +51,49 @@ impl Setup {
 }
 
 #[track_caller]
-fn wait_until(limit: Duration, mut is_done: impl FnMut() -> bool) {
+fn check_noticed(is_noticed: impl FnMut() -> bool) {
     let begun = Instant::now();
-    while !is_done() {
-        assert!(begun.elapsed() < limit, "not within {limit:?}");
-        std::thread::sleep(Duration::from_millis(20));
+    eventually("the failover is noticed", is_noticed);
+    assert!(begun.elapsed() < NOTICED_WITHIN, "{:?}", begun.elapsed());
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn writes_follow_a_forced_failover_although_the_old_primary_still_accepts_them() {
+        let mut setup = Setup::start();
+        let (mut multiplexed, mut dedicated) = (setup.cache.open(), setup.cache.open());
+        let mut write = |cache: &CacheProcess, value: &str| {
+            multiplexed.say(&format!("set a:1 {value}"));
+            // A long request uses the dedicated connection.
+            dedicated.say(&format!("mset a:2 {value} long {}", "x".repeat(40_000)));
+            ask(cache, "PUT", "/v1/cache/a/3", &[], value);
+        };
+        write(&setup.cache, "old");
+        let mut new_primary = setup.fail_over();
+        check_noticed(|| {
+            write(&setup.cache, "new");
+            ["get a:1", "get a:2", "get a:3"].map(|line| new_primary.say(line)) == ["new"; 3]
+        });
+        setup.cache.stop();
     }
-}
 
-#[test]
-fn writes_follow_a_forced_failover_although_the_old_primary_still_accepts_them() {
-    let mut setup = Setup::start();
-    let (mut multiplexed, mut dedicated) = (setup.cache.open(), setup.cache.open());
-    let mut write = |cache: &CacheProcess, value: &str| {
-        multiplexed.say(&format!("set a:1 {value}"));
-        // A long request uses the dedicated connection.
-        dedicated.say(&format!("mset a:2 {value} long {}", "x".repeat(40_000)));
-        ask(cache, "PUT", "/v1/cache/a/3", &[], value);
-    };
-    write(&setup.cache, "old");
-    let mut new_primary = setup.fail_over();
-    wait_until(NOTICED_WITHIN, || {
-        write(&setup.cache, "new");
-        ["get a:1", "get a:2", "get a:3"].map(|line| new_primary.say(line)) == ["new"; 3]
-    });
-    setup.cache.stop();
-}
-
-#[test]
-fn near_values_subscribers_and_blocked_clients_leave_an_old_primary_that_hangs() {
-    let mut setup = Setup::start();
-    let [mut reader, mut subscriber, mut worker] = [(); 3].map(|()| setup.cache.open());
-    assert_eq!(["set near:1 old", "get near:1", "get near:1"].map(|line| reader.say(line)), ["OK", "old", "old"]);
-    subscriber.send("subscribe news");
-    assert_eq!([(); 4].map(|()| subscriber.hear()), ["3", "subscribe", "news", "1"]);
-    worker.send("blpop jobs 0");
-    wait_until(PATIENCE, || reader.say("info clients").contains("blocked_clients:1"));
-    setup.primary.freeze();
-    assert_eq!(setup.fail_over().say("set near:1 new"), "OK");
-    wait_until(NOTICED_WITHIN, || reader.say("get near:1") == "new");
-    assert_eq!(subscriber.hear_to_end(), "", "it is disconnected, so that it subscribes again");
-    let error = worker.hear();
-    assert!(error.contains("has another primary"), "{error}");
-    setup.cache.stop();
+    #[test]
+    fn near_values_subscribers_and_blocked_clients_leave_an_old_primary_that_hangs() {
+        let mut setup = Setup::start();
+        let [mut reader, mut subscriber, mut worker] = [(); 3].map(|()| setup.cache.open());
+        assert_eq!(["set near:1 old", "get near:1", "get near:1"].map(|line| reader.say(line)), ["OK", "old", "old"]);
+        subscriber.send("subscribe news");
+        assert_eq!([(); 4].map(|()| subscriber.hear()), ["3", "subscribe", "news", "1"]);
+        worker.send("blpop jobs 0");
+        eventually("the worker is blocked", || reader.say("info clients").contains("blocked_clients:1"));
+        setup.primary.freeze();
+        assert_eq!(setup.fail_over().say("set near:1 new"), "OK");
+        check_noticed(|| reader.say("get near:1") == "new");
+        assert_eq!(subscriber.hear_to_end(), "", "it is disconnected, so that it subscribes again");
+        let error = worker.hear();
+        assert!(error.contains("has another primary"), "{error}");
+        setup.cache.stop();
+    }
 }

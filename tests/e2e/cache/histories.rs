@@ -10,7 +10,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
-use testkit::outrigger_process::free_address;
+use testkit::reserve_address;
 use tests::environment::rounds;
 
 const KEYS: usize = 8;
@@ -139,7 +139,7 @@ fn mistakes(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<Str
 }
 
 fn mistakes_with(fault: Fault, namespace: &str, time: Duration) -> Vec<String> {
-    let address = free_address().unwrap();
+    let address = reserve_address().unwrap();
     let _server = RedisServer::with(address, &[]);
     let dir = tempfile::tempdir().unwrap();
     let between = if fault == Fault::None { address } else { stand_between(address, fault) };
@@ -148,20 +148,24 @@ fn mistakes_with(fault: Fault, namespace: &str, time: Duration) -> Vec<String> {
     mistakes(&cache, address, time)
 }
 
-#[test]
-fn concurrent_clients_are_told_nothing_old_and_nothing_of_others() {
-    let seconds = u64::try_from(rounds(3, 60)).unwrap();
-    for namespace in ["{ name: near, near: true }", "{ name: near }"] {
-        let found = mistakes_with(Fault::None, namespace, Duration::from_secs(seconds));
-        assert!(found.is_empty(), "{namespace}: {found:#?}");
-    }
-}
+mod suite_limits {
+    use super::*;
 
-#[test]
-fn the_checker_of_histories_finds_the_faults_that_are_planted() {
-    // Reads and writes share a connection where nothing is kept near, so one gets the reply of the other.
-    for (fault, namespace) in [(Fault::NoNews, "{ name: near, near: true }"), (Fault::Shifted, "{ name: near }")] {
-        let found = mistakes_with(fault, namespace, Duration::from_secs(4));
-        assert!(!found.is_empty(), "{fault:?} was not found");
+    #[test]
+    fn concurrent_clients_are_told_nothing_old_and_nothing_of_others() {
+        let seconds = u64::try_from(rounds(3, 60)).unwrap();
+        for namespace in ["{ name: near, near: true }", "{ name: near }"] {
+            let found = mistakes_with(Fault::None, namespace, Duration::from_secs(seconds));
+            assert!(found.is_empty(), "{namespace}: {found:#?}");
+        }
+    }
+
+    #[test]
+    fn the_checker_of_histories_finds_the_faults_that_are_planted() {
+        // Reads and writes share a connection where nothing is kept near, so one gets the reply of the other.
+        for (fault, namespace) in [(Fault::NoNews, "{ name: near, near: true }"), (Fault::Shifted, "{ name: near }")] {
+            let found = mistakes_with(fault, namespace, Duration::from_secs(4));
+            assert!(!found.is_empty(), "{fault:?} was not found");
+        }
     }
 }

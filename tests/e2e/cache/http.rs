@@ -3,7 +3,7 @@
 use super::backend::RedisServer;
 use super::process::{CacheProcess, Typist};
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, free_address};
+use testkit::{DEADLINE, reserve_address};
 
 /// A request, a header, a body, the status, and a part of the response body. `RESP` sends a command instead, whose reply is
 /// that part. In a header, `$etag` and `$lease` stand for the last ones received. The braces put a batch into one slot.
@@ -41,13 +41,13 @@ const CASES: &[(&str, &str, &str, u16, &str)] = &[
     ("PUT /v1/cache/%7Bb%7D/list", "if-match: *", "x", 409, "WRONGTYPE"),
     ("GET /v1/key?key=%7Bb%7D:list", "", "", 200, r#""type":"list","elements":2}"#),
     // Leases.
-    ("GET /v1/cache/l/1?lease=1m", "", "", 404, ""),
-    ("GET /v1/cache/l/1?lease=1m&wait=30ms", "", "", 404, "not_found"),
+    ("GET /v1/cache/l/1?lease=1h", "", "", 404, ""),
+    ("GET /v1/cache/l/1?lease=1h&wait=30ms", "", "", 404, "not_found"),
     ("PUT /v1/cache/l/1", "cache-lease: 1", "page", 409, "no_lease"),
     ("PUT /v1/cache/l/1", "cache-lease: $lease\nif-match: *", "page", 412, "changed"),
     ("PUT /v1/cache/l/1", "cache-lease: $lease\nif-none-match: *", "page", 204, ""),
     ("PUT /v1/cache/l/1", "cache-lease: $lease", "again", 409, "no_lease"),
-    ("GET /v1/cache/l/1?lease=1m", "", "", 200, "page"),
+    ("GET /v1/cache/l/1?lease=1h", "", "", 200, "page"),
     // Batches.
     ("POST /v1/batch", "", "{}", 200, r#"{"values":{}}"#),
     (
@@ -76,7 +76,7 @@ const CASES: &[(&str, &str, &str, u16, &str)] = &[
 
 /// Runs the table against a cache without keys.
 pub(super) fn check_cases(cache: &CacheProcess) {
-    let mut connection = HttpConnection::connect(cache.http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(cache.http, DEADLINE).unwrap();
     let (mut etag, mut lease) = (String::new(), String::new());
     for (request, headers, body, status, wanted) in CASES {
         let Some((method, path)) = request.split_once(' ') else {
@@ -101,25 +101,29 @@ fn the_http_api_answers_its_table_on_the_embedded_engine() {
 }
 
 #[test]
-fn the_http_api_answers_its_table_on_a_server_with_a_user_and_a_database() {
-    let (address, dir) = (free_address().unwrap(), tempfile::tempdir().unwrap());
-    let _server =
-        RedisServer::with(address, &["--requirepass", "other", "--user", "kim", "on", ">secret", "~*", "+@all"]);
-    let cache =
-        CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://kim:secret@{address}/3\" }}"), "");
-    check_cases(&cache);
-    let mut direct = Typist::to(address);
-    assert_eq!(["auth other", "select 3", "get l:1"].map(|line| direct.say(line)), ["OK", "OK", "page"]);
-    // The pooled connections are closed while they are idle.
-    assert_ne!(direct.say("client kill user kim"), "0");
-    assert_eq!(super::ask(&cache, "GET", "/v1/cache/l/1", &[], ""), (200, "page".to_owned()));
-    cache.stop();
-}
-
-#[test]
 fn the_longest_value_is_stored_with_a_small_budget() {
     let cache = CacheProcess::start("memory: { budget: 128MiB }\n");
     let (status, body) = super::ask(&cache, "PUT", "/v1/cache/big/1", &[], &"x".repeat(16 * 1024 * 1024));
     assert_eq!(status, 204, "{body}");
     cache.stop();
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn the_http_api_answers_its_table_on_a_server_with_a_user_and_a_database() {
+        let (address, dir) = (reserve_address().unwrap(), tempfile::tempdir().unwrap());
+        let _server =
+            RedisServer::with(address, &["--requirepass", "other", "--user", "kim", "on", ">secret", "~*", "+@all"]);
+        let cache =
+            CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://kim:secret@{address}/3\" }}"), "");
+        check_cases(&cache);
+        let mut direct = Typist::to(address);
+        assert_eq!(["auth other", "select 3", "get l:1"].map(|line| direct.say(line)), ["OK", "OK", "page"]);
+        // The pooled connections are closed while they are idle.
+        assert_ne!(direct.say("client kill user kim"), "0");
+        assert_eq!(crate::cache::ask(&cache, "GET", "/v1/cache/l/1", &[], ""), (200, "page".to_owned()));
+        cache.stop();
+    }
 }

@@ -2,7 +2,7 @@
 
 use super::backend::RedisServer;
 use super::process::{CacheProcess, Typist};
-use testkit::outrigger_process::free_address;
+use testkit::reserve_address;
 
 /// All replies to the lines, on a connection of their own, with blanks for line ends.
 fn replies(mut client: Typist, lines: &str) -> String {
@@ -39,22 +39,6 @@ fn what_stays_out_is_refused_by_name_and_aborts_its_transaction() {
         let refusal = client.say(&format!("eval \"return redis.call({call})\" 0"));
         assert!(refusal.starts_with(&format!("UNSUPPORTED unknown command '{name}'")), "{refusal}");
     }
-    cache.stop();
-}
-
-#[test]
-fn commands_are_described_as_redis_describes_them() {
-    let (cache, address) = (CacheProcess::start(""), free_address().unwrap());
-    let _server = RedisServer::with(address, &[]);
-    let requests = "set a 1,set a 1 get,mset a 1 b 2,del a,strlen a,get a,lmove a b left left,rename a b,sort a store b,blpop a b 0,\
-                    zunionstore a 2 b c,restore a 0 x,expire a 1,expiretime a,incr a,sadd a b,zrem a b,eval x 1 a,eval x 0,echo a";
-    let flags = requests.split(',').map(|request| format!("command getkeysandflags {request}"));
-    let lists = ["pattern get", "pattern slowlog|g*", "aclcat nothing", "module x", "colour red"];
-    for line in flags.chain(lists.map(|filter| format!("command list filterby {filter}"))) {
-        assert_eq!(replies(cache.open(), &line), replies(Typist::to(address), &line), "{line}");
-    }
-    assert!(replies(cache.open(), "command list filterby aclcat scripting").contains(" script|kill "));
-    assert_eq!(replies(cache.open(), "slowlog help").split_once(": ").unwrap().1, "+GET +LEN +RESET");
     cache.stop();
 }
 
@@ -106,4 +90,24 @@ fn tracked_prefixes_add_up_and_may_not_overlap() {
         "{heard}"
     );
     cache.stop();
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn commands_are_described_as_redis_describes_them() {
+        let (cache, address) = (CacheProcess::start(""), reserve_address().unwrap());
+        let _server = RedisServer::with(address, &[]);
+        let requests = "set a 1,set a 1 get,mset a 1 b 2,del a,strlen a,get a,lmove a b left left,rename a b,sort a store b,blpop a b 0,\
+                        zunionstore a 2 b c,restore a 0 x,expire a 1,expiretime a,incr a,sadd a b,zrem a b,eval x 1 a,eval x 0,echo a";
+        let flags = requests.split(',').map(|request| format!("command getkeysandflags {request}"));
+        let lists = ["pattern get", "pattern slowlog|g*", "aclcat nothing", "module x", "colour red"];
+        for line in flags.chain(lists.map(|filter| format!("command list filterby {filter}"))) {
+            assert_eq!(replies(cache.open(), &line), replies(Typist::to(address), &line), "{line}");
+        }
+        assert!(replies(cache.open(), "command list filterby aclcat scripting").contains(" script|kill "));
+        assert_eq!(replies(cache.open(), "slowlog help").split_once(": ").unwrap().1, "+GET +LEN +RESET");
+        cache.stop();
+    }
 }

@@ -6,13 +6,11 @@
 
 use super::CacheProcess;
 use super::backend::RedisServer;
-use crate::endings::PATIENCE;
 use std::fs::{self, File};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
-use testkit::outrigger_process::free_address;
+use testkit::{eventually, reserve_address};
 use tests::environment::{real_input_dir, repository, require_program};
 
 const HANGING: usize = 21;
@@ -37,7 +35,10 @@ impl Drop for Role {
 impl Library {
     fn start(&self, role: &str, server: SocketAddr, dir: &Path) -> Role {
         let installed = real_input_dir().join("cache");
-        assert!(installed.join("prepared").is_file(), "the job libraries are not installed; run `cargo xtask ready`");
+        assert!(
+            installed.join("prepared").is_file(),
+            "the job libraries are not installed; run `cargo xtask test redis`"
+        );
         let program = if self.program.contains('/') { installed.join(self.program) } else { self.program.into() };
         let printed = File::options().create(true).append(true).open(dir.join("printed")).unwrap();
         let mut command = Command::new(program);
@@ -76,7 +77,7 @@ impl Library {
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 self.check(|dir| {
-                    let (address, dir) = (free_address().unwrap(), dir.to_str().unwrap());
+                    let (address, dir) = (reserve_address().unwrap(), dir.to_str().unwrap());
                     (
                         RedisServer::with(address, &["--dir", dir, "--appendonly", "yes", "--appendfsync", "always"]),
                         address,
@@ -101,56 +102,10 @@ fn numbers(dir: &Path, name: &str) -> Vec<usize> {
 /// Waits until no job is missing.
 #[track_caller]
 fn wait_until(dir: &Path, missing: impl Fn() -> Vec<usize>) {
-    let begun = Instant::now();
-    while !missing().is_empty() {
-        let printed = || fs::read_to_string(dir.join("printed")).unwrap();
-        assert!(begun.elapsed() < PATIENCE * 2, "these jobs are missing: {:?}\n{}", missing(), printed());
-        std::thread::sleep(Duration::from_millis(10));
-    }
-}
-
-#[test]
-fn celery_finds_every_job_after_a_kill() {
-    Library { program: "venv/bin/python", script: "celery_jobs.py", redelivers: true }.check_beside_redis();
-}
-
-#[test]
-fn bullmq_finds_every_job_after_a_kill() {
-    Library { program: "node", script: "bullmq_jobs.js", redelivers: true }.check_beside_redis();
-}
-
-#[test]
-fn sidekiq_finds_every_job_after_a_kill() {
-    require_program("sidekiq");
-    Library { program: "ruby", script: "sidekiq_jobs.rb", redelivers: false }.check_beside_redis();
-}
-
-#[test]
-fn a_blocked_worker_hears_of_a_job_only_when_its_move_is_durable() {
-    if tests::environment::is_not_run(tests::environment::missing_for_tracing()) {
-        return;
-    }
-    require_program("strace");
-    let dir = tempfile::tempdir().unwrap();
-    let mut failing = Command::new("strace");
-    failing.args(["-D", "-f", "-o", "trace", "-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO:when=20+"]);
-    failing.arg(testkit::outrigger_process::binary_path());
-    let cache = CacheProcess::start_by(failing, dir.path(), "durable_databases: [0]", "");
-    let (mut worker, mut producer) = (cache.open(), cache.open());
-    let mut replies = (0..100).map(|_| {
-        worker.send("brpoplpush jobs active 0");
-        while !producer.say("info clients").contains("blocked_clients:1") {}
-        (producer.say("lpush jobs job"), worker.hear())
+    eventually("no job is missing", || match missing() {
+        missing if missing.is_empty() => Ok(()),
+        missing => Err((missing, fs::read_to_string(dir.join("printed")).unwrap())),
     });
-    let (pushed, heard) = replies.find(|(pushed, heard)| pushed != "1" || heard != "job").unwrap();
-    assert!(pushed.starts_with("MISCONF") && heard.starts_with("MISCONF"), "{pushed}, {heard}");
-
-    // A queue that is not durable needs no disk.
-    let (mut worker, mut producer) = (cache.open(), cache.open());
-    assert_eq!([worker.say("select 1"), producer.say("select 1")], ["OK", "OK"]);
-    worker.send("brpoplpush jobs active 0");
-    while !producer.say("info clients").contains("blocked_clients:1") {}
-    assert_eq!([producer.say("lpush jobs job"), worker.hear()], ["1", "job"]);
 }
 
 #[test]
@@ -175,4 +130,53 @@ fn damage_in_the_middle_of_the_log_is_named_with_its_queue_and_costs_no_other_jo
     let printed = cache.printed();
     assert!(printed.lines().any(|line| line.contains("after damage") && line.contains("jobs")), "{printed}");
     cache.stop();
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn celery_finds_every_job_after_a_kill() {
+        Library { program: "venv/bin/python", script: "celery_jobs.py", redelivers: true }.check_beside_redis();
+    }
+
+    #[test]
+    fn bullmq_finds_every_job_after_a_kill() {
+        Library { program: "node", script: "bullmq_jobs.js", redelivers: true }.check_beside_redis();
+    }
+
+    #[test]
+    fn sidekiq_finds_every_job_after_a_kill() {
+        require_program("sidekiq");
+        Library { program: "ruby", script: "sidekiq_jobs.rb", redelivers: false }.check_beside_redis();
+    }
+}
+
+mod suite_faults {
+    use super::*;
+
+    #[test]
+    fn a_blocked_worker_hears_of_a_job_only_when_its_move_is_durable() {
+        require_program("strace");
+        let dir = tempfile::tempdir().unwrap();
+        let mut failing = Command::new("strace");
+        failing.args(["-D", "-f", "-o", "trace", "-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO:when=20+"]);
+        failing.arg(testkit::outrigger_process::binary_path());
+        let cache = CacheProcess::start_by(failing, dir.path(), "durable_databases: [0]", "");
+        let (mut worker, mut producer) = (cache.open(), cache.open());
+        let mut replies = (0..100).map(|_| {
+            worker.send("brpoplpush jobs active 0");
+            eventually("the worker is blocked", || producer.say("info clients").contains("blocked_clients:1"));
+            (producer.say("lpush jobs job"), worker.hear())
+        });
+        let (pushed, heard) = replies.find(|(pushed, heard)| pushed != "1" || heard != "job").unwrap();
+        assert!(pushed.starts_with("MISCONF") && heard.starts_with("MISCONF"), "{pushed}, {heard}");
+
+        // A queue that is not durable needs no disk.
+        let (mut worker, mut producer) = (cache.open(), cache.open());
+        assert_eq!([worker.say("select 1"), producer.say("select 1")], ["OK", "OK"]);
+        worker.send("brpoplpush jobs active 0");
+        eventually("the worker is blocked", || producer.say("info clients").contains("blocked_clients:1"));
+        assert_eq!([producer.say("lpush jobs job"), worker.hear()], ["1", "job"]);
+    }
 }

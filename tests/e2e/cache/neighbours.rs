@@ -9,7 +9,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, free_address};
+use testkit::{DEADLINE, eventually, reserve_address};
 
 /// The transaction runs for about a minute, and is ended with the process.
 #[test]
@@ -103,49 +103,8 @@ fn a_pattern_that_would_be_tried_for_minutes_is_refused() {
 }
 
 #[test]
-fn answers_that_nobody_reads_and_bytes_that_are_only_announced_stay_within_the_memory_budget() {
-    let cache = CacheProcess::start("memory: { budget: 256MiB }\n");
-    let value = "x".repeat(12_000_000);
-    assert_eq!(ask(&cache, "PUT", "/v1/cache/big/1", &[], &value).0, 204);
-    let mut held = Vec::new();
-    for _ in 0..60 {
-        let mut deaf = TcpStream::connect(cache.http).unwrap();
-        deaf.write_all(b"GET /v1/cache/big/1 HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
-        held.push(deaf);
-        let mut deaf = cache.connect();
-        deaf.write_all(&b"get big:1\r\n".repeat(20)).unwrap();
-        held.push(deaf);
-    }
-    std::thread::sleep(Duration::from_millis(500));
-    assert!(cache.memory_kib() < 400 * 1024, "{} KiB", cache.memory_kib());
-    drop(held);
-    // Memory and places come back as connections end, or have rested for long enough.
-    let wait_for = |method: &str, path: &str, body: &str, status: u16| {
-        let begun = Instant::now();
-        let ask = || HttpConnection::connect(cache.http, NETWORK_DEADLINE)?.request(method, path, &[], body.as_bytes());
-        while ask().map_or(0, |answer| answer.status) != status {
-            assert!(begun.elapsed() < Duration::from_secs(10), "{method} {path}");
-            std::thread::sleep(Duration::from_millis(50));
-        }
-    };
-    wait_for("GET", "/v1/cache/big/1", "", 200);
-    let mut liars = Vec::new();
-    for _ in 0..80 {
-        let mut liar = TcpStream::connect(cache.http).unwrap();
-        liar.write_all(b"PUT /v1/cache/a/1 HTTP/1.1\r\nHost: localhost\r\nContent-Length: 16777216\r\n\r\nx").unwrap();
-        liars.push(liar);
-    }
-    wait_for("PUT", "/v1/cache/a/2", &value, 204);
-    drop(liars);
-    cache.stop();
-}
-
-#[test]
 fn a_batch_that_gets_too_much_is_refused_and_changes_nothing() {
     check_long_batch(CacheProcess::start(""));
-    let (address, dir) = (free_address().unwrap(), tempfile::tempdir().unwrap());
-    let _server = RedisServer::with(address, &[]);
-    check_long_batch(CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), ""));
 }
 
 fn check_long_batch(cache: CacheProcess) {
@@ -168,7 +127,7 @@ fn who_does_not_log_in_is_disconnected_and_who_guesses_waits() {
     let cache = CacheProcess::start_in(dir.path(), "", &security(dir.path(), &[&entry]));
     let mut member = cache.open();
     assert_eq!(member.say(&format!("auth {known}")), "OK");
-    let (mut silent, begun) = (cache.open(), Instant::now());
+    let (begun, mut silent) = (Instant::now(), cache.open());
     std::thread::scope(|threads| {
         threads.spawn(|| {
             let mut guesser = cache.open();
@@ -216,73 +175,119 @@ fn a_tenant_sees_its_own_counts_and_an_administrator_those_of_all() {
 }
 
 #[test]
-fn a_script_or_a_pause_that_holds_up_a_server_is_ended_through_the_same_address() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &["--busy-reply-threshold", "100"]);
-    let dir = tempfile::tempdir().unwrap();
-    let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}/1\" }}"), "");
-    let mut runaway = cache.connect();
-    runaway.write_all(&request(&[b"eval", b"while true do end", b"0"])).unwrap();
-    let begun = Instant::now();
-    while cache.say("script kill") != "OK" {
-        assert!(begun.elapsed() < NETWORK_DEADLINE, "the script still runs");
-    }
-    runaway.read_exact(&mut [0]).unwrap();
-    assert_eq!(cache.say("set a 1"), "OK");
-    assert!(cache.say("function kill").starts_with("NOTBUSY"));
-    let library = "#!lua name=l\nredis.register_function('endless', function() while true do end end)";
-    let mut caller = cache.open();
-    assert_eq!(caller.say_words("function load", [library.to_owned()].into_iter()), "l");
-    caller.send("fcall endless 0");
-    loop {
-        let mut watcher = cache.open();
-        assert_eq!([watcher.say("function stats"), watcher.hear()], ["4", "running_script"]);
-        if watcher.hear_all().contains("endless") {
-            break;
-        }
-        assert!(begun.elapsed() < NETWORK_DEADLINE, "the function is not shown");
-    }
-    assert_eq!(cache.say("function kill"), "OK");
-    assert!(caller.hear().contains("killed"));
-    Typist::to(address).say("client pause 20000 write");
-    let mut writer = cache.open();
-    writer.send("set a 2");
-    std::thread::sleep(Duration::from_millis(50));
-    assert_eq!(cache.say("client unpause"), "OK");
-    assert_eq!(writer.hear(), "OK");
-    cache.stop();
-}
-
-#[test]
-fn before_a_server_clients_that_ask_for_much_and_read_nothing_hold_up_nobody() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &[]);
-    let dir = tempfile::tempdir().unwrap();
-    let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), "");
-    assert_eq!(cache.say("setrange big 999999 x"), "1000000");
-    let before = cache.memory_kib();
-    let deaf: Vec<TcpStream> = (0..10)
-        .map(|_| {
-            let mut deaf = cache.connect();
-            deaf.write_all(&b"get big\r\n".repeat(300)).unwrap();
-            deaf
-        })
-        .collect();
-    let mut bystander = cache.open();
-    let begun = Instant::now();
-    while begun.elapsed() < Duration::from_secs(2) {
-        assert_eq!(bystander.say("get none"), "");
-        std::thread::sleep(Duration::from_millis(10));
-    }
-    assert!(cache.peak_kib() < before + 300 * 1024, "{} KiB after {before}", cache.peak_kib());
-    drop(deaf);
-    cache.stop();
-}
-
-#[test]
 fn what_the_embedded_cache_lacks_is_refused_with_a_word_that_no_client_swallows() {
     let cache = CacheProcess::start("");
     let told = cache.say("fcall x 0");
     assert!(told.starts_with("UNSUPPORTED unknown command 'fcall'"), "{told}");
     cache.stop();
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn answers_that_nobody_reads_and_bytes_that_are_only_announced_stay_within_the_memory_budget() {
+        let cache = CacheProcess::start("memory: { budget: 256MiB }\n");
+        let value = "x".repeat(12_000_000);
+        assert_eq!(ask(&cache, "PUT", "/v1/cache/big/1", &[], &value).0, 204);
+        let mut held = Vec::new();
+        for _ in 0..60 {
+            let mut deaf = TcpStream::connect(cache.http).unwrap();
+            deaf.write_all(b"GET /v1/cache/big/1 HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
+            held.push(deaf);
+            let mut deaf = cache.connect();
+            deaf.write_all(&b"get big:1\r\n".repeat(20)).unwrap();
+            held.push(deaf);
+        }
+        std::thread::sleep(Duration::from_millis(500));
+        assert!(cache.memory_kib() < 400 * 1024, "{} KiB", cache.memory_kib());
+        drop(held);
+        // Memory and places come back as connections end, or have rested for long enough.
+        let wait_for = |method: &str, path: &str, body: &str, status: u16| {
+            let ask = || HttpConnection::connect(cache.http, DEADLINE)?.request(method, path, &[], body.as_bytes());
+            let begun = Instant::now();
+            eventually(&format!("{method} {path} succeeds"), || ask().is_ok_and(|answer| answer.status == status));
+            assert!(begun.elapsed() < Duration::from_secs(10), "{method} {path}");
+        };
+        wait_for("GET", "/v1/cache/big/1", "", 200);
+        let mut liars = Vec::new();
+        for _ in 0..80 {
+            let mut liar = TcpStream::connect(cache.http).unwrap();
+            liar.write_all(b"PUT /v1/cache/a/1 HTTP/1.1\r\nHost: localhost\r\nContent-Length: 16777216\r\n\r\nx")
+                .unwrap();
+            liars.push(liar);
+        }
+        wait_for("PUT", "/v1/cache/a/2", &value, 204);
+        drop(liars);
+        cache.stop();
+    }
+
+    #[test]
+    fn before_a_server_clients_that_ask_for_much_and_read_nothing_hold_up_nobody() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        let dir = tempfile::tempdir().unwrap();
+        let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), "");
+        assert_eq!(cache.say("setrange big 999999 x"), "1000000");
+        let before = cache.memory_kib();
+        let deaf: Vec<TcpStream> = (0..10)
+            .map(|_| {
+                let mut deaf = cache.connect();
+                deaf.write_all(&b"get big\r\n".repeat(300)).unwrap();
+                deaf
+            })
+            .collect();
+        let mut bystander = cache.open();
+        let begun = Instant::now();
+        while begun.elapsed() < Duration::from_secs(2) {
+            assert_eq!(bystander.say("get none"), "");
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        assert!(cache.peak_kib() < before + 300 * 1024, "{} KiB after {before}", cache.peak_kib());
+        drop(deaf);
+        cache.stop();
+    }
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn before_a_server_a_batch_that_gets_too_much_is_refused_and_changes_nothing() {
+        let (address, dir) = (reserve_address().unwrap(), tempfile::tempdir().unwrap());
+        let _server = RedisServer::with(address, &[]);
+        check_long_batch(CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), ""));
+    }
+
+    #[test]
+    fn a_script_or_a_pause_that_holds_up_a_server_is_ended_through_the_same_address() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &["--busy-reply-threshold", "100"]);
+        let dir = tempfile::tempdir().unwrap();
+        let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}/1\" }}"), "");
+        let mut runaway = cache.connect();
+        runaway.write_all(&request(&[b"eval", b"while true do end", b"0"])).unwrap();
+        eventually("the script is killed", || cache.say("script kill") == "OK");
+        runaway.read_exact(&mut [0]).unwrap();
+        assert_eq!(cache.say("set a 1"), "OK");
+        assert!(cache.say("function kill").starts_with("NOTBUSY"));
+        let library = "#!lua name=l\nredis.register_function('endless', function() while true do end end)";
+        let mut caller = cache.open();
+        assert_eq!(caller.say_words("function load", [library.to_owned()].into_iter()), "l");
+        caller.send("fcall endless 0");
+        eventually("the function is shown", || {
+            let mut watcher = cache.open();
+            assert_eq!([watcher.say("function stats"), watcher.hear()], ["4", "running_script"]);
+            watcher.hear_all().contains("endless")
+        });
+        assert_eq!(cache.say("function kill"), "OK");
+        assert!(caller.hear().contains("killed"));
+        Typist::to(address).say("client pause 3600000 write");
+        let mut writer = cache.open();
+        writer.send("set a 2");
+        std::thread::sleep(Duration::from_millis(50));
+        assert_eq!(cache.say("client unpause"), "OK");
+        assert_eq!(writer.hear(), "OK");
+        cache.stop();
+    }
 }

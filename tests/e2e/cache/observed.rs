@@ -3,13 +3,13 @@
 use super::ask;
 use super::backend::RedisServer;
 use super::process::{CacheProcess, Typist};
-use crate::endings::PATIENCE;
 use serde_json::{Value, json};
-use std::net::SocketAddr;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually, reserve_address};
 
 /// What `outrigger cache tail` prints while clients go on asking.
 #[track_caller]
@@ -18,14 +18,10 @@ fn tail(cache: &CacheProcess, arguments: &[&str], mut go_on: impl FnMut()) -> Ve
     let mut command = Command::new(binary_path());
     command.args(["cache", "tail", "--url", &url]).args(arguments).stdout(Stdio::piped()).stderr(Stdio::piped());
     let mut child = command.spawn().unwrap();
-    let begun = Instant::now();
-    while child.try_wait().unwrap().is_none() {
+    eventually("the tail has reached its limit", || {
         go_on();
-        if begun.elapsed() >= PATIENCE {
-            child.kill().unwrap();
-            break;
-        }
-    }
+        child.try_wait().unwrap()
+    });
     let output = child.wait_with_output().unwrap();
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
@@ -63,52 +59,14 @@ fn operators_see_the_commands_of_this_moment() {
     let cache = CacheProcess::start("");
     check_tail(&cache);
     // An observer does not keep the process from stopping.
-    let mut looking = HttpConnection::connect(cache.http, NETWORK_DEADLINE).unwrap();
-    std::thread::scope(|threads| {
-        let answer = threads.spawn(move || looking.request("GET", "/v1/tail", &[], &[]));
-        std::thread::sleep(Duration::from_millis(100));
-        cache.stop();
-        assert!(answer.join().unwrap().is_ok_and(|answer| answer.status == 200));
-    });
-}
-
-#[test]
-fn before_a_server_operators_see_its_commands_and_hot_keys_too() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &[]);
-    let dir = tempfile::tempdir().unwrap();
-    let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), "");
-    check_tail(&cache);
-    let mut client = cache.open();
-    client.say("rpush hot:list a b c");
-    (0..2_000).for_each(|number| {
-        client.say("lrange hot:list 0 1");
-        client.say(&format!("get cold:{number}"));
-    });
-    let (status, told) = ask(&cache, "GET", "/v1/hot?limit=1", &[], "");
-    let told: Value = serde_json::from_str(&told).unwrap();
-    let hot = &told["keys"][0];
-    assert_eq!((status, &hot["key"], &hot["type"]), (200, &json!("hot:list"), &json!("list")), "{told}");
-    assert!(
-        (1_000..4_000).contains(&hot["frequency"].as_u64().unwrap()) && hot["bytes"].as_u64().unwrap() > 10,
-        "{told}"
-    );
-    let output = Command::new(binary_path())
-        .args(["cache", "hot", "--url", &format!("http://{}", cache.http)])
-        .output()
-        .unwrap();
-    assert!(String::from_utf8_lossy(&output.stdout).lines().nth(1).unwrap().ends_with("hot:list"), "{output:?}");
-    // The other questions are answered too.
-    let key = ask(&cache, "GET", "/v1/key?key=hot:list", &[], "").1;
-    let key: Value = serde_json::from_str(&key).unwrap();
-    assert_eq!([&key["type"], &key["elements"]], [&json!("list"), &json!(3)], "{key}");
-    let (status, told) = ask(&cache, "GET", "/v1/stats", &[], "");
-    let told: Value = serde_json::from_str(&told).unwrap();
-    assert!(
-        status == 200 && told["keys"].as_u64().unwrap() >= 3 && told["misses"].as_u64().unwrap() >= 2_000,
-        "{told}"
-    );
+    let mut observer = BufReader::new(TcpStream::connect(cache.http).unwrap());
+    observer.get_ref().set_read_timeout(Some(DEADLINE)).unwrap();
+    observer.get_mut().write_all(b"GET /v1/tail HTTP/1.1\r\nHost: localhost\r\n\r\n").unwrap();
+    let mut response = String::new();
+    observer.read_line(&mut response).unwrap();
     cache.stop();
+    observer.read_to_string(&mut response).unwrap();
+    assert!(response.starts_with("HTTP/1.1 200") && response.ends_with("\r\n0\r\n\r\n"), "{response}");
 }
 
 /// Spans that a search of the collector finds.
@@ -117,23 +75,19 @@ fn search(process: &mut OutriggerProcess, query: &str) -> Vec<Value> {
     let path = format!("/api/v1/spans/search?q={query}");
     let mut found = Vec::new();
     let look = || {
-        let answer = get(address, &path, NETWORK_DEADLINE)?.json()?;
+        let answer = get(address, &path, DEADLINE)?.json()?;
         found = answer["records"].as_array().cloned().unwrap_or_default();
         Ok(!found.is_empty())
     };
-    process.wait_until("found spans of the cache", PATIENCE, look).unwrap_or_else(|error| panic!("{query}: {error}"));
+    process.wait_until("found spans of the cache", DEADLINE, look).unwrap_or_else(|error| panic!("{query}: {error}"));
     found
 }
 
 #[test]
 fn the_collector_has_spans_of_the_cache_and_shows_it_among_what_services_call() {
     let dir = tempfile::tempdir().unwrap();
-    let [resp, http]: [SocketAddr; 2] = [free_address().unwrap(), free_address().unwrap()];
-    let mut plan = ProcessPlan::in_dir(dir.path());
-    plan.more_yaml = format!(
-        "cache: {{ resp: {{ listen: \"{resp}\" }}, http: {{ listen: \"{http}\" }} }}\nqueue: {{ http: {{ listen: \"127.0.0.1:0\" }} }}\n"
-    );
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let mut process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+    let (resp, http) = (process.cache_resp(), process.cache_http());
 
     // A command that fails always has a span, and one in many others.
     let mut client = Typist::to(resp);
@@ -148,16 +102,59 @@ fn the_collector_has_spans_of_the_cache_and_shows_it_among_what_services_call() 
 
     // Over HTTP it stands in the trace of the caller.
     let trace = "0af7651916cd43dd8448eb211c80319c";
-    let mut connection = HttpConnection::connect(http, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(http, DEADLINE).unwrap();
     let parent = format!("00-{trace}-b7ad6b7169203331-01");
     let answer = connection.request("GET", "/v1/cache/page/home", &[("traceparent", &parent)], &[]).unwrap();
     assert_eq!(answer.status, 404);
     let found = search(&mut process, &format!("trace_id:{trace}%20db.namespace:page"));
     assert!(found.len() == 1 && found[0].to_string().contains("\"miss\""), "{found:#?}");
 
-    let graph = get(process.web, "/api/v1/services/graph", NETWORK_DEADLINE).unwrap().json().unwrap();
+    let graph = get(process.web, "/api/v1/services/graph", DEADLINE).unwrap().json().unwrap();
     let nodes: Vec<&Value> = graph["nodes"].as_array().unwrap().iter().filter(|node| node["kind"] == "cache").collect();
     let names: Vec<&str> = nodes.iter().filter_map(|node| node["name"].as_str()).collect();
     assert!(names.contains(&"redis/user") && names.contains(&"redis/page"), "{graph:#}");
     crate::endings::stopped_cleanly(process);
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn before_a_server_operators_see_its_commands_and_hot_keys_too() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        let dir = tempfile::tempdir().unwrap();
+        let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), "");
+        check_tail(&cache);
+        let mut client = cache.open();
+        client.say("rpush hot:list a b c");
+        (0..2_000).for_each(|number| {
+            client.say("lrange hot:list 0 1");
+            client.say(&format!("get cold:{number}"));
+        });
+        let (status, told) = ask(&cache, "GET", "/v1/hot?limit=1", &[], "");
+        let told: Value = serde_json::from_str(&told).unwrap();
+        let hot = &told["keys"][0];
+        assert_eq!((status, &hot["key"], &hot["type"]), (200, &json!("hot:list"), &json!("list")), "{told}");
+        assert!(
+            (1_000..4_000).contains(&hot["frequency"].as_u64().unwrap()) && hot["bytes"].as_u64().unwrap() > 10,
+            "{told}"
+        );
+        let output = Command::new(binary_path())
+            .args(["cache", "hot", "--url", &format!("http://{}", cache.http)])
+            .output()
+            .unwrap();
+        assert!(String::from_utf8_lossy(&output.stdout).lines().nth(1).unwrap().ends_with("hot:list"), "{output:?}");
+        // The other questions are answered too.
+        let key = ask(&cache, "GET", "/v1/key?key=hot:list", &[], "").1;
+        let key: Value = serde_json::from_str(&key).unwrap();
+        assert_eq!([&key["type"], &key["elements"]], [&json!("list"), &json!(3)], "{key}");
+        let (status, told) = ask(&cache, "GET", "/v1/stats", &[], "");
+        let told: Value = serde_json::from_str(&told).unwrap();
+        assert!(
+            status == 200 && told["keys"].as_u64().unwrap() >= 3 && told["misses"].as_u64().unwrap() >= 2_000,
+            "{told}"
+        );
+        cache.stop();
+    }
 }

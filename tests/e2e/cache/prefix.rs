@@ -4,7 +4,7 @@ use super::ask;
 use super::backend::RedisServer;
 use super::process::{CacheProcess, Typist};
 use super::services::{security, token};
-use testkit::outrigger_process::free_address;
+use testkit::{eventually, reserve_address};
 
 const RULES: &str = "services:\n    - { name: shop, prefix: \"shop:\" }\n    - { name: cart, prefix: \"cart:\" }";
 
@@ -41,10 +41,8 @@ fn check_prefixes(cache: &CacheProcess, [shop, cart, all]: [&str; 3]) {
     check(&mut first, "rpush jobs shop:x y", &["2"]);
     check(&mut first, "blpop none jobs 1", &["2", "jobs", "shop:x"]);
     check(&mut first, "lmpop 2 none jobs left", &["2", "jobs", "1", "y"]);
-    first.send("blpop jobs 20");
-    while cache_waits(&mut admin) == 0 {
-        std::thread::yield_now();
-    }
+    first.send("blpop jobs 3600");
+    eventually("the client is blocked", || cache_waits(&mut admin) > 0);
     check(&mut other, "rpush jobs z", &["1"]);
     check(&mut second, "rpush jobs z", &["1"]);
     hears(&mut first, "blpop", &["2", "jobs", "z"]);
@@ -119,22 +117,30 @@ fn check_streams(cache: &CacheProcess, secret: &str) {
     }
 }
 
-#[test]
-fn services_with_a_prefix_never_meet_under_one_name() {
+/// `cache_yaml` goes into the section `cache`.
+fn check_services(cache_yaml: &str) {
     let dir = tempfile::tempdir().unwrap();
     let tokens = ["shop", "cart", "all"].map(token);
     let security = security(dir.path(), &tokens.each_ref().map(|(_, entry)| entry.as_str()));
     let secrets = tokens.each_ref().map(|(secret, _)| secret.as_str());
-    let cache = CacheProcess::start_in(dir.path(), RULES, &security);
+    let cache = CacheProcess::start_in(dir.path(), cache_yaml, &security);
     check_prefixes(&cache, secrets);
     check_streams(&cache, secrets[0]);
     cache.stop();
+}
 
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &[]);
-    let backend = format!("backend: {{ url: \"redis://{address}\" }}\n  {RULES}");
-    let cache = CacheProcess::start_in(dir.path(), &backend, &security);
-    check_prefixes(&cache, secrets);
-    check_streams(&cache, secrets[0]);
-    cache.stop();
+#[test]
+fn services_with_a_prefix_never_meet_under_one_name() {
+    check_services(RULES);
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn before_a_server_services_with_a_prefix_never_meet_under_one_name() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        check_services(&format!("backend: {{ url: \"redis://{address}\" }}\n  {RULES}"));
+    }
 }

@@ -1,14 +1,13 @@
 //! A running cache-proxy with ports of its own, spoken to as a person types.
 
-use crate::endings::PATIENCE;
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use testkit::outrigger_process::{NETWORK_DEADLINE, binary_path, free_address};
+use testkit::outrigger_process::{binary_path, listening_address};
+use testkit::{DEADLINE, eventually};
 
 pub(crate) struct CacheProcess {
     child: Child,
@@ -38,9 +37,8 @@ impl CacheProcess {
     /// Starts through a command that execs the program.
     #[track_caller]
     pub(crate) fn start_by(mut command: Command, dir: &Path, cache_yaml: &str, more_yaml: &str) -> CacheProcess {
-        let [resp, http] = [free_address().unwrap(), free_address().unwrap()];
         let config = format!(
-            "data_dir: {}\ncache:\n  resp: {{ listen: \"{resp}\" }}\n  http: {{ listen: \"{http}\" }}\n  {cache_yaml}\n{more_yaml}",
+            "data_dir: {}\ncache:\n  resp: {{ listen: \"127.0.0.1:0\" }}\n  http: {{ listen: \"127.0.0.1:0\" }}\n  {cache_yaml}\n{more_yaml}",
             dir.join("data").display()
         );
         let file = dir.join("outrigger.yaml");
@@ -48,13 +46,14 @@ impl CacheProcess {
         let log = File::create(dir.join("log")).unwrap();
         command.arg("cache-proxy").arg("--config").arg(&file).current_dir(dir);
         let child = command.stdin(Stdio::null()).stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
-        let mut process = CacheProcess { child, dir: dir.to_owned(), _own_dir: None, resp, http };
-        let begun = Instant::now();
-        while TcpStream::connect(http).is_err() {
+        // The value exists before its addresses are known, so that a failed start also ends the process.
+        let unknown = SocketAddr::from(([127, 0, 0, 1], 0));
+        let mut process = CacheProcess { child, dir: dir.to_owned(), _own_dir: None, resp: unknown, http: unknown };
+        (process.resp, process.http) = eventually("the cache-proxy prints its addresses", || {
             assert!(process.child.try_wait().unwrap().is_none(), "it ended; it printed:\n{}", process.printed());
-            assert!(begun.elapsed() < PATIENCE, "it does not answer; it printed:\n{}", process.printed());
-            std::thread::sleep(Duration::from_millis(5));
-        }
+            let printed = process.printed();
+            listening_address(&printed, "cache, Redis").zip(listening_address(&printed, "cache HTTP")).ok_or(printed)
+        });
         process
     }
 
@@ -64,8 +63,8 @@ impl CacheProcess {
 
     pub(crate) fn connect(&self) -> TcpStream {
         let stream = TcpStream::connect(self.resp).unwrap();
-        stream.set_read_timeout(Some(NETWORK_DEADLINE)).unwrap();
-        stream.set_write_timeout(Some(NETWORK_DEADLINE)).unwrap();
+        stream.set_read_timeout(Some(DEADLINE)).unwrap();
+        stream.set_write_timeout(Some(DEADLINE)).unwrap();
         stream
     }
 
@@ -105,13 +104,10 @@ impl CacheProcess {
     pub(crate) fn stop(mut self) {
         let id = rustix::process::Pid::from_raw(i32::try_from(self.child.id()).unwrap()).unwrap();
         rustix::process::kill_process(id, rustix::process::Signal::TERM).unwrap();
-        let begun = Instant::now();
-        while self.child.try_wait().unwrap().is_none() {
-            assert!(begun.elapsed() < PATIENCE, "it does not stop; it printed:\n{}", self.printed());
-            std::thread::sleep(Duration::from_millis(5));
-        }
+        let status =
+            eventually("the cache-proxy stops", || self.child.try_wait().unwrap().ok_or_else(|| self.printed()));
         let printed = self.printed();
-        assert!(self.child.wait().unwrap().success(), "{printed}");
+        assert!(status.success(), "{printed}");
         assert!(!printed.contains("stopped without waiting"), "{printed}");
     }
 }
@@ -134,7 +130,7 @@ impl Typist {
     /// A connection to any server that speaks the protocol of Redis.
     pub(crate) fn to(address: SocketAddr) -> Typist {
         let stream = TcpStream::connect(address).unwrap();
-        stream.set_read_timeout(Some(NETWORK_DEADLINE)).unwrap();
+        stream.set_read_timeout(Some(DEADLINE)).unwrap();
         Typist(BufReader::new(stream))
     }
 

@@ -4,8 +4,7 @@ use super::backend::RedisServer;
 use super::process::{CacheProcess, Typist};
 use super::services::{security, token};
 use std::process::Command;
-use std::time::Instant;
-use testkit::outrigger_process::{NETWORK_DEADLINE, free_address};
+use testkit::{eventually, reserve_address};
 use tests::environment::{repository, rounds};
 
 fn eval(script: &str) -> String {
@@ -18,26 +17,9 @@ fn check(client: &mut Typist, line: &str, begins: &str) {
     assert!(told.starts_with(begins) && told.is_empty() == begins.is_empty(), "{line}: {told}");
 }
 
+#[track_caller]
 pub(super) fn wait_until_busy(mut ping: impl FnMut() -> String) {
-    let begun = Instant::now();
-    while !ping().starts_with("BUSY") {
-        assert!(begun.elapsed() < NETWORK_DEADLINE, "no script runs");
-    }
-}
-
-#[test]
-fn scripts_and_their_libraries_answer_as_on_redis() {
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &[]);
-    let cache = CacheProcess::start("");
-    let output = Command::new("python3")
-        .arg(repository().join("tests/real-input/cache/scripts.py"))
-        .args([address.port(), cache.resp.port()].map(|port| port.to_string()))
-        .args(["1", &rounds(300, 30_000).to_string()])
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
-    cache.stop();
+    eventually("a script runs", || ping().starts_with("BUSY"));
 }
 
 #[test]
@@ -121,9 +103,7 @@ fn a_script_that_starts_again_is_counted_once() {
     let cache = CacheProcess::start("");
     let script = eval("redis.call('set', 'a', 1) redis.call('mget', 'a', 'b') return #string.rep('x', 5e6)");
     assert_eq!(cache.talk(&[&script]), ["5000000"]);
-    let port = cache.resp.port().to_string();
-    let info = Command::new("redis-cli").args(["-p", &port, "info", "everything"]).output().unwrap().stdout;
-    let info = String::from_utf8_lossy(&info);
+    let info = cache.say("info everything");
     for line in ["keyspace_hits:1\r", "keyspace_misses:1\r", "cmdstat_mget:calls=1,", "total_commands_processed:3\r"] {
         assert!(info.contains(line), "{line}: {info}");
     }
@@ -188,4 +168,23 @@ fn a_script_is_no_way_around_the_rules_of_its_service() {
     // It counts as one command, although it starts twice.
     check(&mut slow, &eval("for i = 1, 20000 do redis.call('get', 'a') end return 1"), "1");
     cache.stop();
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn scripts_and_their_libraries_answer_as_on_redis() {
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        let cache = CacheProcess::start("");
+        let output = Command::new("python3")
+            .arg(repository().join("tests/real-input/cache/scripts.py"))
+            .args([address.port(), cache.resp.port()].map(|port| port.to_string()))
+            .args(["1", &rounds(300, 30_000).to_string()])
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
+        cache.stop();
+    }
 }

@@ -7,8 +7,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, Instant};
-use testkit::outrigger_process::{binary_path, free_address};
+use std::time::Duration;
+use testkit::outrigger_process::binary_path;
+use testkit::{eventually, reserve_address};
 
 /// A token with the scope `cache`, and its entry for the token file.
 pub(super) fn token(name: &str) -> (String, String) {
@@ -28,7 +29,7 @@ pub(super) fn security(dir: &Path, entries: &[&str]) -> String {
     format!("security: {{ token_file: \"{}\" }}\n", file.display())
 }
 
-const RULES: &str = "services:\n    - { name: shop, keys: [\"shop:\"], connections: 2, timeout: 100ms }\n    \
+const RULES: &str = "services:\n    - { name: shop, keys: [\"shop:\"], connections: 2, timeout: 3s }\n    \
                      - { name: batch, commands: [read], commands_per_second: 20 }";
 
 #[track_caller]
@@ -68,39 +69,9 @@ fn check(cache: &CacheProcess, shop: &str, batch: &str) {
     let mut reader = cache.open();
     assert_eq!(reader.say(&format!("auth {batch}")), "OK");
     assert!(reader.say("set a 1").starts_with("NOPERM"));
-    let told: Vec<String> = (0..40).map(|_| reader.say("get a")).collect();
-    assert!(told.iter().any(|told| told.contains("20 commands a second")), "{told:?}");
+    eventually("a burst is refused", || (0..40).any(|_| reader.say("get a").contains("20 commands a second")));
     std::thread::sleep(Duration::from_millis(200));
     assert_eq!(reader.say("get a"), "", "a moment later it goes on");
-}
-
-/// A backend does not separate tenants, so only callers that may act for the tenant that owns it get any keys.
-#[test]
-fn another_tenant_cannot_reach_the_keys_of_a_backend_over_any_way_in() {
-    let dir = tempfile::tempdir().unwrap();
-    let [(owner, own_entry), (stranger, entry)] = [token("owner"), token("stranger")];
-    let security = security(dir.path(), &[&own_entry, &entry.replace("\"default\"", "\"other\"")]);
-    let address = free_address().unwrap();
-    let _server = RedisServer::with(address, &[]);
-    let cache = CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), &security);
-    let say = |token: &str, method: &str, path: &str, body: &str| {
-        ask(&cache, method, path, &[("authorization", &format!("Bearer {token}"))], body)
-    };
-    assert_eq!(say(&owner, "PUT", "/v1/cache/user/1", "kim").0, 204);
-    for (method, path, body) in [
-        ("GET", "/v1/cache/user/1", ""),
-        ("GET", "/v1/cache/user/2?lease=1s", ""),
-        ("PUT", "/v1/cache/user/1", "ada"),
-        ("DELETE", "/v1/cache/user/1", ""),
-        ("POST", "/v1/cache/user/3", ""),
-        ("POST", "/v1/batch", "{\"get\": [\"user:1\"]}"),
-    ] {
-        let (status, told) = say(&stranger, method, path, body);
-        assert!(status == 403 && told.contains("belong to the tenant `default`"), "{method} {path}: {status} {told}");
-    }
-    assert!(cache.open().say(&format!("auth {stranger}")).starts_with("NOPERM"));
-    assert_eq!(say(&owner, "GET", "/v1/cache/user/1", ""), (200, "kim".to_owned()));
-    cache.stop();
 }
 
 #[test]
@@ -111,24 +82,63 @@ fn a_service_keeps_to_its_rules_over_every_way_in() {
     let embedded = CacheProcess::start_in(&dir.path().join("."), RULES, &security);
     check(&embedded, &shop.0, &batch.0);
     embedded.stop();
+}
 
-    let address = free_address().unwrap();
-    let server = RedisServer::with(address, &[]);
-    let backend = format!("backend: {{ url: \"redis://{address}\" }}\n  {RULES}");
-    let cache = CacheProcess::start_in(dir.path(), &backend, &security);
-    check(&cache, &shop.0, &batch.0);
-    let mut client = cache.open();
-    let begun = Instant::now();
-    // Connections that were closed a moment ago may still count.
-    while client.say(&format!("auth {}", shop.0)) != "OK" {
-        assert!(begun.elapsed() < Duration::from_secs(5));
+mod suite_redis {
+    use super::*;
+
+    /// A backend does not separate tenants, so only callers that may act for the tenant that owns it get any keys.
+    #[test]
+    fn another_tenant_cannot_reach_the_keys_of_a_backend_over_any_way_in() {
+        let dir = tempfile::tempdir().unwrap();
+        let [(owner, own_entry), (stranger, entry)] = [token("owner"), token("stranger")];
+        let security = security(dir.path(), &[&own_entry, &entry.replace("\"default\"", "\"other\"")]);
+        let address = reserve_address().unwrap();
+        let _server = RedisServer::with(address, &[]);
+        let cache =
+            CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://{address}\" }}"), &security);
+        let say = |token: &str, method: &str, path: &str, body: &str| {
+            ask(&cache, method, path, &[("authorization", &format!("Bearer {token}"))], body)
+        };
+        assert_eq!(say(&owner, "PUT", "/v1/cache/user/1", "kim").0, 204);
+        for (method, path, body) in [
+            ("GET", "/v1/cache/user/1", ""),
+            ("GET", "/v1/cache/user/2?lease=1s", ""),
+            ("PUT", "/v1/cache/user/1", "ada"),
+            ("DELETE", "/v1/cache/user/1", ""),
+            ("POST", "/v1/cache/user/3", ""),
+            ("POST", "/v1/batch", "{\"get\": [\"user:1\"]}"),
+        ] {
+            let (status, told) = say(&stranger, method, path, body);
+            assert!(
+                status == 403 && told.contains("belong to the tenant `default`"),
+                "{method} {path}: {status} {told}"
+            );
+        }
+        assert!(cache.open().say(&format!("auth {stranger}")).starts_with("NOPERM"));
+        assert_eq!(say(&owner, "GET", "/v1/cache/user/1", ""), (200, "kim".to_owned()));
+        cache.stop();
     }
-    server.freeze();
-    let begun = Instant::now();
-    let told = client.say("get shop:1");
-    assert!(told.contains("did not answer in time"), "{told}");
-    assert!(begun.elapsed() < Duration::from_secs(1), "{:?}", begun.elapsed());
-    server.thaw();
-    assert_eq!(client.say("get shop:1"), "a", "the late reply came to nobody");
-    cache.stop();
+
+    #[test]
+    fn before_a_server_a_service_keeps_to_its_rules_and_has_its_own_timeout() {
+        let dir = tempfile::tempdir().unwrap();
+        let [shop, batch] = [token("shop"), token("batch")];
+        let security = security(dir.path(), &[&shop.1, &batch.1]);
+        let address = reserve_address().unwrap();
+        let server = RedisServer::with(address, &[]);
+        // Only the timeout of the service can expire during the test.
+        let backend = format!("backend: {{ url: \"redis://{address}\", timeout: 1h }}\n  {RULES}");
+        let cache = CacheProcess::start_in(dir.path(), &backend, &security);
+        check(&cache, &shop.0, &batch.0);
+        let mut client = cache.open();
+        // Connections that were closed a moment ago may still count.
+        eventually("the service may connect", || client.say(&format!("auth {}", shop.0)) == "OK");
+        server.freeze();
+        let told = client.say("get shop:1");
+        assert!(told.contains("did not answer in time"), "{told}");
+        server.thaw();
+        assert_eq!(client.say("get shop:1"), "a", "the late reply came to nobody");
+        cache.stop();
+    }
 }

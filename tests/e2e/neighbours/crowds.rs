@@ -5,6 +5,7 @@ use crate::boards::questions;
 use std::sync::Barrier;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
+use testkit::DEADLINE;
 use testkit::http_client::{HttpAnswer, HttpConnection, percent_encoded};
 use testkit::log_load::LogLoad;
 use tests::environment::repository;
@@ -16,7 +17,6 @@ const PEOPLE: usize = 20;
 const CONNECTIONS_PER_PERSON: usize = 6;
 const SENDERS: u64 = 4;
 const RECORDS_PER_REQUEST: u64 = 1_000;
-const DEADLINE: Duration = Duration::from_secs(60);
 
 /// What a crowd saw.
 pub(super) struct Served {

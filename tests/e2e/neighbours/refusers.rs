@@ -14,6 +14,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
+use testkit::eventually;
 use testkit::rabbitmq::RabbitMq;
 
 /// Of this many the last is refused for good.
@@ -23,7 +24,7 @@ const LATER_EVERY: usize = 50;
 /// The broker refuses one of this many messages for its size, by closing the channel.
 const TOO_LARGE_EVERY: usize = 200;
 const BROKER_MESSAGE_BYTES_MAX: usize = 10_000;
-/// Longest wait until all that was accepted has come somewhere.
+/// Longest wait until all that was accepted has come somewhere. After it the losses are counted.
 const SETTLED: Duration = Duration::from_secs(90);
 
 type Taken = Arc<Mutex<BTreeSet<usize>>>;
@@ -91,13 +92,10 @@ impl Refusers {
     /// What was accepted and is neither there nor kept with a reason.
     pub(super) fn lost(&self, place: &Place, dir: &Path) -> Vec<String> {
         let begun = Instant::now();
-        loop {
+        eventually("the deliveries have settled", || {
             let lost = self.missing(place, dir);
-            if lost.is_empty() || begun.elapsed() > SETTLED {
-                return lost;
-            }
-            thread::sleep(Duration::from_millis(500));
-        }
+            (lost.is_empty() || begun.elapsed() > SETTLED).then_some(lost)
+        })
     }
 
     fn missing(&self, place: &Place, dir: &Path) -> Vec<String> {

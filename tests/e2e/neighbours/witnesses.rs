@@ -14,7 +14,7 @@ use testkit::http_client::HttpConnection;
 
 const RHYTHM: Duration = Duration::from_millis(100);
 /// Who waits longer than this was not served.
-const DEADLINE: Duration = Duration::from_secs(10);
+const WAIT_MAX: Duration = Duration::from_secs(10);
 
 const NAMES: [&str; 5] = ["otlp", "health", "search", "cache", "queue"];
 
@@ -107,7 +107,7 @@ impl fmt::Display for Seen {
 fn call(number: usize, place: &Place) -> io::Result<()> {
     let http = |at, method, path: &str, body: &str| {
         let answer = reconnecting(|| {
-            ask_on(&mut HttpConnection::connect(at, DEADLINE)?, &place.witness, method, path, body.as_bytes())
+            ask_on(&mut HttpConnection::connect(at, WAIT_MAX)?, &place.witness, method, path, body.as_bytes())
         })?;
         match answer.status {
             200..=299 => Ok(()),
@@ -145,8 +145,8 @@ fn reconnecting<T>(call: impl Fn() -> io::Result<T>) -> io::Result<T> {
 }
 
 fn cache(place: &Place) -> io::Result<()> {
-    let mut stream = TcpStream::connect_timeout(&place.cache, DEADLINE)?;
-    stream.set_read_timeout(Some(DEADLINE))?;
+    let mut stream = TcpStream::connect_timeout(&place.cache, WAIT_MAX)?;
+    stream.set_read_timeout(Some(WAIT_MAX))?;
     let token = &place.witness;
     write!(stream, "*2\r\n$4\r\nAUTH\r\n${}\r\n{token}\r\n*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", token.len())?;
     let mut answer = Vec::new();

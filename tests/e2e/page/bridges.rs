@@ -1,13 +1,14 @@
 //! The pages Caches and Queues: what the collector passes on, to whom, and for whom.
 
 use super::look;
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::{start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
 use serde_json::Value;
 use std::net::SocketAddr;
 use std::path::Path;
+use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 
 /// A process whose cache and queue can be asked over HTTP.
 struct Whole {
@@ -21,24 +22,13 @@ fn whole(dir: &Path, more_yaml: &str) -> Whole {
 }
 
 fn whole_with_namespaces(dir: &Path, namespaces: &str, more_yaml: &str) -> Whole {
-    let [cache, queue] = [free_address().unwrap(), free_address().unwrap()];
     let mut plan = ProcessPlan::in_dir(dir);
     plan.more_yaml = format!(
-        "cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"{cache}\" }}, namespaces: [{namespaces}] }}\n\
-         queue: {{ http: {{ listen: \"{queue}\" }} }}\n{more_yaml}"
+        "cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"127.0.0.1:0\" }}, namespaces: [{namespaces}] }}\n\
+         queue: {{ http: {{ listen: \"127.0.0.1:0\" }} }}\n{more_yaml}"
     );
-    let process = started(&plan);
-    Whole { process, cache, queue }
-}
-
-/// A process that answers; with credentials it takes no request without one.
-fn started(plan: &ProcessPlan) -> OutriggerProcess {
-    let mut process = OutriggerProcess::start(plan).unwrap();
-    let web = process.web;
-    let is_alive =
-        || Ok(HttpConnection::connect(web, NETWORK_DEADLINE)?.request("GET", "/healthz", &[], &[])?.status == 200);
-    process.wait_until("listened", PATIENCE, is_alive).unwrap();
-    process
+    let process = start_ready(&plan);
+    Whole { cache: process.cache_http(), queue: process.queue_http(), process }
 }
 
 /// A question to the API of a collector: status and answer.
@@ -47,26 +37,8 @@ fn ask(web: SocketAddr, path: &str, token: &str) -> (u16, Value) {
     let bearer = format!("Bearer {token}");
     let headers = [("authorization", bearer.as_str())];
     let headers = if token.is_empty() { &[][..] } else { &headers[..] };
-    let answer = HttpConnection::connect(web, NETWORK_DEADLINE).unwrap().request("GET", path, headers, &[]).unwrap();
+    let answer = HttpConnection::connect(web, DEADLINE).unwrap().request("GET", path, headers, &[]).unwrap();
     (answer.status, answer.json().unwrap())
-}
-
-#[test]
-fn operators_see_the_cache_and_the_queue_of_their_process_and_mend_dead_letters() {
-    let dir = tempfile::tempdir().unwrap();
-    let Whole { process, cache, queue } = whole(dir.path(), "");
-    let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
-    look(&process, "bridges", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
-    stopped_cleanly(process);
-}
-
-#[test]
-fn one_field_finds_anything_with_a_name() {
-    let dir = tempfile::tempdir().unwrap();
-    let Whole { process, cache, queue } = whole_with_namespaces(dir.path(), "{ name: wishlist }", "");
-    let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
-    look(&process, "finder", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
-    stopped_cleanly(process);
 }
 
 #[test]
@@ -79,7 +51,7 @@ fn bridges_elsewhere_are_asked_by_name_and_one_that_is_away_is_told() {
          queues: [{{ name: shop, url: \"http://{}\" }}]\n",
         other.cache, other.queue
     );
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let ask = |path: &str| ask(process.web, path, "");
     assert_eq!(ask("/api/v1/caches").1["bridges"], serde_json::json!(["shop", "away"]));
     let (status, overview) = ask("/api/v1/caches/shop/overview");
@@ -111,12 +83,12 @@ fn a_bridge_without_credentials_shows_nothing_to_another_tenant() {
         "  bridges:\n    caches: [{{ name: shop, url: \"http://{}\" }}]\n    queues: [{{ name: shop, url: \"http://{}\" }}]\n",
         other.cache, other.queue
     );
-    let process = started(&plan);
+    let process = start_ready(&plan);
     for path in ["/api/v1/caches/shop/overview", "/api/v1/queues/shop/topics"] {
         assert_eq!(ask(process.web, path, &owner.secret).0, 200, "{path}");
         assert_eq!(ask(process.web, path, &stranger.secret).0, 403, "{path}");
     }
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+    assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
     stopped_cleanly(other.process);
 }
 
@@ -133,7 +105,7 @@ fn whoever_may_only_search_sees_neither_caches_nor_queues() {
         assert_eq!(ask(process.web, path, &searcher.secret).0, 403, "{path}");
         assert_eq!(ask(process.web, path, &operator.secret).0, 200, "{path}");
     }
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+    assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
 }
 
 /// As in docker-compose.yml and kubernetes/: every process has the same token file, and none lets in a caller without a token.
@@ -152,14 +124,14 @@ fn bridges_elsewhere_know_the_token_that_the_page_was_asked_with() {
         "  bridges:\n    caches: [{{ name: shop, url: \"http://{}\" }}]\n    queues: [{{ name: shop, url: \"http://{}\" }}]\n",
         other.cache, other.queue
     );
-    let process = started(&plan);
+    let process = start_ready(&plan);
     for path in ["/api/v1/caches/shop/overview", "/api/v1/queues/shop/topics"] {
         let (status, answer) = ask(process.web, path, &operator.secret);
         assert_eq!(status, 200, "{path}: {answer}");
         assert_eq!(ask(process.web, path, &searcher.secret).0, 403, "{path}");
     }
     for process in [process, other.process] {
-        assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+        assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
     }
 }
 
@@ -173,32 +145,54 @@ fn a_bridge_without_credentials_shows_a_caller_no_more_than_their_scopes_allow()
     let mut plan = ProcessPlan::in_dir(here.path());
     plan.more_yaml = format!("security: {{ token_file: \"{}\" }}\n", file.display());
     plan.collector_yaml = format!("  bridges: {{ caches: [{{ name: far, url: \"http://{}\" }}] }}\n", other.cache);
-    let process = started(&plan);
+    let process = start_ready(&plan);
     for (token, sees_all) in [(&admin, true), (&user, false)] {
         let (status, answer) = ask(process.web, "/api/v1/caches/far/overview", &token.secret);
         assert_eq!((status, answer.to_string().contains("secret-of-bank")), (200, sees_all), "{answer}");
     }
     for process in [process, other.process] {
-        assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+        assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
     }
 }
 
-/// The browser test starts the provider and the collector. This process is their remote cache and queue.
-#[test]
-fn people_sign_in_by_openid_connect_and_reach_bridges_elsewhere() {
-    let dir = tempfile::tempdir().unwrap();
-    let file = dir.path().join("tokens.yaml");
-    let collector = new_token("collector", "cache,queue,admin", &["default", "bank"]);
-    write_tokens(&file, &[&collector]);
-    let tokens = format!("security: {{ token_file: \"{}\" }}\n", file.display());
-    let Whole { process, cache, queue } = whole_with_namespaces(dir.path(), "{ name: secret-of-bank }", &tokens);
-    let ([cache, queue], binary) = ([cache, queue].map(|address| format!("http://{address}")), binary_path());
-    let variables = [
-        ("OUTRIGGER_BIN", binary.to_str().unwrap()),
-        ("OUTRIGGER_CACHE", &cache),
-        ("OUTRIGGER_QUEUE", &queue),
-        ("OUTRIGGER_TOKEN", &collector.secret),
-    ];
-    look(&process, "oidc", &variables);
-    assert_eq!(process.terminate(PATIENCE).unwrap().code(), Some(0));
+mod suite_browser {
+    use super::*;
+
+    #[test]
+    fn operators_see_the_cache_and_the_queue_of_their_process_and_mend_dead_letters() {
+        let dir = tempfile::tempdir().unwrap();
+        let Whole { process, cache, queue } = whole(dir.path(), "");
+        let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
+        look(&process, "bridges", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
+        stopped_cleanly(process);
+    }
+
+    #[test]
+    fn one_field_finds_anything_with_a_name() {
+        let dir = tempfile::tempdir().unwrap();
+        let Whole { process, cache, queue } = whole_with_namespaces(dir.path(), "{ name: wishlist }", "");
+        let [cache, queue] = [cache, queue].map(|address| format!("http://{address}"));
+        look(&process, "finder", &[("OUTRIGGER_CACHE", &cache), ("OUTRIGGER_QUEUE", &queue)]);
+        stopped_cleanly(process);
+    }
+
+    /// The browser test starts the provider and the collector. This process is their remote cache and queue.
+    #[test]
+    fn people_sign_in_by_openid_connect_and_reach_bridges_elsewhere() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("tokens.yaml");
+        let collector = new_token("collector", "cache,queue,admin", &["default", "bank"]);
+        write_tokens(&file, &[&collector]);
+        let tokens = format!("security: {{ token_file: \"{}\" }}\n", file.display());
+        let Whole { process, cache, queue } = whole_with_namespaces(dir.path(), "{ name: secret-of-bank }", &tokens);
+        let ([cache, queue], binary) = ([cache, queue].map(|address| format!("http://{address}")), binary_path());
+        let variables = [
+            ("OUTRIGGER_BIN", binary.to_str().unwrap()),
+            ("OUTRIGGER_CACHE", &cache),
+            ("OUTRIGGER_QUEUE", &queue),
+            ("OUTRIGGER_TOKEN", &collector.secret),
+        ];
+        look(&process, "oidc", &variables);
+        assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));
+    }
 }

@@ -1,24 +1,32 @@
 //! The pictures of the README, taken of the demo with a fixed seed. `cargo xtask pictures` keeps them; else they are only made.
 
 use super::{KEPT_PICTURES, demo, look};
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::stopped_cleanly;
 use std::fs;
 use std::path::PathBuf;
+use testkit::DEADLINE;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 
-#[test]
-fn the_pictures_of_the_readme_are_made_of_the_demo() {
-    let dir = tempfile::tempdir().unwrap();
-    let folder = std::env::var_os(KEPT_PICTURES).map_or_else(|| dir.path().join("pictures"), PathBuf::from);
-    fs::create_dir_all(&folder).unwrap();
-    let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).unwrap();
-    demo(&process, &[]);
-    look(&process, "pictures", &[("PICTURES", &folder.display().to_string())]);
-    let readme = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md")).unwrap();
-    let guide = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/page.md")).unwrap();
-    for file in fs::read_dir(&folder).unwrap() {
-        let link = format!("pictures/{})", file.unwrap().file_name().into_string().unwrap());
-        assert!(readme.contains(&link) || guide.contains(&link), "neither the README nor docs/page.md shows {link}");
+mod suite_browser {
+    use super::*;
+
+    #[test]
+    fn the_pictures_of_the_readme_are_made_of_the_demo() {
+        let dir = tempfile::tempdir().unwrap();
+        let folder = std::env::var_os(KEPT_PICTURES).map_or_else(|| dir.path().join("pictures"), PathBuf::from);
+        fs::create_dir_all(&folder).unwrap();
+        let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
+        demo(&process, &[]);
+        look(&process, "pictures", &[("PICTURES", &folder.display().to_string())]);
+        let readme = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md")).unwrap();
+        let guide = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/page.md")).unwrap();
+        for file in fs::read_dir(&folder).unwrap() {
+            let link = format!("pictures/{})", file.unwrap().file_name().into_string().unwrap());
+            assert!(
+                readme.contains(&link) || guide.contains(&link),
+                "neither the README nor docs/page.md shows {link}"
+            );
+        }
+        stopped_cleanly(process);
     }
-    stopped_cleanly(process);
 }

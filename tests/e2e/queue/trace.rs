@@ -1,13 +1,14 @@
 //! What the trace of a publisher shows of its message, in one process and without any configuration for it.
 
-use crate::endings::{PATIENCE, stopped_cleanly};
+use crate::endings::stopped_cleanly;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::time::Duration;
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, free_address};
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
+use testkit::{DEADLINE, eventually};
 
 const TRACE: &str = "0af7651916cd43dd8448eb211c80319c";
 const PUBLISHER: &str = "b7ad6b7169203331";
@@ -16,7 +17,7 @@ const WAIT: Duration = Duration::from_millis(300);
 
 #[track_caller]
 fn post(queue: SocketAddr, path: &str, trace_parent: &str, body: &Value) -> Value {
-    let mut connection = HttpConnection::connect(queue, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(queue, DEADLINE).unwrap();
     let path = format!("/api/v1/queue/topics/orders/{path}");
     let headers = [("traceparent", trace_parent), ("content-type", "application/json")];
     let answer = connection.request("POST", &path, &headers, body.to_string().as_bytes()).unwrap();
@@ -24,22 +25,21 @@ fn post(queue: SocketAddr, path: &str, trace_parent: &str, body: &Value) -> Valu
     answer.json().unwrap()
 }
 
-fn start(dir: &Path, queue: SocketAddr) -> OutriggerProcess {
+fn start(dir: &Path) -> OutriggerProcess {
     let mut plan = ProcessPlan::in_dir(dir);
-    plan.more_yaml = format!(
-        "queue: {{ http: {{ listen: \"{queue}\" }}, webhooks: {{ allow_private: true }} }}\n\
-         cache: {{ resp: {{ listen: \"127.0.0.1:0\" }}, http: {{ listen: \"127.0.0.1:0\" }} }}\n"
-    );
-    OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap()
+    plan.more_yaml = "queue: { http: { listen: \"127.0.0.1:0\" }, webhooks: { allow_private: true } }\n\
+                      cache: { resp: { listen: \"127.0.0.1:0\" }, http: { listen: \"127.0.0.1:0\" } }\n"
+        .to_owned();
+    OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap()
 }
 
 /// Waits until the trace has `spans` spans, and returns it.
 #[track_caller]
 fn trace_of(process: &mut OutriggerProcess, spans: usize) -> Value {
     let web = process.web;
-    let trace = || get(web, &format!("/api/v1/traces/{TRACE}"), NETWORK_DEADLINE)?.json();
+    let trace = || get(web, &format!("/api/v1/traces/{TRACE}"), DEADLINE)?.json();
     let is_whole = || Ok(trace()?["spans"].as_array().is_some_and(|found| found.len() == spans));
-    let waited = process.wait_until("shown the whole trace", PATIENCE, is_whole);
+    let waited = process.wait_until("shown the whole trace", DEADLINE, is_whole);
     waited.unwrap_or_else(|error| panic!("{error}\n{:#}", trace().unwrap()));
     trace().unwrap()
 }
@@ -53,8 +53,8 @@ fn find<'t>(trace: &'t Value, name: &str) -> &'t Value {
 #[test]
 fn a_webhook_goes_on_with_the_trace_below_the_span_of_its_push() {
     let dir = tempfile::tempdir().unwrap();
-    let queue = free_address().unwrap();
-    let mut process = start(dir.path(), queue);
+    let mut process = start(dir.path());
+    let queue = process.queue_http();
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/orders", listener.local_addr().unwrap());
     let webhook = std::thread::spawn(move || {
@@ -67,7 +67,7 @@ fn a_webhook_goes_on_with_the_trace_below_the_span_of_its_push() {
     let publisher = format!("00-{TRACE}-{PUBLISHER}-01");
     post(queue, "messages", &publisher, &json!({ "order": 2 }));
     let body = json!({ "push": { "url": url } }).to_string();
-    let mut connection = HttpConnection::connect(queue, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(queue, DEADLINE).unwrap();
     let path = "/api/v1/queue/topics/orders/subscriptions/billing";
     assert_eq!(connection.request("PUT", path, &[], body.as_bytes()).unwrap().status, 200);
     let head = webhook.join().unwrap();
@@ -84,8 +84,8 @@ fn a_webhook_goes_on_with_the_trace_below_the_span_of_its_push() {
 #[test]
 fn the_trace_of_a_publisher_shows_how_long_its_message_waited_and_what_the_consumer_did() {
     let dir = tempfile::tempdir().unwrap();
-    let queue = free_address().unwrap();
-    let mut process = start(dir.path(), queue);
+    let mut process = start(dir.path());
+    let queue = process.queue_http();
     let publisher = format!("00-{TRACE}-{PUBLISHER}-01");
     // Its caller does not keep its trace, so nothing of it is to be seen.
     post(queue, "messages", "00-1af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-00", &json!({ "order": 1 }));
@@ -108,17 +108,20 @@ fn the_trace_of_a_publisher_shows_how_long_its_message_waited_and_what_the_consu
     assert_eq!(of(waited), (json!("internal"), json!(PUBLISHER)));
     assert_eq!(of(processed), (json!("consumer"), json!(PUBLISHER)));
     let nanos = |span: &Value| u128::from(span["duration_nano"].as_u64().unwrap());
-    assert!((WAIT.as_nanos()..2 * PATIENCE.as_nanos()).contains(&nanos(waited)), "{waited:#}");
+    assert!((WAIT.as_nanos()..2 * DEADLINE.as_nanos()).contains(&nanos(waited)), "{waited:#}");
     assert_eq!(processed["links"][0]["trace_id"], consumer[3..35], "{processed:#}");
     assert_eq!((&processed["status"], &processed["status_message"]), (&json!("error"), &json!("no stock")));
     assert_eq!(processed["attributes"]["messaging.destination.subscription.name"], "billing");
 
     let web = process.web;
     // The consumer's own request is in the consumer's trace, and what was not to be kept is nowhere.
-    let settled = get(web, &format!("/api/v1/traces/{}", &consumer[3..35]), NETWORK_DEADLINE).unwrap().json().unwrap();
+    let settled = eventually("the consumer's trace is stored", || {
+        let answer = get(web, &format!("/api/v1/traces/{}", &consumer[3..35]), DEADLINE).unwrap();
+        (answer.status == 200).then(|| answer.json().unwrap())
+    });
     assert_eq!(settled["spans"][0]["parent_span_id"], consumer[36..52], "{settled:#}");
     for unkept in [&unsampled[3..35], "1af7651916cd43dd8448eb211c80319c"] {
-        assert_eq!(get(web, &format!("/api/v1/traces/{unkept}"), NETWORK_DEADLINE).unwrap().status, 404, "{unkept}");
+        assert_eq!(get(web, &format!("/api/v1/traces/{unkept}"), DEADLINE).unwrap().status, 404, "{unkept}");
     }
     // What carries spans makes none: nothing more comes by itself.
     let stored = || {

@@ -2,16 +2,14 @@
 //!
 //! Each machine has a network namespace, and a directory that is also its home.
 
-use crate::endings::PATIENCE;
 use rustix::process::{Pid, Signal, kill_process};
 use std::os::unix::process::ExitStatusExt;
 use std::path::PathBuf;
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::time::{Duration, Instant};
-use std::{env, fs, thread};
+use std::{env, fs};
 use tempfile::{NamedTempFile, TempDir};
+use testkit::eventually;
 use testkit::outrigger_process::binary_path;
-use tests::environment::{is_not_run, missing_for_networks};
 use tests::network::{HUB, Network, address_of};
 
 pub(super) const A: usize = 0;
@@ -34,11 +32,7 @@ pub(super) struct Running {
 }
 
 impl Machines {
-    /// `None` when this user cannot make a network.
-    pub(super) fn new() -> Option<Machines> {
-        if is_not_run(missing_for_networks()) {
-            return None;
-        }
+    pub(super) fn new() -> Machines {
         let machines = Machines { network: Network::enter(3), dir: tempfile::tempdir().unwrap(), exports: Vec::new() };
         let mut hosts = format!("127.0.0.1 localhost\n{HUB} minio\n");
         for (machine, names) in HOST_NAMES.iter().enumerate() {
@@ -46,7 +40,7 @@ impl Machines {
             fs::create_dir(machines.home(machine)).unwrap();
         }
         fs::write(machines.dir.path().join("hosts"), hosts).unwrap();
-        Some(machines)
+        machines
     }
 
     pub(super) fn home(&self, machine: usize) -> PathBuf {
@@ -67,15 +61,10 @@ impl Machines {
     /// Repeats a command until it succeeds and prints `wanted`.
     #[track_caller]
     pub(super) fn repeat(&self, machine: usize, line: &str, wanted: &str) {
-        let begun = Instant::now();
-        loop {
+        eventually(&format!("a command prints {wanted:?}"), || {
             let mut running = self.spawn(machine, line);
-            if running.wait_end().success() && running.has_printed(wanted) {
-                return;
-            }
-            assert!(begun.elapsed() < PATIENCE, "wanted {wanted:?}: {running}");
-            thread::sleep(Duration::from_millis(200));
-        }
+            if running.wait_end().success() && running.has_printed(wanted) { Ok(()) } else { Err(running.to_string()) }
+        });
     }
 
     /// Starts a command that goes on running, and waits until it prints `wanted`.
@@ -89,13 +78,15 @@ impl Machines {
     pub(super) fn start_while(&self, machine: usize, line: &str, wanted: &str, cause: impl Fn()) -> Running {
         // A test that was started in the background would pass on that SIGINT is ignored.
         let mut running = self.spawn(machine, &format!("exec env --default-signal=INT {}", line.trim_end_matches('&')));
-        let begun = Instant::now();
-        while !running.has_printed(wanted) {
+        eventually(&format!("a command prints {wanted:?}"), || {
             let is_running = running.child.try_wait().unwrap().is_none();
-            assert!(is_running && begun.elapsed() < PATIENCE, "wanted {wanted:?}: {running}");
+            if running.has_printed(wanted) {
+                return Ok(());
+            }
+            assert!(is_running, "wanted {wanted:?}: {running}");
             cause();
-            thread::sleep(Duration::from_millis(50));
-        }
+            Err(running.to_string())
+        });
         running
     }
 
@@ -106,6 +97,8 @@ impl Machines {
         let mut command = Command::new("unshare");
         command.args(["--mount", "sh", "-eu", "-c", &script]).current_dir(self.home(machine));
         command.env_clear().env("PATH", path).env("HOME", self.home(machine)).stdin(Stdio::null());
+        // Unpacked programs, such as redis-cli, need their libraries.
+        command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|folders| ("LD_LIBRARY_PATH", folders)));
         command.stdout(output.as_file().try_clone().unwrap()).stderr(output.as_file().try_clone().unwrap());
         Running { child: self.network.on(machine, || command.spawn().unwrap()), line: line.to_owned(), output }
     }
@@ -137,14 +130,7 @@ impl Running {
 
     #[track_caller]
     fn wait_end(&mut self) -> ExitStatus {
-        let begun = Instant::now();
-        loop {
-            if let Some(status) = self.child.try_wait().unwrap() {
-                return status;
-            }
-            assert!(begun.elapsed() < PATIENCE, "it does not end: {self}");
-            thread::sleep(Duration::from_millis(10));
-        }
+        eventually("a command ends", || self.child.try_wait().unwrap().ok_or_else(|| self.to_string()))
     }
 }
 

@@ -74,177 +74,185 @@ fn every_page_with_a_scenario_has_a_test() {
     }
 }
 
-#[test]
-fn one_machine_becomes_three_and_one_again() {
-    let Some(mut machines) = Machines::new() else { return };
-    let [
-        keys,
-        start_a,
-        new_token,
-        start_b,
-        start_c,
-        use_token,
-        search,
-        list,
-        adopt_c,
-        adopt_b,
-        fetch_a,
-        restore_b,
-        fetch_b,
-        read_only,
-        resend,
-    ] = lines("docs/scale.md");
-    let _bucket = LyingBucket::start_on(&format!("{HUB}:9000"));
-    let alone = serve(&machines, A, "outrigger collector");
-    machines.repeat(A, &send_log("http://127.0.0.1:4318", "hello from a"), "");
-    alone.interrupt();
-    machines.exports.push(keys);
-    machines.write(A, "a.yaml", &yaml("docs/scale.md", "name: a"));
-    machines.start(A, &start_a, PUBLISHING).stop(Signal::TERM);
+mod suite_network {
+    use super::*;
 
-    machines.run(A, &new_token, "");
-    machines.run(A, "cp token tokens.yaml ../1; cp token tokens.yaml ../2", "");
-    let [a, b, c] = [(A, "a", &start_a), (B, "b", &start_b), (C, "c", &start_c)].map(|(machine, name, line)| {
-        let configuration = yaml("docs/scale.md", "name: b").replace("name: b", &format!("name: {name}"));
-        machines.write(machine, &format!("{name}.yaml"), &configuration);
-        machines.start(machine, line, PUBLISHING)
-    });
-    machines.exports.push(use_token);
-    for name in ["b", "c"] {
-        let target = format!("-H \"authorization: Bearer $(cat token)\" http://{name}:4318");
-        machines.repeat(A, &send_log(&target, &format!("hello from {name}")), "");
+    #[test]
+    fn one_machine_becomes_three_and_one_again() {
+        let mut machines = Machines::new();
+        let [
+            keys,
+            start_a,
+            new_token,
+            start_b,
+            start_c,
+            use_token,
+            search,
+            list,
+            adopt_c,
+            adopt_b,
+            fetch_a,
+            restore_b,
+            fetch_b,
+            read_only,
+            resend,
+        ] = lines("docs/scale.md");
+        let _bucket = LyingBucket::start_on(&format!("{HUB}:9000"));
+        let alone = serve(&machines, A, "outrigger collector");
+        machines.repeat(A, &send_log("http://127.0.0.1:4318", "hello from a"), "");
+        alone.interrupt();
+        machines.exports.push(keys);
+        machines.write(A, "a.yaml", &yaml("docs/scale.md", "name: a"));
+        machines.start(A, &start_a, PUBLISHING).stop(Signal::TERM);
+
+        machines.run(A, &new_token, "");
+        machines.run(A, "cp token tokens.yaml ../1; cp token tokens.yaml ../2", "");
+        let [a, b, c] = [(A, "a", &start_a), (B, "b", &start_b), (C, "c", &start_c)].map(|(machine, name, line)| {
+            let configuration = yaml("docs/scale.md", "name: b").replace("name: b", &format!("name: {name}"));
+            machines.write(machine, &format!("{name}.yaml"), &configuration);
+            machines.start(machine, line, PUBLISHING)
+        });
+        machines.exports.push(use_token);
+        for name in ["b", "c"] {
+            let target = format!("-H \"authorization: Bearer $(cat token)\" http://{name}:4318");
+            machines.repeat(A, &send_log(&target, &format!("hello from {name}")), "");
+        }
+        let finds = |machine, line: &str, names: &str| {
+            names.chars().for_each(|name| machines.repeat(machine, line, &format!("hello from {name}")));
+        };
+        finds(A, &search, "abc");
+        machines.repeat(B, &list, r#""name":"c""#);
+
+        drop(c);
+        machines.repeat(B, &list, "silent");
+        machines.run(B, &adopt_c, "");
+        b.stop(Signal::TERM);
+        machines.repeat(B, &list, "stopped");
+        machines.run(B, &adopt_b, "");
+        finds(A, "outrigger logs hello", "abc");
+        a.stop(Signal::TERM);
+        let reader = machines.start(C, &read_only, "7070");
+        finds(C, "outrigger logs hello", "abc");
+        reader.interrupt();
+
+        for line in [fetch_a, restore_b, fetch_b] {
+            machines.run(A, &line, "");
+        }
+        machines.write(A, "outrigger.yaml", &yaml("docs/scale.md", "forward:").replace("/run/secrets/central.", ""));
+        for (line, name) in [("outrigger collector", "a"), ("outrigger collector --data-dir b-data", "b")] {
+            let _alone = serve(&machines, A, line);
+            finds(A, "outrigger logs hello", name);
+            machines.run(A, &format!("{resend} --fail-with-body"), "");
+        }
     }
-    let finds = |machine, line: &str, names: &str| {
-        names.chars().for_each(|name| machines.repeat(machine, line, &format!("hello from {name}")));
-    };
-    finds(A, &search, "abc");
-    machines.repeat(B, &list, r#""name":"c""#);
 
-    drop(c);
-    machines.repeat(B, &list, "silent");
-    machines.run(B, &adopt_c, "");
-    b.stop(Signal::TERM);
-    machines.repeat(B, &list, "stopped");
-    machines.run(B, &adopt_b, "");
-    finds(A, "outrigger logs hello", "abc");
-    a.stop(Signal::TERM);
-    let reader = machines.start(C, &read_only, "7070");
-    finds(C, "outrigger logs hello", "abc");
-    reader.interrupt();
-
-    for line in [fetch_a, restore_b, fetch_b] {
-        machines.run(A, &line, "");
+    #[test]
+    fn the_demo_goes_on_until_it_is_stopped() {
+        let machines = Machines::new();
+        let ([server, demo], [leak]) = (lines("docs/grafana.md"), lines("docs/page.md"));
+        for (machine, line) in [(A, demo), (B, leak)] {
+            let _server = serve(&machines, machine, &server);
+            machines.start(machine, &line, "the shop keeps running").interrupt();
+        }
     }
-    machines.write(A, "outrigger.yaml", &yaml("docs/scale.md", "forward:").replace("/run/secrets/central.", ""));
-    for (line, name) in [("outrigger collector", "a"), ("outrigger collector --data-dir b-data", "b")] {
-        let _alone = serve(&machines, A, line);
-        finds(A, "outrigger logs hello", name);
-        machines.run(A, &format!("{resend} --fail-with-body"), "");
+
+    #[test]
+    fn the_gate_judges_the_demo_and_diff_compares_it() {
+        let mut machines = Machines::new();
+        let [gate, by_time, by_field, versions, days, collectors] = lines("docs/gate.md");
+        let _laptop = serve(&machines, B, "outrigger");
+        machines.run(B, "outrigger demo --once --seed 7 --rate 1", "");
+        machines.repeat(B, &format!("{gate} || echo exit code $?"), "is worse\nexit code 1");
+        // Their verdicts would take ten minutes.
+        for line in [by_time, by_field] {
+            machines.start(B, &line, "is still being watched").interrupt();
+        }
+        machines.repeat(B, &versions, "worse     POST /charges");
+        machines.run(B, &send_span("http://127.0.0.1:4318", 24 * 60 + 30), "");
+        machines.repeat(B, &days, "old: service=payment");
+
+        certify(&machines, "kim");
+        machines.write(A, "outrigger.yaml", ENCRYPTED);
+        machines.run(A, "outrigger token new kim --scope ingest,query > fleet.token 2> tokens.yaml", "");
+        machines.run(A, "cp fleet.token authority.pem ../1", "");
+        let _fleet = machines.start(A, "outrigger", RUNNING);
+        let target = "--cacert authority.pem -H \"authorization: Bearer $(cat fleet.token)\" https://127.0.0.1:4318";
+        machines.repeat(A, &send_span(target, 1), "");
+        machines.exports.push("export SSL_CERT_FILE=authority.pem OUTRIGGER_CA_FILE=authority.pem".to_owned());
+        machines.repeat(B, &collectors, ", 1 observed");
     }
-}
 
-#[test]
-fn the_demo_goes_on_until_it_is_stopped() {
-    let Some(machines) = Machines::new() else { return };
-    let ([server, demo], [leak]) = (lines("docs/grafana.md"), lines("docs/page.md"));
-    for (machine, line) in [(A, demo), (B, leak)] {
-        let _server = serve(&machines, machine, &server);
-        machines.start(machine, &line, "the shop keeps running").interrupt();
+    #[test]
+    fn tails_show_what_arrives_and_a_backup_starts() {
+        let machines = Machines::new();
+        let ([queue], [backup, restore]) = (lines("docs/queue-bridge.md"), lines("docs/operations/data.md"));
+        let server = serve(&machines, A, "outrigger");
+        machines.repeat(A, "outrigger queue publish orders first-order", "");
+        machines.start(A, &queue, "first-order").interrupt();
+        let tails: [String; 2] = lines("docs/search.md");
+        for line in tails {
+            let send = || machines.run(A, &send_log("http://127.0.0.1:4318", "disk is slow"), "");
+            machines.start_while(A, &line, "disk is slow", send).interrupt();
+        }
+        machines.run(A, &backup, "");
+        server.interrupt();
+        let _restored = serve(&machines, A, &restore);
+        machines.repeat(A, "outrigger logs disk", "disk is slow");
     }
-}
 
-#[test]
-fn the_gate_judges_the_demo_and_diff_compares_it() {
-    let Some(mut machines) = Machines::new() else { return };
-    let [gate, by_time, by_field, versions, days, collectors] = lines("docs/gate.md");
-    let _laptop = serve(&machines, B, "outrigger");
-    machines.run(B, "outrigger demo --once --seed 7 --rate 1", "");
-    machines.repeat(B, &format!("{gate} || echo exit code $?"), "is worse\nexit code 1");
-    // Their verdicts would take ten minutes.
-    for line in [by_time, by_field] {
-        machines.start(B, &line, "is still being watched").interrupt();
+    #[test]
+    fn an_incident_opens_and_noon_is_saved() {
+        let machines = Machines::new();
+        let [open, save] = lines("docs/incidents.md");
+        let sample = repository().join("tests/formats/incident-1/orders.incident");
+        fs::copy(sample, machines.home(A).join("orders.incident")).unwrap();
+        machines.start(A, &open, "Ctrl-C closes it").interrupt();
+        // Noon must be over in Seoul.
+        let clock = "TZ=UTC FAKETIME='@2027-01-01 04:00:00' FAKETIME_DONT_FAKE_MONOTONIC=1";
+        let clock = format!("{clock} LD_PRELOAD='{}'", faketime_library().display());
+        let server = serve(&machines, A, &format!("{clock} outrigger"));
+        machines.run(A, &format!("{clock} {save}"), "2027-01-01T03:00:00Z to 2027-01-01T03:30:00Z");
+        server.interrupt();
     }
-    machines.repeat(B, &versions, "worse     POST /charges");
-    machines.run(B, &send_span("http://127.0.0.1:4318", 24 * 60 + 30), "");
-    machines.repeat(B, &days, "old: service=payment");
 
-    certify(&machines, "kim");
-    machines.write(A, "outrigger.yaml", ENCRYPTED);
-    machines.run(A, "outrigger token new kim --scope ingest,query > fleet.token 2> tokens.yaml", "");
-    machines.run(A, "cp fleet.token authority.pem ../1", "");
-    let _fleet = machines.start(A, "outrigger", RUNNING);
-    let target = "--cacert authority.pem -H \"authorization: Bearer $(cat fleet.token)\" https://127.0.0.1:4318";
-    machines.repeat(A, &send_span(target, 1), "");
-    machines.exports.push("export SSL_CERT_FILE=authority.pem OUTRIGGER_CA_FILE=authority.pem".to_owned());
-    machines.repeat(B, &collectors, ", 1 observed");
-}
+    #[test]
+    fn the_cache_is_followed_and_takes_a_token_or_a_certificate() {
+        let machines = Machines::new();
+        let [tail, new_token, with_token, with_certificate] = lines("docs/cache-proxy.md");
+        let server = serve(&machines, A, "outrigger");
+        let get = || machines.repeat(A, "printf 'client setname shop\\nget user:7\\n' | redis-cli -p 6380", "OK");
+        machines.start_while(A, &tail, "user:7", get).interrupt();
+        drop(server);
 
-#[test]
-fn tails_show_what_arrives_and_a_backup_starts() {
-    let Some(machines) = Machines::new() else { return };
-    let ([queue], [backup, restore]) = (lines("docs/queue-bridge.md"), lines("docs/operations/data.md"));
-    let server = serve(&machines, A, "outrigger");
-    machines.repeat(A, "outrigger queue publish orders first-order", "");
-    machines.start(A, &queue, "first-order").interrupt();
-    let tails: [String; 2] = lines("docs/search.md");
-    for line in tails {
-        let send = || machines.run(A, &send_log("http://127.0.0.1:4318", "disk is slow"), "");
-        machines.start_while(A, &line, "disk is slow", send).interrupt();
+        machines.run(A, &format!("exec 2> tokens.yaml; {new_token}"), "");
+        machines.write(A, "outrigger.yaml", "security: { token_file: tokens.yaml }");
+        let server = serve(&machines, A, "outrigger");
+        machines.repeat(A, &with_token, "PONG");
+        drop(server);
+
+        certify(&machines, "shop");
+        machines.run(A, "cp authority.pem fleet-ca.pem", "");
+        machines.write(
+            A,
+            "outrigger.yaml",
+            &yaml("docs/cache-proxy.md", "fleet-ca.pem").replace("/etc/outrigger/", ""),
+        );
+        let _server = machines.start(A, "outrigger", RUNNING);
+        machines.repeat(A, &with_certificate, "PONG");
     }
-    machines.run(A, &backup, "");
-    server.interrupt();
-    let _restored = serve(&machines, A, &restore);
-    machines.repeat(A, "outrigger logs disk", "disk is slow");
-}
 
-#[test]
-fn an_incident_opens_and_noon_is_saved() {
-    let Some(machines) = Machines::new() else { return };
-    let [open, save] = lines("docs/incidents.md");
-    let sample = repository().join("tests/formats/incident-1/orders.incident");
-    fs::copy(sample, machines.home(A).join("orders.incident")).unwrap();
-    machines.start(A, &open, "Ctrl-C closes it").interrupt();
-    // Noon must be over in Seoul.
-    let clock = "TZ=UTC FAKETIME='@2027-01-01 04:00:00' FAKETIME_DONT_FAKE_MONOTONIC=1";
-    let clock = format!("{clock} LD_PRELOAD='{}'", faketime_library().display());
-    let server = serve(&machines, A, &format!("{clock} outrigger"));
-    machines.run(A, &format!("{clock} {save}"), "2027-01-01T03:00:00Z to 2027-01-01T03:30:00Z");
-    server.interrupt();
-}
-
-#[test]
-fn the_cache_is_followed_and_takes_a_token_or_a_certificate() {
-    let Some(machines) = Machines::new() else { return };
-    let [tail, new_token, with_token, with_certificate] = lines("docs/cache-proxy.md");
-    let server = serve(&machines, A, "outrigger");
-    let get = || machines.repeat(A, "printf 'client setname shop\\nget user:7\\n' | redis-cli -p 6380", "OK");
-    machines.start_while(A, &tail, "user:7", get).interrupt();
-    drop(server);
-
-    machines.run(A, &format!("exec 2> tokens.yaml; {new_token}"), "");
-    machines.write(A, "outrigger.yaml", "security: { token_file: tokens.yaml }");
-    let server = serve(&machines, A, "outrigger");
-    machines.repeat(A, &with_token, "PONG");
-    drop(server);
-
-    certify(&machines, "shop");
-    machines.run(A, "cp authority.pem fleet-ca.pem", "");
-    machines.write(A, "outrigger.yaml", &yaml("docs/cache-proxy.md", "fleet-ca.pem").replace("/etc/outrigger/", ""));
-    let _server = machines.start(A, "outrigger", RUNNING);
-    machines.repeat(A, &with_certificate, "PONG");
-}
-
-#[test]
-fn a_terminal_presents_a_token_and_a_certificate() {
-    let Some(mut machines) = Machines::new() else { return };
-    let [exports, search] = lines("docs/operations/security.md");
-    certify(&machines, "kim");
-    let configuration = ENCRYPTED.replace("server.key", "server.key, client_authority_file: authority.pem");
-    machines.write(A, "outrigger.yaml", &configuration);
-    machines.run(A, "outrigger token new kim --scope ingest,query > kim.token 2> tokens.yaml", "");
-    let _server = machines.start(A, "outrigger", RUNNING);
-    let target = "--cacert authority.pem --cert kim.pem --key kim.key -H \"authorization: Bearer $(cat kim.token)\" https://127.0.0.1:4318";
-    machines.repeat(A, &send_log(target, "disk is slow"), "");
-    machines.exports.push(exports);
-    machines.repeat(A, &search, "disk is slow");
+    #[test]
+    fn a_terminal_presents_a_token_and_a_certificate() {
+        let mut machines = Machines::new();
+        let [exports, search] = lines("docs/operations/security.md");
+        certify(&machines, "kim");
+        let configuration = ENCRYPTED.replace("server.key", "server.key, client_authority_file: authority.pem");
+        machines.write(A, "outrigger.yaml", &configuration);
+        machines.run(A, "outrigger token new kim --scope ingest,query > kim.token 2> tokens.yaml", "");
+        let _server = machines.start(A, "outrigger", RUNNING);
+        let target = "--cacert authority.pem --cert kim.pem --key kim.key -H \"authorization: Bearer $(cat kim.token)\" https://127.0.0.1:4318";
+        machines.repeat(A, &send_log(target, "disk is slow"), "");
+        machines.exports.push(exports);
+        machines.repeat(A, &search, "disk is slow");
+    }
 }

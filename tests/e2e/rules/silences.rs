@@ -1,15 +1,17 @@
 //! Silences and saved rules: at a webhook, in Debian's Alertmanager, across restarts and between tenants.
 
-use super::{PATIENCE, alertmanager, alertmanager_at, send_errors, webhook};
+use super::{alertmanager, alertmanager_at, send_errors, webhook};
+use crate::endings::start_ready;
 use crate::tokens::{Token, new_token, write_tokens};
 use serde_json::{Value, json};
 use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
-use std::time::{Duration, Instant};
-use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{NETWORK_DEADLINE, OutriggerProcess, ProcessPlan, binary_path, free_address};
+use std::time::Duration;
+use testkit::http_client::HttpConnection;
+use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
+use testkit::{DEADLINE, eventually, reserve_address};
 
 /// An alert for each `order.type` that has errors.
 const RULES: &str =
@@ -26,7 +28,7 @@ fn call(at: SocketAddr, token: Option<&Token>, path: &str, body: &Value) -> (u16
     let headers =
         [("content-type", "application/json")].into_iter().chain(bearer.as_deref().map(|it| ("authorization", it)));
     let (method, body) = if body.is_null() { ("GET", String::new()) } else { ("POST", body.to_string()) };
-    let mut connection = HttpConnection::connect(at, NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(at, DEADLINE).unwrap();
     let answer = connection.request(method, path, &headers.collect::<Vec<_>>(), body.as_bytes()).unwrap();
     (answer.status, answer.json().unwrap_or_default())
 }
@@ -37,16 +39,11 @@ fn read(at: SocketAddr, path: &str) -> Value {
 
 /// Waits until what is seen is the expected.
 #[track_caller]
-fn eventually(expected: &Value, mut see: impl FnMut() -> Value) {
-    let begun = Instant::now();
-    loop {
+fn wait_for(expected: &Value, mut see: impl FnMut() -> Value) {
+    eventually(&format!("{expected} is seen"), || {
         let seen = see();
-        if seen == *expected {
-            return;
-        }
-        assert!(begun.elapsed() < PATIENCE, "expected {expected}, and last saw {seen}");
-        std::thread::sleep(Duration::from_millis(100));
-    }
+        if seen == *expected { Ok(()) } else { Err(seen.to_string()) }
+    });
 }
 
 /// One field of each item of a list, sorted.
@@ -86,166 +83,15 @@ fn silence(process: &OutriggerProcess, matcher: &str) -> String {
 }
 
 #[test]
-fn a_silence_holds_for_a_webhook_and_in_alertmanager_until_it_is_ended() {
-    let dir = tempfile::tempdir().unwrap();
-    let ((_guest, manager), (hook, received)) = (alertmanager(dir.path()), webhook(0));
-    let rules = dir.path().join("rules.yml");
-    fs::write(&rules, RULES).unwrap();
-    let receivers = [manager, hook].map(|address| [format!("http://{address}")]);
-    let plan = plan(dir.path(), json!({ "files": [rules], "alertmanagers": receivers[0], "webhooks": receivers[1] }));
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    let id = silence(&process, "order_type=~gi.t");
-    eventually(&json!(["active"]), || silence_states(manager));
-
-    // The silence outlives a kill, and is not copied again.
-    process.kill().unwrap();
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    let fail =
-        |kinds: &[&str]| send_errors(&process, &kinds.iter().map(|kind| (*kind, Duration::ZERO)).collect::<Vec<_>>());
-    let next =
-        || each(&received.recv_timeout(PATIENCE).unwrap()["alerts"], |it| text(&it["labels"]["order_type"]).to_owned());
-    fail(&["gift", "rush"]);
-    assert_eq!(next(), json!(["rush"]));
-    eventually(&json!(["gift: suppressed", "rush: active"]), || states(manager, "order_type"));
-    eventually(&json!([]), || read(process.web, "/api/v1/silences")["silences"][0]["missing_in"].take());
-    assert_eq!(silence_states(manager), json!(["active"]));
-    eventually(&json!({ "firing": 1, "pending": 0, "silenced": 1 }), || {
-        read(process.web, "/api/v1/alerting")["counts"].take()
-    });
-    let rush = read(process.web, "/api/v1/alerting")["alerts"][0]["id"].take();
-    eventually(&json!(["sent", "sent"]), || {
-        let open = read(process.web, &format!("/api/v1/alerting?open={}", text(&rush)));
-        each(&open["alerts"][0]["deliveries"], |it| text(&it["state"]).to_owned())
-    });
-    let listed = command(&process, &["silence", "list"]);
-    assert!(listed.starts_with(&format!("{id}  alertname=\"Fails\" order_type=~\"gi.t\"\n")), "{listed}");
-    assert!(listed.contains("by mina: known, fix is on its way\n  alerts that match: 1"), "{listed}");
-
-    // One that is made in the Alertmanager is listed, and holds for the webhook too.
-    let matchers = json!([{ "name": "order_type", "value": "rush", "isRegex": false }]);
-    let (starts, ends) = ("2020-01-01T00:00:00Z", "9999-01-01T00:00:00Z");
-    let theirs =
-        json!({ "matchers": matchers, "startsAt": starts, "endsAt": ends, "createdBy": "jun", "comment": "theirs" });
-    assert_eq!(call(manager, None, "/api/v2/silences", &theirs).0, 200);
-    command(&process, &["silence", "end", &id]);
-    eventually(&json!(["gift: active", "rush: suppressed"]), || states(manager, "order_type"));
-    eventually(&json!([format!("jun in alertmanagers[0] http://{manager}")]), || {
-        let silences = read(process.web, "/api/v1/silences")["silences"].take();
-        each(&silences, |it| format!("{} in {}", text(&it["by"]), text(&it["made_in"])))
-    });
-    fail(&["bulk"]);
-    let message = std::iter::repeat_with(next).find(|message| message[0] == "bulk").unwrap();
-    assert_eq!(message, json!(["bulk", "gift"]));
-}
-
-#[test]
-fn a_cluster_of_alertmanagers_gets_one_copy_also_after_it_was_away_and_lost_it() {
-    let dir = tempfile::tempdir().unwrap();
-    let (managers, peers) = ([(); 2].map(|()| free_address().unwrap()), [(); 2].map(|()| free_address().unwrap()));
-    let plan = plan(dir.path(), json!({ "alertmanagers": managers.map(|address| format!("http://{address}")) }));
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    silence(&process, "order_type=gift");
-    let missing = || read(process.web, "/api/v1/silences")["silences"][0]["missing_in"].take();
-    assert_eq!(missing().as_array().unwrap().len(), 2);
-    let active = |manager| json!(silence_states(manager).to_string().matches("active").count());
-    for _ in 0..2 {
-        // Each round has new folders, so the Alertmanagers begin without silences.
-        let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let _guests = [0, 1].map(|place| {
-            let cluster =
-                [format!("--cluster.listen-address={}", peers[place]), format!("--cluster.peer={}", peers[0])];
-            alertmanager_at(folders[place].path(), managers[place], &cluster)
-        });
-        eventually(&json!([1, 1, []]), || json!([active(managers[0]), active(managers[1]), missing()]));
-        // A second copy, such as a split cluster would leave.
-        let listed = read(managers[0], "/api/v2/silences");
-        let mut copy = listed.as_array().unwrap().iter().find(|it| it["status"]["state"] == "active").unwrap().clone();
-        copy.as_object_mut().unwrap().remove("id");
-        assert_eq!(call(managers[0], None, "/api/v2/silences", &copy).0, 200);
-        // Any change begins a round.
-        let other = silence(&process, "order_type=other");
-        command(&process, &["silence", "end", &other]);
-        eventually(&json!([1, 1]), || json!(managers.map(active)));
-    }
-}
-
-#[test]
-fn a_copy_that_is_edited_is_restored_and_one_that_is_refused_does_not_fail_the_alertmanager() {
-    let dir = tempfile::tempdir().unwrap();
-    let (_guest, manager) = alertmanager(dir.path());
-    let plan = plan(dir.path(), json!({ "alertmanagers": [format!("http://{manager}")] }));
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
-    // Alertmanager before 0.27 refuses this name of a label.
-    silence(&process, "order.type=odd");
-    let copies = || {
-        let mut all = read(manager, "/api/v2/silences").as_array().cloned().unwrap_or_default();
-        all.retain(|it| it["status"]["state"] == "active" && it["matchers"][1]["name"] == "order_type");
-        json!(all)
-    };
-    let seen = || each(&copies(), |it| format!("{} {}", it["matchers"], it["endsAt"]));
-    silence(&process, "order_type=gift");
-    eventually(&json!(1), || json!(copies().as_array().unwrap().len()));
-    let original = seen();
-    for (field, value) in [("/matchers/1/value", "rush"), ("/endsAt", "2200-01-01T00:00:00Z")] {
-        let mut copy = copies()[0].take();
-        *copy.pointer_mut(field).unwrap() = json!(value);
-        assert_eq!(call(manager, None, "/api/v2/silences", &copy).0, 200);
-        // Any change begins a round.
-        silence(&process, "job=other");
-        eventually(&original, seen);
-    }
-    assert_eq!(read(process.web, "/api/v1/alerting")["receivers"][0]["failing"], false);
-}
-
-#[test]
-fn a_tenant_saves_rules_and_silences_only_its_own_alerts_in_a_shared_alertmanager() {
-    let dir = tempfile::tempdir().unwrap();
-    let (_guest, manager) = alertmanager(dir.path());
-    let [home, shop, bank] = ["default", "shop", "bank"].map(|name| new_token(name, "ingest,query,alerts", &[name]));
-    let (reader, file) = (new_token("reader", "query", &["shop"]), dir.path().join("tokens.yaml"));
-    write_tokens(&file, &[&home, &shop, &bank, &reader]);
-    let mut plan = plan(dir.path(), json!({ "alertmanagers": [format!("http://{manager}")] }));
-    plan.more_yaml = format!("security: {{ token_file: {} }}\n", json!(file));
-    let mut process = OutriggerProcess::start(&plan).unwrap();
-    let web = process.web;
-    process.wait_until("was ready", PATIENCE, || Ok(get(web, "/readyz", NETWORK_DEADLINE)?.status == 200)).unwrap();
-    let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
-    let record =
-        json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [{ "body": { "stringValue": "declined" } }] }] }] });
-    for token in [&home, &shop, &bank] {
-        assert_eq!(call(process.otlp_http, Some(token), "/v1/logs", &record).0, 200);
-        assert_eq!(call(web, Some(token), "/api/v1/rules/saved/add", &rule).0, 200);
-    }
-    eventually(&json!([": active", "bank: active", "shop: active"]), || states(manager, "outrigger_tenant"));
-
-    let add = |token, name: &str, value: &str| {
-        let body =
-            json!({ "matchers": [{ "name": name, "value": value }], "for": "1h", "reason": "why", "by": "forged" });
-        call(web, Some(token), "/api/v1/silences/add", &body)
-    };
-    assert_eq!(add(&reader, "alertname", "Fails").0, 403);
-    assert_eq!(call(web, Some(&reader), "/api/v1/rules/saved/remove", &json!({ "name": "Fails" })).0, 403);
-    assert_eq!(add(&shop, "outrigger_tenant", "bank").1["alerts"], 0);
-    assert_eq!(add(&home, "alertname", "Fails").1["alerts"], 1);
-    let id = add(&shop, "alertname", "Fails").1["id"].take();
-    eventually(&json!(["active", "active", "active"]), || silence_states(manager));
-    assert_eq!(states(manager, "outrigger_tenant"), json!([": suppressed", "bank: active", "shop: suppressed"]));
-    let seen = |token| call(web, Some(token), "/api/v1/alerting", &Value::Null).1;
-    assert_eq!((&seen(&bank)["counts"]["firing"], &seen(&bank)["silences"]), (&json!(1), &json!([])));
-    assert_eq!(each(&seen(&reader)["silences"], |it| text(&it["by"]).to_owned()), json!(["shop", "shop"]));
-    assert_eq!(call(web, Some(&bank), "/api/v1/silences/end", &json!({ "id": id })).0, 404);
-}
-
-#[test]
 fn a_saved_rule_fires_without_rule_files_and_survives_a_kill_and_a_backup() {
     let dir = tempfile::tempdir().unwrap();
     let (hook, received) = webhook(0);
     let plan = plan(dir.path(), json!({ "webhooks": [format!("http://{hook}")] }));
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     let rule = json!({ "name": "Gifts", "signal": "logs", "q": "order.type:gift", "above": 1, "window_minutes": 60, "service": "cart" });
     assert_eq!(call(process.web, None, "/api/v1/rules/saved/add", &rule).0, 200);
     send_errors(&process, &[("gift", Duration::ZERO), ("gift", Duration::ZERO), ("rush", Duration::ZERO)]);
-    let next = || received.recv_timeout(PATIENCE).unwrap()["alerts"][0].take();
+    let next = || received.recv_timeout(DEADLINE).unwrap()["alerts"][0].take();
     let first = next();
     assert_eq!(first["labels"], json!({ "alertname": "Gifts", "service": "cart" }));
     assert_eq!(first["annotations"]["summary"], "Matching log records in 60 min: 2, more than 1");
@@ -254,7 +100,7 @@ fn a_saved_rule_fires_without_rule_files_and_survives_a_kill_and_a_backup() {
     assert_eq!((&values[0], values.last().unwrap()), (&json!(0.0), &json!(2.0)));
     process.kill().unwrap();
 
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).unwrap();
+    let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
     assert_eq!(next(), first);
     let exported = dir.path().join("exported.yml");
     fs::write(&exported, text(&read(process.web, "/api/v1/rules/saved")["yaml"])).unwrap();
@@ -272,4 +118,163 @@ fn a_saved_rule_fires_without_rule_files_and_survives_a_kill_and_a_backup() {
     assert!(report.contains("silences: intact; entries: 1\nsaved-rules: intact; entries: 1\n"), "{report}");
     fs::write(backup.join("silences"), "damaged").unwrap();
     assert_eq!(check().status.code(), Some(65));
+}
+
+mod suite_prometheus {
+    use super::*;
+
+    #[test]
+    fn a_silence_holds_for_a_webhook_and_in_alertmanager_until_it_is_ended() {
+        let dir = tempfile::tempdir().unwrap();
+        let ((_guest, manager), (hook, received)) = (alertmanager(dir.path()), webhook(0));
+        let rules = dir.path().join("rules.yml");
+        fs::write(&rules, RULES).unwrap();
+        let receivers = [manager, hook].map(|address| [format!("http://{address}")]);
+        let plan =
+            plan(dir.path(), json!({ "files": [rules], "alertmanagers": receivers[0], "webhooks": receivers[1] }));
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        let id = silence(&process, "order_type=~gi.t");
+        wait_for(&json!(["active"]), || silence_states(manager));
+
+        // The silence outlives a kill, and is not copied again.
+        process.kill().unwrap();
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        let fail = |kinds: &[&str]| {
+            send_errors(&process, &kinds.iter().map(|kind| (*kind, Duration::ZERO)).collect::<Vec<_>>())
+        };
+        let next = || {
+            each(&received.recv_timeout(DEADLINE).unwrap()["alerts"], |it| text(&it["labels"]["order_type"]).to_owned())
+        };
+        fail(&["gift", "rush"]);
+        assert_eq!(next(), json!(["rush"]));
+        wait_for(&json!(["gift: suppressed", "rush: active"]), || states(manager, "order_type"));
+        wait_for(&json!([]), || read(process.web, "/api/v1/silences")["silences"][0]["missing_in"].take());
+        assert_eq!(silence_states(manager), json!(["active"]));
+        wait_for(&json!({ "firing": 1, "pending": 0, "silenced": 1 }), || {
+            read(process.web, "/api/v1/alerting")["counts"].take()
+        });
+        let rush = read(process.web, "/api/v1/alerting")["alerts"][0]["id"].take();
+        wait_for(&json!(["sent", "sent"]), || {
+            let open = read(process.web, &format!("/api/v1/alerting?open={}", text(&rush)));
+            each(&open["alerts"][0]["deliveries"], |it| text(&it["state"]).to_owned())
+        });
+        let listed = command(&process, &["silence", "list"]);
+        assert!(listed.starts_with(&format!("{id}  alertname=\"Fails\" order_type=~\"gi.t\"\n")), "{listed}");
+        assert!(listed.contains("by mina: known, fix is on its way\n  alerts that match: 1"), "{listed}");
+
+        // One that is made in the Alertmanager is listed, and holds for the webhook too.
+        let matchers = json!([{ "name": "order_type", "value": "rush", "isRegex": false }]);
+        let (starts, ends) = ("2020-01-01T00:00:00Z", "9999-01-01T00:00:00Z");
+        let theirs = json!({ "matchers": matchers, "startsAt": starts, "endsAt": ends, "createdBy": "jun", "comment": "theirs" });
+        assert_eq!(call(manager, None, "/api/v2/silences", &theirs).0, 200);
+        command(&process, &["silence", "end", &id]);
+        wait_for(&json!(["gift: active", "rush: suppressed"]), || states(manager, "order_type"));
+        wait_for(&json!([format!("jun in alertmanagers[0] http://{manager}")]), || {
+            let silences = read(process.web, "/api/v1/silences")["silences"].take();
+            each(&silences, |it| format!("{} in {}", text(&it["by"]), text(&it["made_in"])))
+        });
+        fail(&["bulk"]);
+        let message = std::iter::repeat_with(next).find(|message| message[0] == "bulk").unwrap();
+        assert_eq!(message, json!(["bulk", "gift"]));
+    }
+
+    #[test]
+    fn a_cluster_of_alertmanagers_gets_one_copy_also_after_it_was_away_and_lost_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let managers = [(); 2].map(|()| reserve_address().unwrap());
+        // Peers gossip by UDP too, and a reservation holds that port on 127.0.0.1.
+        let peers = [(); 2].map(|()| SocketAddr::from(([127, 0, 0, 2], reserve_address().unwrap().port())));
+        let plan = plan(dir.path(), json!({ "alertmanagers": managers.map(|address| format!("http://{address}")) }));
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        silence(&process, "order_type=gift");
+        let missing = || read(process.web, "/api/v1/silences")["silences"][0]["missing_in"].take();
+        assert_eq!(missing().as_array().unwrap().len(), 2);
+        let active = |manager| json!(silence_states(manager).to_string().matches("active").count());
+        for _ in 0..2 {
+            // Each round has new folders, so the Alertmanagers begin without silences.
+            let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
+            let _guests = [0, 1].map(|place| {
+                let cluster =
+                    [format!("--cluster.listen-address={}", peers[place]), format!("--cluster.peer={}", peers[0])];
+                alertmanager_at(folders[place].path(), managers[place], &cluster)
+            });
+            wait_for(&json!([1, 1, []]), || json!([active(managers[0]), active(managers[1]), missing()]));
+            // A second copy, such as a split cluster would leave.
+            let listed = read(managers[0], "/api/v2/silences");
+            let mut copy =
+                listed.as_array().unwrap().iter().find(|it| it["status"]["state"] == "active").unwrap().clone();
+            copy.as_object_mut().unwrap().remove("id");
+            assert_eq!(call(managers[0], None, "/api/v2/silences", &copy).0, 200);
+            // Any change begins a round.
+            let other = silence(&process, "order_type=other");
+            command(&process, &["silence", "end", &other]);
+            wait_for(&json!([1, 1]), || json!(managers.map(active)));
+        }
+    }
+
+    #[test]
+    fn a_copy_that_is_edited_is_restored_and_one_that_is_refused_does_not_fail_the_alertmanager() {
+        let dir = tempfile::tempdir().unwrap();
+        let (_guest, manager) = alertmanager(dir.path());
+        let plan = plan(dir.path(), json!({ "alertmanagers": [format!("http://{manager}")] }));
+        let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
+        // Alertmanager before 0.27 refuses this name of a label.
+        silence(&process, "order.type=odd");
+        let copies = || {
+            let mut all = read(manager, "/api/v2/silences").as_array().cloned().unwrap_or_default();
+            all.retain(|it| it["status"]["state"] == "active" && it["matchers"][1]["name"] == "order_type");
+            json!(all)
+        };
+        let seen = || each(&copies(), |it| format!("{} {}", it["matchers"], it["endsAt"]));
+        silence(&process, "order_type=gift");
+        wait_for(&json!(1), || json!(copies().as_array().unwrap().len()));
+        let original = seen();
+        for (field, value) in [("/matchers/1/value", "rush"), ("/endsAt", "2200-01-01T00:00:00Z")] {
+            let mut copy = copies()[0].take();
+            *copy.pointer_mut(field).unwrap() = json!(value);
+            assert_eq!(call(manager, None, "/api/v2/silences", &copy).0, 200);
+            // Any change begins a round.
+            silence(&process, "job=other");
+            wait_for(&original, seen);
+        }
+        assert_eq!(read(process.web, "/api/v1/alerting")["receivers"][0]["failing"], false);
+    }
+
+    #[test]
+    fn a_tenant_saves_rules_and_silences_only_its_own_alerts_in_a_shared_alertmanager() {
+        let dir = tempfile::tempdir().unwrap();
+        let (_guest, manager) = alertmanager(dir.path());
+        let [home, shop, bank] =
+            ["default", "shop", "bank"].map(|name| new_token(name, "ingest,query,alerts", &[name]));
+        let (reader, file) = (new_token("reader", "query", &["shop"]), dir.path().join("tokens.yaml"));
+        write_tokens(&file, &[&home, &shop, &bank, &reader]);
+        let mut plan = plan(dir.path(), json!({ "alertmanagers": [format!("http://{manager}")] }));
+        plan.more_yaml = format!("security: {{ token_file: {} }}\n", json!(file));
+        let process = start_ready(&plan);
+        let web = process.web;
+        let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
+        let record = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [{ "body": { "stringValue": "declined" } }] }] }] });
+        for token in [&home, &shop, &bank] {
+            assert_eq!(call(process.otlp_http, Some(token), "/v1/logs", &record).0, 200);
+            assert_eq!(call(web, Some(token), "/api/v1/rules/saved/add", &rule).0, 200);
+        }
+        wait_for(&json!([": active", "bank: active", "shop: active"]), || states(manager, "outrigger_tenant"));
+
+        let add = |token, name: &str, value: &str| {
+            let body =
+                json!({ "matchers": [{ "name": name, "value": value }], "for": "1h", "reason": "why", "by": "forged" });
+            call(web, Some(token), "/api/v1/silences/add", &body)
+        };
+        assert_eq!(add(&reader, "alertname", "Fails").0, 403);
+        assert_eq!(call(web, Some(&reader), "/api/v1/rules/saved/remove", &json!({ "name": "Fails" })).0, 403);
+        assert_eq!(add(&shop, "outrigger_tenant", "bank").1["alerts"], 0);
+        assert_eq!(add(&home, "alertname", "Fails").1["alerts"], 1);
+        let id = add(&shop, "alertname", "Fails").1["id"].take();
+        wait_for(&json!(["active", "active", "active"]), || silence_states(manager));
+        assert_eq!(states(manager, "outrigger_tenant"), json!([": suppressed", "bank: active", "shop: suppressed"]));
+        let seen = |token| call(web, Some(token), "/api/v1/alerting", &Value::Null).1;
+        assert_eq!((&seen(&bank)["counts"]["firing"], &seen(&bank)["silences"]), (&json!(1), &json!([])));
+        assert_eq!(each(&seen(&reader)["silences"], |it| text(&it["by"]).to_owned()), json!(["shop", "shop"]));
+        assert_eq!(call(web, Some(&bank), "/api/v1/silences/end", &json!({ "id": id })).0, 404);
+    }
 }

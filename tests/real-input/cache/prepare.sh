@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs the clients of Redis that the tests of the cache use, by their lists, and servers of Valkey 9 and Redis 8, into
-# target/real-input/cache. Does nothing when that was done before with the same lists. Needs python3 with venv, node and npm.
+# target/real-input/cache. Does nothing when that was done before with the same lists. Needs python3 with venv, node, npm and micromamba.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 target=${OUTRIGGER_REAL_INPUT:-$here/../../../target/real-input}/cache
@@ -15,13 +15,10 @@ if [ "$(cat "$target/prepared" 2>/dev/null || true)" != "$wanted" ]; then
     rm -rf "$target/venv" "$target/node_modules" "$target/prepared"
     "$python" -m venv "$target/venv"
     "$target/venv/bin/pip" install --quiet --disable-pip-version-check --requirement "$here/requirements.txt"
-    # The builds of conda-forge where micromamba is installed, else none: their tests then say that they were not run.
     rm -rf "$target/redis" "$target/valkey" "$target/valkey-server"
-    if command -v micromamba > /dev/null &&
-        micromamba create --yes --quiet --prefix "$target/redis" --override-channels --channel conda-forge redis-server=8.8.0 &&
-        micromamba create --yes --quiet --prefix "$target/valkey" --override-channels --channel conda-forge valkey-server=9.1.0; then
-        ln -s valkey/bin/valkey-server "$target/valkey-server"
-    fi
+    micromamba create --yes --quiet --prefix "$target/redis" --override-channels --channel conda-forge redis-server=8.8.0
+    micromamba create --yes --quiet --prefix "$target/valkey" --override-channels --channel conda-forge valkey-server=9.1.0
+    ln -s valkey/bin/valkey-server "$target/valkey-server"
     cp "$here/package.json" "$here/package-lock.json" "$target/"
     (cd "$target" && npm ci --ignore-scripts --no-audit --no-fund --no-update-notifier --loglevel=error)
     printf '%s\n' "$wanted" > "$target/prepared"

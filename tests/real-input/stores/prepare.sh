@@ -13,8 +13,8 @@ prepare() {
         return
     fi
     if ! command -v micromamba > /dev/null; then
-        echo "micromamba is missing, so $package is not installed and not tested"
-        return
+        echo "install micromamba, which fetches $package" >&2
+        exit 1
     fi
     rm -rf "${target:?}/$package"
     micromamba create --yes --quiet --prefix "$target/$package" --override-channels --channel conda-forge "$package=$version"

@@ -1,15 +1,8 @@
-use super::*;
+use super::command_for;
 
 #[test]
-fn a_test_that_could_not_run_is_told_to_whoever_counts() {
-    let dir = tempfile::tempdir().unwrap();
-    let file = dir.path().join("not-run");
-    note_not_run(&file, "cuts: this needs root");
-    note_not_run(&file, "faults: this needs ptrace");
-    assert_eq!(fs::read_to_string(file).unwrap(), "cuts: this needs root\nfaults: this needs ptrace\n");
-}
-
-#[test]
-fn a_test_with_all_it_needs_runs() {
-    assert!(!is_not_run(None));
+fn a_test_names_the_command_of_its_suite() {
+    assert_eq!(command_for("suite_power_cut::disk_full::a_disk_fills"), "`cargo xtask test power-cut`");
+    assert_eq!(command_for("rules::suite_prometheus::an_alert_fires"), "`cargo xtask test prometheus`");
+    assert_eq!(command_for("main"), "`cargo xtask test SUITE`");
 }

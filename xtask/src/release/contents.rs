@@ -74,8 +74,9 @@ pub(super) fn list(release: &Release<'_>, architecture: &Architecture) -> Result
 
 /// Reads lines of `cargo tree --format '{p}|{l}'`, without repeats and without our own crates.
 pub(super) fn parse_tree(text: &str) -> Vec<Package> {
-    let lines = text.lines().filter_map(crate::cargo_output::outside_package);
-    let mut packages: Vec<Package> = lines.filter_map(|line| parse_crate(&line)).collect();
+    // A crate of ours has its folder behind its version.
+    let lines = text.lines().map(str::trim_end).filter(|line| !line.is_empty() && !line.contains(" (/"));
+    let mut packages: Vec<Package> = lines.filter_map(parse_crate).collect();
     packages.sort();
     packages.dedup();
     packages

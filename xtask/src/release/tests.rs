@@ -1,8 +1,3 @@
-use std::fs::{self, File, OpenOptions};
-use std::io::Write;
-use std::os::unix::fs::PermissionsExt;
-use std::time::{Duration, SystemTime};
-
 use super::binary::Needs;
 use super::contents::{Crate, Package};
 use super::*;
@@ -33,55 +28,6 @@ fn package(name: &str, version: &str, licence: &str) -> Package {
     Package { name: name.to_string(), version: version.to_string(), licence: licence.to_string() }
 }
 
-/// Returns helm or actionlint, or notes that the test is not run.
-fn checker(name: &str) -> Option<PathBuf> {
-    let folder = tools::checkers_folder();
-    if folder.join("prepared").is_file() {
-        return Some(folder.join("bin").join(name));
-    }
-    let test = std::thread::current().name().unwrap_or("a test").to_string();
-    let note = format!("{test}: this needs {name}; `cargo xtask ready` needs micromamba for it\n");
-    print!("not run: {note}");
-    if let Some(path) = std::env::var_os(crate::not_run::VARIABLE) {
-        OpenOptions::new().create(true).append(true).open(path).unwrap().write_all(note.as_bytes()).unwrap();
-    }
-    None
-}
-
-#[test]
-fn the_files_of_kubernetes_are_what_the_chart_renders() {
-    let Some(helm) = checker("helm") else { return };
-    for (path, text) in manifests::generate(&helm).unwrap() {
-        assert_eq!(file(&path), text, "{path} differs from the chart; run `cargo xtask release manifests`");
-    }
-}
-
-#[test]
-fn only_the_archive_of_lua_is_sorted_however_it_was_filled() {
-    // `env ar` stands in for `zig ar`.
-    let scratch = Scratch::with("lua", &[("x y/a.o", "a"), ("x y/b.o", "b"), ("x y/c.o", "c")]);
-    let ar = |words: &[&str]| {
-        let mut wrapper = files::program(&crate::repository().join(binary::ZIG_WRAPPER));
-        files::output(wrapper.current_dir(&scratch.0).env("OUTRIGGER_ZIG", "env").arg("ar").args(words)).unwrap()
-    };
-    for (archive, order) in [("x y/liblua5.1.a", "a.o\nb.o\nc.o\n"), ("x y/libzstd.a", "c.o\nb.o\na.o\n")] {
-        ar(&["cq", archive, "x y/c.o", "x y/b.o"]);
-        ar(&["cq", archive, "x y/a.o"]);
-        ar(&["s", archive]);
-        assert_eq!(ar(&["t", archive]), order);
-    }
-}
-
-#[test]
-fn the_workflows_pass_actionlint() {
-    let Some(actionlint) = checker("actionlint") else { return };
-    let folder = crate::repository().join(".github/workflows");
-    // Its optional checkers are switched off, so that the result does not depend on what else is installed.
-    let mut command = files::program(&actionlint);
-    command.args(["-shellcheck=", "-pyflakes="]).args(files::names(&folder).unwrap()).current_dir(folder);
-    files::output(&mut command).unwrap();
-}
-
 #[test]
 fn the_chart_has_the_version_of_the_program() {
     let version = checkout::workspace_version(&crate::repository()).unwrap();
@@ -108,22 +54,6 @@ fn a_patch_has_the_changes_and_nothing_that_a_user_may_have_edited() {
     let after = before.replace("[a]", "[b]\n      # Why.\n      env: []");
     let patch = "kind: Pod\nmetadata:\n  name: a\nspec:\n  list:\n    - name: x\n      args: [b]\n      # Why.\n      env: []\n";
     assert_eq!(manifests::patch(before, &after), patch);
-}
-
-#[test]
-fn an_archive_does_not_depend_on_times_modes_or_the_order_of_writing() {
-    let first = Scratch::with("first", &[("in/a/one", "1"), ("in/a/two", "2")]);
-    let second = Scratch::with("second", &[("in/a/two", "2"), ("in/a/one", "1")]);
-    let changed = File::open(second.0.join("in/a/one")).unwrap();
-    changed.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(5)).unwrap();
-    changed.set_permissions(fs::Permissions::from_mode(0o600)).unwrap();
-    let packed = |scratch: &Scratch| {
-        files::pack_compressed(&scratch.0.join("in"), "1000", &scratch.0.join("out")).unwrap();
-        files::sha256(&scratch.0.join("out")).unwrap()
-    };
-    assert_eq!(packed(&first), packed(&second));
-    files::write(&second.0.join("in/a/one"), "3").unwrap();
-    assert_ne!(packed(&first), packed(&second));
 }
 
 #[test]
@@ -180,22 +110,6 @@ fn notices_have_each_licence_text_once_and_the_authors_of_a_crate_without_one() 
 }
 
 #[test]
-fn a_release_takes_only_tracked_files_and_refuses_changes() {
-    let texts = [("Cargo.toml", "version = \"1.2.3\"\n"), (".gitignore", "token\n"), ("a/kept", ""), ("a/token", "")];
-    let scratch = Scratch::with("checkout", &texts);
-    let script =
-        "git init -q && git add . && git -c user.name=N -c user.email=n@example.org commit -q --no-gpg-sign -m m";
-    let mut shell = stage::program("sh", &["-c", script]);
-    files::output(shell.current_dir(&scratch.0).env("GIT_COMMITTER_DATE", "2026-01-02T03:04:05+09:00")).unwrap();
-    let checkout = Checkout::read(scratch.0.clone()).unwrap();
-    assert_eq!((checkout.version.as_str(), checkout.date.as_str()), ("1.2.3", "2026-01-01T18:04:05Z"));
-    checkout.require_clean().unwrap();
-    checkout.export("a/", &scratch.0.join("out")).unwrap();
-    assert_eq!(files::below(&scratch.0.join("out")).unwrap(), ["kept"]);
-    assert!(checkout.require_clean().unwrap_err().to_string().contains("--allow-dirty:\n?? out/"));
-}
-
-#[test]
 fn an_output_folder_with_other_files_is_not_emptied() {
     let scratch = Scratch::with("out", &[("SHA256SUMS", ""), ("outrigger_0.1.0_amd64.deb", "")]);
     require_no_foreign_files(&scratch.0).unwrap();
@@ -207,4 +121,85 @@ fn an_output_folder_with_other_files_is_not_emptied() {
 fn a_second_build_that_differs_names_the_files() {
     let failure = compare("aa  one\nbb  two\n", "aa  one\ncc  two\n", Path::new("second")).unwrap_err();
     assert_eq!(failure.to_string(), "the second build, in second, differs in two");
+}
+
+/// These run helm, actionlint, git and GNU tar.
+#[cfg(feature = "suites")]
+mod suite_packaging {
+    use std::fs::{self, File};
+    use std::os::unix::fs::PermissionsExt;
+    use std::time::{Duration, SystemTime};
+
+    use super::*;
+
+    fn checker(name: &str) -> PathBuf {
+        tools::checkers_folder().join("bin").join(name)
+    }
+
+    #[test]
+    fn the_files_of_kubernetes_are_what_the_chart_renders() {
+        let helm = checker("helm");
+        for (path, text) in manifests::generate(&helm).unwrap() {
+            assert_eq!(file(&path), text, "{path} differs from the chart; run `cargo xtask release manifests`");
+        }
+    }
+
+    #[test]
+    fn the_workflows_pass_actionlint() {
+        let actionlint = checker("actionlint");
+        let folder = crate::repository().join(".github/workflows");
+        // Its optional checkers are switched off, so that the result does not depend on what else is installed.
+        let mut command = files::program(&actionlint);
+        command.args(["-shellcheck=", "-pyflakes="]).args(files::names(&folder).unwrap()).current_dir(folder);
+        files::output(&mut command).unwrap();
+    }
+
+    #[test]
+    fn only_the_archive_of_lua_is_sorted_however_it_was_filled() {
+        // `env ar` stands in for `zig ar`.
+        let scratch = Scratch::with("lua", &[("x y/a.o", "a"), ("x y/b.o", "b"), ("x y/c.o", "c")]);
+        let ar = |words: &[&str]| {
+            let mut wrapper = files::program(&crate::repository().join(binary::ZIG_WRAPPER));
+            files::output(wrapper.current_dir(&scratch.0).env("OUTRIGGER_ZIG", "env").arg("ar").args(words)).unwrap()
+        };
+        for (archive, order) in [("x y/liblua5.1.a", "a.o\nb.o\nc.o\n"), ("x y/libzstd.a", "c.o\nb.o\na.o\n")] {
+            ar(&["cq", archive, "x y/c.o", "x y/b.o"]);
+            ar(&["cq", archive, "x y/a.o"]);
+            ar(&["s", archive]);
+            assert_eq!(ar(&["t", archive]), order);
+        }
+    }
+
+    #[test]
+    fn an_archive_does_not_depend_on_times_modes_or_the_order_of_writing() {
+        let first = Scratch::with("first", &[("in/a/one", "1"), ("in/a/two", "2")]);
+        let second = Scratch::with("second", &[("in/a/two", "2"), ("in/a/one", "1")]);
+        let changed = File::open(second.0.join("in/a/one")).unwrap();
+        changed.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(5)).unwrap();
+        changed.set_permissions(fs::Permissions::from_mode(0o600)).unwrap();
+        let packed = |scratch: &Scratch| {
+            files::pack_compressed(&scratch.0.join("in"), "1000", &scratch.0.join("out")).unwrap();
+            files::sha256(&scratch.0.join("out")).unwrap()
+        };
+        assert_eq!(packed(&first), packed(&second));
+        files::write(&second.0.join("in/a/one"), "3").unwrap();
+        assert_ne!(packed(&first), packed(&second));
+    }
+
+    #[test]
+    fn a_release_takes_only_tracked_files_and_refuses_changes() {
+        let texts =
+            [("Cargo.toml", "version = \"1.2.3\"\n"), (".gitignore", "token\n"), ("a/kept", ""), ("a/token", "")];
+        let scratch = Scratch::with("checkout", &texts);
+        let script =
+            "git init -q && git add . && git -c user.name=N -c user.email=n@example.org commit -q --no-gpg-sign -m m";
+        let mut shell = stage::program("sh", &["-c", script]);
+        files::output(shell.current_dir(&scratch.0).env("GIT_COMMITTER_DATE", "2026-01-02T03:04:05+09:00")).unwrap();
+        let checkout = Checkout::read(scratch.0.clone()).unwrap();
+        assert_eq!((checkout.version.as_str(), checkout.date.as_str()), ("1.2.3", "2026-01-01T18:04:05Z"));
+        checkout.require_clean().unwrap();
+        checkout.export("a/", &scratch.0.join("out")).unwrap();
+        assert_eq!(files::below(&scratch.0.join("out")).unwrap(), ["kept"]);
+        assert!(checkout.require_clean().unwrap_err().to_string().contains("--allow-dirty:\n?? out/"));
+    }
 }

@@ -9,7 +9,7 @@ use super::architecture::Architecture;
 use super::files;
 use super::pins::{Pin, Pins};
 use crate::failure::Failure;
-use crate::stage;
+use crate::{ready, stage};
 
 /// Mirrors of Debian, separated by spaces, to use instead of those that apt is set up with.
 const MIRRORS_VARIABLE: &str = "OUTRIGGER_DEBIAN_MIRRORS";
@@ -64,6 +64,11 @@ impl Tools {
         Ok(self.conda(&checkers_folder(), &["kubernetes-helm", "actionlint"])?.join("bin"))
     }
 
+    /// Returns the program cargo-nextest.
+    pub(super) fn nextest(&self) -> Result<PathBuf, Failure> {
+        Ok(self.conda(&ready::real_input_folder().join("nextest"), &["cargo-nextest"])?.join("bin/cargo-nextest"))
+    }
+
     /// Returns a root with the loader and the libraries of the oldest supported glibc.
     pub(super) fn oldest_glibc(&self, architecture: &Architecture) -> Result<PathBuf, Failure> {
         let folder = self.conda(&self.folder.join(architecture.sysroot), &[architecture.sysroot])?;
@@ -104,8 +109,7 @@ impl Tools {
 
 /// Lies beside the tests' other outside programs, because the tests use it too.
 pub(super) fn checkers_folder() -> PathBuf {
-    let given = std::env::var_os("OUTRIGGER_REAL_INPUT").map(PathBuf::from);
-    given.unwrap_or_else(|| crate::repository().join("target/real-input")).join("packaging")
+    ready::real_input_folder().join("packaging")
 }
 
 /// The mirrors of Debian and of its security updates.

@@ -1,39 +1,48 @@
 use super::*;
 
-fn outcome(name: &'static str, holds: bool) -> Outcome {
-    let failure = (!holds).then(|| Failure::Refused("planted".to_string()));
-    Outcome { name, took: Duration::from_millis(1500), failure }
+fn parse(line: &str) -> Result<Request, Failure> {
+    Request::parse(&line.split_whitespace().map(str::to_string).collect::<Vec<_>>())
 }
 
-#[track_caller]
-fn check(outcomes: &[Outcome], tests_passed: u64, tests_failed: u64, want: &str) {
-    let tally = Tally { passed: tests_passed, failed: tests_failed, ..Tally::default() };
-    let summary = summary(outcomes, &tally, Duration::from_secs(3));
-    assert_eq!(summary.text.lines().last(), Some(want));
+fn chosen(line: &str) -> Vec<&'static str> {
+    parse(line).unwrap().chosen().unwrap().iter().map(|suite| suite.name).collect()
 }
 
 #[test]
-fn the_last_line_counts_tests_and_checks() {
-    check(&[outcome("format", true), outcome("tests", true)], 40, 0, "41 passed, 0 failed");
-    check(&[outcome("format", false), outcome("tests", true)], 40, 0, "40 passed, 1 failed");
-    check(&[outcome("format", true), outcome("tests", false)], 38, 2, "39 passed, 2 failed");
+fn suites_are_chosen_by_name_and_run_in_the_order_of_the_table() {
+    assert_eq!(chosen(""), ["default"]);
+    assert_eq!(chosen("-- a_filter"), ["default"]);
+    assert_eq!(chosen("limits redis"), ["redis", "limits"]);
+    assert_eq!(chosen("--all").len(), SUITES.len());
+    assert_eq!(chosen("--list").len(), SUITES.len());
 }
 
 #[test]
-fn tests_that_died_before_they_could_count_are_a_failure() {
-    check(&[outcome("tests", false)], 7, 0, "7 passed, 1 failed");
+fn an_unknown_suite_is_refused_with_the_names_of_the_others() {
+    let message = parse("reddis").unwrap_err().to_string();
+    assert!(message.contains("`reddis`") && message.contains("redis, "), "{message}");
 }
 
 #[test]
-fn a_proof_that_did_not_run_is_named_and_counts_as_nothing() {
-    let not_run = vec!["power cut: this needs root".to_string()];
-    let tally = Tally { passed: 40, not_run, ..Tally::default() };
-    let summary = summary(&[outcome("format", true), outcome("tests", true)], &tally, Duration::from_secs(3));
-    assert!(
-        summary.text.contains("\nnot run on this machine: 1\nnot run: power cut: this needs root\n"),
-        "{}",
-        summary.text
-    );
-    assert_eq!(summary.text.lines().last(), Some("40 passed, 0 failed"));
-    assert_eq!(summary.failed, 0);
+fn every_suite_that_did_not_run_is_named_and_counts_as_nothing() {
+    let report = Report {
+        outcomes: vec![Outcome { name: "default", took: Duration::from_secs(3), is_ok: true }],
+        unavailable: vec![("power-cut", "root".to_string())],
+    };
+    let text = report.text(&Tally { passed: 40, ..Tally::default() });
+    assert!(text.contains("\nnot run: `cargo xtask test power-cut` needs root\n"), "{text}");
+    assert!(SUITES.iter().all(|suite| text.contains(suite.name)), "{text}");
+    assert_eq!(text.lines().last(), Some("40 passed, 0 failed"));
+}
+
+#[test]
+fn a_failed_check_or_installation_counts_as_a_failure() {
+    const PLANTED: fn() -> Result<(), Failure> = || Err(Failure::Refused("planted".to_string()));
+    let steps = const { &[Step::Check("first", PLANTED), Step::Check("second", || Ok(()))] };
+    let suite = Suite { name: "sample", summary: "", folders: &[], needs: &[], steps };
+    let mut runner = Runner::default();
+    assert!(!run_suite(&suite, Ok(()), &[], &mut runner));
+    assert!(!run_suite(&suite, PLANTED(), &[], &mut runner));
+    assert_eq!(runner.tally.failures, ["sample: first: planted", "sample: installation: planted"]);
+    assert_eq!((runner.tally.passed, runner.tally.failed), (1, 2));
 }

@@ -66,6 +66,7 @@ pub(super) const CRATES: &[Placement] = &[
     placed("sign-in", 5, Owner::Collector),
     placed("api", 5, Owner::Collector),
     placed("ui", 5, Owner::Collector),
+    placed("allocator", 6, Owner::Process),
     placed("collector", 6, Owner::Collector),
     placed("cache-proxy", 6, Owner::CacheProxy),
     placed("queue-bridge", 6, Owner::QueueBridge),

@@ -48,6 +48,7 @@ async fn a_taken_port_names_itself_its_owner_and_the_key_to_change() {
     assert_eq!(error.class(), ErrorClass::Unavailable);
     let text = error.to_string();
     assert!(text.contains(&taken.to_string()), "{text}");
+    #[cfg(target_os = "linux")]
     assert!(text.contains(&format!("by process {} (", std::process::id())), "{text}");
     assert!(text.contains("set another port in collector.http.listen"), "{text}");
 }

@@ -1,5 +1,7 @@
 //! Which stalls are noticed.
 
+use testkit::{DEADLINE, eventually_async};
+
 use super::*;
 use crate::tasks::Tasks;
 
@@ -56,26 +58,28 @@ fn late_timers_are_counted_once_for_all_workers() {
     check(&registry, 1, "1");
 }
 
-/// Blocks for longer than the others take together, because it has to be seen by real workers.
+/// Blocks for longer than the others take together, because it has to be seen by real workers. A busy machine
+/// adds stalls of its own, so the exact count is left to the tests above.
 #[test]
 fn one_blocked_worker_of_several_is_noticed_and_so_is_a_loop_of_one() {
     let block = || std::thread::sleep(LOOK * 5);
+    let is_counted = |line: &str| {
+        line.strip_prefix("outrigger_event_loop_stall_seconds_count{loop=\"test\"} ").is_some_and(|count| count != "0")
+    };
     let watched = |runtime: &tokio::runtime::Runtime| {
         let (registry, shutdown, tasks) = (Registry::new(), Shutdown::new(), Tasks::new());
         runtime.block_on(async {
             tasks.spawn("watch", watch_loop("test", registry.clone(), shutdown.clone()));
             tokio::time::sleep(LOOK * 2).await;
             tasks.spawn("blocks", async move { block() });
-            tokio::time::sleep(LOOK * 8).await;
+            eventually_async("the stall is counted", async || registry.exposition().lines().any(is_counted)).await;
             shutdown.request();
-            tasks.join(Duration::from_secs(1)).await;
+            tasks.join(DEADLINE).await;
         });
-        registry.exposition()
     };
     let several = tokio::runtime::Builder::new_multi_thread().worker_threads(3).enable_time().build().unwrap();
     let one = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
     for runtime in [several, one] {
-        let page = watched(&runtime);
-        assert!(page.contains("outrigger_event_loop_stall_seconds_count{loop=\"test\"} 1\n"), "{page}");
+        watched(&runtime);
     }
 }

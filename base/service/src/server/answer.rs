@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use std::future::{Future, poll_fn};
 use std::net::SocketAddr;
 use std::panic::AssertUnwindSafe;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
@@ -16,7 +16,6 @@ use http::{HeaderName, HeaderValue, Method, Request, Response, Uri, header};
 use http_body::{Body as HttpBody, Frame, SizeHint};
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
-use tower_service::Service;
 use tracing::Span;
 
 use super::body::{Body, BoxError, ResponseBody};
@@ -27,6 +26,7 @@ use crate::access_control::AccessControl;
 use crate::caller::{Caller, Proof};
 use crate::cors;
 use crate::limits::PIECE_BYTES;
+use crate::local_service::LocalService;
 use crate::refusal::Refusal;
 use crate::telemetry::{quietly, request_span};
 
@@ -36,6 +36,7 @@ pub(crate) struct Answerer {
     pub(crate) access_control: Arc<AccessControl>,
     pub(crate) watch: Arc<Watch>,
     pub(crate) info: ConnectionInfo,
+    pub(crate) app: LocalService,
     pub(crate) websocket: Handover,
 }
 
@@ -52,17 +53,10 @@ static ASKED_HEADERS: [HeaderName; 2] = [header::CONTENT_TYPE, header::USER_AGEN
 
 impl Answerer {
     /// Answers one request. The answer is in flight until the last byte of its body has been passed to the kernel.
-    pub(crate) fn answer<A, B>(
+    pub(crate) fn answer(
         self: Arc<Self>,
-        mut app: A,
         request: Request<Incoming>,
-    ) -> impl Future<Output = Result<Response<WatchedBody>, Infallible>> + Send + use<A, B>
-    where
-        A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Send + 'static,
-        A::Future: Future + Send + 'static,
-        B: HttpBody<Data = Bytes> + Send + 'static,
-        B::Error: Into<BoxError>,
-    {
+    ) -> impl Future<Output = Result<Response<WatchedBody>, Infallible>> + Send + use<> {
         let mark = Mark::new(Arc::clone(&self.watch));
         self.server.counts.requests.fetch_add(1, Ordering::Relaxed);
         let (mut parts, incoming) = request.into_parts();
@@ -82,17 +76,16 @@ impl Answerer {
             let upgrade = parts.extensions.remove::<hyper::upgrade::OnUpgrade>();
             let asked = Asked::of(&parts, caller.clone());
             parts.extensions.insert(caller);
-            let Ok(()) = poll_fn(|cx| app.poll_ready(cx)).await;
             let body = Body::paced(incoming, self.server.settings.pace(), Arc::clone(&self.watch));
             let is_own = asked.caller.is_own();
-            let mut handler = pin!(guarded(&span, is_own, || app.call(Request::from_parts(parts, body))));
+            let mut handler = guarded(&span, is_own, || (self.app)(Request::from_parts(parts, body)));
             let answered = poll_fn(|cx| {
-                let polled = handler.as_mut().as_pin_mut().and_then(|work| guarded(&span, is_own, || work.poll(cx)));
+                let polled = handler.as_mut().and_then(|work| guarded(&span, is_own, || work.as_mut().poll(cx)));
                 polled.map_or(Poll::Ready(None), |polled| polled.map(Some))
             })
             .await;
             let mut response = match answered {
-                Some(Ok(response)) => response.map(boxed),
+                Some(response) => response,
                 None => {
                     self.server.counts.panics.fetch_add(1, Ordering::Relaxed);
                     self.access_control.refuse(&Refusal::Internal, &asked.to_parts())
@@ -178,7 +171,7 @@ fn guarded<T>(span: &Span, is_own: bool, step: impl FnOnce() -> T) -> Option<T> 
 }
 
 /// Boxes a body, unless it is boxed already.
-fn boxed<B>(body: B) -> ResponseBody
+pub(super) fn boxed<B>(body: B) -> ResponseBody
 where
     B: HttpBody<Data = Bytes> + Send + 'static,
     B::Error: Into<BoxError>,

@@ -1,6 +1,5 @@
 //! One connection from its handshake to its end.
 
-use std::convert::Infallible;
 use std::future::Future;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -8,18 +7,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::{Request, Response};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
-use tower_service::Service;
 
 use super::answer::Answerer;
-use super::body::{Body, BoxError};
-use super::stream::WatchedStream;
+use super::stream::{Stream, WatchedStream};
 use super::wake_filter::when_woken;
 use super::watch::{Verdict, Watch, verdict};
 use super::websocket::Handover;
@@ -28,16 +22,17 @@ use crate::access_control::AccessControl;
 use crate::clock::random_u64;
 use crate::connections::ConnectionSlot;
 use crate::limits;
+use crate::local_service::LocalService;
 use crate::tasks::Shutdown;
 use crate::tls::Tls;
 
 /// The state that a connection needs.
-pub(crate) struct Connection<A> {
+pub(crate) struct Connection {
     pub(crate) server: Arc<Server>,
     pub(crate) access_control: Arc<AccessControl>,
     pub(crate) tls: Option<Arc<Tls>>,
     pub(crate) peer: SocketAddr,
-    pub(crate) app: A,
+    pub(crate) app: LocalService,
     pub(crate) shutdown: Shutdown,
 }
 
@@ -49,18 +44,12 @@ enum Interruption {
     Abort(&'static str),
 }
 
-impl<A, B> Connection<A>
-where
-    A: Service<Request<Body>, Response = Response<B>, Error = Infallible> + Clone + Send + 'static,
-    A::Future: Future + Send + 'static,
-    B: http_body::Body<Data = Bytes> + Send + 'static,
-    B::Error: Into<BoxError>,
-{
+impl Connection {
     /// Serves the connection until it ends or is evicted.
     pub(crate) async fn run(self, stream: TcpStream, slot: &ConnectionSlot) {
         let Some(tls) = &self.tls else {
             let info = ConnectionInfo { peer: self.peer, is_tls: false, client_certificate: None };
-            return self.speak(stream, info, slot).await;
+            return self.speak(Box::new(stream), info, slot).await;
         };
         let handshake = timeout(self.server.settings.handshake, tls.acceptor().accept(stream));
         let stopped = self.shutdown.requested();
@@ -77,14 +66,11 @@ where
         let certificates = stream.get_ref().1.peer_certificates();
         let client_certificate = certificates.and_then(<[_]>::first).map(|leaf| Arc::from(leaf.as_ref()));
         let info = ConnectionInfo { peer: self.peer, is_tls: true, client_certificate };
-        self.speak(stream, info, slot).await;
+        self.speak(Box::new(stream), info, slot).await;
     }
 
     /// Speaks HTTP until the peer, a deadline or the process ends the connection.
-    async fn speak<S>(self, stream: S, info: ConnectionInfo, slot: &ConnectionSlot)
-    where
-        S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    {
+    async fn speak(self, stream: Box<dyn Stream>, info: ConnectionInfo, slot: &ConnectionSlot) {
         let watch = Arc::new(Watch::new(slot.notes(), self.access_control.wants_credentials()));
         let stream = WatchedStream::new(stream, Arc::clone(&watch));
         let settings = &self.server.settings;
@@ -94,12 +80,10 @@ where
             access_control: self.access_control,
             watch: Arc::clone(&watch),
             info,
+            app: self.app,
             websocket: websocket.clone(),
         });
-        let app = self.app;
-        let service = hyper::service::service_fn(move |request: Request<hyper::body::Incoming>| {
-            Arc::clone(&answerer).answer(app.clone(), request)
-        });
+        let service = hyper::service::service_fn(move |request| Arc::clone(&answerer).answer(request));
         let builder = http_builder(settings);
         let mut connection = pin!(builder.serve_connection_with_upgrades(TokioIo::new(stream), service));
 

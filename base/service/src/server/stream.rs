@@ -12,16 +12,21 @@ use crate::limits::JOINED_WRITE_BYTES_MAX;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
+/// A plain or an encrypted stream. Behind a pointer, both share one copy of hyper.
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
+
 /// A stream that notes what passes, and whether it begins with the preface of HTTP/2.
-pub(crate) struct WatchedStream<S> {
-    inner: S,
+pub(crate) struct WatchedStream {
+    inner: Box<dyn Stream>,
     watch: Arc<Watch>,
     /// Bytes of the preface seen so far; `None` once the first bytes are known.
     preface_seen: Option<usize>,
 }
 
-impl<S> WatchedStream<S> {
-    pub(crate) fn new(inner: S, watch: Arc<Watch>) -> WatchedStream<S> {
+impl WatchedStream {
+    pub(crate) fn new(inner: Box<dyn Stream>, watch: Arc<Watch>) -> WatchedStream {
         WatchedStream { inner, watch, preface_seen: Some(0) }
     }
 
@@ -37,9 +42,17 @@ impl<S> WatchedStream<S> {
         self.watch.note_http2(is_whole);
         self.preface_seen = (!is_whole).then_some(seen + length);
     }
+
+    fn note<T>(&self, result: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+        match &result {
+            Poll::Pending => self.watch.note_write_blocked(),
+            Poll::Ready(_) => self.watch.note_write_progress(),
+        }
+        result
+    }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
+impl AsyncRead for WatchedStream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let this = &mut *self;
         let before = buf.filled().len();
@@ -53,17 +66,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for WatchedStream<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> WatchedStream<S> {
-    fn note<T>(&self, result: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
-        match &result {
-            Poll::Pending => self.watch.note_write_blocked(),
-            Poll::Ready(_) => self.watch.note_write_progress(),
-        }
-        result
-    }
-}
-
-impl<S: AsyncWrite + Unpin> AsyncWrite for WatchedStream<S> {
+impl AsyncWrite for WatchedStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.inner).poll_write(cx, buf);
         self.note(result)

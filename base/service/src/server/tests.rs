@@ -1,4 +1,4 @@
-//! The server over real sockets, with deadlines in milliseconds.
+//! The server over real sockets. Each test shortens only the deadlines that it is about; the others never pass.
 
 use std::io;
 use std::time::Duration;
@@ -6,6 +6,7 @@ use std::time::Duration;
 use http::{Method, StatusCode, header};
 use http_body_util::BodyExt;
 use hyper_util::rt::{TokioExecutor, TokioIo};
+use testkit::{DEADLINE, eventually_async};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -21,8 +22,10 @@ use crate::tasks::Tasks;
 use crate::tls::tests::Authority;
 use crate::tls::{Tls, TlsFiles};
 
-/// Longer than any test takes.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// Longer than any test waits.
+const NEVER: Duration = Duration::from_secs(3_600);
+/// A deadline that is meant to pass, and that a well-behaved client meets on a busy machine too.
+const SHORT: Duration = Duration::from_secs(1);
 
 /// A face that answers what it read, hangs, floods or panics, as the path says.
 #[derive(Clone)]
@@ -55,7 +58,7 @@ async fn answer(request: Request<Body>) -> Response<ResponseBody> {
             Response::new(full("slow"))
         }
         "/slower" => {
-            tokio::time::sleep(Duration::from_millis(1_200)).await;
+            tokio::time::sleep(SHORT * 2).await;
             Response::new(full("slower"))
         }
         "/large" => Response::new(full(vec![b'x'; 2 << 20])),
@@ -82,20 +85,20 @@ struct Running {
     tasks: Tasks,
 }
 
-fn quick() -> ServerSettings {
+fn patient() -> ServerSettings {
     ServerSettings {
-        first_byte: Duration::from_millis(200),
-        header: Duration::from_millis(300),
-        idle: Duration::from_millis(500),
-        body_idle: Duration::from_millis(200),
-        body_grace: Duration::from_millis(300),
-        body_bytes_per_second_min: 1_000,
-        write_stalled: Duration::from_millis(400),
-        age_max: Duration::from_secs(20),
-        handshake: Duration::from_millis(300),
-        ping_interval: Duration::from_millis(200),
-        ping_timeout: Duration::from_millis(200),
-        drain: Duration::from_secs(1),
+        first_byte: NEVER,
+        header: NEVER,
+        idle: NEVER,
+        body_idle: NEVER,
+        body_grace: NEVER,
+        write_stalled: NEVER,
+        age_max: NEVER,
+        retired: NEVER,
+        handshake: NEVER,
+        ping_interval: NEVER,
+        ping_timeout: NEVER,
+        drain: NEVER,
         ..ServerSettings::default()
     }
 }
@@ -118,68 +121,63 @@ fn start_with(settings: ServerSettings, tls: Option<Arc<Tls>>, auth: Auth) -> Ru
 }
 
 async fn reaches(counter: &AtomicU64, count: u64) {
-    let wait = async {
-        while counter.load(Ordering::Relaxed) < count {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    };
-    timeout(PATIENCE, wait).await.unwrap();
+    eventually_async(&format!("the counter reaches {count}"), async || counter.load(Ordering::Relaxed) >= count).await;
 }
 
-/// Reads to the end; `None` when the peer has not closed within `within`.
-async fn read_to_end(stream: &mut TcpStream, within: Duration) -> Option<Vec<u8>> {
+async fn all_are_closed(running: &Running) {
+    eventually_async("all connections are closed", async || running.server.connections.count() == 0).await;
+}
+
+/// Reads until the peer closes the connection.
+async fn read_to_end(stream: &mut TcpStream) -> Vec<u8> {
     let mut bytes = Vec::new();
-    match timeout(within, stream.read_to_end(&mut bytes)).await {
-        Ok(Ok(_)) => Some(bytes),
-        Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionReset => Some(bytes),
-        Ok(Err(error)) => panic!("{error}"),
-        Err(_) => None,
+    if let Err(error) = timeout(DEADLINE, stream.read_to_end(&mut bytes)).await.expect("the connection is closed") {
+        assert_eq!(error.kind(), io::ErrorKind::ConnectionReset, "{error}");
     }
+    bytes
 }
 
 async fn get(address: SocketAddr, path: &str) -> String {
     let mut stream = TcpStream::connect(address).await.unwrap();
     let request = format!("GET {path} HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n");
     stream.write_all(request.as_bytes()).await.unwrap();
-    let bytes = read_to_end(&mut stream, Duration::from_secs(5)).await.expect("an answer");
-    String::from_utf8(bytes).unwrap()
+    String::from_utf8(read_to_end(&mut stream).await).unwrap()
 }
 
-/// A connection that sends `bytes` and then nothing is closed between `after` and `by`, while others are served.
-async fn check_closed(settings: ServerSettings, bytes: &[u8], after_ms: u64, by_ms: u64) -> Vec<u8> {
+/// A connection that sends `bytes` and then nothing is closed no sooner than `after`, while others are served.
+async fn check_closed(settings: ServerSettings, bytes: &[u8], after: Duration) -> Vec<u8> {
     let running = start(settings).await;
+    let started = Instant::now();
     let mut stream = TcpStream::connect(running.address).await.unwrap();
     stream.write_all(bytes).await.unwrap();
-    let started = Instant::now();
     let other = get(running.address, "/").await;
     assert!(other.ends_with("default 0 bytes"), "others are served: {other}");
-    let answer =
-        read_to_end(&mut stream, Duration::from_millis(by_ms)).await.expect("the connection is closed in time");
+    let answer = read_to_end(&mut stream).await;
     let took = started.elapsed();
-    assert!(took >= Duration::from_millis(after_ms), "closed too early, after {took:?}");
+    // The server counts in whole milliseconds.
+    assert!(took + Duration::from_millis(1) >= after, "closed too early, after {took:?}");
     answer
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_silent_connection_is_closed() {
-    check_closed(quick(), b"", 190, 1_000).await;
+    check_closed(ServerSettings { first_byte: SHORT, ..patient() }, b"", SHORT).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_partial_header_is_closed() {
-    check_closed(quick(), b"GET / HTTP/1.1\r\nhost: loc", 290, 1_200).await;
+    check_closed(ServerSettings { header: SHORT, ..patient() }, b"GET / HTTP/1.1\r\nhost: loc", SHORT).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_dripped_header_is_closed_though_it_never_stops() {
-    let running = start(quick()).await;
+    let running = start(ServerSettings { header: SHORT, ..patient() }).await;
     let mut stream = TcpStream::connect(running.address).await.unwrap();
-    let started = Instant::now();
     let drip = async {
         stream.write_all(b"GET / HTTP/1.1\r\n").await.unwrap();
         // Each header line is whole and new, so only a deadline for all of them helps.
         for number in 0..200 {
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            tokio::time::sleep(SHORT / 10).await;
             if stream.write_all(format!("x-{number}: 1\r\n").as_bytes()).await.is_err() {
                 return;
             }
@@ -187,31 +185,33 @@ async fn a_dripped_header_is_closed_though_it_never_stops() {
         panic!("200 lines were taken");
     };
     drip.await;
-    assert!(started.elapsed() < Duration::from_millis(1_500), "{:?}", started.elapsed());
+    assert_eq!(running.server.counts.timed_out.load(Ordering::Relaxed), 1, "closed by the deadline, not by its size");
     assert_eq!(running.server.counts.requests.load(Ordering::Relaxed), 0);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn half_a_preface_of_http2_is_closed() {
-    check_closed(quick(), b"PRI * HTTP/2.0\r\n\r\nSM", 290, 1_200).await;
+    check_closed(ServerSettings { header: SHORT, ..patient() }, b"PRI * HTTP/2.0\r\n\r\nSM", SHORT).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_preface_of_http2_and_then_silence_is_closed_by_the_unanswered_ping_or_the_rest() {
     let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
-    check_closed(quick(), preface, 190, 2_500).await;
+    let settings = ServerSettings { ping_interval: SHORT / 2, ping_timeout: SHORT / 2, idle: SHORT * 2, ..patient() };
+    check_closed(settings, preface, SHORT / 2).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_connection_is_closed_later_than_a_slow_header() {
-    let answer = check_closed(quick(), b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", 450, 2_500).await;
+    let settings = ServerSettings { header: SHORT, idle: SHORT * 2, ..patient() };
+    let answer = check_closed(settings, b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", SHORT * 2).await;
     assert!(answer.starts_with(b"HTTP/1.1 200 OK"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stalled_body_is_answered_and_closed() {
     let request = b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 100\r\n\r\nabc";
-    let answer = check_closed(quick(), request, 190, 2_500).await;
+    let answer = check_closed(ServerSettings { body_idle: SHORT, ..patient() }, request, SHORT).await;
     let answer = String::from_utf8_lossy(&answer);
     assert!(answer.starts_with("HTTP/1.1 408"), "{answer}");
     assert!(answer.contains("too slowly"), "{answer}");
@@ -219,7 +219,7 @@ async fn a_stalled_body_is_answered_and_closed() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_dripped_body_is_closed_though_it_never_stops() {
-    let running = start(quick()).await;
+    let running = start(ServerSettings { body_grace: Duration::from_millis(300), ..patient() }).await;
     let mut stream = TcpStream::connect(running.address).await.unwrap();
     stream.write_all(b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 100000\r\n\r\n").await.unwrap();
     let (mut reader, mut writer) = stream.split();
@@ -241,42 +241,41 @@ async fn a_dripped_body_is_closed_though_it_never_stops() {
     let closed = async {
         tokio::select! { () = drip => {}, () = read => {} }
     };
-    timeout(Duration::from_secs(3), closed).await.expect("the connection is closed in time");
+    timeout(DEADLINE, closed).await.expect("the connection is closed");
     assert!(answer.starts_with(b"HTTP/1.1 408"), "{}", String::from_utf8_lossy(&answer));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_body_that_comes_slowly_but_fast_enough_is_served() {
-    let running = start(quick()).await;
+    // Each piece earns far more time than the pause behind it takes.
+    let settings =
+        ServerSettings { body_grace: Duration::from_millis(300), body_bytes_per_second_min: 10, ..patient() };
+    let running = start(settings).await;
     let mut stream = TcpStream::connect(running.address).await.unwrap();
     let head = "POST / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-length: 3000\r\n\r\n";
-    stream.write_all(head.as_bytes()).await.unwrap();
-    for _ in 0..10 {
+    stream.write_all(&[head.as_bytes(), &[b'x'; 300]].concat()).await.unwrap();
+    for _ in 1..10 {
         tokio::time::sleep(Duration::from_millis(60)).await;
         stream.write_all(&[b'x'; 300]).await.unwrap();
     }
-    let answer = read_to_end(&mut stream, Duration::from_secs(2)).await.unwrap();
+    let answer = read_to_end(&mut stream).await;
     assert!(String::from_utf8_lossy(&answer).ends_with("default 3000 bytes"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_peer_that_takes_no_answer_is_closed() {
-    let running = start(quick()).await;
+    let running = start(ServerSettings { write_stalled: Duration::from_millis(400), ..patient() }).await;
     let mut stream = TcpStream::connect(running.address).await.unwrap();
     stream.write_all(b"GET /flood HTTP/1.1\r\nhost: localhost\r\n\r\n").await.unwrap();
-    let gone = async {
-        while running.server.connections.count() > 0 || running.server.counts.accepted.load(Ordering::Relaxed) == 0 {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    timeout(Duration::from_secs(4), gone).await.expect("the connection is given up");
+    reaches(&running.server.counts.requests, 1).await;
+    all_are_closed(&running).await;
     assert_eq!(running.server.counts.timed_out.load(Ordering::Relaxed), 1);
     drop(stream);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_http2_peer_that_opens_no_window_is_closed() {
-    let running = start(quick()).await;
+    let running = start(ServerSettings { write_stalled: SHORT, ping_interval: SHORT / 4, ..patient() }).await;
     let stream = TcpStream::connect(running.address).await.unwrap();
     let (mut sender, connection) = hyper::client::conn::http2::Builder::new(TokioExecutor::new())
         .initial_stream_window_size(1_024)
@@ -287,34 +286,29 @@ async fn an_http2_peer_that_opens_no_window_is_closed() {
     let request = Request::get(format!("http://{}/flood", running.address)).body(full("")).unwrap();
     let response = sender.send_request(request).await.unwrap();
     // The body is never read, so the window of the stream stays shut while pings are answered.
-    let gone = async {
-        while running.server.connections.count() > 0 {
-            tokio::time::sleep(Duration::from_millis(10)).await;
-        }
-    };
-    timeout(Duration::from_secs(4), gone).await.expect("the connection is given up");
+    all_are_closed(&running).await;
     drop(response);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_old_connection_takes_leave_between_two_requests() {
-    let settings = ServerSettings { age_max: Duration::from_millis(300), ..quick() };
-    let answer = check_closed(settings, b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", 200, 2_500).await;
+    let settings = ServerSettings { age_max: SHORT, ..patient() };
+    let answer = check_closed(settings, b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", SHORT).await;
     assert!(answer.starts_with(b"HTTP/1.1 200 OK"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_answer_that_moves_is_sent_to_its_end_however_long_that_takes() {
-    let running = start(quick()).await;
+    let running = start(ServerSettings { idle: SHORT, write_stalled: SHORT, ..patient() }).await;
     let mut stream = TcpStream::connect(running.address).await.unwrap();
     stream.write_all(b"GET /flood HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").await.unwrap();
     let started = Instant::now();
     let mut received = 0;
     let mut buffer = vec![0u8; 1 << 20];
-    // A megabyte each tenth of a second: several times the time that a resting connection gets.
+    // A megabyte at a time, which takes several times the time that a resting connection gets.
     while let Ok(count @ 1..) = stream.read_exact(&mut buffer).await {
         received += count;
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        tokio::time::sleep(SHORT / 8).await;
     }
     assert!(started.elapsed() > running.server.settings.idle * 4, "{:?}", started.elapsed());
     assert!(received >= 32 << 20, "the answer broke off after {received} bytes");
@@ -323,7 +317,7 @@ async fn an_answer_that_moves_is_sent_to_its_end_however_long_that_takes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_answer_over_http2_that_moves_is_sent_to_its_end_however_long_that_takes() {
-    let running = start(quick()).await;
+    let running = start(ServerSettings { idle: SHORT, write_stalled: SHORT, ..patient() }).await;
     let stream = TcpStream::connect(running.address).await.unwrap();
     let (mut sender, connection) = hyper::client::conn::http2::Builder::new(TokioExecutor::new())
         .initial_stream_window_size(32 * 1_024)
@@ -337,7 +331,7 @@ async fn an_answer_over_http2_that_moves_is_sent_to_its_end_however_long_that_ta
     let mut received = 0;
     while let Some(frame) = body.frame().await {
         received += frame.expect("the answer is whole").data_ref().map_or(0, Bytes::len);
-        tokio::time::sleep(Duration::from_millis(20)).await;
+        tokio::time::sleep(SHORT / 32).await;
     }
     assert!(started.elapsed() > running.server.settings.idle * 4, "{:?}", started.elapsed());
     assert_eq!(received, 2 << 20);
@@ -345,14 +339,14 @@ async fn an_answer_over_http2_that_moves_is_sent_to_its_end_however_long_that_ta
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_request_that_runs_when_its_connection_grows_old_is_answered() {
-    let settings = ServerSettings { age_max: Duration::from_millis(300), drain: Duration::from_millis(100), ..quick() };
+    let settings = ServerSettings { age_max: SHORT, drain: Duration::from_millis(100), ..patient() };
     let running = start(settings).await;
     assert!(get(running.address, "/slower").await.ends_with("slower"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn http2_and_http1_share_a_port() {
-    let running = start(quick()).await;
+    let running = start(patient()).await;
     let stream = TcpStream::connect(running.address).await.unwrap();
     let (mut sender, connection) =
         hyper::client::conn::http2::handshake(TokioExecutor::new(), TokioIo::new(stream)).await.unwrap();
@@ -369,12 +363,12 @@ async fn http2_and_http1_share_a_port() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_panic_costs_only_its_request() {
-    let running = start(quick()).await;
+    let running = start(patient()).await;
     let mut stream = TcpStream::connect(running.address).await.unwrap();
     let two =
         "GET /panic HTTP/1.1\r\nhost: localhost\r\n\r\nGET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n";
     stream.write_all(two.as_bytes()).await.unwrap();
-    let answers = read_to_end(&mut stream, Duration::from_secs(2)).await.unwrap();
+    let answers = read_to_end(&mut stream).await;
     let answers = String::from_utf8_lossy(&answers);
     assert!(answers.starts_with("HTTP/1.1 500"), "{answers}");
     assert!(answers.ends_with("default 0 bytes"), "{answers}");
@@ -384,12 +378,10 @@ async fn a_panic_costs_only_its_request() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn silent_and_slow_connections_make_room_for_one_that_asks() {
-    let patient =
-        ServerSettings { first_byte: PATIENCE, header: PATIENCE, body_idle: PATIENCE, body_grace: PATIENCE, ..quick() };
     for begun in
         [&b""[..], b"GET / HTTP/1.1\r\nhost: lo", b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9\r\n\r\na"]
     {
-        let running = start(ServerSettings { connections_max: 40, ..patient.clone() }).await;
+        let running = start(ServerSettings { connections_max: 40, ..patient() }).await;
         let mut held = Vec::new();
         for _ in 0..30 {
             let mut stream = TcpStream::connect(running.address).await.unwrap();
@@ -407,7 +399,7 @@ async fn silent_and_slow_connections_make_room_for_one_that_asks() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn in_a_rush_of_silent_connections_nobody_is_refused() {
-    let running = start(ServerSettings { connections_max: 40, ..quick() }).await;
+    let running = start(ServerSettings { connections_max: 40, ..patient() }).await;
     let mut held = Vec::new();
     for _ in 0..300 {
         held.push(TcpStream::connect(running.address).await.unwrap());
@@ -418,7 +410,7 @@ async fn in_a_rush_of_silent_connections_nobody_is_refused() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn newcomers_are_refused_only_while_the_process_works_for_all_others() {
-    let running = start(ServerSettings { connections_max: 4, ..quick() }).await;
+    let running = start(ServerSettings { connections_max: 4, ..patient() }).await;
     let mut held = Vec::new();
     for _ in 0..3 {
         let mut busy = TcpStream::connect(running.address).await.unwrap();
@@ -427,54 +419,43 @@ async fn newcomers_are_refused_only_while_the_process_works_for_all_others() {
     }
     reaches(&running.server.counts.requests, 3).await;
     let mut over = TcpStream::connect(running.address).await.unwrap();
-    let answer = read_to_end(&mut over, PATIENCE).await;
-    assert_eq!(answer.as_deref(), Some(&[][..]));
+    assert_eq!(read_to_end(&mut over).await, b"");
     assert_eq!(running.server.counts.over_cap.load(Ordering::Relaxed), 1);
     drop(held);
-    let free = async {
-        while running.server.connections.count() > 0 {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    };
-    timeout(Duration::from_secs(2), free).await.expect("places come back");
+    all_are_closed(&running).await;
     assert!(get(running.address, "/").await.starts_with("HTTP/1.1 200"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopping_finishes_what_runs_and_closes_what_rests() {
-    let running = start(ServerSettings { idle: Duration::from_secs(30), ..quick() }).await;
+    let running = start(patient()).await;
     let mut resting = TcpStream::connect(running.address).await.unwrap();
     resting.write_all(b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n").await.unwrap();
     let mut busy = TcpStream::connect(running.address).await.unwrap();
     busy.write_all(b"GET /slow HTTP/1.1\r\nhost: localhost\r\n\r\n").await.unwrap();
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    reaches(&running.server.counts.requests, 2).await;
     running.shutdown.request();
-    let answer = read_to_end(&mut busy, Duration::from_secs(2)).await.expect("closed after its answer");
+    let answer = read_to_end(&mut busy).await;
     assert!(String::from_utf8_lossy(&answer).ends_with("slow"), "what runs is finished");
-    assert!(read_to_end(&mut resting, Duration::from_secs(2)).await.is_some(), "what rests is closed");
-    assert!(running.tasks.join(Duration::from_secs(3)).await.is_empty(), "serve returns");
+    read_to_end(&mut resting).await;
+    assert!(running.tasks.join(DEADLINE).await.is_empty(), "serve returns");
     assert!(TcpStream::connect(running.address).await.is_err(), "the port is closed");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stopping_half_way_through_a_body_is_over_at_the_deadline() {
-    let settings = ServerSettings {
-        drain: Duration::from_millis(300),
-        body_idle: Duration::from_secs(30),
-        body_grace: Duration::from_secs(30),
-        ..quick()
-    };
+    let settings = ServerSettings { drain: Duration::from_millis(300), ..patient() };
     let running = start(settings).await;
     let mut stream = TcpStream::connect(running.address).await.unwrap();
     stream.write_all(b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9\r\n\r\nabc").await.unwrap();
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    reaches(&running.server.counts.requests, 1).await;
     running.shutdown.request();
-    assert!(running.tasks.join(Duration::from_secs(3)).await.is_empty(), "serve returns");
+    assert!(running.tasks.join(DEADLINE).await.is_empty(), "serve returns");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_page_carries_its_policy_and_json_does_not() {
-    let running = start(quick()).await;
+    let running = start(patient()).await;
     let page = get(running.address, "/page").await;
     assert!(page.contains("content-security-policy: default-src 'none'"), "{page}");
     assert!(page.contains("referrer-policy: no-referrer"), "{page}");
@@ -483,19 +464,19 @@ async fn a_page_carries_its_policy_and_json_does_not() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_header_block_over_the_limit_is_refused() {
-    let running = start(quick()).await;
+    let running = start(patient()).await;
     for lines in [format!("x-long: {}\r\n", "x".repeat(20_000)), "x-many: x\r\n".repeat(99)] {
         let mut stream = TcpStream::connect(running.address).await.unwrap();
         let request = format!("GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n{lines}\r\n");
         stream.write_all(request.as_bytes()).await.unwrap();
-        let answer = read_to_end(&mut stream, Duration::from_secs(2)).await.unwrap();
+        let answer = read_to_end(&mut stream).await;
         assert!(answer.starts_with(b"HTTP/1.1 431"), "{}", String::from_utf8_lossy(&answer));
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_path_that_can_be_read_in_two_ways_never_reaches_a_handler() {
-    let running = start(quick()).await;
+    let running = start(patient()).await;
     for path in ["//panic", "/./panic", "/x/../panic", "/%2e%2e/panic", "/x%2fpanic", "/x\\panic"] {
         let answer = get(running.address, path).await;
         assert!(answer.starts_with("HTTP/1.1 400"), "{path}: {answer}");
@@ -504,7 +485,7 @@ async fn a_path_that_can_be_read_in_two_ways_never_reaches_a_handler() {
 }
 
 /// A listener that asks for certificates of `fleet`, and knows one of them.
-fn start_with_mutual_tls(fleet: &Authority, folder: &std::path::Path) -> Running {
+fn start_with_mutual_tls(settings: ServerSettings, fleet: &Authority, folder: &std::path::Path) -> Running {
     let leaf = fleet.issue("localhost");
     let path = |name: &str, text: &str| {
         let path = folder.join(name);
@@ -521,21 +502,21 @@ fn start_with_mutual_tls(fleet: &Authority, folder: &std::path::Path) -> Running
         scopes: [Scope::Query].into_iter().collect(),
         tenants: Tenants::Listed(vec!["acme".parse().unwrap()]),
     };
-    start_with(quick(), Some(Tls::open(files).unwrap()), Auth::new(None, vec![rule]))
+    start_with(settings, Some(Tls::open(files).unwrap()), Auth::new(None, vec![rule]))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_client_certificate_is_a_credential() {
     let folder = tempfile::tempdir().unwrap();
     let fleet = Authority::new("fleet");
-    let running = start_with_mutual_tls(&fleet, folder.path());
+    let running = start_with_mutual_tls(patient(), &fleet, folder.path());
     for (name, want) in [("reader.test", "HTTP/1.1 200"), ("stranger.test", "HTTP/1.1 403")] {
         let connector = crate::tls::tests::client(&fleet, Some(&fleet.issue(name)));
         let stream = TcpStream::connect(running.address).await.unwrap();
         let mut stream = connector.connect("localhost".try_into().unwrap(), stream).await.unwrap();
         stream.write_all(b"GET / HTTP/1.1\r\nhost: collector.test\r\nconnection: close\r\n\r\n").await.unwrap();
         let mut answer = Vec::new();
-        timeout(Duration::from_secs(2), stream.read_to_end(&mut answer)).await.unwrap().unwrap();
+        timeout(DEADLINE, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
         let answer = String::from_utf8_lossy(&answer).into_owned();
         assert!(answer.starts_with(want), "{name}: {answer}");
         assert_eq!(answer.ends_with("acme 0 bytes"), name == "reader.test", "{answer}");
@@ -545,34 +526,27 @@ async fn a_client_certificate_is_a_credential() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_handshake_that_does_not_come_about_is_closed_and_counted() {
     let folder = tempfile::tempdir().unwrap();
-    let running = start_with_mutual_tls(&Authority::new("fleet"), folder.path());
-    let mut silent = TcpStream::connect(running.address).await.unwrap();
-    let mut plain = TcpStream::connect(running.address).await.unwrap();
-    plain.write_all(b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n").await.unwrap();
-    let refused = read_to_end(&mut plain, Duration::from_secs(1)).await.expect("HTTP without TLS is closed at once");
-    assert!(!refused.starts_with(b"HTTP/"), "and not answered");
-    assert!(read_to_end(&mut silent, Duration::from_secs(1)).await.is_some(), "closed at the deadline");
-    let counted = async {
-        while running.server.counts.failed_handshakes.load(Ordering::Relaxed) < 2 {
-            tokio::time::sleep(Duration::from_millis(5)).await;
-        }
-    };
-    timeout(Duration::from_secs(1), counted).await.expect("both are counted");
-    assert_eq!(running.server.counts.requests.load(Ordering::Relaxed), 0);
+    // HTTP without TLS is closed at once, and silence at the deadline.
+    for (sent, handshake) in [("GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", NEVER), ("", Duration::from_millis(300))] {
+        let settings = ServerSettings { handshake, ..patient() };
+        let running = start_with_mutual_tls(settings, &Authority::new("fleet"), folder.path());
+        let mut stream = TcpStream::connect(running.address).await.unwrap();
+        stream.write_all(sent.as_bytes()).await.unwrap();
+        assert!(!read_to_end(&mut stream).await.starts_with(b"HTTP/"), "it is not answered");
+        reaches(&running.server.counts.failed_handshakes, 1).await;
+        assert_eq!(running.server.counts.requests.load(Ordering::Relaxed), 0);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_retired_connection_ends_when_it_is_evicted() {
-    let (age_max, long) = (Duration::from_secs(1), PATIENCE * 4);
-    let settings =
-        ServerSettings { connections_max: 1, age_max, body_idle: long, body_grace: long, ..ServerSettings::default() };
-    let running = start(settings).await;
+    let running = start(ServerSettings { connections_max: 1, age_max: SHORT, ..patient() }).await;
     let mut old = TcpStream::connect(running.address).await.unwrap();
     old.write_all(b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9\r\n\r\nx").await.unwrap();
     reaches(&running.server.counts.timed_out, 1).await;
     tokio::time::sleep(REQUEST_PATIENCE).await;
     let _newcomer = TcpStream::connect(running.address).await.unwrap();
-    assert!(read_to_end(&mut old, PATIENCE).await.is_some());
+    read_to_end(&mut old).await;
 }
 
 #[test]

@@ -3,11 +3,12 @@
 use std::process::{Command, Output};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
+use testkit::DEADLINE;
+
 use super::*;
 use crate::telemetry::{self, LogFormat, TelemetryConfig};
 
 const SHORT: Duration = Duration::from_millis(30);
-const LONG: Duration = Duration::from_secs(10);
 
 #[tokio::test]
 async fn what_was_started_is_joined() {
@@ -28,7 +29,7 @@ async fn what_was_started_is_joined() {
     assert_eq!(tasks.running(), ["listener", "log writer"]);
     shutdown.request();
     go.send(()).unwrap();
-    assert!(tasks.join(LONG).await.is_empty());
+    assert!(tasks.join(DEADLINE).await.is_empty());
     assert_eq!(done.load(Ordering::Relaxed), 2, "both came to their end");
     assert!(tasks.running().is_empty());
 }
@@ -53,7 +54,7 @@ async fn what_is_late_is_named_a_task_is_cancelled_and_a_thread_stays() {
     tasks.spawn("quick", async {});
     let started = std::time::Instant::now();
     assert_eq!(tasks.join(SHORT).await, ["stuck task", "stuck thread"]);
-    assert!(started.elapsed() < LONG, "the deadline holds for all of them together");
+    assert!(started.elapsed() < DEADLINE, "the deadline holds for all of them together");
     tokio::task::yield_now().await;
     assert!(was_cancelled.load(Ordering::Relaxed));
     drop(release);
@@ -72,7 +73,7 @@ async fn a_task_started_while_others_are_joined_is_joined_too() {
             late.store(true, Ordering::Relaxed);
         });
     });
-    assert!(tasks.join(LONG).await.is_empty());
+    assert!(tasks.join(DEADLINE).await.is_empty());
     assert!(done.load(Ordering::Relaxed));
 }
 
@@ -84,7 +85,7 @@ async fn a_panic_of_a_task_or_worker_costs_only_itself() {
     let done = Arc::new(AtomicBool::new(false));
     let whole = Arc::clone(&done);
     tasks.spawn("whole", async move { whole.store(true, Ordering::Relaxed) });
-    assert!(tasks.join(LONG).await.is_empty(), "ended is ended");
+    assert!(tasks.join(DEADLINE).await.is_empty(), "ended is ended");
     assert!(done.load(Ordering::Relaxed));
 }
 
@@ -112,26 +113,28 @@ async fn stages_stop_one_behind_the_other_and_a_late_one_is_left_behind() {
         };
         Stage { name, within, stop: Box::pin(stop) }
     };
-    let stages = vec![stage("listeners", LONG, false), stage("admission", SHORT, true), stage("log", LONG, false)];
+    let stages =
+        vec![stage("listeners", DEADLINE, false), stage("admission", SHORT, true), stage("log", DEADLINE, false)];
     let started = std::time::Instant::now();
     assert_eq!(drain_in_order(stages).await, ["admission"]);
-    assert!(started.elapsed() >= SHORT && started.elapsed() < LONG);
+    assert!(started.elapsed() >= SHORT && started.elapsed() < DEADLINE);
     assert_eq!(*order.lock().unwrap(), ["listeners", "admission", "log"]);
 }
 
 /// Tells a test process that it is a child, and what to do as one.
 const CHILD: &str = "OUTRIGGER_TASKS_TEST";
 
-/// Not a test of its own: what the children of the tests below do.
-#[test]
-fn as_a_child() {
-    let Ok(role) = std::env::var(CHILD) else { return };
+/// The test that a child process runs. It calls [`act_as_child`] when [`CHILD`] is set.
+const CHILD_ENTRY: &str = "tasks::tests::a_panic_of_a_worker_is_a_line_and_no_end";
+
+/// What the children of the tests below do.
+fn act_as_child(role: &str) -> ! {
     let mut config = TelemetryConfig { self_logs: false, ..TelemetryConfig::default() };
     config.log.format = LogFormat::Json;
     let _telemetry = telemetry::init(&config).unwrap();
     install_panic_hook(|| eprintln!("last words"));
     let tasks = Tasks::new();
-    match role.as_str() {
+    match role {
         "writer" => tasks.thread("log writer", ThreadKind::Writer, || panic!("disk \u{1b}[2J gone")).unwrap(),
         "reader" => {
             let read = || assert_eq!(basics::contain_panic(|| -> u8 { panic!("damaged page") }), None);
@@ -147,7 +150,7 @@ fn as_a_child() {
         other => panic!("no role: {other}"),
     }
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    runtime.block_on(tasks.join(LONG));
+    runtime.block_on(tasks.join(DEADLINE));
     eprintln!("went on");
     std::process::exit(3);
 }
@@ -155,7 +158,7 @@ fn as_a_child() {
 fn child(role: &str) -> Output {
     let this = std::env::current_exe().unwrap();
     let mut command = Command::new(this);
-    command.args(["--exact", "tasks::tests::as_a_child", "--nocapture"]).env(CHILD, role);
+    command.args(["--exact", CHILD_ENTRY, "--nocapture"]).env(CHILD, role);
     command.output().unwrap()
 }
 
@@ -193,6 +196,9 @@ fn a_panic_of_a_writer_ends_the_process_with_70_after_its_last_words() {
 
 #[test]
 fn a_panic_of_a_worker_is_a_line_and_no_end() {
+    if let Ok(role) = std::env::var(CHILD) {
+        act_as_child(&role);
+    }
     let output = child("worker");
     let text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(3), "{text}");

@@ -1,39 +1,40 @@
-//! What the kernel knows about this process, from /proc.
+//! The resources that this process uses.
 
-use std::fs;
+use std::sync::{LazyLock, Mutex, PoisonError};
 use std::time::Duration;
+
+use nix::sys::resource::{UsageWho, getrusage};
+use nix::sys::time::TimeValLike;
+use sysinfo::{Process, System};
+
+use crate::machine::read_process;
+
+/// Kept between calls, because the allocator asks up to a hundred times a second.
+static SYSTEM: LazyLock<Option<Mutex<System>>> = LazyLock::new(|| System::new().ok().map(Mutex::new));
 
 /// Memory in RAM.
 pub fn resident_bytes() -> Option<u64> {
-    let pages: u64 = fs::read_to_string("/proc/self/statm").ok()?.split(' ').nth(1)?.parse().ok()?;
-    pages.checked_mul(u64::try_from(rustix::param::page_size()).ok()?)
+    let mut system = SYSTEM.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner);
+    read_process(&mut system, std::process::id()).map(Process::memory)
 }
 
 /// Processor time of this process: in user mode, and in the kernel.
 pub fn cpu_times() -> Option<[Duration; 2]> {
-    let ticks = cpu_ticks(&fs::read_to_string("/proc/self/stat").ok()?)?;
-    let per_second = rustix::param::clock_ticks_per_second().max(1);
-    Some(ticks.map(|ticks| Duration::from_millis(ticks.saturating_mul(1_000) / per_second)))
+    // sysinfo has only their sum, and the cache's INFO shows both.
+    let usage = getrusage(UsageWho::RUSAGE_SELF).ok()?;
+    let times = [usage.user_time(), usage.system_time()];
+    Some(times.map(|time| Duration::from_micros(time.num_microseconds().unsigned_abs())))
 }
 
-/// Open descriptors, without the one that counts them.
+/// Open file descriptors.
 pub(crate) fn open_fds() -> Option<u64> {
-    let count = fs::read_dir("/proc/self/fd").ok()?.count().saturating_sub(1);
-    u64::try_from(count).ok()
+    // Counting thousands takes a while, so it does not hold the lock of `SYSTEM`.
+    u64::try_from(read_process(&mut System::new().ok()?, std::process::id())?.open_files()?).ok()
 }
 
 /// The most descriptors that may be open; `None` without a limit.
 pub(crate) fn max_fds() -> Option<u64> {
     rustix::process::getrlimit(rustix::process::Resource::Nofile).current
-}
-
-/// User and system time from a line of /proc/PID/stat. The name in parentheses may itself hold blanks and parentheses.
-fn cpu_ticks(stat: &str) -> Option<[u64; 2]> {
-    let (_, behind_name) = stat.rsplit_once(") ")?;
-    let mut columns = behind_name.split(' ').skip(11);
-    let user: u64 = columns.next()?.parse().ok()?;
-    let system: u64 = columns.next()?.parse().ok()?;
-    Some([user, system])
 }
 
 #[cfg(test)]

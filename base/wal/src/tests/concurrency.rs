@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex};
 use std::thread;
+use testkit::eventually;
 use testkit::faulty_disk::{FaultyDisk, Unsynced};
 
 const APPENDERS: usize = 8;
@@ -159,9 +160,7 @@ fn a_log_that_is_closed_half_way_answers_everybody() {
                     closed.fetch_add(1, Ordering::AcqRel);
                 });
             }
-            while answers.load(Ordering::Acquire) < 500 {
-                thread::yield_now();
-            }
+            eventually("500 entries are answered", || answers.load(Ordering::Acquire) >= 500);
             wal.close();
         });
     });

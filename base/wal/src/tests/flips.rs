@@ -95,11 +95,6 @@ pub(super) fn flips_in_a_batch() -> Verdict<usize> {
 }
 
 #[test]
-fn no_flipped_bit_of_a_closed_log_loses_an_entry_in_silence() {
-    println!("{} flips", flips().unwrap());
-}
-
-#[test]
 fn no_flipped_bit_of_a_batch_goes_unnoticed() {
     println!("{} flips", flips_in_a_batch().unwrap());
 }
@@ -216,4 +211,13 @@ fn a_disk_that_goes_away_within_a_segment_loses_nothing() {
     }
     assert_eq!(read, (2..=60).collect::<Vec<u64>>());
     assert!(outages > 3, "the segment is read in several steps: {outages}");
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_flipped_bit_of_a_closed_log_loses_an_entry_in_silence() {
+        println!("{} flips", flips().unwrap());
+    }
 }

@@ -6,8 +6,8 @@ use super::script::script_by_lot;
 use super::stops::during;
 use testkit::faulty_disk::{Chance, Fault, Unsynced};
 
-/// Seeds of the test command. `OUTRIGGER_SOAK_SEEDS` says another number.
-const SEEDS: u64 = 3_000;
+/// Seeds of the suite `proofs`. `OUTRIGGER_SOAK_SEEDS` says another number.
+const SEEDS: u32 = 3_000;
 
 /// Faults that excuse nothing.
 const HONEST: [Fault; 5] = [Fault::Eio, Fault::Enospc, Fault::ShortWrite, Fault::TornWrite, Fault::LostSync];
@@ -63,5 +63,5 @@ pub(super) fn seeds(count: u64) -> Verdict<u64> {
 #[test]
 fn what_was_acknowledged_survives_whatever_the_lot_brings() {
     let asked = std::env::var("OUTRIGGER_SOAK_SEEDS").ok().and_then(|seeds| seeds.parse().ok());
-    println!("{} seeds", seeds(asked.unwrap_or(SEEDS)).unwrap());
+    println!("{} seeds", seeds(asked.unwrap_or(u64::from(testkit::random_cases::scaled(SEEDS)))).unwrap());
 }

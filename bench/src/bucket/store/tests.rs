@@ -6,7 +6,7 @@ use testkit::s3::LyingBucket;
 #[test]
 fn each_call_on_a_connection_is_delayed() {
     let bucket = LyingBucket::start();
-    let mut connection = HttpConnection::connect(delay_calls(bucket.address()).unwrap(), NETWORK_DEADLINE).unwrap();
+    let mut connection = HttpConnection::connect(delay_calls(bucket.address()).unwrap(), DEADLINE).unwrap();
     let (target, body) = (format!("/{BUCKET}/key"), vec![7; 3 * COPY_BYTES]);
     for (method, sent, answered) in [("PUT", &body[..], &[][..]), ("GET", &[], &body), ("GET", &[], &body)] {
         let begun = Instant::now();

@@ -7,7 +7,8 @@ use rules::{AlertRule, Asker, Group, Rule, RuleKind};
 use serde_json::json;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use testkit::{eventually, eventually_async};
 
 /// More than any test sends through a channel.
 const MESSAGES_MAX: usize = 10_000;
@@ -52,6 +53,7 @@ struct Webhook {
     url: String,
     taken: std::sync::mpsc::Receiver<String>,
     is_well: Arc<AtomicBool>,
+    answer_count: Arc<AtomicUsize>,
 }
 
 fn webhook() -> Webhook {
@@ -60,6 +62,8 @@ fn webhook() -> Webhook {
     let (tell, taken) = std::sync::mpsc::sync_channel(MESSAGES_MAX);
     let is_well = Arc::new(AtomicBool::new(true));
     let well = Arc::clone(&is_well);
+    let answer_count = Arc::new(AtomicUsize::new(0));
+    let answered = Arc::clone(&answer_count);
     std::thread::spawn(move || {
         for (number, stream) in socket.incoming().enumerate() {
             let mut reader = BufReader::new(stream.unwrap());
@@ -87,18 +91,19 @@ fn webhook() -> Webhook {
             };
             let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
             reader.get_mut().write_all(answer.as_bytes()).unwrap();
+            answered.fetch_add(1, Ordering::Release);
             if status.starts_with("200") && tell.send(body).is_err() {
                 return;
             }
         }
     });
-    Webhook { url, taken, is_well }
+    Webhook { url, taken, is_well, answer_count }
 }
 
 impl Webhook {
     /// The jobs of the next message.
     fn next(&self) -> Vec<String> {
-        let message = self.taken.recv_timeout(Duration::from_secs(20)).unwrap();
+        let message = self.taken.recv_timeout(testkit::DEADLINE).unwrap();
         let message: Value = serde_json::from_str(&message).unwrap();
         let alerts = message["alerts"].as_array().unwrap();
         alerts.iter().map(|alert| alert["labels"]["job"].as_str().unwrap().to_owned()).collect()
@@ -140,7 +145,9 @@ fn a_silent_receiver_holds_up_no_other() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let well = webhook();
     // Not joined: the silent one is asked for as long as the test program lives.
-    let mut urls = vec![format!("http://{}", silent.local_addr().unwrap()); 10];
+    // One after the other, they would take longer to time out than the test waits.
+    let silent_count = usize::try_from(2 * testkit::DEADLINE.as_secs() / DEADLINE.as_secs()).unwrap();
+    let mut urls = vec![format!("http://{}", silent.local_addr().unwrap()); silent_count];
     urls.push(well.url.clone());
     tell(urls, vec![news(&["cart"])]);
     assert_eq!(well.next(), ["cart"]);
@@ -162,7 +169,7 @@ fn a_receiver_that_was_away_hears_what_it_has_missed() {
     let hook = webhook();
     hook.is_well.store(false, Ordering::Release);
     let telling = tell(vec![hook.url.clone()], vec![news(&["cart"]), news(&["cart", "stock"])]);
-    std::thread::sleep(Duration::from_millis(300));
+    eventually("a message has failed", || hook.answer_count.load(Ordering::Acquire) > 0);
     hook.is_well.store(true, Ordering::Release);
     assert_eq!(hook.next(), ["cart", "stock"]);
     telling.join().unwrap();
@@ -207,9 +214,7 @@ fn a_silence_holds_for_an_alert_that_already_waits_for_its_receiver() {
         let receivers = sender.receivers();
         let silence = async {
             sent.send(news(&["cart", "stock"])).await.unwrap();
-            while !receivers.is_any_away() {
-                tokio::time::sleep(Duration::from_millis(5)).await;
-            }
+            eventually_async("the receiver is away", async || receivers.is_any_away()).await;
             silences.add(&basics::TenantName::default_tenant(), crate::silences::tests::of_job("cart")).unwrap();
             hook.is_well.store(true, Ordering::Release);
             drop(sent);

@@ -2,20 +2,24 @@
 
 use super::*;
 use service::SystemClock;
-use std::fs;
 use std::sync::Barrier;
 use std::time::Instant;
+use testkit::{DEADLINE, eventually_async};
 use tokio::task::JoinSet;
 
+/// Longer than any test waits.
+const NEVER: Duration = Duration::from_secs(3_600);
+
 /// The nice value of the calling thread.
+#[cfg(target_os = "linux")]
 fn nice() -> i32 {
-    let stat = fs::read_to_string("/proc/thread-self/stat").unwrap();
+    let stat = std::fs::read_to_string("/proc/thread-self/stat").unwrap();
     // Behind the name, which may hold anything: state, then 15 numbers.
     stat.rsplit_once(')').unwrap().1.split_whitespace().nth(16).unwrap().parse().unwrap()
 }
 
 fn pool(query_threads: usize) -> Arc<QueryPool> {
-    let settings = ApiSettings { query_threads, ..ApiSettings::default() };
+    let settings = ApiSettings { query_threads, query_timeout: NEVER, ..ApiSettings::default() };
     Arc::new(QueryPool::new(Arc::new(SystemClock::new()), &MemoryBudget::new(1 << 30), settings))
 }
 
@@ -41,12 +45,11 @@ fn work(guard: &QueryGuard, length: Duration) {
 #[cfg(target_os = "linux")]
 fn a_query_stands_back_and_no_worker_does() {
     let before = nice();
-    assert!(before < 5, "a process that stands back itself has nothing to show");
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let (pool, tenant) = (pool(2), tenant("a"));
     runtime.block_on(async {
         for _ in 0..8 {
-            assert_eq!(pool.run(pool.asker(&tenant), |_| Ok::<i32, ApiError>(nice())).await.unwrap(), 5);
+            assert_eq!(pool.run(pool.asker(&tenant), |_| Ok::<i32, ApiError>(nice())).await.unwrap(), before.max(5));
             let mut tasks = JoinSet::new();
             tasks.spawn(async { tokio::task::block_in_place(|| std::thread::sleep(Duration::from_millis(1))) });
             tasks.spawn(async move { assert_eq!(nice(), before) });
@@ -64,7 +67,7 @@ async fn a_short_question_is_answered_beside_long_ones_of_its_tenant_and_of_othe
         long.spawn(async move {
             let tenant = tenant(if number % 2 == 0 { "greedy" } else { "other" });
             pool.run(pool.asker(&tenant), |guard| {
-                work(guard, Duration::from_secs(60));
+                work(guard, NEVER);
                 Ok::<_, ApiError>(())
             })
             .await
@@ -72,26 +75,18 @@ async fn a_short_question_is_answered_beside_long_ones_of_its_tenant_and_of_othe
     }
     tokio::time::sleep(Duration::from_millis(50)).await;
     for name in ["greedy", "modest"] {
-        let begun = Instant::now();
         let tenant = tenant(name);
-        pool.run(pool.asker(&tenant), |guard| {
+        let short = pool.run(pool.asker(&tenant), |guard| {
             work(guard, Duration::from_millis(5));
             Ok::<_, ApiError>(())
-        })
-        .await
-        .unwrap();
-        // Some hundredths of a second, but for a machine that is busy with other things.
-        let took = begun.elapsed();
-        assert!(took < Duration::from_secs(5), "{name}: {took:?}");
+        });
+        tokio::time::timeout(DEADLINE, short).await.expect(name).unwrap();
+        assert!(long.try_join_next().is_none(), "the long ones still run");
     }
     // Their callers go, and with them all that they asked.
     long.shutdown().await;
-    let begun = Instant::now();
-    let tenant = tenant("greedy");
-    while pool.memory.whole.used_bytes() > 0 || pool.text_memory.whole.used_bytes() > 0 {
-        assert!(begun.elapsed() < Duration::from_secs(5));
-        pool.run(pool.asker(&tenant), |_| Ok::<_, ApiError>(())).await.unwrap();
-    }
+    let is_free = async || pool.memory.whole.used_bytes() == 0 && pool.text_memory.whole.used_bytes() == 0;
+    eventually_async("their memory is free", is_free).await;
 }
 
 #[tokio::test]
@@ -230,14 +225,14 @@ async fn work_ends_when_its_last_caller_has_gone() {
     let (tx, mut rx) = tokio::sync::mpsc::channel(1);
     let asked = pool.answer(&tenant, "endless".to_owned(), move |guard| {
         tx.try_send(()).unwrap();
-        work(guard, Duration::from_secs(600));
+        work(guard, NEVER);
         Err(no_turn())
     });
     tokio::select! {
         _ = asked => panic!("it is endless"),
         _begun = rx.recv() => {}
     }
-    assert_eq!(tokio::time::timeout(Duration::from_secs(60), rx.recv()).await, Ok(None));
+    assert_eq!(tokio::time::timeout(DEADLINE, rx.recv()).await, Ok(None));
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
 use super::*;
 use service::SystemClock;
 use std::sync::mpsc;
-use std::time::Instant;
+use testkit::{DEADLINE, eventually};
 
 /// More than any test sends through a channel.
 const MESSAGES_MAX: usize = 10_000;
@@ -16,13 +16,11 @@ fn tenant() -> TenantName {
 
 /// Waits for `met` to reach `count`, and looks meanwhile whether others wait.
 fn meet(met: &AtomicUsize, count: usize, helpers: &Helpers) {
-    let begun = Instant::now();
     met.fetch_add(1, Ordering::SeqCst);
-    while met.load(Ordering::SeqCst) < count {
+    eventually("the others have come", || {
         helpers.pause(helpers.0.turns.clock.monotonic());
-        assert!(begun.elapsed() < Duration::from_secs(10), "the others do not come");
-        thread::yield_now();
-    }
+        met.load(Ordering::SeqCst) >= count
+    });
 }
 
 #[test]
@@ -42,7 +40,7 @@ fn pieces_are_done_side_by_side_while_nobody_waits_and_one_by_one_otherwise() {
         helpers.run((0..9).map(|_| -> Job<'_> { Box::new(count) }).collect());
         sender.send((met.into_inner(), done.into_inner())).unwrap();
     });
-    assert_eq!(receiver.recv_timeout(Duration::from_secs(10)).unwrap(), (3, 9));
+    assert_eq!(receiver.recv_timeout(DEADLINE).unwrap(), (3, 9));
 }
 
 #[test]
@@ -59,21 +57,20 @@ fn helpers_give_their_turns_back_when_somebody_waits() {
             if is_answered.load(Ordering::SeqCst) == 2 {
                 begun.send(()).unwrap();
             }
-            let waited = Instant::now();
-            while until.load(Ordering::SeqCst) == 0 {
+            eventually("another question gets a turn", || {
                 helpers.pause(helpers.0.turns.clock.monotonic());
-                assert!(waited.elapsed() < Duration::from_secs(10), "nobody else gets a turn");
-            }
+                until.load(Ordering::SeqCst) > 0
+            });
         };
         helpers.run(vec![Box::new(piece), Box::new(piece)]);
         sender.send(()).unwrap();
     });
     // Both turns are taken by one question.
-    seen.recv_timeout(Duration::from_secs(10)).unwrap();
+    seen.recv_timeout(DEADLINE).unwrap();
     turns.ask(&tenant(), Duration::ZERO, move |_| {
         answered.fetch_add(1, Ordering::SeqCst);
     });
-    receiver.recv_timeout(Duration::from_secs(10)).unwrap();
+    receiver.recv_timeout(DEADLINE).unwrap();
 }
 
 #[test]
@@ -85,5 +82,5 @@ fn a_panic_gives_the_turn_back() {
     });
     let (sender, receiver) = mpsc::sync_channel(MESSAGES_MAX);
     turns.ask(&tenant(), Duration::ZERO, move |_| sender.send(()).unwrap());
-    receiver.recv_timeout(Duration::from_secs(10)).unwrap();
+    receiver.recv_timeout(DEADLINE).unwrap();
 }

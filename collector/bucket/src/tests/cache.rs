@@ -1,4 +1,4 @@
-use super::{client, content, eventually, key};
+use super::{client, content, key};
 use crate::limits::BLOCK_BYTES;
 use crate::{Fetch, FileCache};
 use basics::{DiskFile, MIB};
@@ -7,6 +7,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
+use testkit::eventually;
 use testkit::faulty_disk::FaultyDisk;
 use testkit::s3::{Lie, LyingBucket, Requests};
 

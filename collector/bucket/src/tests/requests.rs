@@ -1,10 +1,11 @@
-use super::{client, content, eventually, key};
+use super::{client, content, key};
 use crate::limits::{ATTEMPTS_MAX, UPLOAD_PIECE_BYTES, UPLOADS_AT_ONCE};
 use crate::{Bucket, BucketError, BucketSettings, BucketUrl, Created, Key, Operation};
 use basics::{Disk, ErrorClass, OsDisk};
 use bytes::Bytes;
 use std::sync::Arc;
 use std::time::Duration;
+use testkit::eventually;
 use testkit::s3::{Lie, LyingBucket, Requests};
 
 const PASSING_LIES: [Lie; 9] = [

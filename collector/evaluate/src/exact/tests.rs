@@ -4,16 +4,6 @@ use model::{Record, Severity, Value};
 use proptest::prelude::*;
 use testkit::{generate, naive};
 
-#[test]
-fn each_character_is_composed_as_another_implementation_does_it() {
-    for character in '\0'..=char::MAX {
-        for text in [format!("{character}"), format!("e{character}\u{301}"), format!("\u{1100}{character}\u{327}")] {
-            let want: String = naive::composed(&text).into_iter().collect();
-            assert_eq!(compose(&text), want, "{text:?}");
-        }
-    }
-}
-
 proptest! {
     #![proptest_config(testkit::random_cases::cases(2048))]
 
@@ -82,4 +72,19 @@ fn white_space_numbers_and_levels_are_as_in_phrases() {
     check("level:'Warning'", &records, &[3]);
     check("level:'warn'", &records, &[3]);
     check("level:'WARN'", &records, &[]);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn each_character_is_composed_as_another_implementation_does_it() {
+        for character in '\0'..=char::MAX {
+            for text in [format!("{character}"), format!("e{character}\u{301}"), format!("\u{1100}{character}\u{327}")]
+            {
+                let want: String = naive::composed(&text).into_iter().collect();
+                assert_eq!(compose(&text), want, "{text:?}");
+            }
+        }
+    }
 }

@@ -30,37 +30,6 @@ fn all_characters() -> impl Iterator<Item = (char, String)> {
 }
 
 #[test]
-fn only_the_lookalikes_fold_to_ascii() {
-    for (character, folded) in all_characters().filter(|(character, _)| !character.is_ascii()) {
-        let ascii: Vec<u8> = folded.bytes().filter(u8::is_ascii).collect();
-        let known = LOOKALIKES.iter().find(|(lookalike, _)| lookalike.starts_with(character));
-        let want: Vec<u8> = known.map(|(_, ascii)| *ascii).into_iter().collect();
-        assert_eq!(ascii, want, "U+{:04X} folds to {folded:?}", u32::from(character));
-    }
-}
-
-#[test]
-fn only_jamo_become_hangul_syllables() {
-    let is_syllable = |character: char| matches!(character, '가'..='힣');
-    for (character, folded) in all_characters() {
-        if folded.chars().any(is_syllable) {
-            assert_eq!(folded, character.to_string(), "U+{:04X}", u32::from(character));
-        }
-        // What joins a syllable before it, or makes one with a consonant before it.
-        for before in ['가', '\u{1100}'] {
-            let joined = fold(&format!("{before}{character}")).into_owned();
-            let is_changed = joined != format!("{before}{folded}");
-            let starts_with_lead = character.to_string().as_bytes()[0] == JAMO_LEAD;
-            assert!(
-                !is_changed || starts_with_lead || !joined.chars().any(is_syllable),
-                "U+{:04X}",
-                u32::from(character)
-            );
-        }
-    }
-}
-
-#[test]
 fn a_text_without_the_piece_is_not_visited() {
     let texts: Vec<String> =
         ["", "disk full", "dis", "", "Disk", "k", "the DISKS", "dısk", "DISK"].map(str::to_owned).into();
@@ -142,5 +111,40 @@ proptest! {
     fn no_list_whose_string_matches_is_passed_over((text, term) in generate::text_and_term()) {
         let form = model::Value::Array(vec![model::Value::Str(text.clone().into())]).to_string();
         prop_assert!(!naive::term_matches(&term, &text) || visited(&term.text, &[form]) == [0]);
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn only_the_lookalikes_fold_to_ascii() {
+        for (character, folded) in all_characters().filter(|(character, _)| !character.is_ascii()) {
+            let ascii: Vec<u8> = folded.bytes().filter(u8::is_ascii).collect();
+            let known = LOOKALIKES.iter().find(|(lookalike, _)| lookalike.starts_with(character));
+            let want: Vec<u8> = known.map(|(_, ascii)| *ascii).into_iter().collect();
+            assert_eq!(ascii, want, "U+{:04X} folds to {folded:?}", u32::from(character));
+        }
+    }
+
+    #[test]
+    fn only_jamo_become_hangul_syllables() {
+        let is_syllable = |character: char| matches!(character, '가'..='힣');
+        for (character, folded) in all_characters() {
+            if folded.chars().any(is_syllable) {
+                assert_eq!(folded, character.to_string(), "U+{:04X}", u32::from(character));
+            }
+            // What joins a syllable before it, or makes one with a consonant before it.
+            for before in ['가', '\u{1100}'] {
+                let joined = fold(&format!("{before}{character}")).into_owned();
+                let is_changed = joined != format!("{before}{folded}");
+                let starts_with_lead = character.to_string().as_bytes()[0] == JAMO_LEAD;
+                assert!(
+                    !is_changed || starts_with_lead || !joined.chars().any(is_syllable),
+                    "U+{:04X}",
+                    u32::from(character)
+                );
+            }
+        }
     }
 }

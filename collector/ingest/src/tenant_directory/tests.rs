@@ -3,7 +3,6 @@ use basics::{DiskEntry, DiskFile, OpenMode, OsDisk};
 use proptest::prelude::*;
 use std::io;
 use std::sync::mpsc;
-use std::time::Duration;
 
 fn name(text: &str) -> TenantName {
     text.parse().unwrap()
@@ -93,7 +92,7 @@ fn looking_a_tenant_up_does_not_wait_for_a_disk_that_takes_its_time() {
             let seen = (default, directory.name_of(TenantId::SELF), directory.find(&name("shop")));
             found.send((seen, directory.ensure(&name("default")).unwrap())).unwrap();
         });
-        let answer = answers.recv_timeout(Duration::from_secs(10));
+        let answer = answers.recv_timeout(testkit::DEADLINE);
         open_gate.send(()).unwrap();
         let ((default, own, shop), again) = answer.expect("lookups wait for the write");
         assert_eq!((default, own), (Some(TenantId::DEFAULT), Some(TenantName::self_tenant())));

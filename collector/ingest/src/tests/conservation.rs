@@ -10,6 +10,7 @@ use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
+use testkit::eventually;
 use testkit::faulty_disk::Fault;
 use wire::inflate::Coding;
 
@@ -178,12 +179,8 @@ fn the_equation_holds_while_everybody_works_at_once() {
         // The order in which a process stops.
         ingest.log().stop_admission();
         wal.close();
-        while wal.stats().entries < SENDERS * REQUESTS {
-            std::thread::yield_now();
-        }
-        while answers.load(Ordering::Acquire) < SENDERS * REQUESTS {
-            std::thread::yield_now();
-        }
+        eventually("all requests are logged", || wal.stats().entries >= SENDERS * REQUESTS);
+        eventually("all requests are answered", || answers.load(Ordering::Acquire) >= SENDERS * REQUESTS);
         ingest.log().close_queue();
         feeder.join().unwrap();
         is_done.store(true, Ordering::Release);

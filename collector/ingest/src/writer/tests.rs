@@ -8,6 +8,7 @@ use basics::{KIB, MIB};
 use bytes::Bytes;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::path::PathBuf;
+use testkit::eventually;
 use testkit::faulty_disk::{Fault, Unsynced};
 use wal::NewEntry;
 use wire::inflate::Coding;
@@ -208,10 +209,10 @@ fn a_replay_ends_with_what_the_disk_says_when_it_does_not_recover() {
     shop.setup.disk.fail_from(shop.setup.disk.call_count(), Fault::Eio);
     let error = std::thread::scope(|scope| {
         let replay = scope.spawn(|| shop.log_writer.replay().unwrap_err());
-        while !replay.is_finished() {
+        eventually("the replay gives up", || {
             shop.clock.pass(REPLAY_READ_PATIENCE / 4);
-            std::thread::sleep(Duration::from_millis(1));
-        }
+            replay.is_finished()
+        });
         replay.join().unwrap()
     });
     assert!(matches!(error, WalError::Disk { action: "open", .. }), "{error}");
@@ -256,10 +257,10 @@ fn a_replay_takes_no_more_than_a_share_beyond_its_budget() {
     std::thread::scope(|scope| {
         let replay = scope.spawn(|| shop.log_writer.replay().unwrap());
         // It waits once the share is used up: a process that the system kills would only begin again.
-        while shop.store.stats().uncharged_bytes < 100 * KIB {
+        eventually("the share is used up", || {
             assert!(!replay.is_finished(), "{:?}", shop.store.stats());
-            std::thread::yield_now();
-        }
+            shop.store.stats().uncharged_bytes >= 100 * KIB
+        });
         ingest.log().close_queue();
         let report = replay.join().unwrap();
         assert!(report.records < 20, "{report:?}");

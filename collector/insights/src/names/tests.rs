@@ -210,27 +210,6 @@ fn a_search_that_runs_out_of_time_says_so_and_the_next_one_continues() {
 }
 
 #[test]
-fn at_the_limit_of_a_kind_the_oldest_names_make_way_and_the_answer_says_so() {
-    let (store, mut names) = (store_with_parts(), new_names());
-    let old = |number| at(Timestamp(NOW.0 - 1), log(&format!("old{number}"), &[]));
-    let spans = RecordStore::new(Signal::Spans);
-    let logs = RecordStore::new(Signal::Logs);
-    logs.append(vec![new_logs(1, &(0..names_max(NameKind::Service)).map(old).collect::<Vec<_>>(), None)]);
-    assert!(!search(&mut names, &[&logs], &request("", &NameKind::ALL)).is_truncated);
-    store.append(vec![new_logs(1, &[log("fresh", &[])], None)]);
-    let answer =
-        search(&mut names, &[&logs, &store], &NamesRequest { limit: 10_000, ..request("", &[NameKind::Service]) });
-    assert!(answer.is_truncated && shown(&answer).contains(&"Service fresh".to_owned()));
-    assert_eq!(answer.names.len(), names_max(NameKind::Service));
-    assert!(!search(&mut names, &[&logs, &store], &request("", &[NameKind::Field])).is_truncated);
-
-    let noisy = (0..=SOURCE_OPERATIONS_MAX).map(|number| span("noisy", &format!("GET /{number}"), (1, 1, 0), 1, 1));
-    append_spans(&spans, 1, &noisy.chain([span("quiet", "refund", (1, 1, 0), 2, 1)]).collect::<Vec<_>>());
-    let answer = search(&mut new_names(), &[&spans], &request("refund", &[NameKind::Operation]));
-    assert_eq!((shown(&answer), answer.is_truncated), (vec!["Operation refund of quiet".to_owned()], true));
-}
-
-#[test]
 fn with_little_memory_the_newest_names_are_kept_and_the_answer_says_so() {
     let (store, budget) = (store_with_parts(), MemoryBudget::new(40_000));
     for part in 1..=10 {
@@ -280,4 +259,29 @@ fn the_series_of_a_histogram_are_one_metric_and_types_are_inferred_from_names() 
     let metrics = metrics::other_metrics(&series.map(Box::from), &[described]);
     let shown: Vec<_> = metrics.iter().map(|name| (&*name.text, name.metric_type)).collect();
     assert_eq!(shown, [("jobs_count", ""), ("rpc", "histogram"), ("up", ""), ("writes_total", "counter")]);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn at_the_limit_of_a_kind_the_oldest_names_make_way_and_the_answer_says_so() {
+        let (store, mut names) = (store_with_parts(), new_names());
+        let old = |number| at(Timestamp(NOW.0 - 1), log(&format!("old{number}"), &[]));
+        let spans = RecordStore::new(Signal::Spans);
+        let logs = RecordStore::new(Signal::Logs);
+        logs.append(vec![new_logs(1, &(0..names_max(NameKind::Service)).map(old).collect::<Vec<_>>(), None)]);
+        assert!(!search(&mut names, &[&logs], &request("", &NameKind::ALL)).is_truncated);
+        store.append(vec![new_logs(1, &[log("fresh", &[])], None)]);
+        let answer =
+            search(&mut names, &[&logs, &store], &NamesRequest { limit: 10_000, ..request("", &[NameKind::Service]) });
+        assert!(answer.is_truncated && shown(&answer).contains(&"Service fresh".to_owned()));
+        assert_eq!(answer.names.len(), names_max(NameKind::Service));
+        assert!(!search(&mut names, &[&logs, &store], &request("", &[NameKind::Field])).is_truncated);
+
+        let noisy = (0..=SOURCE_OPERATIONS_MAX).map(|number| span("noisy", &format!("GET /{number}"), (1, 1, 0), 1, 1));
+        append_spans(&spans, 1, &noisy.chain([span("quiet", "refund", (1, 1, 0), 2, 1)]).collect::<Vec<_>>());
+        let answer = search(&mut new_names(), &[&spans], &request("refund", &[NameKind::Operation]));
+        assert_eq!((shown(&answer), answer.is_truncated), (vec!["Operation refund of quiet".to_owned()], true));
+    }
 }

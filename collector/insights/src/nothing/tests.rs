@@ -126,7 +126,7 @@ fn matching<'w>(dataset: &'w Dataset, filter: &'w Filter) -> impl Iterator<Item 
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn counts_and_times_are_those_of_the_reference(

@@ -154,40 +154,45 @@ fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
     answers
 }
 
-#[test]
-fn what_was_deleted_is_in_no_pattern_value_field_or_neighbourhood() {
-    let records = records_of_all_kinds();
-    for sealed in 0..=3 {
-        let store = store_of(&records, sealed, |_| true);
-        let before = all_answers(&store.snapshot(TENANT));
-        let deleted = matching(&store.snapshot(TENANT), &request("del:yes", Some(1_000)), &patient_guard()).unwrap();
-        assert_eq!(deleted.sequences_of(model::CollectorId(0)).len(), REQUEST_RECORDS);
-        let sequences = deleted.sequences_of(model::CollectorId(0));
-        store.hide(TENANT, deleted.sequences_of(model::CollectorId(0)), deleted.times.unwrap(), NOW).unwrap();
-        let snapshot = store.snapshot(TENANT);
-        let never_came = store_of(&records, sealed, |number| !is_deleted(number)).snapshot(TENANT);
-        let answers = all_answers(&snapshot).into_iter().zip(all_answers(&never_came)).zip(before);
-        for (((asked, got), (_, want)), (_, before)) in answers {
-            assert_eq!(got, want, "{asked}, with {sealed} parts");
-            assert_ne!(before, want, "{asked} would not tell, with {sealed} parts");
-        }
-        for record in search(&snapshot, &request_of(Filter::All), &patient_guard()).unwrap().records {
-            for is_of_stream in [false, true] {
-                let asked = ContextRequest { position: record.position, before: 3, after: 3, is_of_stream };
-                let around = |snapshot| {
-                    let answer = context(snapshot, &asked, &patient_guard()).unwrap();
-                    exact(&(answer.record, answer.before, answer.after))
-                };
-                assert_eq!(around(&snapshot), around(&never_came));
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn what_was_deleted_is_in_no_pattern_value_field_or_neighbourhood() {
+        let records = records_of_all_kinds();
+        for sealed in 0..=3 {
+            let store = store_of(&records, sealed, |_| true);
+            let before = all_answers(&store.snapshot(TENANT));
+            let deleted =
+                matching(&store.snapshot(TENANT), &request("del:yes", Some(1_000)), &patient_guard()).unwrap();
+            assert_eq!(deleted.sequences_of(model::CollectorId(0)).len(), REQUEST_RECORDS);
+            let sequences = deleted.sequences_of(model::CollectorId(0));
+            store.hide(TENANT, deleted.sequences_of(model::CollectorId(0)), deleted.times.unwrap(), NOW).unwrap();
+            let snapshot = store.snapshot(TENANT);
+            let never_came = store_of(&records, sealed, |number| !is_deleted(number)).snapshot(TENANT);
+            let answers = all_answers(&snapshot).into_iter().zip(all_answers(&never_came)).zip(before);
+            for (((asked, got), (_, want)), (_, before)) in answers {
+                assert_eq!(got, want, "{asked}, with {sealed} parts");
+                assert_ne!(before, want, "{asked} would not tell, with {sealed} parts");
             }
-        }
-        for sequence in sequences {
-            let place = |number: u64| usize::try_from(number).unwrap();
-            let number = place((sequence >> 20) - 1) * REQUEST_RECORDS + place(sequence & 0xf_ffff);
-            let position =
-                RecordPosition { time: records[number].position.time, sequence, collector: model::CollectorId(0) };
-            let asked = ContextRequest { position, before: 1, after: 1, is_of_stream: false };
-            assert_eq!(context(&snapshot, &asked, &patient_guard()).unwrap().record, None);
+            for record in search(&snapshot, &request_of(Filter::All), &patient_guard()).unwrap().records {
+                for is_of_stream in [false, true] {
+                    let asked = ContextRequest { position: record.position, before: 3, after: 3, is_of_stream };
+                    let around = |snapshot| {
+                        let answer = context(snapshot, &asked, &patient_guard()).unwrap();
+                        exact(&(answer.record, answer.before, answer.after))
+                    };
+                    assert_eq!(around(&snapshot), around(&never_came));
+                }
+            }
+            for sequence in sequences {
+                let place = |number: u64| usize::try_from(number).unwrap();
+                let number = place((sequence >> 20) - 1) * REQUEST_RECORDS + place(sequence & 0xf_ffff);
+                let position =
+                    RecordPosition { time: records[number].position.time, sequence, collector: model::CollectorId(0) };
+                let asked = ContextRequest { position, before: 1, after: 1, is_of_stream: false };
+                assert_eq!(context(&snapshot, &asked, &patient_guard()).unwrap().record, None);
+            }
         }
     }
 }

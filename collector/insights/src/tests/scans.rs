@@ -153,23 +153,6 @@ fn every_question_without_an_order_uses_free_workers_and_gives_the_same_answer()
 }
 
 #[test]
-fn every_question_gives_the_right_answer_or_reports_damage() {
-    let whole = disk_with_part();
-    let file = whole.paths().into_iter().find(|path| path.ends_with("records.parquet")).unwrap();
-    let length = whole.bytes_of(&file).len();
-    for question in IN_ANY_ORDER.into_iter().chain(NEWEST_FIRST) {
-        let want = ask(question, &whole, &standing_guard());
-        assert_eq!(want.1, None, "{question}");
-        for offset in (0..length as u64).step_by(length / 150) {
-            let disk = whole.copy();
-            disk.flip(&file, offset, 3);
-            let got = ask(question, &disk, &standing_guard());
-            assert!(got == want || got.1 == Some(CutShort::Damaged), "{question}, byte {offset}: {got:?}");
-        }
-    }
-}
-
-#[test]
 fn the_work_of_each_worker_is_counted_once() {
     let disk = disk_with_part();
     let work = |free| run_pipes("| stats sum(took)", &open(disk.copy()).snapshot(TENANT), &guard_with(free).0).work;
@@ -187,5 +170,26 @@ fn workers_together_name_no_more_records_than_the_limit() {
             (answer.sequences_of(model::CollectorId(0)).len(), answer.matched, answer.has_more),
             (records_max, records_max as u64, has_more)
         );
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn every_question_gives_the_right_answer_or_reports_damage() {
+        let whole = disk_with_part();
+        let file = whole.paths().into_iter().find(|path| path.ends_with("records.parquet")).unwrap();
+        let length = whole.bytes_of(&file).len();
+        for question in IN_ANY_ORDER.into_iter().chain(NEWEST_FIRST) {
+            let want = ask(question, &whole, &standing_guard());
+            assert_eq!(want.1, None, "{question}");
+            for offset in (0..length as u64).step_by(length / 150) {
+                let disk = whole.copy();
+                disk.flip(&file, offset, 3);
+                let got = ask(question, &disk, &standing_guard());
+                assert!(got == want || got.1 == Some(CutShort::Damaged), "{question}, byte {offset}: {got:?}");
+            }
+        }
     }
 }

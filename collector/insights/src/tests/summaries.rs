@@ -144,7 +144,7 @@ fn index_files(disk: &FaultyDisk) -> Vec<PathBuf> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(24))]
+    #![proptest_config(testkit::random_cases::costly_cases(24))]
 
     #[test]
     fn patterns_and_findings_are_the_same_after_any_seals_merges_and_deletes(

@@ -56,11 +56,6 @@ impl StoreWorkload for Workload {
 }
 
 #[test]
-fn no_fault_brings_back_a_deleted_sample_or_takes_a_later_one() {
-    check_every_fault(&Workload, 0);
-}
-
-#[test]
 fn a_deleted_series_leaves_answers_and_listings_at_once_and_the_disk_after_a_minute() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
@@ -153,4 +148,13 @@ fn a_delete_whose_search_is_stopped_never_reaches_the_newest_values() {
     let stopped = store.delete(&delete, DELETED_AT, &|_| panic!("the newest values were dropped"), &Impatient);
     assert!(matches!(stopped, Err(MetricStoreError::Search(_))));
     check_all(&store, &log);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_fault_brings_back_a_deleted_sample_or_takes_a_later_one() {
+        check_every_fault(&Workload, 0);
+    }
 }

@@ -82,50 +82,6 @@ impl StoreWorkload for Workload {
 }
 
 #[test]
-fn no_fault_at_any_call_loses_or_alters_a_sample() {
-    check_every_fault(&Workload(workload()), 0);
-}
-
-#[test]
-fn a_flipped_bit_is_damage_and_never_another_answer() {
-    let disk = FaultyDisk::new(3);
-    let (_, requests) = run(&disk, &workload());
-    let parts: Vec<_> = disk.paths().into_iter().filter(|path| path.starts_with("data/metrics/parts")).collect();
-    assert!(parts.len() > 4, "{parts:?}");
-    let mut damaged = 0;
-    for path in parts {
-        for offset in (0..disk.bytes_of(&path).len() as u64).step_by(if cases(1).cases > 1 { 1 } else { 3 }) {
-            let disk = disk.copy();
-            disk.start_again();
-            disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());
-            let store = open(&disk).unwrap();
-            replay(&store, &requests);
-            for (number, tenant) in TENANTS.into_iter().enumerate() {
-                let snapshot = store.snapshot(tenant);
-                let exemplars = snapshot.exemplars(&all_time(), &Patient);
-                match answered(&snapshot, &all_time()).and_then(|samples| Ok((samples, exemplars?))) {
-                    Ok(answered) => {
-                        assert_eq!(answered.0, expected(&requests, number, &all_time()));
-                        assert_eq!(answered.1, expected_exemplars(&requests, number));
-                    }
-                    Err(SeriesError::Damaged(what)) => {
-                        assert!(!what.contains("/data"), "{what}");
-                        damaged += 1;
-                    }
-                    Err(SeriesError::Stopped(what)) => panic!("{what}"),
-                }
-            }
-            if offset % 24 == 0 {
-                let disk: Arc<dyn Disk> = Arc::new(disk);
-                let check = MetricStore::check(&disk, Path::new(DIR)).unwrap().unwrap();
-                assert_eq!(check.damaged.len(), 1, "{path:?} at {offset}");
-            }
-        }
-    }
-    assert!(damaged > 100, "{damaged}");
-}
-
-#[test]
 fn a_damaged_part_is_put_aside_and_the_others_answer() {
     let disk = FaultyDisk::new(3);
     let store = open(&disk).unwrap();
@@ -147,4 +103,52 @@ fn a_damaged_part_is_put_aside_and_the_others_answer() {
     let snapshot = store.snapshot(TENANTS[0]).past_damage();
     assert_eq!(answered(&snapshot, &all_time()).unwrap(), expected(&requests, 0, &second_day));
     assert_eq!(snapshot.damage().len(), 1, "{:?}", snapshot.damage());
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_fault_at_any_call_loses_or_alters_a_sample() {
+        check_every_fault(&Workload(workload()), 0);
+    }
+
+    #[test]
+    fn a_flipped_bit_is_damage_and_never_another_answer() {
+        let disk = FaultyDisk::new(3);
+        let (_, requests) = run(&disk, &workload());
+        let parts: Vec<_> = disk.paths().into_iter().filter(|path| path.starts_with("data/metrics/parts")).collect();
+        assert!(parts.len() > 4, "{parts:?}");
+        let mut damaged = 0;
+        for path in parts {
+            for offset in (0..disk.bytes_of(&path).len() as u64).step_by(if cases(1).cases > 1 { 1 } else { 3 }) {
+                let disk = disk.copy();
+                disk.start_again();
+                disk.flip(&path, offset, u32::try_from(offset % 8).unwrap());
+                let store = open(&disk).unwrap();
+                replay(&store, &requests);
+                for (number, tenant) in TENANTS.into_iter().enumerate() {
+                    let snapshot = store.snapshot(tenant);
+                    let exemplars = snapshot.exemplars(&all_time(), &Patient);
+                    match answered(&snapshot, &all_time()).and_then(|samples| Ok((samples, exemplars?))) {
+                        Ok(answered) => {
+                            assert_eq!(answered.0, expected(&requests, number, &all_time()));
+                            assert_eq!(answered.1, expected_exemplars(&requests, number));
+                        }
+                        Err(SeriesError::Damaged(what)) => {
+                            assert!(!what.contains("/data"), "{what}");
+                            damaged += 1;
+                        }
+                        Err(SeriesError::Stopped(what)) => panic!("{what}"),
+                    }
+                }
+                if offset % 24 == 0 {
+                    let disk: Arc<dyn Disk> = Arc::new(disk);
+                    let check = MetricStore::check(&disk, Path::new(DIR)).unwrap().unwrap();
+                    assert_eq!(check.damaged.len(), 1, "{path:?} at {offset}");
+                }
+            }
+        }
+        assert!(damaged > 100, "{damaged}");
+    }
 }

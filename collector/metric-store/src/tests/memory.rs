@@ -96,52 +96,56 @@ fn seals_and_merges_reserve_about_what_they_allocate() {
     assert!(is_close(allocated, reserved), "a merge allocates {allocated} bytes and reserves {reserved}");
 }
 
-/// One series of the largest histograms, several times as large as a slice once it is unpacked.
-#[test]
-fn large_histograms_are_sealed_and_merged_in_slices_and_a_query_ends_at_its_limit() {
-    const EACH: i32 = 300;
-    let (dir, budget) = (tempfile::tempdir().unwrap(), MemoryBudget::new(GIB));
-    let settings = MetricStoreSettings::default().fit_into(32 << 20);
-    let store = MetricStore::open(Arc::new(basics::OsDisk), dir.path(), settings, &budget).unwrap();
-    let at = |step: i32| Arc::new(histograms::histogram(ResetHint::Unknown, &vec![f64::from(step + 1); 4_096]));
-    let ask = |first_ms, last_ms| {
-        let (snapshot, watch) = (store.snapshot(TENANTS[0]), histograms::Limited(8 << 20, 0.into()));
-        let (selection, mut read) = (SeriesSelection { first_ms, last_ms, ..all_time() }, Vec::new());
-        let (ended, taken) = measure(|| {
-            snapshot.read(&selection, &snapshot.find(&selection, &watch)?, &watch, &mut |_, samples| {
-                read.extend(samples.histograms.iter().flatten().cloned());
-                Ok(())
-            })
-        });
-        assert!(taken.peak_bytes < 13 << 20, "a query allocates {} bytes", taken.peak_bytes);
-        ended.map(|()| read)
-    };
-    // The second part has the times between those of the first.
-    for round in 0..2 {
-        let ((), taken) = measure(|| {
-            store.write(TENANTS[0], |sink| {
-                let series = sink.series(&many(0)).unwrap();
-                for step in (0..EACH).rev().map(|step| step * 2 + round) {
-                    let value = SampleValue::Histogram(&at(step));
-                    sink.append_sample(series, Sample { time_ms: step.into(), start_ms: 0, value });
-                }
+mod suite_proofs {
+    use super::*;
+
+    /// One series of the largest histograms, several times as large as a slice once it is unpacked.
+    #[test]
+    fn large_histograms_are_sealed_and_merged_in_slices_and_a_query_ends_at_its_limit() {
+        const EACH: i32 = 300;
+        let (dir, budget) = (tempfile::tempdir().unwrap(), MemoryBudget::new(GIB));
+        let settings = MetricStoreSettings::default().fit_into(32 << 20);
+        let store = MetricStore::open(Arc::new(basics::OsDisk), dir.path(), settings, &budget).unwrap();
+        let at = |step: i32| Arc::new(histograms::histogram(ResetHint::Unknown, &vec![f64::from(step + 1); 4_096]));
+        let ask = |first_ms, last_ms| {
+            let (snapshot, watch) = (store.snapshot(TENANTS[0]), histograms::Limited(8 << 20, 0.into()));
+            let (selection, mut read) = (SeriesSelection { first_ms, last_ms, ..all_time() }, Vec::new());
+            let (ended, taken) = measure(|| {
+                snapshot.read(&selection, &snapshot.find(&selection, &watch)?, &watch, &mut |_, samples| {
+                    read.extend(samples.histograms.iter().flatten().cloned());
+                    Ok(())
+                })
             });
-        });
-        assert!(taken.held_bytes < 2 << 20 && taken.held_bytes < store.head_stats().bytes + 4_096);
+            assert!(taken.peak_bytes < 13 << 20, "a query allocates {} bytes", taken.peak_bytes);
+            ended.map(|()| read)
+        };
+        // The second part has the times between those of the first.
+        for round in 0..2 {
+            let ((), taken) = measure(|| {
+                store.write(TENANTS[0], |sink| {
+                    let series = sink.series(&many(0)).unwrap();
+                    for step in (0..EACH).rev().map(|step| step * 2 + round) {
+                        let value = SampleValue::Histogram(&at(step));
+                        sink.append_sample(series, Sample { time_ms: step.into(), start_ms: 0, value });
+                    }
+                });
+            });
+            assert!(taken.held_bytes < 2 << 20 && taken.held_bytes < store.head_stats().bytes + 4_096);
+            assert!(matches!(ask(0, DAY_MS), Err(SeriesError::Stopped(_))));
+            let reserved = store.seal_memory_bytes();
+            assert!(store.freeze(u64::from(round.unsigned_abs()) + 1, Vec::new));
+            let allocated = measure(|| store.seal().unwrap()).1.peak_bytes;
+            assert!(allocated <= reserved, "a seal allocates {allocated} bytes and reserves {reserved}");
+        }
+        let (before, reserved) = (budget.used_bytes(), std::cell::Cell::new(0));
+        let note_reserved = || {
+            reserved.set(budget.used_bytes() - before);
+            false
+        };
+        let allocated = measure(|| store.lifecycle().merge(LATER, &note_reserved)).1.peak_bytes;
+        assert!(allocated <= reserved.get(), "a merge allocates {allocated} bytes and reserves {}", reserved.get());
+        assert_eq!((store.lifecycle().part_stats().parts, store.lifecycle().part_stats().records), (1, 600));
         assert!(matches!(ask(0, DAY_MS), Err(SeriesError::Stopped(_))));
-        let reserved = store.seal_memory_bytes();
-        assert!(store.freeze(u64::from(round.unsigned_abs()) + 1, Vec::new));
-        let allocated = measure(|| store.seal().unwrap()).1.peak_bytes;
-        assert!(allocated <= reserved, "a seal allocates {allocated} bytes and reserves {reserved}");
+        assert_eq!(ask(50, 89).unwrap(), (50..90).map(at).collect::<Vec<_>>());
     }
-    let (before, reserved) = (budget.used_bytes(), std::cell::Cell::new(0));
-    let note_reserved = || {
-        reserved.set(budget.used_bytes() - before);
-        false
-    };
-    let allocated = measure(|| store.lifecycle().merge(LATER, &note_reserved)).1.peak_bytes;
-    assert!(allocated <= reserved.get(), "a merge allocates {allocated} bytes and reserves {}", reserved.get());
-    assert_eq!((store.lifecycle().part_stats().parts, store.lifecycle().part_stats().records), (1, 600));
-    assert!(matches!(ask(0, DAY_MS), Err(SeriesError::Stopped(_))));
-    assert_eq!(ask(50, 89).unwrap(), (50..90).map(at).collect::<Vec<_>>());
 }

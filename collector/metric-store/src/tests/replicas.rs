@@ -63,7 +63,7 @@ impl Pair {
 }
 
 proptest! {
-    #![proptest_config(cases(40))]
+    #![proptest_config(testkit::random_cases::costly_cases(40))]
 
     #[test]
     fn a_replica_has_each_sample_once_whenever_its_manifest_arrives(steps in steps(), turns in any::<u64>()) {

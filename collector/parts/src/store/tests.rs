@@ -212,18 +212,6 @@ fn a_part_that_needs_a_later_program_is_named_and_not_read() {
 pub(super) const FAULTS: [Fault; 6] =
     [Fault::Eio, Fault::Enospc, Fault::ShortWrite, Fault::TornWrite, Fault::StopBefore, Fault::StopAfter];
 
-#[test]
-fn no_fault_at_any_call_loses_or_doubles_a_record() {
-    check_every_fault(&Workload(workload()), 0);
-}
-
-#[test]
-fn no_fault_at_any_call_of_a_merge_loses_or_doubles_a_record() {
-    let before_merge = FaultyDisk::new(1);
-    Workload(merging_workload()[..4].to_vec()).run(&before_merge);
-    check_every_fault(&Workload(merging_workload()), before_merge.call_count());
-}
-
 struct Workload(Vec<Step>);
 
 impl StoreWorkload for Workload {
@@ -333,4 +321,20 @@ fn of_keys_that_differ_in_case_one_has_columns_in_all_parts_of_a_store() {
         records.iter().map(keys).collect::<Vec<_>>(),
         [vec!["User", "zone"], vec!["user", "zone"], vec!["USER", "User", "ZONE"]]
     );
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_fault_at_any_call_loses_or_doubles_a_record() {
+        check_every_fault(&Workload(workload()), 0);
+    }
+
+    #[test]
+    fn no_fault_at_any_call_of_a_merge_loses_or_doubles_a_record() {
+        let before_merge = FaultyDisk::new(1);
+        Workload(merging_workload()[..4].to_vec()).run(&before_merge);
+        check_every_fault(&Workload(merging_workload()), before_merge.call_count());
+    }
 }

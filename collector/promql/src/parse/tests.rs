@@ -88,23 +88,6 @@ fn durations_that_no_clock_has_are_refused() {
     refused("up[0]", "1:4: parse error: a range or step must be at least a millisecond");
 }
 
-/// Tests run with a stack of 2 MiB.
-#[test]
-fn deep_queries_end_at_a_ceiling_and_not_at_the_end_of_the_stack() {
-    refused(&"(".repeat(100), "1:65: parse error: more than 64 brackets inside each other");
-    let message = Query::parse(&"-".repeat(60_000)).unwrap_err().to_string();
-    assert!(message.ends_with("more than 2000 operators and brackets in one query"), "{message}");
-    let message = Query::parse(&vec!["up"; 300].join(" or ")).unwrap_err().to_string();
-    assert!(message.contains("more than 250 operations inside each other"), "{message}");
-    for text in
-        [format!("{}x", "-".repeat(1_900)), vec!["2"; 1_900].join("^"), format!("x[{}]", vec!["1"; 1_900].join("+"))]
-    {
-        let message = Query::parse(&text).unwrap_err().to_string();
-        assert!(message.contains("more than 250 operations inside each other"), "{message}");
-    }
-    assert!(Query::parse(&vec!["up"; 240].join(" or ")).is_ok());
-}
-
 #[test]
 fn keywords_may_be_names() {
     for text in
@@ -295,5 +278,30 @@ proptest! {
             let is_placed = matches!(error, PromqlError::Text { place: Some(place), .. } if place.offset <= text.len());
             prop_assert!(is_placed, "{}: {}", text, error);
         }
+    }
+}
+
+mod suite_limits {
+    use super::*;
+    use crate::tests::on_query_stack;
+
+    #[test]
+    fn deep_queries_end_at_a_ceiling_and_not_at_the_end_of_the_stack() {
+        on_query_stack(|| {
+            refused(&"(".repeat(100), "1:65: parse error: more than 64 brackets inside each other");
+            let message = Query::parse(&"-".repeat(60_000)).unwrap_err().to_string();
+            assert!(message.ends_with("more than 2000 operators and brackets in one query"), "{message}");
+            let message = Query::parse(&vec!["up"; 300].join(" or ")).unwrap_err().to_string();
+            assert!(message.contains("more than 250 operations inside each other"), "{message}");
+            for text in [
+                format!("{}x", "-".repeat(1_900)),
+                vec!["2"; 1_900].join("^"),
+                format!("x[{}]", vec!["1"; 1_900].join("+")),
+            ] {
+                let message = Query::parse(&text).unwrap_err().to_string();
+                assert!(message.contains("more than 250 operations inside each other"), "{message}");
+            }
+            assert!(Query::parse(&vec!["up"; 240].join(" or ")).is_ok());
+        });
     }
 }

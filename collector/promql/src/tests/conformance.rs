@@ -1,6 +1,7 @@
 //! Runs the test scripts of Prometheus and counts what passes, by file, in docs/promql.md.
 //!
-//! The scripts are no part of this project. Where they are not at hand, only our own in `test_data` is run.
+//! The scripts are no part of this project. They are run by the suite `promql`, from the folder
+//! `OUTRIGGER_PROMQL_SCRIPTS`. Our own in `test_data` are always run.
 
 use super::loading::load;
 use super::memory::Memory;
@@ -8,44 +9,9 @@ use super::script::{self, Command, Eval, Item};
 use crate::plan::{At, Kind, Moment, Node};
 use crate::{Answer, PromqlError, Query, Settings, Steps, Value};
 use model::{Bucket, LabelSet, NativeHistogram, Sample, SampleValue, is_stale};
-use std::fmt::Write;
-use std::fs;
-use std::path::{Path, PathBuf};
-
-/// Around the table in the documentation.
-const TABLE_BEGIN: &str = "<!-- counts of the test scripts -->\n";
-const TABLE_END: &str = "<!-- end of counts -->";
-
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
-}
 
 fn settings() -> Settings {
     Settings { are_names_dropped_late: true, ..Settings::default() }
-}
-
-#[test]
-fn the_scripts_of_prometheus_pass_as_documented() {
-    let folder = root().join("../shared/data/promqltest");
-    let Ok(entries) = fs::read_dir(&folder) else {
-        println!("skipped: the test scripts of Prometheus are not at {}", folder.display());
-        return;
-    };
-    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
-    paths.retain(|path| path.extension().is_some_and(|ending| ending == "test"));
-    paths.sort();
-    let mut table = String::from("| file | cases | pass |\n|---|---|---|\n");
-    let (mut case_count, mut failures) = (0, Vec::new());
-    for path in paths {
-        let name = path.file_stem().unwrap().to_str().unwrap().to_owned();
-        let (cases, failed) = run(&fs::read_to_string(&path).unwrap());
-        writeln!(table, "| {name} | {cases} | {} |", cases - failed.len()).unwrap();
-        case_count += cases;
-        failures.extend(failed.iter().map(|failure| format!("{name}:{failure}")));
-    }
-    writeln!(table, "| **all** | {case_count} | {} |", case_count - failures.len()).unwrap();
-    assert!(failures.is_empty(), "{}\n{table}", failures.join("\n"));
-    compare_with_docs(&table);
 }
 
 #[test]
@@ -58,18 +24,6 @@ fn deltas_fine_scales_and_mixed_series_are_evaluated_as_documented() {
 fn anchored_and_smoothed_ranges_are_evaluated_as_documented() {
     let (cases, failures) = run(include_str!("../../test_data/edges.txt"));
     assert!(cases > 0 && failures.is_empty(), "{}", failures.join("\n"));
-}
-
-fn compare_with_docs(table: &str) {
-    let path = root().join("docs/promql.md");
-    let text = fs::read_to_string(&path).unwrap();
-    let (before, rest) = text.split_once(TABLE_BEGIN).expect("docs/promql.md has a place for the table");
-    let (documented, after) = rest.split_once(TABLE_END).expect("docs/promql.md has a place for the table");
-    if std::env::var_os("UPDATE_EXPECT").is_some() {
-        fs::write(&path, format!("{before}{TABLE_BEGIN}{table}{TABLE_END}{after}")).unwrap();
-        return;
-    }
-    assert_eq!(documented, table, "docs/promql.md tells other counts; UPDATE_EXPECT=1 writes these");
 }
 
 /// The number of evaluations in a script, and the line and reason of each that fails.
@@ -330,5 +284,56 @@ fn pin(node: &mut Node, time_ms: i64) {
             pin(&mut binary.right, time_ms);
         }
         Kind::Negated(inner) => pin(inner, time_ms),
+    }
+}
+
+#[cfg(feature = "suites")]
+mod suite_promql {
+    use super::*;
+    use std::fmt::Write;
+    use std::fs;
+    use std::path::{Path, PathBuf};
+
+    /// Around the table in the documentation.
+    const TABLE_BEGIN: &str = "<!-- counts of the test scripts -->\n";
+    const TABLE_END: &str = "<!-- end of counts -->";
+
+    fn root() -> PathBuf {
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+    }
+
+    #[test]
+    fn the_scripts_of_prometheus_pass_as_documented() {
+        let folder = PathBuf::from(std::env::var_os("OUTRIGGER_PROMQL_SCRIPTS").unwrap_or_default());
+        let missing = format!("no test scripts of Prometheus in {}; run `cargo xtask test promql`", folder.display());
+        let entries = fs::read_dir(&folder).expect(&missing);
+        let mut paths: Vec<PathBuf> = entries.map(|entry| entry.unwrap().path()).collect();
+        paths.retain(|path| path.extension().is_some_and(|ending| ending == "test"));
+        assert!(!paths.is_empty(), "{missing}");
+        paths.sort();
+        let mut table = String::from("| file | cases | pass |\n|---|---|---|\n");
+        let (mut case_count, mut failures) = (0, Vec::new());
+        for path in paths {
+            let name = path.file_stem().unwrap().to_str().unwrap().to_owned();
+            let (cases, failed) = run(&fs::read_to_string(&path).unwrap());
+            writeln!(table, "| {name} | {cases} | {} |", cases - failed.len()).unwrap();
+            case_count += cases;
+            failures.extend(failed.iter().map(|failure| format!("{name}:{failure}")));
+        }
+        writeln!(table, "| **all** | {case_count} | {} |", case_count - failures.len()).unwrap();
+        assert!(failures.is_empty(), "{}\n{table}", failures.join("\n"));
+        compare_with_docs(&table);
+    }
+
+    fn compare_with_docs(table: &str) {
+        let path = root().join("docs/promql.md");
+        let text = fs::read_to_string(&path).unwrap();
+        let (before, rest) = text.split_once(TABLE_BEGIN).expect("docs/promql.md has a place for the table");
+        let (documented, after) = rest.split_once(TABLE_END).expect("docs/promql.md has a place for the table");
+        if std::env::var_os("UPDATE_EXPECT").is_some() {
+            fs::write(&path, format!("{before}{TABLE_BEGIN}{table}{TABLE_END}{after}")).unwrap();
+            return;
+        }
+        assert_eq!(documented, table, "docs/promql.md tells other counts; UPDATE_EXPECT=1 writes these");
     }
 }

@@ -14,11 +14,11 @@ const MIB: usize = 1 << 20;
 /// What a query may hold, and what it may take in fact: what is not worth counting has some room.
 const BUDGET_BYTES: usize = 24 * MIB;
 const PEAK_BYTES_MAX: u64 = 32 << 20;
-/// Processor time that a query may take beyond its deadline.
-const OVERRUN_MAX: Duration = Duration::from_secs(1);
+/// Time that a query may take beyond its deadline. Unoptimised code is far slower.
+const OVERRUN_MAX: Duration = Duration::from_secs(if cfg!(debug_assertions) { 30 } else { 1 });
 const DEADLINE: Duration = Duration::from_millis(100);
 /// For questions whose other limit is meant, on a machine that is busy.
-const PATIENCE: Duration = Duration::from_secs(20);
+const PATIENCE: Duration = testkit::DEADLINE;
 
 /// Holds a query to its memory and its time.
 struct Budget {
@@ -45,12 +45,6 @@ impl QuestionWatch for Budget {
     }
 }
 
-/// Of this thread: unlike the clock it does not depend on the load of the machine. Zero where the system does not tell.
-fn processor_time() -> Duration {
-    let stat = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
-    Duration::from_nanos(stat.split(' ').next().and_then(|nanos| nanos.parse().ok()).unwrap_or(0))
-}
-
 /// 2,000 series of two metrics with labels of usual length.
 fn dataset() -> Memory {
     let mut memory = Memory::default();
@@ -66,95 +60,29 @@ fn dataset() -> Memory {
     memory
 }
 
-/// Asks a query, and says how it ended.
+/// Asks a query with a short deadline, checks that it ends in time, and says how it ended.
 #[track_caller]
 fn ask(memory: &Memory, text: &str) -> Result<(), PromqlError> {
-    ask_within(memory, text, DEADLINE)
+    let begun = Instant::now();
+    let outcome = ask_within(memory, text, DEADLINE);
+    let took = begun.elapsed();
+    assert!(took <= DEADLINE + OVERRUN_MAX, "{took:?} for {text:.120}: {outcome:?}");
+    outcome
 }
 
 #[track_caller]
 fn ask_within(memory: &Memory, text: &str, deadline: Duration) -> Result<(), PromqlError> {
     let settings = Settings::default();
-    let (watch, before) = (Budget::new(deadline), processor_time());
+    let watch = Budget::new(deadline);
     let (outcome, taken) = measure(|| {
         let query = Query::parse_under(text, &watch)?;
         let engine = Engine { source: memory, watch: &watch, workers: &Alone, settings: &settings };
         engine.range(&query, Steps { first_ms: 0, last_ms: 600_000, step_ms: 1_000 }).map(drop)
     });
     let shown: String = text.chars().take(120).collect();
-    let took = processor_time() - before;
     let peak = taken.peak_bytes / (1 << 20);
     assert!(taken.peak_bytes <= PEAK_BYTES_MAX, "{peak} MiB for {shown}: {outcome:?}");
-    assert!(took <= deadline + OVERRUN_MAX, "{took:?} for {shown}: {outcome:?}");
     outcome
-}
-
-#[test]
-fn labels_that_grow_are_refused_before_they_are_made() {
-    let memory = dataset();
-    let tenfold = "$1".repeat(10);
-    for inner in ["vector(1)", "a_total"] {
-        let mut text = format!("label_replace({inner}, \"z\", \"0123456789\", \"\", \"\")");
-        for _ in 0..8 {
-            text = format!("label_replace({text}, \"z\", \"{tenfold}\", \"z\", \"(.*)\")");
-        }
-        let error = ask_within(&memory, &text, PATIENCE).unwrap_err().to_string();
-        assert_eq!(error, "label \"z\" would be 10000 bytes long, and at most 2048 are allowed");
-    }
-    let sources = ", \"pod\"".repeat(1_000);
-    assert!(ask(&memory, &format!("label_join(a_total, \"z\", \"-\"{sources})")).is_err());
-    let many = (0..60).fold("a_total".to_owned(), |inner, number| {
-        format!("label_replace({inner}, \"l{number}\", \"{}\", \"\", \"\")", "x".repeat(900))
-    });
-    assert_eq!(ask_within(&memory, &many, PATIENCE).unwrap_err().to_string(), "memory");
-    assert!(ask(&memory, &format!("label_replace(a_total, \"{}\", \"x\", \"\", \"\")", "n".repeat(60_000))).is_err());
-    assert!(ask(&memory, &format!("count_values(\"{}\", a_total)", "n".repeat(60_000))).is_err());
-}
-
-#[test]
-fn every_function_keeps_to_its_memory_however_it_is_nested() {
-    let memory = dataset();
-    let around = [
-        "abs(#)",
-        "sum by (pod) (#)",
-        "stddev without (job) (#)",
-        "topk(1000000000, #)",
-        "quantile by (pod) (0.5, #)",
-        "limitk(1000000000, #)",
-        "limit_ratio(0.9, #)",
-        "count_values(\"v\", #)",
-        "count_values without (zone) (\"v\", #)",
-        "absent(#)",
-        "vector(scalar(#))",
-        "sort_by_label(#, \"pod\")",
-        "label_replace(#, \"n\", \"$1-$1-$1\", \"pod\", \"(.*)\")",
-        "label_join(#, \"n\", \"-\", \"pod\", \"pod\", \"job\")",
-        "info(#)",
-        "histogram_quantile(0.9, label_replace(#, \"le\", \"$1\", \"pod\", \".*-(.*?)-.*\"))",
-        "histogram_quantiles(label_replace(#, \"le\", \"$1\", \"pod\", \"service-(.*?)-.*\"), \"q\", time(), 0.2)",
-        "sum_over_time((#)[1m:100ms])",
-        "(#) + rate(a_total[step() * 600] smoothed)",
-        "quantile_over_time(0.5, (#)[5m:1s])",
-        "mad_over_time((#)[2m:1s])",
-        "absent_over_time((#)[1h:1ms])",
-        "(#) + on (pod) group_left (job, zone) (#)",
-        "(#) * on (job) group_left () (#)",
-        "(#) + on (pod, v) fill (0) (#)",
-        "(#) or ignoring (pod) (#)",
-        "(#) or (#) * 2 or -(#)",
-        "(#) unless on (pod) (#)",
-        "(#) == bool on (pod) (#)",
-    ];
-    for (place, one) in around.iter().enumerate() {
-        for inner in ["a_total", "{__name__=~\".+\"}"] {
-            drop(ask(&memory, &one.replace('#', inner)));
-        }
-        // Each around a few others; all pairs take a minute.
-        for step in [1, 5, 11] {
-            let other = around[(place * step + step) % around.len()];
-            drop(ask(&memory, &other.replace('#', &one.replace('#', "a_total"))));
-        }
-    }
 }
 
 /// Histograms of the largest size at the highest scale. No two of `apart` and `deltas` have a bucket in common.
@@ -181,88 +109,6 @@ fn histogram_dataset() -> Memory {
 }
 
 #[test]
-fn histograms_are_charged_by_their_buckets_and_bounds() {
-    let memory = histogram_dataset();
-    let too_large = [
-        "sum(apart)",
-        "avg by (pod) (apart)",
-        "rate(steady[1m])",
-        "-steady",
-        "steady * 2",
-        "steady + steady",
-        "steady </ 1.005",
-        "increase(deltas[10m])",
-        "sum_over_time(deltas[10m])",
-        "histogram_quantile(0.9, sum(rate(apart[10m])))",
-        "last_over_time((steady * 2)[1h:100ms])",
-        "custom + on () group_left () custom{pod=\"0\"}",
-    ];
-    for text in too_large {
-        assert_eq!(ask_within(&memory, text, PATIENCE).unwrap_err().to_string(), "memory", "{text}");
-    }
-    let too_long = [
-        "histogram_stddev(apart)",
-        "histogram_fraction(0, 2, apart)",
-        "histogram_quantiles(apart, \"q\", 0.4, 0.5)",
-        "apart == bool apart",
-        "apart - apart",
-        "changes(steady[10m:10ms])",
-        "resets(steady[10m:10ms])",
-        "sum_over_time(steady[10m:10ms] @ 600)",
-        "sum(custom)",
-        "count_values(\"v\", apart)",
-    ];
-    for text in too_long {
-        drop(ask(&memory, text));
-    }
-    // Steps that repeat a sample share it, and a count needs no buckets.
-    for text in ["apart", "last_over_time(steady[1m:1s])", "histogram_count(sum(rate(apart[10m])))"] {
-        ask_within(&memory, text, PATIENCE).unwrap();
-    }
-}
-
-#[test]
-fn long_texts_keep_to_their_memory_and_their_time() {
-    let memory = dataset();
-    let names: Vec<String> = (0..6_000).map(|number| format!("name{number}")).collect();
-    let names = names.join(",");
-    drop(ask(&memory, &format!("sum by ({names}) (a_total)")));
-    drop(ask(&memory, &format!("count without ({names}) (a_total)")));
-    drop(ask(&memory, &format!("a_total + on (pod) group_left ({names}) a_total")));
-    drop(ask(&memory, &format!("1{}", "+1".repeat(32_000))));
-    drop(ask(&memory, &vec!["a_total"; 1_900].join("+")));
-    drop(ask(&memory, &vec!["a_total"; 240].join(" or ")));
-    drop(ask(&memory, &format!("{}a_total{}", "(".repeat(60), ")".repeat(60))));
-    drop(ask(&memory, &format!("{}1", "-".repeat(60_000))));
-    drop(ask(&memory, &format!("a_total{{{}}}", "pod!=\"x\",".repeat(6_000))));
-}
-
-#[test]
-fn regular_expressions_have_a_ceiling_for_each_and_for_all() {
-    let memory = dataset();
-    let matchers = |count: usize, pattern: &dyn Fn(usize) -> String| {
-        let each: Vec<String> = (0..count).map(|number| format!("l{number}=~`{}`", pattern(number))).collect();
-        format!("{{pod=~\".+\",{}}}", each.join(","))
-    };
-    let error = ask_within(&memory, &matchers(60, &|_| "\\pL{200}".to_owned()), PATIENCE).unwrap_err().to_string();
-    assert!(error.ends_with("regular expression `\\pL{200}` is too large: repeat less, or a smaller class"), "{error}");
-    let error =
-        ask_within(&memory, &matchers(300, &|number| format!("\\pL{{3}}{number}")), PATIENCE).unwrap_err().to_string();
-    assert!(error == "memory" || error.contains("larger than 16777216 bytes together"), "{error}");
-    for pattern in ["(a|b|c)*d{5}", "(x+x+)+y", ".*.*.*.*.*=.*", "(?i:[a-z]{20})", "(?P<n>.*)-(?P<m>.*)", "[^a]*a{90}"]
-    {
-        drop(ask(&memory, &matchers(200, &|number| format!("{pattern}{number}"))));
-        drop(ask(&memory, &format!("{{pod=~`{pattern}|service.*`}}")));
-        drop(ask(&memory, &format!("label_replace(a_total, `z`, `$1`, `pod`, `{pattern}|(.*)`)")));
-    }
-    let alternatives: Vec<String> = (0..6_000).map(|number| format!("service-{number}")).collect();
-    drop(ask(&memory, &format!("{{pod=~\"{}\"}}", alternatives.join("|"))));
-    // What dashboards send: one variable in many selectors.
-    let usual = vec!["rate(a_total{pod=~\"service-1.*|service-2.*\",job=~\"job-(1|2)\"}[1m])"; 100].join(" + ");
-    Query::parse_under(&usual, &Budget::new(PATIENCE)).unwrap();
-}
-
-#[test]
 fn classes_groups_and_matchers_have_ceilings() {
     let memory = dataset();
     let refused = |text: String, why: &str| {
@@ -285,4 +131,165 @@ fn what_dashboards_send_is_below_the_ceilings() {
         Query::parse_under(&format!("b{{pod=~`{pattern}`}}"), &Budget::new(PATIENCE)).unwrap();
     }
     ask_within(&Memory::default(), "label_replace(vector(1), `z`, `$1`, `pod`, `(.{0,255}).*`)", PATIENCE).unwrap();
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn labels_that_grow_are_refused_before_they_are_made() {
+        let memory = dataset();
+        let tenfold = "$1".repeat(10);
+        for inner in ["vector(1)", "a_total"] {
+            let mut text = format!("label_replace({inner}, \"z\", \"0123456789\", \"\", \"\")");
+            for _ in 0..8 {
+                text = format!("label_replace({text}, \"z\", \"{tenfold}\", \"z\", \"(.*)\")");
+            }
+            let error = ask_within(&memory, &text, PATIENCE).unwrap_err().to_string();
+            assert_eq!(error, "label \"z\" would be 10000 bytes long, and at most 2048 are allowed");
+        }
+        let sources = ", \"pod\"".repeat(1_000);
+        assert!(ask(&memory, &format!("label_join(a_total, \"z\", \"-\"{sources})")).is_err());
+        let many = (0..60).fold("a_total".to_owned(), |inner, number| {
+            format!("label_replace({inner}, \"l{number}\", \"{}\", \"\", \"\")", "x".repeat(900))
+        });
+        assert_eq!(ask_within(&memory, &many, PATIENCE).unwrap_err().to_string(), "memory");
+        assert!(
+            ask(&memory, &format!("label_replace(a_total, \"{}\", \"x\", \"\", \"\")", "n".repeat(60_000))).is_err()
+        );
+        assert!(ask(&memory, &format!("count_values(\"{}\", a_total)", "n".repeat(60_000))).is_err());
+    }
+
+    #[test]
+    fn every_function_keeps_to_its_memory_however_it_is_nested() {
+        let memory = dataset();
+        let around = [
+            "abs(#)",
+            "sum by (pod) (#)",
+            "stddev without (job) (#)",
+            "topk(1000000000, #)",
+            "quantile by (pod) (0.5, #)",
+            "limitk(1000000000, #)",
+            "limit_ratio(0.9, #)",
+            "count_values(\"v\", #)",
+            "count_values without (zone) (\"v\", #)",
+            "absent(#)",
+            "vector(scalar(#))",
+            "sort_by_label(#, \"pod\")",
+            "label_replace(#, \"n\", \"$1-$1-$1\", \"pod\", \"(.*)\")",
+            "label_join(#, \"n\", \"-\", \"pod\", \"pod\", \"job\")",
+            "info(#)",
+            "histogram_quantile(0.9, label_replace(#, \"le\", \"$1\", \"pod\", \".*-(.*?)-.*\"))",
+            "histogram_quantiles(label_replace(#, \"le\", \"$1\", \"pod\", \"service-(.*?)-.*\"), \"q\", time(), 0.2)",
+            "sum_over_time((#)[1m:100ms])",
+            "(#) + rate(a_total[step() * 600] smoothed)",
+            "quantile_over_time(0.5, (#)[5m:1s])",
+            "mad_over_time((#)[2m:1s])",
+            "absent_over_time((#)[1h:1ms])",
+            "(#) + on (pod) group_left (job, zone) (#)",
+            "(#) * on (job) group_left () (#)",
+            "(#) + on (pod, v) fill (0) (#)",
+            "(#) or ignoring (pod) (#)",
+            "(#) or (#) * 2 or -(#)",
+            "(#) unless on (pod) (#)",
+            "(#) == bool on (pod) (#)",
+        ];
+        for (place, one) in around.iter().enumerate() {
+            for inner in ["a_total", "{__name__=~\".+\"}"] {
+                drop(ask(&memory, &one.replace('#', inner)));
+            }
+            // Each around a few others; all pairs take a minute.
+            for step in [1, 5, 11] {
+                let other = around[(place * step + step) % around.len()];
+                drop(ask(&memory, &other.replace('#', &one.replace('#', "a_total"))));
+            }
+        }
+    }
+
+    #[test]
+    fn histograms_are_charged_by_their_buckets_and_bounds() {
+        let memory = histogram_dataset();
+        let too_large = [
+            "sum(apart)",
+            "avg by (pod) (apart)",
+            "rate(steady[1m])",
+            "-steady",
+            "steady * 2",
+            "steady + steady",
+            "steady </ 1.005",
+            "increase(deltas[10m])",
+            "sum_over_time(deltas[10m])",
+            "histogram_quantile(0.9, sum(rate(apart[10m])))",
+            "last_over_time((steady * 2)[1h:100ms])",
+            "custom + on () group_left () custom{pod=\"0\"}",
+        ];
+        for text in too_large {
+            assert_eq!(ask_within(&memory, text, PATIENCE).unwrap_err().to_string(), "memory", "{text}");
+        }
+        let too_long = [
+            "histogram_stddev(apart)",
+            "histogram_fraction(0, 2, apart)",
+            "histogram_quantiles(apart, \"q\", 0.4, 0.5)",
+            "apart == bool apart",
+            "apart - apart",
+            "changes(steady[10m:10ms])",
+            "resets(steady[10m:10ms])",
+            "sum_over_time(steady[10m:10ms] @ 600)",
+            "sum(custom)",
+            "count_values(\"v\", apart)",
+        ];
+        for text in too_long {
+            drop(ask(&memory, text));
+        }
+        // Steps that repeat a sample share it, and a count needs no buckets.
+        for text in ["apart", "last_over_time(steady[1m:1s])", "histogram_count(sum(rate(apart[10m])))"] {
+            ask_within(&memory, text, PATIENCE).unwrap();
+        }
+    }
+
+    #[test]
+    fn long_texts_keep_to_their_memory_and_their_time() {
+        let memory = dataset();
+        let names: Vec<String> = (0..6_000).map(|number| format!("name{number}")).collect();
+        let names = names.join(",");
+        drop(ask(&memory, &format!("sum by ({names}) (a_total)")));
+        drop(ask(&memory, &format!("count without ({names}) (a_total)")));
+        drop(ask(&memory, &format!("a_total + on (pod) group_left ({names}) a_total")));
+        drop(ask(&memory, &format!("1{}", "+1".repeat(32_000))));
+        drop(ask(&memory, &vec!["a_total"; 1_900].join("+")));
+        drop(ask(&memory, &vec!["a_total"; 240].join(" or ")));
+        drop(ask(&memory, &format!("{}a_total{}", "(".repeat(60), ")".repeat(60))));
+        drop(ask(&memory, &format!("{}1", "-".repeat(60_000))));
+        drop(ask(&memory, &format!("a_total{{{}}}", "pod!=\"x\",".repeat(6_000))));
+    }
+
+    #[test]
+    fn regular_expressions_have_a_ceiling_for_each_and_for_all() {
+        let memory = dataset();
+        let matchers = |count: usize, pattern: &dyn Fn(usize) -> String| {
+            let each: Vec<String> = (0..count).map(|number| format!("l{number}=~`{}`", pattern(number))).collect();
+            format!("{{pod=~\".+\",{}}}", each.join(","))
+        };
+        let error = ask_within(&memory, &matchers(60, &|_| "\\pL{200}".to_owned()), PATIENCE).unwrap_err().to_string();
+        assert!(
+            error.ends_with("regular expression `\\pL{200}` is too large: repeat less, or a smaller class"),
+            "{error}"
+        );
+        let error = ask_within(&memory, &matchers(300, &|number| format!("\\pL{{3}}{number}")), PATIENCE)
+            .unwrap_err()
+            .to_string();
+        assert!(error == "memory" || error.contains("larger than 16777216 bytes together"), "{error}");
+        for pattern in
+            ["(a|b|c)*d{5}", "(x+x+)+y", ".*.*.*.*.*=.*", "(?i:[a-z]{20})", "(?P<n>.*)-(?P<m>.*)", "[^a]*a{90}"]
+        {
+            drop(ask(&memory, &matchers(200, &|number| format!("{pattern}{number}"))));
+            drop(ask(&memory, &format!("{{pod=~`{pattern}|service.*`}}")));
+            drop(ask(&memory, &format!("label_replace(a_total, `z`, `$1`, `pod`, `{pattern}|(.*)`)")));
+        }
+        let alternatives: Vec<String> = (0..6_000).map(|number| format!("service-{number}")).collect();
+        drop(ask(&memory, &format!("{{pod=~\"{}\"}}", alternatives.join("|"))));
+        // What dashboards send: one variable in many selectors.
+        let usual = vec!["rate(a_total{pod=~\"service-1.*|service-2.*\",job=~\"job-(1|2)\"}[1m])"; 100].join(" + ");
+        Query::parse_under(&usual, &Budget::new(PATIENCE)).unwrap();
+    }
 }

@@ -136,20 +136,6 @@ fn functions_of_native_histograms_find_none() {
     check("histogram_count(up_total)", 0, "");
 }
 
-/// Tests run with a stack of 2 MiB.
-#[test]
-fn the_deepest_queries_have_answers() {
-    let sum = vec!["1"; 240].join(" + ");
-    check(&sum, 0, "240");
-    check(&vec!["up_total{job=\"a\"}"; 240].join(" or "), MINUTE, "__name__=up_total,job=a 60");
-    let nested = format!("{}up_total{{job=\"a\"}}{}", "abs(".repeat(60), ")".repeat(60));
-    check(&nested, MINUTE, "job=a 60");
-    let nested = format!("{}up_total{}", "sum(".repeat(60), ")".repeat(60));
-    check(&nested, MINUTE, " 66");
-    let nested = format!("{}up_total{{job=\"a\"}}{}", "max_over_time(".repeat(30), "[1m:1m])".repeat(30));
-    check(&nested, 5 * MINUTE, "job=a 300");
-}
-
 #[test]
 fn ceilings_are_named() {
     let settings = Settings { samples_max: 7, ..Settings::default() };
@@ -182,4 +168,24 @@ fn hints_tell_the_place_of_what_they_are_about() {
     assert_eq!(answer.infos, [want]);
     let answer = memory().instant("\nquantile(2, up_total)", MINUTE, &Settings::default()).unwrap();
     assert_eq!(answer.warnings, ["PromQL warning: quantile value should be between 0 and 1, got 2 (2:10)"]);
+}
+
+mod suite_limits {
+    use super::*;
+    use crate::tests::on_query_stack;
+
+    #[test]
+    fn the_deepest_queries_have_answers() {
+        on_query_stack(|| {
+            let sum = vec!["1"; 240].join(" + ");
+            check(&sum, 0, "240");
+            check(&vec!["up_total{job=\"a\"}"; 240].join(" or "), MINUTE, "__name__=up_total,job=a 60");
+            let nested = format!("{}up_total{{job=\"a\"}}{}", "abs(".repeat(60), ")".repeat(60));
+            check(&nested, MINUTE, "job=a 60");
+            let nested = format!("{}up_total{}", "sum(".repeat(60), ")".repeat(60));
+            check(&nested, MINUTE, " 66");
+            let nested = format!("{}up_total{{job=\"a\"}}{}", "max_over_time(".repeat(30), "[1m:1m])".repeat(30));
+            check(&nested, 5 * MINUTE, "job=a 300");
+        });
+    }
 }

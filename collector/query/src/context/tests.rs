@@ -19,7 +19,7 @@ fn naive(dataset: &Dataset, request: &ContextRequest) -> (Vec<Record>, Vec<Recor
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn what_stands_around_a_record_are_its_neighbours(

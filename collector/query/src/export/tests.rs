@@ -46,7 +46,7 @@ fn records(rows: Vec<ExportRow>) -> Vec<Record> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn all_that_matches_comes_once_and_in_order(

@@ -15,7 +15,7 @@ fn kinds(records: &[Record], field: &Field) -> BTreeMap<u8, u64> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn fields_are_those_of_the_newest_records_that_match(

@@ -250,7 +250,7 @@ fn rollups_and_columns_count_what_entries_show() {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(128))]
+    #![proptest_config(testkit::random_cases::costly_cases(128))]
 
     #[test]
     fn windows_longer_or_shorter_than_the_step_hold_exactly_their_lines(
@@ -292,27 +292,31 @@ proptest! {
     }
 }
 
-#[test]
-fn a_costly_regular_expression_is_ended_within_one_line() {
-    let long = "ab".repeat(100_000) + "-c";
-    let attributes = vec![("v".into(), text(&long))];
-    let records = [Record { attributes, ..record(&long) }];
-    for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
-        for stage in ["|~ `a[ab]{3000}c`", "| v=~`.*a[ab]{3000}c`", "| regexp `(?P<x>a)[ab]{3000}c` | x=`a`"] {
-            for query in [format!("{{}} {stage}"), format!("{{}} {BARRIER} {stage}")] {
-                let plan = plan_of(&snapshot, &query);
-                let request = LinesRequest { plan: &plan, range: TimeRange::ALL, limit: 1, is_forward: false };
-                // All else that the query does takes fewer looks at the clock.
-                let answer = lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap();
-                assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_costly_regular_expression_is_ended_within_one_line() {
+        let long = "ab".repeat(100_000) + "-c";
+        let attributes = vec![("v".into(), text(&long))];
+        let records = [Record { attributes, ..record(&long) }];
+        for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
+            for stage in ["|~ `a[ab]{3000}c`", "| v=~`.*a[ab]{3000}c`", "| regexp `(?P<x>a)[ab]{3000}c` | x=`a`"] {
+                for query in [format!("{{}} {stage}"), format!("{{}} {BARRIER} {stage}")] {
+                    let plan = plan_of(&snapshot, &query);
+                    let request = LinesRequest { plan: &plan, range: TimeRange::ALL, limit: 1, is_forward: false };
+                    // All else that the query does takes fewer looks at the clock.
+                    let answer = lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap();
+                    assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
+                }
             }
+            let request = LinesRequest {
+                plan: &plan_of(&snapshot, &format!("{{}} {BARRIER} |~ `a[ab]c`")),
+                range: TimeRange::ALL,
+                limit: 1,
+                is_forward: false,
+            };
+            assert_eq!(lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap().cut_short, None);
         }
-        let request = LinesRequest {
-            plan: &plan_of(&snapshot, &format!("{{}} {BARRIER} |~ `a[ab]c`")),
-            range: TimeRange::ALL,
-            limit: 1,
-            is_forward: false,
-        };
-        assert_eq!(lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap().cut_short, None);
     }
 }

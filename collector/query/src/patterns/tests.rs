@@ -10,7 +10,7 @@ use testkit::generate;
 use text_index::Splitter;
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn trends_are_those_of_plain_maps(

@@ -130,7 +130,7 @@ fn column(function: StatFunction, name: &str) -> StatColumn {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn figures_over_groups_are_those_of_plain_maps(
@@ -434,19 +434,6 @@ fn sums_do_not_depend_on_the_order_of_records() {
 }
 
 #[test]
-fn the_most_frequent_of_many_values_are_counted_by_several_workers() {
-    let values: Vec<String> = (0..9_000).map(|number| format!("value {}", number * 7 % 3_001)).collect();
-    let records: Vec<Record> = values.iter().map(|value| record_with(&[("id", text(value))])).collect();
-    let mut want: BTreeMap<String, i64> = BTreeMap::new();
-    values.iter().for_each(|value| *want.entry(format!("{value:?}")).or_default() += 1);
-    let (filter, pipes) = search_lang::parse_pipeline("| top 5000 by id", NOW).unwrap();
-    let answer = run(&sealed_snapshot_of(&records), &request(filter, pipes), 1_024);
-    let (_, rows) = table(&answer);
-    let got: BTreeMap<String, i64> = rows.iter().map(|row| (shown(&row[0]), shown(&row[1]).parse().unwrap())).collect();
-    assert_eq!(got, want);
-}
-
-#[test]
 fn more_groups_than_memory_are_cut_short_and_the_memory_comes_back() {
     let records: Vec<Record> =
         (0..20_000).map(|number| record_with(&[("id", text(&format!("value {number}")))])).collect();
@@ -481,58 +468,6 @@ fn more_groups_than_memory_are_cut_short_and_the_memory_comes_back() {
     assert_eq!(answer.cut_short, Some(CutShort::Deadline));
     let (_, rows) = table(&answer);
     assert!(!rows.is_empty() && rows.len() < 20_000, "{} groups were counted in time", rows.len());
-}
-
-/// Of the newest records each value comes again and again; all others have one of their own.
-#[test]
-fn an_answer_about_many_more_values_than_memory_is_exact_for_the_newest_records_and_never_called_whole() {
-    const VALUES: usize = 200_000;
-    const OFTEN: usize = 5_000;
-    const MEMORY: u64 = 2 << 20;
-    let id =
-        |number: usize| if number < VALUES { format!("value {number}") } else { format!("often {}", number % 500) };
-    let ids: Vec<String> = (0..VALUES + OFTEN).map(id).collect();
-    let records: Vec<Record> = ids.iter().map(|id| record_with(&[("id", text(id))])).collect();
-    let snapshot = snapshot_of(&records);
-    drop(records);
-    let ask = |query: &str, guard: &QueryGuard| {
-        let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-        let request = PipelineRequest { rows_max: 1_000_000, ..request(filter, pipes) };
-        let answer = pipeline(&snapshot, &request, guard).unwrap();
-        let read = usize::try_from(answer.matched).unwrap();
-        assert!((OFTEN..VALUES).contains(&read), "{query}: {read} records were read");
-        (answer, read)
-    };
-    let by_id = |answer: &PipelineAnswer| -> BTreeMap<String, usize> {
-        table(answer).1.iter().map(|row| (shown(&row[0]), shown(&row[1]).parse().unwrap())).collect()
-    };
-    let of_newest = |count: usize| {
-        let mut want: BTreeMap<String, usize> = BTreeMap::new();
-        ids.iter().rev().take(count).for_each(|id| *want.entry(format!("{id:?}")).or_default() += 1);
-        want
-    };
-    for query in ["| stats count() by id", "| stats count() as n, max(id) by id | sort by n"] {
-        let (answer, read) = ask(query, &guard_of(1 << 30, MEMORY));
-        assert_eq!(answer.cut_short, Some(CutShort::Memory), "{query}");
-        let got = by_id(&answer);
-        // Rows take memory as well; without any left there are none.
-        assert!(got.is_empty() || got == of_newest(read), "{query}");
-        let (answer, read) = ask(query, &guard_of(100, 1 << 30));
-        assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
-        let got = by_id(&answer);
-        assert!(got.is_empty() || got == of_newest(read), "{query}");
-        assert!(
-            !got.is_empty() || query.contains("sort"),
-            "{query}: counting is done when the time is up, and sorting is not"
-        );
-    }
-    // What waits to be counted may be lost where the memory ends, and the last slice is counted in part.
-    let (answer, read) = ask("| top 10000 by id", &guard_of(1 << 30, MEMORY));
-    assert_eq!(answer.cut_short, Some(CutShort::Memory));
-    let (got, most) = (by_id(&answer), of_newest(read + SLICE_RECORDS));
-    assert!(got.iter().all(|(id, count)| most.get(id).is_some_and(|most| count <= most)), "none is counted too often");
-    let (answer, _) = ask("| stats count_distinct(id)", &guard_of(1 << 30, MEMORY));
-    assert_eq!(answer.cut_short, Some(CutShort::Memory));
 }
 
 #[test]
@@ -572,5 +507,78 @@ fn what_has_no_meaning_is_refused() {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
         let refused = pipeline(&snapshot_of(&[]), &request(filter, pipes), &patient_guard()).unwrap_err();
         assert_eq!(refused, want, "{query}");
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn the_most_frequent_of_many_values_are_counted_by_several_workers() {
+        let values: Vec<String> = (0..9_000).map(|number| format!("value {}", number * 7 % 3_001)).collect();
+        let records: Vec<Record> = values.iter().map(|value| record_with(&[("id", text(value))])).collect();
+        let mut want: BTreeMap<String, i64> = BTreeMap::new();
+        values.iter().for_each(|value| *want.entry(format!("{value:?}")).or_default() += 1);
+        let (filter, pipes) = search_lang::parse_pipeline("| top 5000 by id", NOW).unwrap();
+        let answer = run(&sealed_snapshot_of(&records), &request(filter, pipes), 1_024);
+        let (_, rows) = table(&answer);
+        let got: BTreeMap<String, i64> =
+            rows.iter().map(|row| (shown(&row[0]), shown(&row[1]).parse().unwrap())).collect();
+        assert_eq!(got, want);
+    }
+
+    /// Of the newest records each value comes again and again; all others have one of their own.
+    #[test]
+    fn an_answer_about_many_more_values_than_memory_is_exact_for_the_newest_records_and_never_called_whole() {
+        const VALUES: usize = 200_000;
+        const OFTEN: usize = 5_000;
+        const MEMORY: u64 = 2 << 20;
+        let id =
+            |number: usize| if number < VALUES { format!("value {number}") } else { format!("often {}", number % 500) };
+        let ids: Vec<String> = (0..VALUES + OFTEN).map(id).collect();
+        let records: Vec<Record> = ids.iter().map(|id| record_with(&[("id", text(id))])).collect();
+        let snapshot = snapshot_of(&records);
+        drop(records);
+        let ask = |query: &str, guard: &QueryGuard| {
+            let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
+            let request = PipelineRequest { rows_max: 1_000_000, ..request(filter, pipes) };
+            let answer = pipeline(&snapshot, &request, guard).unwrap();
+            let read = usize::try_from(answer.matched).unwrap();
+            assert!((OFTEN..VALUES).contains(&read), "{query}: {read} records were read");
+            (answer, read)
+        };
+        let by_id = |answer: &PipelineAnswer| -> BTreeMap<String, usize> {
+            table(answer).1.iter().map(|row| (shown(&row[0]), shown(&row[1]).parse().unwrap())).collect()
+        };
+        let of_newest = |count: usize| {
+            let mut want: BTreeMap<String, usize> = BTreeMap::new();
+            ids.iter().rev().take(count).for_each(|id| *want.entry(format!("{id:?}")).or_default() += 1);
+            want
+        };
+        for query in ["| stats count() by id", "| stats count() as n, max(id) by id | sort by n"] {
+            let (answer, read) = ask(query, &guard_of(1 << 30, MEMORY));
+            assert_eq!(answer.cut_short, Some(CutShort::Memory), "{query}");
+            let got = by_id(&answer);
+            // Rows take memory as well; without any left there are none.
+            assert!(got.is_empty() || got == of_newest(read), "{query}");
+            let (answer, read) = ask(query, &guard_of(100, 1 << 30));
+            assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
+            let got = by_id(&answer);
+            assert!(got.is_empty() || got == of_newest(read), "{query}");
+            assert!(
+                !got.is_empty() || query.contains("sort"),
+                "{query}: counting is done when the time is up, and sorting is not"
+            );
+        }
+        // What waits to be counted may be lost where the memory ends, and the last slice is counted in part.
+        let (answer, read) = ask("| top 10000 by id", &guard_of(1 << 30, MEMORY));
+        assert_eq!(answer.cut_short, Some(CutShort::Memory));
+        let (got, most) = (by_id(&answer), of_newest(read + SLICE_RECORDS));
+        assert!(
+            got.iter().all(|(id, count)| most.get(id).is_some_and(|most| count <= most)),
+            "none is counted too often"
+        );
+        let (answer, _) = ask("| stats count_distinct(id)", &guard_of(1 << 30, MEMORY));
+        assert_eq!(answer.cut_short, Some(CutShort::Memory));
     }
 }

@@ -27,7 +27,7 @@ fn arrived_since(dataset: &Dataset, filter: &Filter, after: Option<u64>) -> Vec<
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn whoever_asks_on_is_given_every_record_once_in_the_order_of_arrival(

@@ -56,7 +56,7 @@ fn all_pages(
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn every_record_that_matches_is_found_once_and_in_order(

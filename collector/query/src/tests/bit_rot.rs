@@ -255,68 +255,72 @@ fn append(store: &RecordStore, records: &[Record]) {
     store.append(vec![NewRecords { tenant, position, received, batch, ordinals: None, reservation: None }]);
 }
 
-/// Every byte of the part in turn.
-#[test]
-fn every_byte_of_a_small_part_may_change_and_no_answer_is_wrong() {
-    let whole = Whole::new(12, 7, Place::Head);
-    let mut tallies = Vec::new();
-    for name in ["records.parquet", "index"] {
-        let path = whole.file(name);
-        let mut tally = Tally::default();
-        for offset in 0..whole.disk.bytes_of(&path).len() as u64 {
-            tally.count(whole.judge(&path, offset, u32::try_from(offset * 5 % 8).unwrap(), 1));
-        }
-        println!("{name}: {tally:?}");
-        tallies.push(tally);
-    }
-    let [records, index] = &tallies[..] else { panic!("two files") };
-    assert_eq!((records.unread, records.refused), (4, 0), "the first four bytes say nothing: {records:?}");
-    // Columns for other readers say again what the index says.
-    assert!(records.told > 2_000 && records.told > 5 * records.found_by_check, "{records:?}");
-    assert_eq!((index.unread, index.refused), (0, 0), "{index:?}");
-    // A bloom that cannot be read decides nothing; the records are read in its place.
-    assert!(index.told > 100, "{index:?}");
-}
-
-/// Every byte of the manifest in turn that is not one of many zeroes.
-#[test]
-fn every_byte_of_a_small_manifest_may_change_and_no_answer_is_wrong() {
-    let whole = Whole::new(12, 7, Place::Head);
-    let path = whole.file("manifest");
-    let mut tally = Tally::default();
-    for offset in told_places(&whole.disk.bytes_of(&path)) {
-        tally.count(whole.judge(&path, offset, u32::try_from(offset * 5 % 8).unwrap(), 1));
-    }
-    println!("manifest: {tally:?}");
-    assert_eq!((tally.told, tally.found_by_check), (0, 0), "{tally:?}");
-    assert!(tally.refused == 0 && tally.unread > 60, "the other copy is read: {tally:?}");
-}
-
 /// Where a file of many zeroes says something, and some places among the zeroes.
 fn told_places(bytes: &[u8]) -> Vec<u64> {
     let is_told = |(at, byte): &(u64, &u8)| **byte != 0 || at.is_multiple_of(64);
     (0..).zip(bytes).filter(is_told).map(|(at, _)| at).collect()
 }
 
-/// 1,000 bits by lot, of each kind of file, in larger ones.
-#[test]
-fn a_thousand_bits_of_each_file_may_change_and_no_answer_is_wrong() {
-    let whole = Whole::new(400, 100, Place::Part);
-    let mut chance = Chance::new(11);
-    for name in ["records.parquet", "index", "manifest"] {
-        let path = whole.file(name);
-        let bytes = whole.disk.bytes_of(&path);
-        let places = if name == "manifest" { told_places(&bytes) } else { (0..bytes.len() as u64).collect() };
-        let mut tally = Tally::default();
-        for _ in 0..1_000 {
-            let (offset, bit) = (places[chance.index(places.len())], u32::try_from(chance.index(8)).unwrap());
-            tally.count(whole.judge(&path, offset, bit, 1));
+mod suite_proofs {
+    use super::*;
+
+    /// Every byte of the part in turn.
+    #[test]
+    fn every_byte_of_a_small_part_may_change_and_no_answer_is_wrong() {
+        let whole = Whole::new(12, 7, Place::Head);
+        let mut tallies = Vec::new();
+        for name in ["records.parquet", "index"] {
+            let path = whole.file(name);
+            let mut tally = Tally::default();
+            for offset in 0..whole.disk.bytes_of(&path).len() as u64 {
+                tally.count(whole.judge(&path, offset, u32::try_from(offset * 5 % 8).unwrap(), 1));
+            }
+            println!("{name}: {tally:?}");
+            tallies.push(tally);
         }
-        println!("{name} of {} bytes: {tally:?}", bytes.len());
-        match name {
-            "records.parquet" => assert!(tally.told > 900 && tally.unread <= 2, "{tally:?}"),
-            "index" => assert!(tally.told > 0 && tally.told + tally.found_by_check == 1_000, "{tally:?}"),
-            _ => assert!(tally.unread == 1_000, "{tally:?}"),
+        let [records, index] = &tallies[..] else { panic!("two files") };
+        assert_eq!((records.unread, records.refused), (4, 0), "the first four bytes say nothing: {records:?}");
+        // Columns for other readers say again what the index says.
+        assert!(records.told > 2_000 && records.told > 5 * records.found_by_check, "{records:?}");
+        assert_eq!((index.unread, index.refused), (0, 0), "{index:?}");
+        // A bloom that cannot be read decides nothing; the records are read in its place.
+        assert!(index.told > 100, "{index:?}");
+    }
+
+    /// Every byte of the manifest in turn that is not one of many zeroes.
+    #[test]
+    fn every_byte_of_a_small_manifest_may_change_and_no_answer_is_wrong() {
+        let whole = Whole::new(12, 7, Place::Head);
+        let path = whole.file("manifest");
+        let mut tally = Tally::default();
+        for offset in told_places(&whole.disk.bytes_of(&path)) {
+            tally.count(whole.judge(&path, offset, u32::try_from(offset * 5 % 8).unwrap(), 1));
+        }
+        println!("manifest: {tally:?}");
+        assert_eq!((tally.told, tally.found_by_check), (0, 0), "{tally:?}");
+        assert!(tally.refused == 0 && tally.unread > 60, "the other copy is read: {tally:?}");
+    }
+
+    /// 1,000 bits by lot, of each kind of file, in larger ones.
+    #[test]
+    fn a_thousand_bits_of_each_file_may_change_and_no_answer_is_wrong() {
+        let whole = Whole::new(400, 100, Place::Part);
+        let mut chance = Chance::new(11);
+        for name in ["records.parquet", "index", "manifest"] {
+            let path = whole.file(name);
+            let bytes = whole.disk.bytes_of(&path);
+            let places = if name == "manifest" { told_places(&bytes) } else { (0..bytes.len() as u64).collect() };
+            let mut tally = Tally::default();
+            for _ in 0..1_000 {
+                let (offset, bit) = (places[chance.index(places.len())], u32::try_from(chance.index(8)).unwrap());
+                tally.count(whole.judge(&path, offset, bit, 1));
+            }
+            println!("{name} of {} bytes: {tally:?}", bytes.len());
+            match name {
+                "records.parquet" => assert!(tally.told > 900 && tally.unread <= 2, "{tally:?}"),
+                "index" => assert!(tally.told > 0 && tally.told + tally.found_by_check == 1_000, "{tally:?}"),
+                _ => assert!(tally.unread == 1_000, "{tally:?}"),
+            }
         }
     }
 }

@@ -247,7 +247,7 @@ fn bodies(records: &[Record]) -> Vec<String> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(48))]
+    #![proptest_config(testkit::random_cases::costly_cases(48))]
 
     #[test]
     fn records_of_three_collectors_are_found_once_and_in_order(

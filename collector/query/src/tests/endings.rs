@@ -116,12 +116,14 @@ fn while_a_replay_runs_every_answer_says_so_first() {
     assert_eq!((answer.records.len(), answer.cut_short), (1, None));
 }
 
+fn nested(depth: usize) -> Filter {
+    (0..depth).fold(Filter::Exists(Field::Body), |inner, _| Filter::Not(Box::new(inner)))
+}
+
 #[test]
 fn a_filter_beyond_the_ceilings_is_refused() {
     let snapshot = snapshot_of_count(3);
     let ask = |filter| search(&snapshot, &request_of(filter), &patient_guard()).map(|answer| answer.records.len());
-    let nested = |depth| (0..depth).fold(Filter::Exists(Field::Body), |inner, _| Filter::Not(Box::new(inner)));
-    assert_eq!(ask(nested(FILTER_DEPTH_MAX)), Ok(3));
     assert_eq!(ask(nested(FILTER_DEPTH_MAX + 1)), Err(QueryError::FilterTooDeep));
     let many = |count| Filter::And(vec![Filter::Exists(Field::Body); count]);
     assert_eq!(ask(many(FILTER_CONDITIONS_MAX)), Ok(3));
@@ -147,38 +149,6 @@ fn an_empty_store_has_an_answer() {
     let filter = Filter::Text { target: TextTarget::Anywhere, term };
     let answer = search(&snapshot, &request_of(filter), &guard_of(1, 1 << 20)).unwrap();
     assert_eq!((answer.records.len(), answer.cut_short, answer.next), (0, None, None));
-}
-
-/// What the index tells takes memory too: without it the texts are read, and the answer is the same or says why not.
-#[test]
-fn a_search_of_a_part_is_exact_with_however_little_memory() {
-    let bodies = ["disk full", "disk 5 full", "user 7 left", "disk gone", "the end", "fully", "full", "no", "full 3"];
-    let records: Vec<Record> = bodies.iter().map(|body| record(body)).collect();
-    let snapshot = sealed_snapshot_of(&records);
-    let term = Term { text: "full".into(), is_open_start: false, is_open_end: false };
-    let filter = Filter::Text { target: TextTarget::Anywhere, term };
-    let request = HistogramRequest {
-        filter,
-        range: TimeRange { start: Timestamp(NOW.0 - 1), end: Timestamp(NOW.0 + 1) },
-        bucket: model::TimeStep::utc(Duration::from_secs(3_600)),
-    };
-    let counted = |memory_bytes| histogram(&snapshot, &request, &guard_of(1 << 30, memory_bytes)).unwrap();
-    let (mut short, mut whole) = (0, 0);
-    // Byte by byte around what the row group takes, so that once only what the index tells has no room.
-    for memory_bytes in 0..8_000 {
-        let answer = counted(memory_bytes);
-        match answer.cut_short {
-            Some(reason) => {
-                assert_eq!(reason, CutShort::Memory);
-                short += 1;
-            }
-            None => {
-                assert_eq!(answer.matched, 4, "with {memory_bytes} bytes");
-                whole += 1;
-            }
-        }
-    }
-    assert!(short > 0 && whole > 0, "{short} {whole}");
 }
 
 const TEXT_BYTES: usize = 20_000;
@@ -209,56 +179,109 @@ fn guard_with(memory_bytes: u64) -> (QueryGuard, MemoryBudget) {
     (QueryGuard::new(clock, Duration::MAX, Arc::default(), memory.clone()), memory)
 }
 
-/// Whatever is open when memory ends is closed, and what needed the memory is tried again. So every amount between one row
-/// group beside the answer and room for everything gives the whole answer.
-#[test]
-fn a_search_needs_the_memory_of_its_answer_and_of_one_row_group() {
-    const PARTS: i64 = 6;
-    let snapshot = snapshot_of_parts_by_turns(PARTS);
-    let request = SearchRequest { limit: 8, ..request_of(Filter::All) };
-    let (guard, used) = guard_with(1 << 40);
-    let whole = search(&snapshot, &request, &guard).unwrap();
-    assert_eq!(whole.records.len(), 8);
-    let answer_bytes = used.used_bytes();
-    let group_bytes = 9 * (TEXT_BYTES as u64 + 300);
-    // What a record may take that its texts do not tell is reserved before, and where records were found.
-    let least = answer_bytes + group_bytes + group_bytes / 2;
-    for memory_bytes in (least..least + u64::try_from(2 * PARTS).unwrap() * group_bytes).step_by(4_096) {
-        let (guard, used) = guard_with(memory_bytes);
-        let answer = search(&snapshot, &request, &guard).unwrap();
-        assert_eq!(answer.cut_short, None, "{memory_bytes} bytes, where {least} suffice");
-        assert_eq!(exact(&answer.records), exact(&whole.records));
-        drop(answer);
-        assert_eq!(used.used_bytes(), 0);
+mod suite_limits {
+    use super::*;
+
+    /// The stack of a query thread. Unoptimised code needs far more.
+    const STACK_BYTES: usize = if cfg!(debug_assertions) { 64 << 20 } else { 2 << 20 };
+
+    #[test]
+    fn the_deepest_filter_fits_the_stack() {
+        let ask = || {
+            search(&snapshot_of_count(3), &request_of(nested(FILTER_DEPTH_MAX)), &patient_guard())
+                .map(|answer| answer.records.len())
+        };
+        assert_eq!(std::thread::Builder::new().stack_size(STACK_BYTES).spawn(ask).unwrap().join().unwrap(), Ok(3));
     }
-    let (guard, _) = guard_with(group_bytes / 2);
-    assert_eq!(search(&snapshot, &request, &guard).unwrap().cut_short, Some(CutShort::Memory));
 }
 
-/// Pipes keep open the row groups that their rows come from, and close those that they have finished reading.
-#[test]
-fn pipes_need_the_memory_of_their_rows_and_of_the_row_groups_with_them() {
-    const PARTS: i64 = 6;
-    let snapshot = snapshot_of_parts_by_turns(PARTS);
-    for query in ["| limit 8", "| sort by time desc | limit 8", "| sort by time | limit 8"] {
-        let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-        let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 100, now: NOW };
-        let ask = |guard: &QueryGuard| {
-            let answer = pipeline(&snapshot, &request, guard).unwrap();
-            let PipelineRows::Records(rows) = &answer.rows else { panic!("{query}: a table") };
-            (answer.cut_short, exact(rows), answer)
+mod suite_proofs {
+    use super::*;
+
+    /// What the index tells takes memory too: without it the texts are read, and the answer is the same or says why not.
+    #[test]
+    fn a_search_of_a_part_is_exact_with_however_little_memory() {
+        let bodies =
+            ["disk full", "disk 5 full", "user 7 left", "disk gone", "the end", "fully", "full", "no", "full 3"];
+        let records: Vec<Record> = bodies.iter().map(|body| record(body)).collect();
+        let snapshot = sealed_snapshot_of(&records);
+        let term = Term { text: "full".into(), is_open_start: false, is_open_end: false };
+        let filter = Filter::Text { target: TextTarget::Anywhere, term };
+        let request = HistogramRequest {
+            filter,
+            range: TimeRange { start: Timestamp(NOW.0 - 1), end: Timestamp(NOW.0 + 1) },
+            bucket: model::TimeStep::utc(Duration::from_secs(3_600)),
         };
+        let counted = |memory_bytes| histogram(&snapshot, &request, &guard_of(1 << 30, memory_bytes)).unwrap();
+        let (mut short, mut whole) = (0, 0);
+        // Byte by byte around what the row group takes, so that once only what the index tells has no room.
+        for memory_bytes in 0..8_000 {
+            let answer = counted(memory_bytes);
+            match answer.cut_short {
+                Some(reason) => {
+                    assert_eq!(reason, CutShort::Memory);
+                    short += 1;
+                }
+                None => {
+                    assert_eq!(answer.matched, 4, "with {memory_bytes} bytes");
+                    whole += 1;
+                }
+            }
+        }
+        assert!(short > 0 && whole > 0, "{short} {whole}");
+    }
+
+    /// Whatever is open when memory ends is closed, and what needed the memory is tried again. So every amount between one row
+    /// group beside the answer and room for everything gives the whole answer.
+    #[test]
+    fn a_search_needs_the_memory_of_its_answer_and_of_one_row_group() {
+        const PARTS: i64 = 6;
+        let snapshot = snapshot_of_parts_by_turns(PARTS);
+        let request = SearchRequest { limit: 8, ..request_of(Filter::All) };
         let (guard, used) = guard_with(1 << 40);
-        let (_, want, answer) = ask(&guard);
+        let whole = search(&snapshot, &request, &guard).unwrap();
+        assert_eq!(whole.records.len(), 8);
         let answer_bytes = used.used_bytes();
-        drop(answer);
         let group_bytes = 9 * (TEXT_BYTES as u64 + 300);
-        let of_groups = u64::try_from(PARTS).unwrap() * group_bytes;
-        let least = answer_bytes + of_groups + group_bytes / 2;
-        for memory_bytes in (least..least + 2 * of_groups).step_by(8_192) {
-            let (cut_short, rows, _answer) = ask(&guard_with(memory_bytes).0);
-            assert_eq!(cut_short, None, "{query}: {memory_bytes} bytes, where {least} suffice");
-            assert_eq!(rows, want, "{query}");
+        // What a record may take that its texts do not tell is reserved before, and where records were found.
+        let least = answer_bytes + group_bytes + group_bytes / 2;
+        for memory_bytes in (least..least + u64::try_from(2 * PARTS).unwrap() * group_bytes).step_by(4_096) {
+            let (guard, used) = guard_with(memory_bytes);
+            let answer = search(&snapshot, &request, &guard).unwrap();
+            assert_eq!(answer.cut_short, None, "{memory_bytes} bytes, where {least} suffice");
+            assert_eq!(exact(&answer.records), exact(&whole.records));
+            drop(answer);
+            assert_eq!(used.used_bytes(), 0);
+        }
+        let (guard, _) = guard_with(group_bytes / 2);
+        assert_eq!(search(&snapshot, &request, &guard).unwrap().cut_short, Some(CutShort::Memory));
+    }
+
+    /// Pipes keep open the row groups that their rows come from, and close those that they have finished reading.
+    #[test]
+    fn pipes_need_the_memory_of_their_rows_and_of_the_row_groups_with_them() {
+        const PARTS: i64 = 6;
+        let snapshot = snapshot_of_parts_by_turns(PARTS);
+        for query in ["| limit 8", "| sort by time desc | limit 8", "| sort by time | limit 8"] {
+            let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
+            let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 100, now: NOW };
+            let ask = |guard: &QueryGuard| {
+                let answer = pipeline(&snapshot, &request, guard).unwrap();
+                let PipelineRows::Records(rows) = &answer.rows else { panic!("{query}: a table") };
+                (answer.cut_short, exact(rows), answer)
+            };
+            let (guard, used) = guard_with(1 << 40);
+            let (_, want, answer) = ask(&guard);
+            let answer_bytes = used.used_bytes();
+            drop(answer);
+            let group_bytes = 9 * (TEXT_BYTES as u64 + 300);
+            let of_groups = u64::try_from(PARTS).unwrap() * group_bytes;
+            let least = answer_bytes + of_groups + group_bytes / 2;
+            for memory_bytes in (least..least + 2 * of_groups).step_by(8_192) {
+                let (cut_short, rows, _answer) = ask(&guard_with(memory_bytes).0);
+                assert_eq!(cut_short, None, "{query}: {memory_bytes} bytes, where {least} suffice");
+                assert_eq!(rows, want, "{query}");
+            }
         }
     }
 }

@@ -29,7 +29,7 @@ fn counts(answer: &HistogramAnswer) -> Counts {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
+    #![proptest_config(testkit::random_cases::costly_cases(256))]
 
     #[test]
     fn every_record_that_matches_is_counted_once_in_its_bucket(

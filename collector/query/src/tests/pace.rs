@@ -19,31 +19,6 @@ fn looks(query: &str, records: &[Record]) -> u64 {
 }
 
 #[test]
-fn long_texts_are_looked_up_from_wherever_they_are() {
-    let long = "é".repeat(100_000);
-    let records = |make: &dyn Fn(&str) -> Record| vec![make(&long); 20];
-    let bodies = records(&|long| record(long));
-    let attributes = records(&|long| record_with(&[("a", text(long))]));
-    let rare = records(&|long| record_with(&[("a", Value::Int(1)), ("a", text(long))]));
-    let lists = records(&|long| record_with(&[("a", Value::Array(vec![text(long)]))]));
-    for (query, records) in [
-        ("à", &bodies),
-        ("body:à", &bodies),
-        ("à", &attributes),
-        ("a:à", &attributes),
-        ("à", &rare),
-        ("à", &lists),
-        ("a:à", &lists),
-        ("a=à", &attributes),
-        ("a>ü", &attributes),
-        ("body<a", &bodies),
-    ] {
-        let looks = looks(query, records);
-        assert!(looks >= 20, "{query}: {looks} looks at 20 long texts");
-    }
-}
-
-#[test]
 fn many_conditions_are_looked_up_from() {
     let records = vec![record_with(&[("a", Value::Int(1)), ("b", Value::Double(0.5)), ("c", text("x"))]); 1_000];
     for condition in ["a=2", "b>1", "a:2", "c=y", "level=error", "trace_id:*", "d:*", "service:x", "event_name:*"] {
@@ -65,5 +40,34 @@ fn streams_are_looked_up_from() {
     }
     for query in ["service:à", "a:à", "service.name:à"] {
         assert!(looks(query, &records) >= 8, "{query}");
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn long_texts_are_looked_up_from_wherever_they_are() {
+        let long = "é".repeat(100_000);
+        let records = |make: &dyn Fn(&str) -> Record| vec![make(&long); 20];
+        let bodies = records(&|long| record(long));
+        let attributes = records(&|long| record_with(&[("a", text(long))]));
+        let rare = records(&|long| record_with(&[("a", Value::Int(1)), ("a", text(long))]));
+        let lists = records(&|long| record_with(&[("a", Value::Array(vec![text(long)]))]));
+        for (query, records) in [
+            ("à", &bodies),
+            ("body:à", &bodies),
+            ("à", &attributes),
+            ("a:à", &attributes),
+            ("à", &rare),
+            ("à", &lists),
+            ("a:à", &lists),
+            ("a=à", &attributes),
+            ("a>ü", &attributes),
+            ("body<a", &bodies),
+        ] {
+            let looks = looks(query, records);
+            assert!(looks >= 20, "{query}: {looks} looks at 20 long texts");
+        }
     }
 }

@@ -198,35 +198,39 @@ impl Day {
     }
 }
 
-#[test]
-fn a_day_of_20_tenants_answers_as_the_reference_does_and_stays_in_few_files() {
-    let mut day = Day::new();
-    for step in 0..STEPS {
-        day.ten_minutes(step);
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_day_of_20_tenants_answers_as_the_reference_does_and_stays_in_few_files() {
+        let mut day = Day::new();
+        for step in 0..STEPS {
+            day.ten_minutes(step);
+        }
+        let now = BEGIN.saturating_add(STEP * u32::try_from(STEPS).unwrap());
+        let mut records = 0;
+        for tenant in &day.tenants {
+            let mut tenant = tenant.borrow_mut();
+            let mut asking = Asking::new(&day.store, &mut tenant, now);
+            asking.follow();
+            asking.look_back();
+            records += tenant.finish();
+        }
+        let most = &day.most;
+        println!("{records} records, {} answers, {most:?}", day.answers.get());
+        assert!(records > 20_000 && day.answers.get() > 5_000 && most.merges > 150, "{records}, {most:?}");
+        assert!(most.closed_day_parts > 1 && most.forgotten > 0, "{most:?}");
+        let parts_max = u64::from(TENANTS)
+            * (MergePolicy::RECORDS.open_day_parts_max + MergePolicy::RECORDS.closed_day_parts_max) as u64;
+        assert!(most.parts <= parts_max, "{most:?}");
+        // Inputs of a merge stay until the snapshots that hold them are gone.
+        assert!(most.files as u64 <= 2 * 2 * parts_max + 2, "{most:?}");
+        // A query keeps this many row groups open while it scans, and as many again for the records it returns, each with its file.
+        assert!(most.open_files <= 2 * OPEN_GROUPS_MAX + 8, "{most:?}");
+        // The first day ended twelve hours ago, and all of it was forgotten.
+        assert!(day.tenants.iter().all(|tenant| {
+            let snapshot = day.store.snapshot(tenant.borrow().id);
+            snapshot.parts().iter().all(|part| !is_closed(part.entry().day, now))
+        }));
     }
-    let now = BEGIN.saturating_add(STEP * u32::try_from(STEPS).unwrap());
-    let mut records = 0;
-    for tenant in &day.tenants {
-        let mut tenant = tenant.borrow_mut();
-        let mut asking = Asking::new(&day.store, &mut tenant, now);
-        asking.follow();
-        asking.look_back();
-        records += tenant.finish();
-    }
-    let most = &day.most;
-    println!("{records} records, {} answers, {most:?}", day.answers.get());
-    assert!(records > 20_000 && day.answers.get() > 5_000 && most.merges > 150, "{records}, {most:?}");
-    assert!(most.closed_day_parts > 1 && most.forgotten > 0, "{most:?}");
-    let parts_max = u64::from(TENANTS)
-        * (MergePolicy::RECORDS.open_day_parts_max + MergePolicy::RECORDS.closed_day_parts_max) as u64;
-    assert!(most.parts <= parts_max, "{most:?}");
-    // Inputs of a merge stay until the snapshots that hold them are gone.
-    assert!(most.files as u64 <= 2 * 2 * parts_max + 2, "{most:?}");
-    // A query keeps this many row groups open while it scans, and as many again for the records it returns, each with its file.
-    assert!(most.open_files <= 2 * OPEN_GROUPS_MAX + 8, "{most:?}");
-    // The first day ended twelve hours ago, and all of it was forgotten.
-    assert!(day.tenants.iter().all(|tenant| {
-        let snapshot = day.store.snapshot(tenant.borrow().id);
-        snapshot.parts().iter().all(|part| !is_closed(part.entry().day, now))
-    }));
 }

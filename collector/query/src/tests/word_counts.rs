@@ -44,7 +44,7 @@ fn query() -> impl Strategy<Value = String> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(128))]
+    #![proptest_config(testkit::random_cases::costly_cases(128))]
 
     #[test]
     fn words_are_counted_like_the_reference(

@@ -12,6 +12,7 @@ use parts::PartKind;
 use service::SystemClock;
 use signals::RecordColumns;
 use std::path::Path;
+use testkit::eventually_async;
 use testkit::s3::{Lie, LyingBucket, Requests};
 
 const THEIRS: TenantId = TenantId(40);
@@ -116,13 +117,11 @@ impl Reader {
         let is_missing = matches!(state, Some(PeerState::Behind | PeerState::Incomplete));
         let want = (bodies.to_owned(), state, is_missing.then(|| "b".to_owned()).into_iter().collect());
         let found = || (self.bodies(), self.follower.peers().first().map(|peer| peer.state), self.missing());
-        for _ in 0..3_000 {
-            if found() == want {
-                return;
-            }
-            tokio::time::sleep(Duration::from_millis(20)).await;
-        }
-        assert_eq!(found(), want, "{:?}", self.follower.peers());
+        eventually_async(&format!("the reader shows {want:?}"), async || {
+            let found = found();
+            if found == want { Ok(()) } else { Err((found, self.follower.peers())) }
+        })
+        .await;
     }
 
     fn problem(&self) -> String {
@@ -370,10 +369,7 @@ async fn a_damaged_part_is_fetched_once_more() {
     let reader = Reader::start(&bucket);
     // The damaged bytes get into the cache, and the follower hears of it only after the bucket is whole again.
     let [(_, store), _] = &reader.follower.resources.records;
-    while store.replicas().all().is_empty() {
-        assert!(reader.clock.monotonic() < Duration::from_secs(60));
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+    eventually_async("the replica is there", async || !store.replicas().all().is_empty()).await;
     let snapshot = store.replicas().all()[0].1.parts().snapshot(THEIRS);
     assert!(tokio::task::block_in_place(|| snapshot.parts()[0].part().verify()).is_err());
     bucket.put(&key, &whole);
@@ -390,13 +386,8 @@ async fn a_copy_of_a_data_directory_under_another_name_is_named_and_not_shown() 
     let mut copy = Owner { folder: Folder::new("c").unwrap(), number: 1, position: 0, ..owner };
     copy.publish_state(1);
     copy.publish(&["once"]);
-    let problem = || reader.follower.peers().get(1).and_then(|peer| peer.problem.clone());
-    for _ in 0..3_000 {
-        if problem().is_some() {
-            break;
-        }
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    assert!(problem().unwrap().contains("the same id as b"), "{:?}", problem());
+    let problem = async || reader.follower.peers().get(1).and_then(|peer| peer.problem.clone());
+    let problem = eventually_async("the copy has a problem", problem).await;
+    assert!(problem.contains("the same id as b"), "{problem}");
     assert!(reader.bodies() == "once" && reader.missing().contains(&"c".to_owned()));
 }

@@ -31,7 +31,7 @@ async fn calls_for(selectors: &[&str], failure: fn(&str, usize) -> Option<ErrorC
     tokio::select! {
         () = inboxes.apply(&folder, &stores, 1, &*delete_series, &|_| {}) => {}
         () = inboxes.until(|| inboxes.is_applied("b", selectors.len() as u64).then_some(())) => {}
-        () = tokio::time::sleep(Duration::from_secs(60)) => {}
+        () = tokio::time::sleep(testkit::DEADLINE) => {}
     }
     calls.lock().unwrap().clone()
 }

@@ -55,7 +55,7 @@ fn record(time: i64, body: &str) -> Record {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(128))]
+    #![proptest_config(testkit::random_cases::costly_cases(128))]
 
     #[test]
     fn every_record_comes_back_as_it_was_sent(requests in vec(vec(log_record(), 0..40), 0..6)) {

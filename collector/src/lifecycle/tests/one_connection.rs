@@ -74,7 +74,7 @@ fn answered_beside_a_stuck_call(address: SocketAddr, count: u32) -> BTreeSet<u32
         write_frame(&mut out, &Frame { kind: DATA, flags: END_STREAM, stream: *stream }, &message[half..]);
     }
     let mut connection = TcpStream::connect(address).unwrap();
-    connection.set_read_timeout(Some(PATIENCE)).unwrap();
+    connection.set_read_timeout(Some(DEADLINE)).unwrap();
     connection.write_all(&out).unwrap();
     let mut answered = BTreeSet::new();
     while answered.len() < others.len() {
@@ -99,9 +99,6 @@ async fn point_21_many_calls_on_one_connection_are_answered_at_once() {
     let address = collector.addresses().otlp_grpc;
     let answered = spawn_blocking(move || answered_beside_a_stuck_call(address, 50)).await.unwrap();
     assert!(!answered.contains(&1) && answered.len() == 50, "{answered:?}");
-    let give_up = Instant::now() + PATIENCE;
-    while found(collector.addresses().web).await != 50 {
-        assert!(Instant::now() < give_up, "each answer was a yes");
-    }
+    eventually_async("all answered calls are found", async || found(collector.addresses().web).await == 50).await;
     stopped_whole(collector).await;
 }

@@ -22,7 +22,7 @@ async fn call(
     body: &'static str,
 ) -> HttpAnswer {
     let headers = headers.to_vec();
-    let ask = move || HttpConnection::connect(address, PATIENCE)?.request(method, path, &headers, body.as_bytes());
+    let ask = move || HttpConnection::connect(address, DEADLINE)?.request(method, path, &headers, body.as_bytes());
     spawn_blocking(ask).await.unwrap().unwrap()
 }
 
@@ -102,7 +102,7 @@ async fn a_permission_to_ask_is_none_to_pass() {
     assert_eq!(without.header("access-control-allow-origin"), Some(LISTED.1), "the page may know why");
     let with_token = move || {
         let headers = [LISTED, ("authorization", token.as_str())];
-        HttpConnection::connect(web, PATIENCE)?.request("GET", "/api/v1/logs/search", &headers, &[])
+        HttpConnection::connect(web, DEADLINE)?.request("GET", "/api/v1/logs/search", &headers, &[])
     };
     assert_eq!(spawn_blocking(with_token).await.unwrap().unwrap().status, 200);
     stopped_whole(collector).await;

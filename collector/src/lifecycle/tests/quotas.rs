@@ -70,26 +70,23 @@ async fn request(
     let (method, path) = target;
     let ask = move || {
         let headers = [("content-type", kind), ("authorization", authorization.as_str())];
-        HttpConnection::connect(address, PATIENCE).unwrap().request(method, path, &headers, &body).unwrap()
+        HttpConnection::connect(address, DEADLINE).unwrap().request(method, path, &headers, &body).unwrap()
     };
     spawn_blocking(ask).await.unwrap()
 }
 
 /// The account of the caller's tenant, once nothing of it is in flight.
 async fn account(collector: &Collector, authorization: &str) -> serde_json::Value {
-    let give_up = Instant::now() + PATIENCE;
-    loop {
+    eventually_async("nothing is in flight", async || {
         let web = collector.addresses().web;
         let answer = request(web, ("GET", "/api/v1/ingest"), harness::JSON, authorization, Vec::new()).await;
         let mut page = answer.json().unwrap();
         assert_eq!(page["accounts"].as_array().map(Vec::len), Some(1), "{page}");
         let account = page["accounts"][0].take();
         assert_eq!(account["is_balanced"], true, "{account}");
-        if account["in_flight"] == 0 {
-            return account;
-        }
-        assert!(Instant::now() < give_up, "{account}");
-    }
+        if account["in_flight"] == 0 { Ok(account) } else { Err(account) }
+    })
+    .await
 }
 
 /// One record, as JSON of exactly this length.
@@ -148,11 +145,9 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_told_and_others
     let (auth, [shop]) = credentials(dir.path(), ["shop"]);
     let environment = Environment { auth, ..super::environment(dir.path()) };
     let collector = Collector::start(&config, environment).await.unwrap();
-    let give_up = Instant::now() + PATIENCE;
-    while collector.components.logs.ingest.ledger().view().values().map(|account| account.stored).sum::<u64>() < 4 {
-        assert!(Instant::now() < give_up);
-        tokio::time::sleep(Duration::from_millis(2)).await;
-    }
+    let stored =
+        || collector.components.logs.ingest.ledger().view().values().map(|account| account.stored).sum::<u64>();
+    eventually_async("all records are read back", async || stored() >= 4).await;
     assert_eq!(account(&collector, &shop).await["refused"], serde_json::json!({}));
     stopped_whole(collector).await;
 }

@@ -31,20 +31,6 @@ fn all_else_separates() {
 }
 
 #[test]
-fn no_character_changes_its_kind_when_it_is_folded_or_composed() {
-    for character in all_characters() {
-        let kind = character_kind(character);
-        let folded = fold_character(character);
-        assert_eq!(character_kind(folded), kind, "folding U+{:04X}", u32::from(character));
-        let is_composed = character.nfc().eq([character]);
-        let base = character.nfd().next().unwrap();
-        if is_composed {
-            assert_eq!(character_kind(base), kind, "composing U+{:04X}", u32::from(character));
-        }
-    }
-}
-
-#[test]
 fn settled_characters_stay_settled_when_folded_and_calm_ones_are_settled() {
     for character in all_characters() {
         let folded = fold_character(character);
@@ -53,6 +39,24 @@ fn settled_characters_stay_settled_when_folded_and_calm_ones_are_settled() {
         }
         if is_calm(character) {
             assert!(is_settled(character) && is_settled(folded), "U+{:04X}", u32::from(character));
+        }
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_character_changes_its_kind_when_it_is_folded_or_composed() {
+        for character in all_characters() {
+            let kind = character_kind(character);
+            let folded = fold_character(character);
+            assert_eq!(character_kind(folded), kind, "folding U+{:04X}", u32::from(character));
+            let is_composed = character.nfc().eq([character]);
+            let base = character.nfd().next().unwrap();
+            if is_composed {
+                assert_eq!(character_kind(base), kind, "composing U+{:04X}", u32::from(character));
+            }
         }
     }
 }

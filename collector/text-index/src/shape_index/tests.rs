@@ -134,7 +134,7 @@ fn damage_says_where_and_what() {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(1024))]
+    #![proptest_config(testkit::random_cases::costly_cases(1024))]
 
     /// The whole road: split, number, sort, store, open, find.
     #[test]

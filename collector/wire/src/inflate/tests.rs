@@ -46,83 +46,11 @@ fn check_invalid(coding: Coding, packed: &[u8]) {
 }
 
 #[test]
-fn bodies_come_out_as_they_went_in_however_they_are_cut() {
-    for coding in Coding::ALL {
-        for plain in [vec![], b"x".to_vec(), noise(100_000), vec![b'a'; 300_000]] {
-            let packed = pack(coding, &plain);
-            for chunk_bytes in [1, 3, 1_000, 1 << 20] {
-                assert!(unpack(coding, &packed, chunk_bytes, 1 << 20).unwrap() == plain, "{coding:?} {chunk_bytes}");
-            }
-        }
-    }
-}
-
-#[test]
-fn several_members_and_frames_are_one_body() {
-    for coding in [Coding::Gzip, Coding::Zstd] {
-        let parts = [pack(coding, b"one "), pack(coding, b""), pack(coding, &noise(70_000)), pack(coding, b"end")];
-        let plain = [b"one ".to_vec(), noise(70_000), b"end".to_vec()].concat();
-        for chunk_bytes in [1, 17, 1 << 20] {
-            assert!(unpack(coding, &parts.concat(), chunk_bytes, 1 << 20).unwrap() == plain, "{coding:?}");
-        }
-    }
-}
-
-#[test]
-fn a_cut_body_is_invalid_wherever_it_is_cut() {
-    for coding in [Coding::Gzip, Coding::Zstd] {
-        let packed = pack(coding, &noise(200));
-        for end in 0..packed.len() {
-            let error = unpack(coding, &packed[..end], 5, 1 << 20).unwrap_err();
-            assert_eq!(error.class(), ErrorClass::Invalid, "{coding:?} cut at {end}");
-        }
-        let two = [packed.clone(), packed[..packed.len() / 2].to_vec()].concat();
-        check_invalid(coding, &two);
-    }
-}
-
-#[test]
 fn garbage_is_invalid() {
     for coding in [Coding::Gzip, Coding::Zstd] {
         check_invalid(coding, b"garbage, and nothing else");
         let behind = [pack(coding, b"fine"), b"garbage behind it".to_vec()].concat();
         check_invalid(coding, &behind);
-    }
-}
-
-#[test]
-fn a_flipped_bit_in_gzip_is_found_by_its_checksum_or_means_nothing() {
-    let plain = noise(500);
-    let packed = gzip(&plain);
-    let mut found = 0;
-    // The ten bytes of the header hold a time and a system, which no checksum covers.
-    for at in 10..packed.len() {
-        for bit in 0..8 {
-            let mut damaged = packed.clone();
-            damaged[at] ^= 1 << bit;
-            match unpack(Coding::Gzip, &damaged, 64, 1 << 20) {
-                Ok(out) => assert!(out == plain, "byte {at} bit {bit}"),
-                Err(_) => found += 1,
-            }
-        }
-    }
-    // The last bits of the last compressed byte may be of no use.
-    assert!(found >= (packed.len() - 10) * 8 - 7, "{found}");
-}
-
-#[test]
-fn nothing_beyond_the_limit_comes_out() {
-    let plain = vec![0u8; 10_000_000];
-    for coding in [Coding::Gzip, Coding::Zstd] {
-        let packed = pack(coding, &plain);
-        assert!(packed.len() < 20_000);
-        for limit in [0u64, 1, 65_535, 65_536, 65_537, 9_999_999] {
-            let mut out = Vec::new();
-            let error = Inflater::new(coding, limit).push(&packed, &mut out).unwrap_err();
-            assert_eq!(error, WireError::BodyTooLarge { limit_bytes: limit }, "{coding:?}");
-            assert!(out.len() as u64 <= limit);
-        }
-        assert_eq!(unpack(coding, &packed, 1 << 20, 10_000_000).unwrap().len(), 10_000_000);
     }
 }
 
@@ -180,4 +108,83 @@ fn a_block_of_snappy_is_whole_true_about_its_length_and_within_the_limit() {
     assert!(unsnap(&packed[..packed.len() - 1], 1 << 20).is_err());
     // A length of 16 MiB before three bytes.
     assert!(snappy_bytes(&[128, 128, 128, 8, 0, 0, 0], 1 << 30).is_err());
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn bodies_come_out_as_they_went_in_however_they_are_cut() {
+        for coding in Coding::ALL {
+            for plain in [vec![], b"x".to_vec(), noise(100_000), vec![b'a'; 300_000]] {
+                let packed = pack(coding, &plain);
+                for chunk_bytes in [1, 3, 1_000, 1 << 20] {
+                    assert!(
+                        unpack(coding, &packed, chunk_bytes, 1 << 20).unwrap() == plain,
+                        "{coding:?} {chunk_bytes}"
+                    );
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn several_members_and_frames_are_one_body() {
+        for coding in [Coding::Gzip, Coding::Zstd] {
+            let parts = [pack(coding, b"one "), pack(coding, b""), pack(coding, &noise(70_000)), pack(coding, b"end")];
+            let plain = [b"one ".to_vec(), noise(70_000), b"end".to_vec()].concat();
+            for chunk_bytes in [1, 17, 1 << 20] {
+                assert!(unpack(coding, &parts.concat(), chunk_bytes, 1 << 20).unwrap() == plain, "{coding:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_cut_body_is_invalid_wherever_it_is_cut() {
+        for coding in [Coding::Gzip, Coding::Zstd] {
+            let packed = pack(coding, &noise(200));
+            for end in 0..packed.len() {
+                let error = unpack(coding, &packed[..end], 5, 1 << 20).unwrap_err();
+                assert_eq!(error.class(), ErrorClass::Invalid, "{coding:?} cut at {end}");
+            }
+            let two = [packed.clone(), packed[..packed.len() / 2].to_vec()].concat();
+            check_invalid(coding, &two);
+        }
+    }
+
+    #[test]
+    fn a_flipped_bit_in_gzip_is_found_by_its_checksum_or_means_nothing() {
+        let plain = noise(500);
+        let packed = gzip(&plain);
+        let mut found = 0;
+        // The ten bytes of the header hold a time and a system, which no checksum covers.
+        for at in 10..packed.len() {
+            for bit in 0..8 {
+                let mut damaged = packed.clone();
+                damaged[at] ^= 1 << bit;
+                match unpack(Coding::Gzip, &damaged, 64, 1 << 20) {
+                    Ok(out) => assert!(out == plain, "byte {at} bit {bit}"),
+                    Err(_) => found += 1,
+                }
+            }
+        }
+        // The last bits of the last compressed byte may be of no use.
+        assert!(found >= (packed.len() - 10) * 8 - 7, "{found}");
+    }
+
+    #[test]
+    fn nothing_beyond_the_limit_comes_out() {
+        let plain = vec![0u8; 10_000_000];
+        for coding in [Coding::Gzip, Coding::Zstd] {
+            let packed = pack(coding, &plain);
+            assert!(packed.len() < 20_000);
+            for limit in [0u64, 1, 65_535, 65_536, 65_537, 9_999_999] {
+                let mut out = Vec::new();
+                let error = Inflater::new(coding, limit).push(&packed, &mut out).unwrap_err();
+                assert_eq!(error, WireError::BodyTooLarge { limit_bytes: limit }, "{coding:?}");
+                assert!(out.len() as u64 <= limit);
+            }
+            assert_eq!(unpack(coding, &packed, 1 << 20, 10_000_000).unwrap().len(), 10_000_000);
+        }
+    }
 }

@@ -266,53 +266,6 @@ fn what_cannot_be_searched_is_masked_whole() {
     assert!(!mask_text(&[&many], &"a ".repeat(10_000)).contains("a "));
 }
 
-#[test]
-fn hostile_texts_take_linear_time() {
-    let rule = presets();
-    // Quadratic work on any of these would take minutes.
-    for piece in [
-        "a",
-        " ",
-        "-",
-        "--a",
-        "=",
-        "a=",
-        "pwd=,",
-        "pwd=a&b",
-        "pwd=[",
-        "[",
-        "4111 ",
-        "://a:b",
-        "\u{1b}[1",
-        "eyJaaaaa",
-        "\" :",
-        "<pwd>",
-        "<pwd> </",
-        "<a ",
-        "'pwd',",
-        "'pwd',[",
-        "pwd=a(",
-        "pwd:\n",
-        "pwd:\r",
-        "pwd=''",
-        "name=",
-        "a[0]",
-        "-pwd,",
-        "pwd=token a=",
-        "pwd:[]",
-        "&",
-        "&lt;",
-        "pwd =",
-        "pwd=\\\"",
-        "pwd=--  ",
-        "curl ",
-        "mysql ",
-    ] {
-        let text = piece.repeat(200_000 / piece.len()) + "=";
-        assert!(!mask_text(&[&rule], &text).is_empty());
-    }
-}
-
 fn any_json() -> impl Strategy<Value = Value> {
     let piece = prop::sample::select(vec![
         "password",
@@ -366,4 +319,55 @@ fn names_and_ids_that_resemble_secrets_are_left_alone() {
         "id 7e7fc595-c059-4311-8855-48575ad8bd2d card «4111-1111-1111-1111»",
         "https://a.example:443?u=kim@a.example https://kim:«12?ab»@a.example",
     ]);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn hostile_texts_take_linear_time() {
+        let rule = presets();
+        // Quadratic work on any of these would take minutes.
+        for piece in [
+            "a",
+            " ",
+            "-",
+            "--a",
+            "=",
+            "a=",
+            "pwd=,",
+            "pwd=a&b",
+            "pwd=[",
+            "[",
+            "4111 ",
+            "://a:b",
+            "\u{1b}[1",
+            "eyJaaaaa",
+            "\" :",
+            "<pwd>",
+            "<pwd> </",
+            "<a ",
+            "'pwd',",
+            "'pwd',[",
+            "pwd=a(",
+            "pwd:\n",
+            "pwd:\r",
+            "pwd=''",
+            "name=",
+            "a[0]",
+            "-pwd,",
+            "pwd=token a=",
+            "pwd:[]",
+            "&",
+            "&lt;",
+            "pwd =",
+            "pwd=\\\"",
+            "pwd=--  ",
+            "curl ",
+            "mysql ",
+        ] {
+            let text = piece.repeat(200_000 / piece.len()) + "=";
+            assert!(!mask_text(&[&rule], &text).is_empty());
+        }
+    }
 }

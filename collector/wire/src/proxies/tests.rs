@@ -3,7 +3,6 @@ use crate::otlp::records::{RecordLimits, decode, survey};
 use crate::otlp_json::to_protobuf;
 use basics::Timestamp;
 use model::{DecodedRecords, PROXY_REFUSAL_KEY, Signal, Telemetry};
-use std::time::Instant;
 use testkit::allocation::measure;
 
 /// From `key=value key=value`; `+` stands for a space.
@@ -167,32 +166,6 @@ fn a_name_that_ends_in_proxy_needs_another_sign_of_envoy() {
 }
 
 #[test]
-fn the_work_for_a_span_does_not_grow_with_its_parent_or_its_stream() {
-    let seconds = |resource: &str, parent: &str| {
-        let attempts = (2..5_002).map(|id| span(&format!("client {id} 1 router+x component=proxy")));
-        let spans: Vec<String> = attempts.chain([span(&format!("server 1 0 x component=proxy {parent}"))]).collect();
-        let json = request(Signal::Spans, resource, &spans);
-        let start = Instant::now();
-        let batch = decoded(Signal::Spans, &json);
-        assert!(batch.streams.iter().all(|stream| stream.proxy().is_some()));
-        start.elapsed().as_secs_f64()
-    };
-    let (sidecar, long) = ("service.name=cart-sidecar", "0".repeat(450_000));
-    let usual = seconds(sidecar, "");
-    for (resource, parent) in [
-        (sidecar, format!("http.status_code={long}")),
-        (sidecar, format!("http.url=http://{long}")),
-        (sidecar, "response_size=1234567890123456789 ".repeat(1_000)),
-        (&format!("service.name={long}-sidecar"), format!("upstream_cluster={long} http.url=http://{long}")),
-        (sidecar, format!("node_id=sidecar~{long}")),
-        (&format!("service.name={long}-linkerd-proxy"), format!("http.status_code={long}")),
-    ] {
-        let took = seconds(resource, &parent);
-        assert!(took < 10.0 * usual + 1.0, "{took} s, usually {usual} s: {resource:.40} {parent:.40}");
-    }
-}
-
-#[test]
 fn a_service_that_is_no_proxy_keeps_its_name() {
     check("service.name=cart.shop", &[("server 1 0 x component=http http.status_code=500", "cart.shop app")]);
     check("service.name=auth.proxy telemetry.sdk.language=go", &[("server 1 0 x component=proxy", "auth.proxy app")]);
@@ -326,4 +299,36 @@ fn copies_of_a_large_resource_and_long_names_stay_within_the_estimate() {
     let spans = ["server 1 0 x component=proxy", "client 2 0 x component=proxy response_flags=UH", "client 3 0 x"];
     let batch = decoded(Signal::Spans, &request(Signal::Spans, &resource, &spans.map(span)));
     assert_eq!(batch.streams.len(), 3);
+}
+
+mod suite_limits {
+    use super::*;
+    use std::time::Instant;
+
+    #[test]
+    fn the_work_for_a_span_does_not_grow_with_its_parent_or_its_stream() {
+        let seconds = |resource: &str, parent: &str| {
+            let attempts = (2..5_002).map(|id| span(&format!("client {id} 1 router+x component=proxy")));
+            let spans: Vec<String> =
+                attempts.chain([span(&format!("server 1 0 x component=proxy {parent}"))]).collect();
+            let json = request(Signal::Spans, resource, &spans);
+            let start = Instant::now();
+            let batch = decoded(Signal::Spans, &json);
+            assert!(batch.streams.iter().all(|stream| stream.proxy().is_some()));
+            start.elapsed().as_secs_f64()
+        };
+        let (sidecar, long) = ("service.name=cart-sidecar", "0".repeat(450_000));
+        let usual = seconds(sidecar, "");
+        for (resource, parent) in [
+            (sidecar, format!("http.status_code={long}")),
+            (sidecar, format!("http.url=http://{long}")),
+            (sidecar, "response_size=1234567890123456789 ".repeat(1_000)),
+            (&format!("service.name={long}-sidecar"), format!("upstream_cluster={long} http.url=http://{long}")),
+            (sidecar, format!("node_id=sidecar~{long}")),
+            (&format!("service.name={long}-linkerd-proxy"), format!("http.status_code={long}")),
+        ] {
+            let took = seconds(resource, &parent);
+            assert!(took < 10.0 * usual + 1.0, "{took} s, usually {usual} s: {resource:.40} {parent:.40}");
+        }
+    }
 }

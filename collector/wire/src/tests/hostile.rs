@@ -90,13 +90,6 @@ fn one_big_resource_under_many_scopes_is_refused_for_its_memory() {
 }
 
 #[test]
-fn millions_of_empty_attributes_are_refused_for_their_memory() {
-    let record = nest(0x12, &[0x32, 0x00].repeat(1_000));
-    let error = survey(&around(&record.repeat(10_000)), &build::wide_limits(), RECEIVED).unwrap_err();
-    assert_eq!(error.class(), ErrorClass::TooLarge);
-}
-
-#[test]
 fn a_record_with_too_many_attributes_is_rejected_alone() {
     let limits = RecordLimits { attributes_max: 3, ..build::wide_limits() };
     let with = |count| {
@@ -341,4 +334,15 @@ fn json_with_too_many_records_is_refused() {
     let json = format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{records}]}}]}}]}}"#);
     let error = to_protobuf(json.as_bytes(), &build::wide_limits(), &mut Vec::new()).unwrap_err();
     assert_eq!(error, WireError::TooManyRecords { limit: RECORDS_MAX });
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn millions_of_empty_attributes_are_refused_for_their_memory() {
+        let record = nest(0x12, &[0x32, 0x00].repeat(1_000));
+        let error = survey(&around(&record.repeat(10_000)), &build::wide_limits(), RECEIVED).unwrap_err();
+        assert_eq!(error.class(), ErrorClass::TooLarge);
+    }
 }

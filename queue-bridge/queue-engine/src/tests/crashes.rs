@@ -5,6 +5,7 @@ use crate::{Action, DeadReason, NewMessage, QueueError, Selected, Settled, Topic
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use testkit::eventually;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 
 /// What callers were told.
@@ -101,9 +102,7 @@ fn end_outage(disk: &FaultyDisk, queue: &Queue) {
         return;
     }
     disk.fail_no_more();
-    while queue.publish("elsewhere", &[message("probe")]).is_err() {
-        std::thread::yield_now();
-    }
+    eventually("the log takes entries again", || queue.publish("elsewhere", &[message("probe")]));
 }
 
 /// A life of the queue with everything in it: publishes, every way to settle, checkpoints that seal, free, shrink and merge.
@@ -189,29 +188,6 @@ fn a_program_that_ends_at_any_call_loses_nothing() {
 }
 
 #[test]
-fn a_power_cut_at_any_call_loses_nothing() {
-    for unsynced in [Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot] {
-        at_every_call(Fault::StopBefore, Some(unsynced));
-        at_every_call(Fault::StopAfter, Some(unsynced));
-    }
-}
-
-#[test]
-fn a_call_that_fails_once_loses_nothing_also_when_the_power_goes_afterwards() {
-    for fault in [Fault::Eio, Fault::Enospc, Fault::ShortWrite, Fault::TornWrite, Fault::FlippedRead, Fault::LostSync] {
-        at_every_call(fault, Some(Unsynced::Lost));
-    }
-}
-
-#[test]
-fn an_outage_of_the_disk_at_any_moment_loses_nothing_that_was_answered_before_or_after() {
-    for fault in [Fault::Eio, Fault::Enospc] {
-        let begin = |disk: &FaultyDisk, call| disk.fail_from(call, fault);
-        from_every_call(&begin, &format!("lasting {fault:?}"), Some(Unsynced::Lost));
-    }
-}
-
-#[test]
 fn what_a_failed_write_held_back_is_logged_before_what_builds_on_it() {
     let disk = FaultyDisk::new(5);
     let queue = Queue::open(&disk, settings()).unwrap();
@@ -276,44 +252,8 @@ fn a_full_disk_refuses_publishes_and_goes_on_when_there_is_room() {
     let large = NewMessage { payload: vec![b'x'; 100_000].into(), ..message("b") };
     assert!(queue.publish("orders", std::slice::from_ref(&large)).is_err());
     disk.fail_no_more();
-    while queue.publish("orders", std::slice::from_ref(&large)).is_err() {
-        std::thread::yield_now();
-    }
+    eventually("the publish is taken", || queue.publish("orders", std::slice::from_ref(&large)));
     assert_eq!(queue.pull_ids("billing", 10), ["a", "b"]);
-}
-
-#[test]
-fn a_crash_while_changes_are_logged_again_loses_no_open_message() {
-    let disk = FaultyDisk::new(5);
-    let queue = Queue::open(&disk, settings()).unwrap();
-    // Enough to fill more than one batch of the log.
-    let messages: Vec<NewMessage> = (0..7_500).map(|number| message(&number.to_string())).collect();
-    queue.publish("orders", &messages).unwrap();
-    queue.publish("orders", &messages).unwrap();
-    for _ in 0..15 {
-        let reject = Action::Reject { error: "x".repeat(256), reason: DeadReason::Rejected };
-        let rejected = queue.pull("billing", 1_000).iter().map(|delivery| (delivery.receipt, reject.clone())).collect();
-        queue.wait(|done| queue.with("billing", |of| queue.engine.settle(of, rejected, done))).unwrap();
-    }
-    queue.publish_ids(&["last"]);
-    drop(queue);
-    for call in 0..20 {
-        let disk = disk.copy();
-        let queue = Queue::open(&disk, settings()).unwrap();
-        disk.fail_from(disk.call_count(), Fault::Eio);
-        assert!(queue.try_pull("billing", 1).is_err());
-        disk.fail_no_more();
-        disk.fail_at(disk.call_count() + call, Fault::StopAfter);
-        while !disk.is_stopped() && queue.publish("elsewhere", &[message("probe")]).is_err() {
-            std::thread::yield_now();
-        }
-        drop(queue);
-        disk.fail_no_more();
-        disk.cut_power(Unsynced::Lost);
-        let queue = Queue::open(&disk, settings()).unwrap();
-        let view = queue.engine.topic(&tenant(), &name("orders")).unwrap();
-        assert_eq!(view.subscriptions[0].dead, 15_000, "a crash {call} calls after the outage");
-    }
 }
 
 #[test]
@@ -332,4 +272,68 @@ fn a_pull_that_the_log_refuses_costs_no_attempt() {
     assert_eq!((view.subscriptions[0].counts.delivered, view.subscriptions[0].in_flight), (0, 0));
     end_outage(&disk, &queue);
     assert_eq!(queue.pull("billing", 1)[0].attempt, 1);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_power_cut_at_any_call_loses_nothing() {
+        for unsynced in [Unsynced::Lost, Unsynced::Kept, Unsynced::ByLot] {
+            at_every_call(Fault::StopBefore, Some(unsynced));
+            at_every_call(Fault::StopAfter, Some(unsynced));
+        }
+    }
+
+    #[test]
+    fn a_call_that_fails_once_loses_nothing_also_when_the_power_goes_afterwards() {
+        for fault in
+            [Fault::Eio, Fault::Enospc, Fault::ShortWrite, Fault::TornWrite, Fault::FlippedRead, Fault::LostSync]
+        {
+            at_every_call(fault, Some(Unsynced::Lost));
+        }
+    }
+
+    #[test]
+    fn an_outage_of_the_disk_at_any_moment_loses_nothing_that_was_answered_before_or_after() {
+        for fault in [Fault::Eio, Fault::Enospc] {
+            let begin = |disk: &FaultyDisk, call| disk.fail_from(call, fault);
+            from_every_call(&begin, &format!("lasting {fault:?}"), Some(Unsynced::Lost));
+        }
+    }
+
+    #[test]
+    fn a_crash_while_changes_are_logged_again_loses_no_open_message() {
+        let disk = FaultyDisk::new(5);
+        let queue = Queue::open(&disk, settings()).unwrap();
+        // Enough to fill more than one batch of the log.
+        let messages: Vec<NewMessage> = (0..7_500).map(|number| message(&number.to_string())).collect();
+        queue.publish("orders", &messages).unwrap();
+        queue.publish("orders", &messages).unwrap();
+        for _ in 0..15 {
+            let reject = Action::Reject { error: "x".repeat(256), reason: DeadReason::Rejected };
+            let rejected =
+                queue.pull("billing", 1_000).iter().map(|delivery| (delivery.receipt, reject.clone())).collect();
+            queue.wait(|done| queue.with("billing", |of| queue.engine.settle(of, rejected, done))).unwrap();
+        }
+        queue.publish_ids(&["last"]);
+        drop(queue);
+        for call in 0..20 {
+            let disk = disk.copy();
+            let queue = Queue::open(&disk, settings()).unwrap();
+            disk.fail_from(disk.call_count(), Fault::Eio);
+            assert!(queue.try_pull("billing", 1).is_err());
+            disk.fail_no_more();
+            disk.fail_at(disk.call_count() + call, Fault::StopAfter);
+            eventually("the disk stops or the log recovers", || {
+                disk.is_stopped() || queue.publish("elsewhere", &[message("probe")]).is_ok()
+            });
+            drop(queue);
+            disk.fail_no_more();
+            disk.cut_power(Unsynced::Lost);
+            let queue = Queue::open(&disk, settings()).unwrap();
+            let view = queue.engine.topic(&tenant(), &name("orders")).unwrap();
+            assert_eq!(view.subscriptions[0].dead, 15_000, "a crash {call} calls after the outage");
+        }
+    }
 }

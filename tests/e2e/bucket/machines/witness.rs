@@ -5,9 +5,9 @@ use serde_json::Value;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
+use testkit::DEADLINE;
 use testkit::api_client::search_all;
 use testkit::http_client::{get, percent_encoded};
-use testkit::outrigger_process::NETWORK_DEADLINE;
 use tests::oracle::check_kept;
 use tests::sample_load::{METRIC, as_records};
 use tests::senders::exporters::{Balancer, Exported};
@@ -93,14 +93,14 @@ impl Witness {
             Exported::Logs => search_all(web, &query).map(|found| (found.records, found.cut_short.into())),
             Exported::Spans => {
                 let target = format!("/api/v1/spans/export?since=30d&q={}", percent_encoded(&query));
-                let text = get(web, &target, NETWORK_DEADLINE)?.text();
+                let text = get(web, &target, DEADLINE)?.text();
                 let mut spans = text.lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
                 let end = spans.pop().unwrap_or_default();
                 Ok((spans, if end["summary"].is_object() { end["summary"]["cut_short"].clone() } else { text.into() }))
             }
             Exported::Samples => {
                 let query = percent_encoded(&format!("{METRIC}{{source=~\"{}.*\"}}[1d]", self.name));
-                let answer = get(web, &format!("/api/v1/query?query={query}"), NETWORK_DEADLINE)?.json()?;
+                let answer = get(web, &format!("/api/v1/query?query={query}"), DEADLINE)?.json()?;
                 let lack = answer.get("error").or(answer.get("warnings")).cloned().unwrap_or_default();
                 Ok((as_records(&answer), lack))
             }

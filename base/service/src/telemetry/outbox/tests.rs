@@ -3,18 +3,22 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use testkit::DEADLINE;
+
 use super::*;
 
 /// Short enough for a test, long enough to be noticed.
 const DELAY: Duration = Duration::from_millis(40);
+/// Longer than any test waits.
+const NEVER: Duration = Duration::from_secs(3_600);
 
 type Sent = Arc<Mutex<Vec<Vec<u32>>>>;
 
 /// Drains into a list of batches.
-fn drain(inbox: Inbox<u32>) -> (Sent, impl Future<Output = ()>) {
+fn drain(inbox: Inbox<u32>, delay: Duration) -> (Sent, impl Future<Output = ()>) {
     let sent = Sent::default();
     let into = Arc::clone(&sent);
-    let task = inbox.drain(DELAY, move |batch| {
+    let task = inbox.drain(delay, move |batch| {
         into.lock().unwrap().push(batch);
         async {}
     });
@@ -34,7 +38,7 @@ fn a_full_queue_drops_and_counts_and_never_waits() {
 #[tokio::test]
 async fn what_comes_together_is_sent_together() {
     let (outbox, inbox) = outbox(4_096, Counter::default());
-    let (sent, task) = drain(inbox);
+    let (sent, task) = drain(inbox, NEVER);
     for number in 0..600_u32 {
         outbox.put(number);
     }
@@ -48,11 +52,13 @@ async fn what_comes_together_is_sent_together() {
 #[tokio::test]
 async fn a_lonely_report_waits_a_moment_and_no_longer() {
     let (outbox, inbox) = outbox(16, Counter::default());
-    let (sent, task) = drain(inbox);
+    let (sent, task) = drain(inbox, DELAY);
     let mut task = Box::pin(task);
+    let started = Instant::now();
     outbox.put(1);
     assert!(tokio::time::timeout(DELAY / 2, &mut task).await.is_err());
-    assert!(sent.lock().unwrap().is_empty());
+    assert!(sent.lock().unwrap().is_empty() || started.elapsed() >= DELAY);
+    // Timers fire in order, and this one is set after the one of the report.
     assert!(tokio::time::timeout(DELAY, &mut task).await.is_err());
     assert_eq!(*sent.lock().unwrap(), [[1]]);
 }
@@ -60,16 +66,14 @@ async fn a_lonely_report_waits_a_moment_and_no_longer() {
 #[tokio::test]
 async fn a_flush_is_answered_when_what_came_before_is_sent() {
     let (outbox, inbox) = outbox(16, Counter::default());
-    let (sent, task) = drain(inbox);
+    let (sent, task) = drain(inbox, NEVER);
     outbox.put(1);
     outbox.put(2);
-    let started = Instant::now();
     tokio::select! {
-        () = outbox.flush() => {}
+        flushed = tokio::time::timeout(DEADLINE, outbox.flush()) => flushed.expect("a flush does not wait for more"),
         () = task => panic!("the outbox is still there"),
     }
     assert_eq!(*sent.lock().unwrap(), [[1, 2]]);
-    assert!(started.elapsed() < DELAY, "without the wait for company");
 }
 
 #[tokio::test]

@@ -218,28 +218,32 @@ fn a_blip_that_is_over_comes_after_what_goes_on() {
     );
 }
 
-#[test]
-fn no_value_is_blamed_for_what_it_always_did_or_for_chance() {
-    for seed in 0..12 {
-        let scenario = |request: &mut Request| {
-            let is_late = request.at > 12 * MINUTE;
-            match (seed % 6, request.lot) {
-                // A tenant that is always slow, or often fails, gets busier.
-                (1 | 2, 0..3) if is_late => request.tenant = "ember",
-                // A new tenant is slow from its first request.
-                (3, 0..3) if is_late => (request.tenant, request.took) = ("new", 3 * SECOND),
-                // A few requests of all tenants get slow, or fail.
-                (4, 0..3) if is_late => request.took = 3 * SECOND,
-                (5, 0..3) if is_late => request.fails = true,
-                _ => {}
-            }
-            match (seed % 6, request.tenant) {
-                (1, "ember") => request.took = 3 * SECOND,
-                (2, "ember") => request.fails = request.order % 3 == 0,
-                _ => {}
-            }
-        };
-        let faults = faults_of(&fleet(seed, 24, scenario));
-        assert!(faults.iter().all(|fault| fault.only.is_none()), "seed {seed}: {faults:#?}");
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_value_is_blamed_for_what_it_always_did_or_for_chance() {
+        for seed in 0..12 {
+            let scenario = |request: &mut Request| {
+                let is_late = request.at > 12 * MINUTE;
+                match (seed % 6, request.lot) {
+                    // A tenant that is always slow, or often fails, gets busier.
+                    (1 | 2, 0..3) if is_late => request.tenant = "ember",
+                    // A new tenant is slow from its first request.
+                    (3, 0..3) if is_late => (request.tenant, request.took) = ("new", 3 * SECOND),
+                    // A few requests of all tenants get slow, or fail.
+                    (4, 0..3) if is_late => request.took = 3 * SECOND,
+                    (5, 0..3) if is_late => request.fails = true,
+                    _ => {}
+                }
+                match (seed % 6, request.tenant) {
+                    (1, "ember") => request.took = 3 * SECOND,
+                    (2, "ember") => request.fails = request.order % 3 == 0,
+                    _ => {}
+                }
+            };
+            let faults = faults_of(&fleet(seed, 24, scenario));
+            assert!(faults.iter().all(|fault| fault.only.is_none()), "seed {seed}: {faults:#?}");
+        }
     }
 }

@@ -226,7 +226,7 @@ fn figures_of(snapshot: &Snapshot, range: TimeRange) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(12))]
+    #![proptest_config(testkit::random_cases::costly_cases(12))]
 
     #[test]
     fn counts_are_exact_wherever_the_spans_are_stored(
@@ -328,20 +328,6 @@ fn counts_stay_exact_when_any_byte_of_an_index_is_damaged() {
 }
 
 #[test]
-fn findings_from_summaries_have_the_figures_of_those_from_spans() {
-    let fleet = Fleet::of(5, 1_200);
-    let logs = RecordStore::new(Signal::Logs).snapshot(TENANT);
-    // Two hours before this end hold the data in cells of a minute.
-    let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
-    let ask =
-        |spans: &Snapshot| findings(&logs, spans, &FindingsRequest { range, limit: 5 }, &patient_guard()).unwrap();
-    let read = ask(&in_memory(&fleet.spans));
-    let [fault] = &read.faults[..] else { panic!("{:?}", read.faults) };
-    assert_eq!((&*fault.service, &*fault.called.as_ref().unwrap().name), ("users", "postgresql"));
-    assert_eq!(ask(&in_parts(&FaultyDisk::new(1), &fleet.spans, 2_000, 20).snapshot(TENANT)).faults, read.faults);
-}
-
-#[test]
 fn names_with_ids_do_not_keep_a_part_from_being_summarized() {
     let spans: Vec<Record> =
         (0..600).map(|number| span("shop", &format!("GET /{number}"), (1, 1, 0), START + number, 5)).collect();
@@ -390,4 +376,22 @@ fn a_piece_with_too_many_peers_is_read_and_the_others_are_not() {
     let guard = guard_of(u64::from(u32::MAX), 256 << 20);
     let graph = service_graph(&store.snapshot(TENANT), &all_of(TimeRange::ALL), &guard).unwrap();
     assert_eq!((graph.edges.len(), graph.cut_short, graph.work.groups_opened), (10_000, None, 1));
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn findings_from_summaries_have_the_figures_of_those_from_spans() {
+        let fleet = Fleet::of(5, 1_200);
+        let logs = RecordStore::new(Signal::Logs).snapshot(TENANT);
+        // Two hours before this end hold the data in cells of a minute.
+        let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
+        let ask =
+            |spans: &Snapshot| findings(&logs, spans, &FindingsRequest { range, limit: 5 }, &patient_guard()).unwrap();
+        let read = ask(&in_memory(&fleet.spans));
+        let [fault] = &read.faults[..] else { panic!("{:?}", read.faults) };
+        assert_eq!((&*fault.service, &*fault.called.as_ref().unwrap().name), ("users", "postgresql"));
+        assert_eq!(ask(&in_parts(&FaultyDisk::new(1), &fleet.spans, 2_000, 20).snapshot(TENANT)).faults, read.faults);
+    }
 }

@@ -90,7 +90,11 @@ fn what_was_acknowledged_survives_a_power_cut_at_every_call() {
     println!("{} power cuts", power_cuts().unwrap());
 }
 
-#[test]
-fn what_was_acknowledged_survives_a_kill_at_every_call_and_a_power_cut_after_it() {
-    println!("{} kills", kills().unwrap());
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn what_was_acknowledged_survives_a_kill_at_every_call_and_a_power_cut_after_it() {
+        println!("{} kills", kills().unwrap());
+    }
 }

@@ -87,12 +87,16 @@ fn outage(script: &[Op], call: usize, fault: Fault, then: usize) -> Verdict {
     run.finish()
 }
 
-#[test]
-fn what_was_acknowledged_survives_every_call_going_wrong_in_every_way() {
-    println!("{} troubles", troubles(&Fault::OF_CALLS).unwrap());
-}
+mod suite_proofs {
+    use super::*;
 
-#[test]
-fn what_was_acknowledged_survives_a_disk_that_fails_for_a_while() {
-    println!("{} outages", outages().unwrap());
+    #[test]
+    fn what_was_acknowledged_survives_every_call_going_wrong_in_every_way() {
+        println!("{} troubles", troubles(&Fault::OF_CALLS).unwrap());
+    }
+
+    #[test]
+    fn what_was_acknowledged_survives_a_disk_that_fails_for_a_while() {
+        println!("{} outages", outages().unwrap());
+    }
 }

@@ -189,23 +189,27 @@ fn told(outcome: &Outcome) -> String {
     )
 }
 
-#[test]
-fn days_of_20_tenants_stay_in_few_parts_and_are_rewritten_a_logarithmic_number_of_times() {
-    for days in [1, 4] {
-        let outcome = simulate(days, usize::MAX);
-        println!("{days} days: {}", told(&outcome));
-        assert!(outcome.closed_day_parts_max <= CLOSED_DAY_PARTS_MAX, "{}", told(&outcome));
-        assert!(outcome.open_day_parts_max <= OPEN_DAY_PARTS_MAX, "{}", told(&outcome));
-        assert!(outcome.above_log8_max <= 1.0, "{}", told(&outcome));
-        assert!(outcome.rewrites_max <= 8, "{}", told(&outcome));
-    }
-}
+mod suite_proofs {
+    use super::*;
 
-/// Merging that falls behind at noon catches up.
-#[test]
-fn with_few_merges_after_each_seal_the_parts_stay_bounded_too() {
-    let outcome = simulate(4, 8);
-    println!("few merges: {}", told(&outcome));
-    assert!(outcome.parts_max <= 2 * 20 * (OPEN_DAY_PARTS_MAX + 6 * CLOSED_DAY_PARTS_MAX), "{}", told(&outcome));
-    assert!(outcome.above_log8_max <= 1.0, "{}", told(&outcome));
+    #[test]
+    fn days_of_20_tenants_stay_in_few_parts_and_are_rewritten_a_logarithmic_number_of_times() {
+        for days in [1, 4] {
+            let outcome = simulate(days, usize::MAX);
+            println!("{days} days: {}", told(&outcome));
+            assert!(outcome.closed_day_parts_max <= CLOSED_DAY_PARTS_MAX, "{}", told(&outcome));
+            assert!(outcome.open_day_parts_max <= OPEN_DAY_PARTS_MAX, "{}", told(&outcome));
+            assert!(outcome.above_log8_max <= 1.0, "{}", told(&outcome));
+            assert!(outcome.rewrites_max <= 8, "{}", told(&outcome));
+        }
+    }
+
+    /// Merging that falls behind at noon catches up.
+    #[test]
+    fn with_few_merges_after_each_seal_the_parts_stay_bounded_too() {
+        let outcome = simulate(4, 8);
+        println!("few merges: {}", told(&outcome));
+        assert!(outcome.parts_max <= 2 * 20 * (OPEN_DAY_PARTS_MAX + 6 * CLOSED_DAY_PARTS_MAX), "{}", told(&outcome));
+        assert!(outcome.above_log8_max <= 1.0, "{}", told(&outcome));
+    }
 }

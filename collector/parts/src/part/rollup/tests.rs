@@ -132,7 +132,7 @@ fn check(part: &Part) -> usize {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(64))]
+    #![proptest_config(testkit::random_cases::costly_cases(64))]
 
     #[test]
     fn what_is_counted_in_advance_is_what_the_records_hold(

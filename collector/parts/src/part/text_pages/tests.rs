@@ -80,14 +80,6 @@ fn pages_behind_a_short_one_are_not_counted() {
     assert_eq!(countable([].into_iter()), 0);
 }
 
-/// A page of long messages ends before it has its number of records.
-#[test]
-fn a_message_behind_long_ones_is_found() {
-    let long = |number: usize| format!("{number} {}", "long ".repeat(4_000));
-    let texts = (0..5_120).map(|number| if number < 1_024 { long(number) } else { format!("short {number}") });
-    assert_each_is_found(&texts.collect::<Vec<String>>());
-}
-
 #[test]
 fn a_few_messages_are_taken_in_passing_once() {
     let texts: Vec<String> = (0..2_500).map(|number| format!("{number}{}", "é".repeat(number % 7))).collect();
@@ -117,4 +109,16 @@ fn a_page_that_is_cut_off_gives_no_text() {
     assert_eq!(page.text(8), None);
     let mut page = PassedPage { bytes: vec![1, 0, 0, 0, 0xff], at: 0, row: 0 };
     assert_eq!(page.text(0), None);
+}
+
+mod suite_proofs {
+    use super::*;
+
+    /// A page of long messages ends before it has its number of records.
+    #[test]
+    fn a_message_behind_long_ones_is_found() {
+        let long = |number: usize| format!("{number} {}", "long ".repeat(4_000));
+        let texts = (0..5_120).map(|number| if number < 1_024 { long(number) } else { format!("short {number}") });
+        assert_each_is_found(&texts.collect::<Vec<String>>());
+    }
 }

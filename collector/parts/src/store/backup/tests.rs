@@ -81,45 +81,6 @@ fn parts_that_go_while_they_are_copied_are_in_the_copy() {
 }
 
 #[test]
-fn a_copy_is_durable_when_it_is_reported_and_never_looks_whole_before() {
-    let calls = {
-        let disk = Arc::new(FaultyDisk::new(1));
-        let (store, _) = store_of_some(&disk);
-        let first = disk.call_count();
-        store.backup(Path::new(COPY)).unwrap();
-        first..disk.call_count()
-    };
-    for call in calls {
-        for fault in [Fault::Eio, Fault::Enospc, Fault::StopBefore, Fault::StopAfter] {
-            let disk = Arc::new(FaultyDisk::new(1));
-            let (store, requests) = store_of_some(&disk);
-            if !fault.befalls(disk.calls().get(call).copied().unwrap_or(testkit::faulty_disk::Call::Link)) {
-                continue;
-            }
-            disk.fail_at(call, fault);
-            let made = store.backup(Path::new(COPY));
-            disk.fail_no_more();
-            if !disk.is_stopped() {
-                assert_eq!(all_sequences(&store), expected(&requests), "the store is as before: {fault:?} at {call}");
-            }
-            if made.is_ok() && !disk.is_stopped() {
-                // Its own name is the caller's business.
-                disk.sync_dir(Path::new("/data/backups")).unwrap();
-                disk.sync_dir(Path::new("/data")).unwrap();
-            }
-            let is_stopped = disk.is_stopped();
-            disk.cut_power(Unsynced::Lost);
-            disk.start_again();
-            if made.is_ok() && !is_stopped {
-                let shared: Arc<dyn Disk> = disk.clone();
-                let check = StoreCheck::run(&shared, Path::new(COPY), new_layout()).unwrap().unwrap();
-                assert!(check.is_sound() && check.records == 8, "{fault:?} at {call}: {check:?}");
-            }
-        }
-    }
-}
-
-#[test]
 fn a_power_cut_behind_a_copy_leaves_it_whole() {
     let disk = Arc::new(FaultyDisk::new(1));
     let (store, requests) = store_of_some(&disk);
@@ -130,4 +91,51 @@ fn a_power_cut_behind_a_copy_leaves_it_whole() {
     disk.cut_power(Unsynced::Lost);
     disk.start_again();
     assert_eq!(all_sequences(&open_copy(&disk)), expected(&requests));
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_copy_is_durable_when_it_is_reported_and_never_looks_whole_before() {
+        let calls = {
+            let disk = Arc::new(FaultyDisk::new(1));
+            let (store, _) = store_of_some(&disk);
+            let first = disk.call_count();
+            store.backup(Path::new(COPY)).unwrap();
+            first..disk.call_count()
+        };
+        for call in calls {
+            for fault in [Fault::Eio, Fault::Enospc, Fault::StopBefore, Fault::StopAfter] {
+                let disk = Arc::new(FaultyDisk::new(1));
+                let (store, requests) = store_of_some(&disk);
+                if !fault.befalls(disk.calls().get(call).copied().unwrap_or(testkit::faulty_disk::Call::Link)) {
+                    continue;
+                }
+                disk.fail_at(call, fault);
+                let made = store.backup(Path::new(COPY));
+                disk.fail_no_more();
+                if !disk.is_stopped() {
+                    assert_eq!(
+                        all_sequences(&store),
+                        expected(&requests),
+                        "the store is as before: {fault:?} at {call}"
+                    );
+                }
+                if made.is_ok() && !disk.is_stopped() {
+                    // Its own name is the caller's business.
+                    disk.sync_dir(Path::new("/data/backups")).unwrap();
+                    disk.sync_dir(Path::new("/data")).unwrap();
+                }
+                let is_stopped = disk.is_stopped();
+                disk.cut_power(Unsynced::Lost);
+                disk.start_again();
+                if made.is_ok() && !is_stopped {
+                    let shared: Arc<dyn Disk> = disk.clone();
+                    let check = StoreCheck::run(&shared, Path::new(COPY), new_layout()).unwrap().unwrap();
+                    assert!(check.is_sound() && check.records == 8, "{fault:?} at {call}: {check:?}");
+                }
+            }
+        }
+    }
 }

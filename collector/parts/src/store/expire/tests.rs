@@ -125,61 +125,65 @@ fn prepared() -> (Arc<FaultyDisk>, PartStore) {
     (disk, store)
 }
 
-#[test]
-fn while_a_commit_is_in_doubt_nothing_is_removed_that_either_outcome_needs() {
-    let (first, last) = {
-        let (disk, store) = prepared();
-        let first = disk.call_count();
-        work(&store).unwrap();
-        (first, disk.call_count())
-    };
-    let mut failed = 0;
-    for call in first..last {
-        for unsynced in [Unsynced::Kept, Unsynced::Lost] {
-            let (disk, store) = prepared();
-            // What was written may be there, and no new file can be made that says otherwise; removing would work.
-            disk.fail_at(call, Fault::Eio);
-            disk.fail_from(call + 1, Fault::Enospc);
-            failed += usize::from(work(&store).is_err());
-            drop(store);
-            disk.fail_no_more();
-            disk.cut_power(unsynced);
-            disk.start_again();
-            let found = sequences(&open(&disk).unwrap(), TENANT);
-            assert!(found == [1, 2] || found == [0, 1, 2], "no room from {call} on, {unsynced:?}: {found:?}");
-        }
-    }
-    assert!(failed > 20, "{failed}");
-}
+mod suite_proofs {
+    use super::*;
 
-#[test]
-fn no_fault_at_any_call_brings_a_part_back_or_takes_another_with_it() {
-    let (first, calls) = {
-        let (disk, store) = prepared();
-        let first = disk.call_count();
-        work(&store).unwrap();
-        drop(store);
-        (first, disk.calls())
-    };
-    assert!(calls.len() > first + 20);
-    for (call, kind) in calls.into_iter().enumerate().skip(first) {
-        for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)) {
-            for unsynced in [Unsynced::Lost, Unsynced::ByLot] {
-                let context = format!("{fault:?} at {call}, {unsynced:?}");
+    #[test]
+    fn while_a_commit_is_in_doubt_nothing_is_removed_that_either_outcome_needs() {
+        let (first, last) = {
+            let (disk, store) = prepared();
+            let first = disk.call_count();
+            work(&store).unwrap();
+            (first, disk.call_count())
+        };
+        let mut failed = 0;
+        for call in first..last {
+            for unsynced in [Unsynced::Kept, Unsynced::Lost] {
                 let (disk, store) = prepared();
-                disk.fail_at(call, fault);
-                let worked = work(&store);
+                // What was written may be there, and no new file can be made that says otherwise; removing would work.
+                disk.fail_at(call, Fault::Eio);
+                disk.fail_from(call + 1, Fault::Enospc);
+                failed += usize::from(work(&store).is_err());
                 drop(store);
                 disk.fail_no_more();
                 disk.cut_power(unsynced);
                 disk.start_again();
-                let store = open(&disk).unwrap_or_else(|error| panic!("{context}: {error}"));
-                let found = sequences(&store, TENANT);
-                let is_either = found == [1, 2] || (worked.is_err() && found == [0, 1, 2]);
-                assert!(is_either, "{context}: {found:?}");
-                assert_eq!(part_dirs(&disk), store.part_stats().parts, "{context}");
-                work(&store).unwrap();
-                assert_eq!((sequences(&store, TENANT), part_dirs(&disk)), (vec![1, 2], 1), "{context}");
+                let found = sequences(&open(&disk).unwrap(), TENANT);
+                assert!(found == [1, 2] || found == [0, 1, 2], "no room from {call} on, {unsynced:?}: {found:?}");
+            }
+        }
+        assert!(failed > 20, "{failed}");
+    }
+
+    #[test]
+    fn no_fault_at_any_call_brings_a_part_back_or_takes_another_with_it() {
+        let (first, calls) = {
+            let (disk, store) = prepared();
+            let first = disk.call_count();
+            work(&store).unwrap();
+            drop(store);
+            (first, disk.calls())
+        };
+        assert!(calls.len() > first + 20);
+        for (call, kind) in calls.into_iter().enumerate().skip(first) {
+            for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)) {
+                for unsynced in [Unsynced::Lost, Unsynced::ByLot] {
+                    let context = format!("{fault:?} at {call}, {unsynced:?}");
+                    let (disk, store) = prepared();
+                    disk.fail_at(call, fault);
+                    let worked = work(&store);
+                    drop(store);
+                    disk.fail_no_more();
+                    disk.cut_power(unsynced);
+                    disk.start_again();
+                    let store = open(&disk).unwrap_or_else(|error| panic!("{context}: {error}"));
+                    let found = sequences(&store, TENANT);
+                    let is_either = found == [1, 2] || (worked.is_err() && found == [0, 1, 2]);
+                    assert!(is_either, "{context}: {found:?}");
+                    assert_eq!(part_dirs(&disk), store.part_stats().parts, "{context}");
+                    work(&store).unwrap();
+                    assert_eq!((sequences(&store, TENANT), part_dirs(&disk)), (vec![1, 2], 1), "{context}");
+                }
             }
         }
     }

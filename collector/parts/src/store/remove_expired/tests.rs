@@ -106,11 +106,6 @@ fn under_the_default_retention_each_record_leaves_within_the_hour_and_is_rewritt
 }
 
 #[test]
-fn records_with_a_longer_retention_are_rewritten_once_for_each_shorter_one() {
-    assert_eq!(follow(rules(), SERVICES.map(|(_, keep)| keep)), [1_744, 1_258, 778]);
-}
-
-#[test]
 fn changed_rules_apply_to_what_is_stored_and_deleted_records_stay_deleted() {
     let (disk, times) = (FaultyDisk::new(1), whole_day());
     let store = open(&disk, RetentionRules::uniform(days(30))).unwrap();
@@ -188,9 +183,18 @@ impl StoreWorkload for Split {
     }
 }
 
-#[test]
-fn a_split_survives_every_fault_of_the_disk() {
-    let disk = FaultyDisk::new(1);
-    fill(&open(&disk, rules()).unwrap(), &Split::TIMES);
-    check_every_fault(&Split, disk.call_count());
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn records_with_a_longer_retention_are_rewritten_once_for_each_shorter_one() {
+        assert_eq!(follow(rules(), SERVICES.map(|(_, keep)| keep)), [1_744, 1_258, 778]);
+    }
+
+    #[test]
+    fn a_split_survives_every_fault_of_the_disk() {
+        let disk = FaultyDisk::new(1);
+        fill(&open(&disk, rules()).unwrap(), &Split::TIMES);
+        check_every_fault(&Split, disk.call_count());
+    }
 }

@@ -67,17 +67,21 @@ fn check(workload: Workload) {
     check_estimate("a merge", taken.peak_bytes, reserved.get());
 }
 
-#[test]
-fn typical_records_in_time_order_take_about_what_is_reserved() {
-    check(Workload { ids: 1, attributes: 6, is_overlapping: false });
-}
+mod suite_proofs {
+    use super::*;
 
-#[test]
-fn short_records_of_one_time_take_about_what_is_reserved() {
-    check(Workload { ids: 0, attributes: 0, is_overlapping: true });
-}
+    #[test]
+    fn typical_records_in_time_order_take_about_what_is_reserved() {
+        check(Workload { ids: 1, attributes: 6, is_overlapping: false });
+    }
 
-#[test]
-fn records_full_of_ids_take_about_what_is_reserved() {
-    check(Workload { ids: 40, attributes: 3, is_overlapping: true });
+    #[test]
+    fn short_records_of_one_time_take_about_what_is_reserved() {
+        check(Workload { ids: 0, attributes: 0, is_overlapping: true });
+    }
+
+    #[test]
+    fn records_full_of_ids_take_about_what_is_reserved() {
+        check(Workload { ids: 40, attributes: 3, is_overlapping: true });
+    }
 }

@@ -267,15 +267,19 @@ fn the_output_stays_within_its_limit() {
     assert_eq!(mask_request(&logs(CARD, &[&[1, 2, 3]]), &job).unwrap_err(), MaskError::TooLong);
 }
 
-#[test]
-fn no_changed_byte_breaks_the_promises_of_masking() {
-    let bodies = [logs(CARD, &[&[1]]), spans(CARD), points(CARD, 2), series(&[("a", &[4, 2]), ("b", &[2, 3])])];
-    for (form, body) in (0..).zip(bodies) {
-        let mut input = [&[form][..], &body].concat();
-        for at in 1..input.len() {
-            input[at] ^= 1 << (at % 8);
-            crate::fuzz::mask(&input);
-            input[at] ^= 1 << (at % 8);
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_changed_byte_breaks_the_promises_of_masking() {
+        let bodies = [logs(CARD, &[&[1]]), spans(CARD), points(CARD, 2), series(&[("a", &[4, 2]), ("b", &[2, 3])])];
+        for (form, body) in (0..).zip(bodies) {
+            let mut input = [&[form][..], &body].concat();
+            for at in 1..input.len() {
+                input[at] ^= 1 << (at % 8);
+                crate::fuzz::mask(&input);
+                input[at] ^= 1 << (at % 8);
+            }
         }
     }
 }

@@ -317,52 +317,6 @@ fn a_damaged_tombstone_stops_the_start_and_is_named() {
     open(&disk).unwrap();
 }
 
-#[test]
-fn no_fault_at_any_call_of_a_delete_or_a_removal_shows_or_loses_a_record() {
-    let calls = {
-        let disk = Arc::new(FaultyDisk::new(1));
-        let store = open(&disk).unwrap();
-        let mut model = Model::default();
-        workload().iter().for_each(|deed| model.perform(&store, deed));
-        disk.calls()
-    };
-    let mut in_doubt = 0;
-    for (call, kind) in calls.into_iter().enumerate() {
-        for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)) {
-            // A call that alters nothing leaves nothing to chance.
-            let lots = if kind.alters() { &[Unsynced::Lost, Unsynced::ByLot][..] } else { &[Unsynced::Lost] };
-            for unsynced in lots.iter().copied() {
-                let what = format!("{fault:?} at {call} ({kind:?}), {unsynced:?}");
-                let disk = Arc::new(FaultyDisk::new(u64::try_from(call).unwrap()));
-                disk.fail_at(call, fault);
-                let mut model = Model::default();
-                if let Ok(store) = open(&disk) {
-                    workload().iter().for_each(|deed| model.perform(&store, deed));
-                    disk.fail_no_more();
-                    if !disk.is_stopped() {
-                        assert_eq!(all_visible(&store), model.all_visible(), "{what}, while it runs");
-                    }
-                }
-                disk.fail_no_more();
-                disk.cut_power(unsynced);
-                disk.start_again();
-                let store = open(&disk).unwrap_or_else(|error| panic!("{what}: {error}"));
-                replay(&store, &model.requests);
-                in_doubt += usize::from(!model.maybe.is_empty());
-                model.settle(&store);
-                assert_eq!(all_visible(&store), model.all_visible(), "{what}");
-                let bases: u64 = store.ledger_bases().iter().map(|(_, stored)| stored).sum();
-                assert_eq!(bases, store.sealed(), "{what}: every record of a sealed position was stored");
-                assert_eq!(part_dirs(&disk), store.part_stats().parts, "{what}: nothing is left over");
-                assert_eq!(tombstone_files(&disk), store.state().tombstones().len(), "{what}: nothing is left over");
-                [Deed::Seal, Deed::Remove].iter().for_each(|deed| model.perform(&store, deed));
-                assert_eq!(all_stored(&store), model.all_visible(), "{what}: removed in the end");
-            }
-        }
-    }
-    println!("{in_doubt} deletes were in doubt");
-}
-
 fn deed() -> impl Strategy<Value = Deed> {
     prop_oneof![
         5 => (0..2usize, 0..3 * DAY).prop_map(|(tenant, time)| Deed::Append(Request { tenant: TENANTS[tenant], time })),
@@ -374,7 +328,7 @@ fn deed() -> impl Strategy<Value = Deed> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(96))]
+    #![proptest_config(testkit::random_cases::costly_cases(96))]
 
     #[test]
     fn whatever_is_deleted_when_it_is_gone_and_all_else_is_there(
@@ -393,5 +347,59 @@ proptest! {
         perform_all(&store, &mut model, &[Deed::Seal, Deed::Remove]);
         prop_assert_eq!(all_stored(&store), model.all_visible());
         prop_assert_eq!(tombstone_files(&disk), 0);
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_fault_at_any_call_of_a_delete_or_a_removal_shows_or_loses_a_record() {
+        let calls = {
+            let disk = Arc::new(FaultyDisk::new(1));
+            let store = open(&disk).unwrap();
+            let mut model = Model::default();
+            workload().iter().for_each(|deed| model.perform(&store, deed));
+            disk.calls()
+        };
+        let mut in_doubt = 0;
+        for (call, kind) in calls.into_iter().enumerate() {
+            for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)) {
+                // A call that alters nothing leaves nothing to chance.
+                let lots = if kind.alters() { &[Unsynced::Lost, Unsynced::ByLot][..] } else { &[Unsynced::Lost] };
+                for unsynced in lots.iter().copied() {
+                    let what = format!("{fault:?} at {call} ({kind:?}), {unsynced:?}");
+                    let disk = Arc::new(FaultyDisk::new(u64::try_from(call).unwrap()));
+                    disk.fail_at(call, fault);
+                    let mut model = Model::default();
+                    if let Ok(store) = open(&disk) {
+                        workload().iter().for_each(|deed| model.perform(&store, deed));
+                        disk.fail_no_more();
+                        if !disk.is_stopped() {
+                            assert_eq!(all_visible(&store), model.all_visible(), "{what}, while it runs");
+                        }
+                    }
+                    disk.fail_no_more();
+                    disk.cut_power(unsynced);
+                    disk.start_again();
+                    let store = open(&disk).unwrap_or_else(|error| panic!("{what}: {error}"));
+                    replay(&store, &model.requests);
+                    in_doubt += usize::from(!model.maybe.is_empty());
+                    model.settle(&store);
+                    assert_eq!(all_visible(&store), model.all_visible(), "{what}");
+                    let bases: u64 = store.ledger_bases().iter().map(|(_, stored)| stored).sum();
+                    assert_eq!(bases, store.sealed(), "{what}: every record of a sealed position was stored");
+                    assert_eq!(part_dirs(&disk), store.part_stats().parts, "{what}: nothing is left over");
+                    assert_eq!(
+                        tombstone_files(&disk),
+                        store.state().tombstones().len(),
+                        "{what}: nothing is left over"
+                    );
+                    [Deed::Seal, Deed::Remove].iter().for_each(|deed| model.perform(&store, deed));
+                    assert_eq!(all_stored(&store), model.all_visible(), "{what}: removed in the end");
+                }
+            }
+        }
+        println!("{in_doubt} deletes were in doubt");
     }
 }

@@ -88,39 +88,6 @@ fn damaged_records_are_never_made_to_look_whole() {
 }
 
 #[test]
-fn no_fault_at_any_call_of_a_rebuild_loses_or_doubles_a_record() {
-    let prepare = |seed| {
-        let disk = Arc::new(FaultyDisk::new(seed));
-        let requests = store_of_three(&disk);
-        disk.take_away(&file(2, "index"));
-        (disk, requests)
-    };
-    let (first, calls) = {
-        let (disk, _) = prepare(1);
-        let first = disk.call_count();
-        run(&disk).unwrap();
-        (first, disk.calls())
-    };
-    for (call, kind) in calls.into_iter().enumerate().skip(first) {
-        // To end before or after a call that alters nothing is the same as at the next one that does.
-        let is_worth_it = |fault: &Fault| kind.alters() || *fault == Fault::Eio;
-        for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)).filter(is_worth_it) {
-            let (disk, requests) = prepare(u64::try_from(call).unwrap());
-            disk.fail_at(call, fault);
-            carry_on(run(&disk), "the fault under test");
-            disk.fail_no_more();
-            disk.cut_power(Unsynced::Lost);
-            disk.start_again();
-            let report = run(&disk).unwrap_or_else(|error| panic!("{fault:?} at {call}: {error}"));
-            assert_eq!(report.unwrap().damaged, [], "{fault:?} at {call}");
-            assert!(check(&disk).is_sound(), "{fault:?} at {call}");
-            assert_eq!(all_sequences(&open(&disk).unwrap()), expected(&requests), "{fault:?} at {call}");
-            assert_eq!(part_dirs(&disk), 3, "{fault:?} at {call}");
-        }
-    }
-}
-
-#[test]
 fn a_damaged_list_of_words_is_told_and_its_part_left_out_of_merges_until_it_is_made_anew() {
     let disk = Arc::new(FaultyDisk::new(1));
     let requests = store_of_three(&disk);
@@ -152,4 +119,41 @@ fn a_damaged_list_of_words_is_told_and_its_part_left_out_of_merges_until_it_is_m
     merge_all(&store).unwrap();
     assert_eq!((store.part_stats().parts, store.part_stats().damaged_indexes), (1, 0));
     assert_eq!(all_sequences(&store), expected(&requests));
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn no_fault_at_any_call_of_a_rebuild_loses_or_doubles_a_record() {
+        let prepare = |seed| {
+            let disk = Arc::new(FaultyDisk::new(seed));
+            let requests = store_of_three(&disk);
+            disk.take_away(&file(2, "index"));
+            (disk, requests)
+        };
+        let (first, calls) = {
+            let (disk, _) = prepare(1);
+            let first = disk.call_count();
+            run(&disk).unwrap();
+            (first, disk.calls())
+        };
+        for (call, kind) in calls.into_iter().enumerate().skip(first) {
+            // To end before or after a call that alters nothing is the same as at the next one that does.
+            let is_worth_it = |fault: &Fault| kind.alters() || *fault == Fault::Eio;
+            for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)).filter(is_worth_it) {
+                let (disk, requests) = prepare(u64::try_from(call).unwrap());
+                disk.fail_at(call, fault);
+                carry_on(run(&disk), "the fault under test");
+                disk.fail_no_more();
+                disk.cut_power(Unsynced::Lost);
+                disk.start_again();
+                let report = run(&disk).unwrap_or_else(|error| panic!("{fault:?} at {call}: {error}"));
+                assert_eq!(report.unwrap().damaged, [], "{fault:?} at {call}");
+                assert!(check(&disk).is_sound(), "{fault:?} at {call}");
+                assert_eq!(all_sequences(&open(&disk).unwrap()), expected(&requests), "{fault:?} at {call}");
+                assert_eq!(part_dirs(&disk), 3, "{fault:?} at {call}");
+            }
+        }
+    }
 }

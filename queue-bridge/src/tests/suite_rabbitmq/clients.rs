@@ -1,6 +1,6 @@
 //! Clients that services use, in front of and behind the queue-bridge: each message is read directly and through it.
 
-use super::{Broker, on_channel, until};
+use super::{Broker, on_channel};
 use crate::QueueBridgeConfig;
 use crate::config::{ConsumeConfig, PublishConfig};
 use crate::tests::harness::Harness;
@@ -9,6 +9,7 @@ use lapin::types::FieldTable;
 use serde_json::{Value, json};
 use std::process::Command;
 use std::sync::Arc;
+use testkit::eventually;
 use testkit::rabbitmq::prepared;
 
 fn bridge(broker: &Broker) -> Harness {
@@ -29,7 +30,10 @@ fn bridge(broker: &Broker) -> Harness {
 #[test]
 fn what_python_services_send_is_the_same_behind_the_queue() {
     let dir = prepared();
-    assert!(dir.join("prepared").is_file(), "the clients of RabbitMQ are not installed; run `cargo xtask ready`");
+    assert!(
+        dir.join("prepared").is_file(),
+        "the clients of RabbitMQ are not installed; run `cargo xtask test rabbitmq`"
+    );
     let broker = Broker::start();
     let bridge = bridge(&broker);
     let is_there = async |channel: lapin::Channel, queue: &str| {
@@ -37,7 +41,7 @@ fn what_python_services_send_is_the_same_behind_the_queue() {
         channel.queue_declare(queue.into(), passive, FieldTable::default()).await.is_ok()
     };
     for queue in ["in", "out"] {
-        until("the queue is made", || on_channel(&broker, async |channel| is_there(channel, queue).await));
+        eventually("the queue is made", || on_channel(&broker, async |channel| is_there(channel, queue).await));
     }
     let mut command = Command::new(dir.join("venv/bin/python"));
     let output = command.arg(dir.join("clients.py")).arg(broker.port.to_string()).output().unwrap();

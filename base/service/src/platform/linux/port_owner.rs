@@ -3,10 +3,8 @@
 use std::fs;
 use std::path::Path;
 
-use crate::escape::escaped;
-
-/// `process 17 (name)`; `None` when the process belongs to another user or /proc is missing.
-pub(crate) fn of_port(port: u16) -> Option<String> {
+/// The id of the process; `None` when the process belongs to another user or /proc is missing.
+pub(crate) fn port_owner(port: u16) -> Option<u32> {
     let inodes: Vec<u64> = ["/proc/net/tcp", "/proc/net/tcp6"]
         .into_iter()
         .filter_map(|table| fs::read_to_string(table).ok())
@@ -19,18 +17,10 @@ pub(crate) fn of_port(port: u16) -> Option<String> {
     for process in processes.flatten() {
         let Some(pid) = process.file_name().to_str().and_then(|name| name.parse::<u32>().ok()) else { continue };
         if holds_one_of(&process.path(), &inodes) {
-            return Some(describe(pid));
+            return Some(pid);
         }
     }
     None
-}
-
-/// `process 17 (name)`.
-pub(crate) fn describe(pid: u32) -> String {
-    match fs::read_to_string(format!("/proc/{pid}/comm")) {
-        Ok(name) => format!("process {pid} ({})", escaped(name.trim_end())),
-        Err(_) => format!("process {pid}"),
-    }
 }
 
 /// The inodes of sockets that listen on `port`, from a table as the kernel prints it.

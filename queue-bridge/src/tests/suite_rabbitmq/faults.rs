@@ -5,8 +5,8 @@
 
 use super::broker::Broker;
 use super::proxy::Proxy;
-use super::{REST, on_channel, routes, until};
-use crate::tests::harness::{Harness, PATIENCE};
+use super::{REST, on_channel, routes};
+use crate::tests::harness::Harness;
 use futures_core::Stream;
 use lapin::options::{
     BasicConsumeOptions, BasicPublishOptions, ConfirmSelectOptions, QueueBindOptions, QueueDeclareOptions,
@@ -24,13 +24,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use testkit::http_client::{HttpConnection, get};
-use testkit::outrigger_process::{binary_path, free_address};
+use testkit::outrigger_process::binary_path;
+use testkit::{DEADLINE, eventually, reserve_address};
 use tokio::runtime::Runtime;
 
 /// Messages that may be in flight at once: each broken connection may duplicate this many.
 const WINDOW: usize = 1_000;
 /// Messages that a service has on their way to RabbitMQ at once.
 const BURST: usize = 50;
+/// A test proves something only with more messages than this.
+const TOO_FEW: usize = 50;
 /// How long messages are published before and after something breaks.
 const WHILE: Duration = Duration::from_millis(700);
 
@@ -40,7 +43,7 @@ type Answered = Mutex<BTreeSet<String>>;
 /// Publishes to `topic` until it is told to stop. An answer that does not come, or is not yes, is asked for again.
 fn publish_by_http(address: SocketAddr, topic: &str, name: &str, stop: &AtomicBool, answered: &Answered) {
     let path = format!("/api/v1/queue/topics/{topic}/messages");
-    let mut connection = HttpConnection::connect(address, PATIENCE).unwrap();
+    let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
     let mut number = 0;
     while !stop.load(Ordering::Relaxed) {
         let id = format!("{name}-{number}");
@@ -50,7 +53,7 @@ fn publish_by_http(address: SocketAddr, topic: &str, name: &str, stop: &AtomicBo
                 number += 1;
             }
             Ok(answer) => panic!("{}", answer.text()),
-            Err(_) => match HttpConnection::connect(address, PATIENCE) {
+            Err(_) => match HttpConnection::connect(address, DEADLINE) {
                 Ok(again) => connection = again,
                 Err(_) => std::thread::sleep(Duration::from_millis(20)),
             },
@@ -126,7 +129,7 @@ fn drained(broker: &Broker, queue: &str) -> Vec<String> {
         let mut found = Vec::new();
         for _ in 0..waiting.message_count() {
             let next = std::future::poll_fn(|cx| Pin::new(&mut consumer).poll_next(cx));
-            let delivery = tokio::time::timeout(PATIENCE, next).await.unwrap().unwrap().unwrap();
+            let delivery = tokio::time::timeout(DEADLINE, next).await.unwrap().unwrap().unwrap();
             found.push(delivery.properties.message_id().as_ref().unwrap().as_str().to_owned());
         }
         found
@@ -140,7 +143,7 @@ fn subscription(bridge: &Harness, topic: &str, what: &str) -> Value {
 
 /// Pulls from `orders` until there is nothing more, and settles all of it.
 fn consumed(address: SocketAddr) -> Vec<String> {
-    let mut connection = HttpConnection::connect(address, PATIENCE).unwrap();
+    let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
     let mut ask = |what: &str, body: Value| {
         let path = format!("/api/v1/queue/topics/orders/subscriptions/billing/{what}");
         connection.request("POST", &path, &[], body.to_string().as_bytes()).unwrap().json().unwrap()
@@ -158,11 +161,16 @@ fn consumed(address: SocketAddr) -> Vec<String> {
     }
 }
 
+#[track_caller]
+fn wait_for_enough(answered: &Answered) {
+    eventually("enough messages are published", || answered.lock().unwrap().len() > TOO_FEW);
+}
+
 /// Accounts for every message that was answered with yes. `found` may hold messages whose answer was lost.
 #[track_caller]
 fn check_account(what: &str, answered: &Answered, found: &[String], doubled_max: usize) {
     let answered = answered.lock().unwrap();
-    assert!(answered.len() > 50, "{what}: too little was published to prove anything: {}", answered.len());
+    assert!(answered.len() > TOO_FEW, "{what}: too little was published to prove anything: {}", answered.len());
     let known: BTreeSet<&String> = found.iter().collect();
     let lost: Vec<&String> = answered.iter().filter(|id| !known.contains(id)).collect();
     assert!(lost.is_empty(), "{what}: {} of {} are lost, such as {}", lost.len(), answered.len(), lost[0]);
@@ -187,7 +195,7 @@ fn check_order(found: &[String]) {
 /// Publishes on both ways while `fault` happens, and accounts for each message. `faults` is how often a connection breaks.
 #[track_caller]
 fn check(broker: &mut Broker, bridge: &Harness, faults: usize, fault: impl FnOnce(&mut Broker)) {
-    until("the routes are open", || {
+    eventually("the routes are open", || {
         let metrics = bridge.request("GET", "/metrics", &[], &[]).text();
         metrics
             .lines()
@@ -207,13 +215,14 @@ fn check(broker: &mut Broker, bridge: &Harness, faults: usize, fault: impl FnOnc
         std::thread::sleep(WHILE);
         fault(broker);
         std::thread::sleep(WHILE);
+        [&to_out, &from_in].into_iter().for_each(wait_for_enough);
         stop.store(true, Ordering::Relaxed);
     });
-    until("everything is forwarded", || subscription(bridge, "mails", "")["depth"] == 0);
+    eventually("everything is forwarded", || subscription(bridge, "mails", "")["depth"] == 0);
     let forwarded = drained(broker, "out");
     check_account("to RabbitMQ", &to_out, &forwarded, faults * WINDOW);
     check_order(&forwarded);
-    until("everything is taken", || super::count(broker, "in") == 0);
+    eventually("everything is taken", || super::count(broker, "in") == 0);
     check_account("from RabbitMQ", &from_in, &consumed(bridge.address), faults * WINDOW);
 }
 
@@ -267,7 +276,7 @@ fn no_message_is_lost_when_the_wire_is_cut_between_publish_and_confirm() {
     check(&mut broker, &bridge, CUTS as usize, |_| {
         for _ in 0..CUTS {
             proxy.cut_at_confirm();
-            until("the wire is cut", || proxy.pending() == 0);
+            eventually("the wire is cut", || proxy.pending() == 0);
         }
     });
 }
@@ -292,11 +301,12 @@ fn check_without_waiting(broker: &Broker, bridge: &Harness) {
     std::thread::scope(|scope| {
         scope.spawn(|| publish_by_http(bridge.address, "mails", "later", &stop, &answered));
         std::thread::sleep(WHILE);
+        wait_for_enough(&answered);
         stop.store(true, Ordering::Relaxed);
     });
-    until("everything is forwarded", || subscription(bridge, "mails", "")["depth"] == 0);
+    eventually("everything is forwarded", || subscription(bridge, "mails", "")["depth"] == 0);
     check_account("to RabbitMQ", &answered, &drained(broker, "out"), 0);
-    until("the queue to consume is there again", || {
+    eventually("the queue to consume is there again", || {
         on_channel(broker, async |channel| {
             let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
             channel.queue_declare("in".into(), passive, FieldTable::default()).await.is_ok()
@@ -330,7 +340,7 @@ fn each_message_that_nothing_is_bound_for_is_a_dead_letter_and_no_other_is() {
         });
         stop.store(true, Ordering::Relaxed);
     });
-    until("each has its fate", || subscription(&bridge, "lost", "")["depth"] == 0);
+    eventually("each has its fate", || subscription(&bridge, "lost", "")["depth"] == 0);
     let mut found = drained(&broker, "bound");
     assert!(found.len() > 50, "too few found their queue: {}", found.len());
     let mut from = 0;
@@ -359,9 +369,10 @@ fn messages_of_a_consumer_that_dies_in_mid_lease_go_to_the_next_one() {
     std::thread::scope(|scope| {
         scope.spawn(|| publish_by_amqp(&broker.url(), &stop, &answered));
         std::thread::sleep(2 * WHILE);
+        wait_for_enough(&answered);
         stop.store(true, Ordering::Relaxed);
     });
-    until("everything is taken", || super::count(&broker, "in") == 0);
+    eventually("everything is taken", || super::count(&broker, "in") == 0);
     // It has them, and is never heard of again.
     const LEASE: Duration = Duration::from_secs(4);
     let leased = Instant::now();
@@ -370,13 +381,13 @@ fn messages_of_a_consumer_that_dies_in_mid_lease_go_to_the_next_one() {
     let others = consumed(bridge.address);
     let is_held = |message: &Value| others.iter().all(|id| message["id"] != id.as_str());
     assert!(held.iter().all(is_held) || leased.elapsed() >= LEASE, "they are leased");
-    let begun = Instant::now();
     let mut found = others;
     // Counting would not do: `found` also has the messages whose confirmation came after the publisher had stopped.
     let is_complete = |found: &[String]| answered.lock().unwrap().is_subset(&found.iter().cloned().collect());
-    while !is_complete(&found) && begun.elapsed() < PATIENCE {
+    eventually("the leased messages come again", || {
         found.extend(consumed(bridge.address));
-    }
+        is_complete(&found)
+    });
     check_account("after the lease", &answered, &found, 0);
     assert_eq!(bridge.settle(&held[0], "ack"), "lease_lost");
 }
@@ -415,11 +426,11 @@ fn start_process(dir: &Path, address: SocketAddr, broker: &str) -> Killed {
 #[test]
 fn no_message_is_lost_or_overtaken_when_the_queue_bridge_is_killed_under_load() {
     let broker = Broker::start();
-    let (dir, address) = (tempfile::tempdir().unwrap(), free_address().unwrap());
+    let (dir, address) = (tempfile::tempdir().unwrap(), reserve_address().unwrap());
     let (stop, answered, from_in) = (AtomicBool::new(false), Answered::default(), Answered::default());
-    let is_ready = || get(address, "/readyz", PATIENCE).is_ok_and(|answer| answer.status == 200);
+    let is_ready = || get(address, "/readyz", DEADLINE).is_ok_and(|answer| answer.status == 200);
     let mut process = start_process(dir.path(), address, &broker.url());
-    until("the queue-bridge is ready", is_ready);
+    eventually("the queue-bridge is ready", is_ready);
     std::thread::sleep(REST);
     const KILLS: usize = 3;
     std::thread::scope(|scope| {
@@ -432,17 +443,18 @@ fn no_message_is_lost_or_overtaken_when_the_queue_bridge_is_killed_under_load() 
             std::thread::sleep(WHILE);
             process.kill();
             process = start_process(dir.path(), address, &broker.url());
-            until("the queue-bridge is ready again", is_ready);
+            eventually("the queue-bridge is ready again", is_ready);
         }
         std::thread::sleep(WHILE);
+        [&answered, &from_in].into_iter().for_each(wait_for_enough);
         stop.store(true, Ordering::Relaxed);
     });
     let path = "/api/v1/queue/topics/mails/subscriptions/rabbitmq";
-    let depth = || get(address, path, PATIENCE).unwrap().json().unwrap()["depth"].clone();
-    until("everything is forwarded", || depth() == 0);
+    let depth = || get(address, path, DEADLINE).unwrap().json().unwrap()["depth"].clone();
+    eventually("everything is forwarded", || depth() == 0);
     let found = drained(&broker, "out");
     check_account("to RabbitMQ", &answered, &found, KILLS * WINDOW);
     check_order(&found);
-    until("everything is taken", || super::count(&broker, "in") == 0);
+    eventually("everything is taken", || super::count(&broker, "in") == 0);
     check_account("from RabbitMQ", &from_in, &consumed(address), KILLS * WINDOW);
 }

@@ -7,6 +7,8 @@
 //! Far below the budget, a large process keeps freed pages as long as they do not raise its peak: whatever is free
 //! is returned before the process grows, and every ten seconds (docs/decisions/0040).
 //!
+//! This is a crate of its own because a local build does not optimise `outrigger`, and every allocation passes through here.
+//!
 //! Start at [`PurgeRule`], which decides.
 
 mod rule;
@@ -32,7 +34,7 @@ unsafe extern "C" {
 }
 
 /// Returns freed pages sooner as the resident memory nears `budget_bytes`, until the process stops.
-pub(crate) async fn purge_above(budget_bytes: u64, shutdown: Shutdown) {
+pub async fn purge_above(budget_bytes: u64, shutdown: Shutdown) {
     let mut rule = PurgeRule::new(budget_bytes, mi_option_get(PURGE_DELAY));
     loop {
         let step = rule.decide(resident_bytes().unwrap_or(0));

@@ -1,7 +1,7 @@
 //! Messages that one side can never take: each is kept with its reason, can be sent again, and holds up no other.
 
 use super::broker::Broker;
-use super::{bridge, count, on_channel, until};
+use super::{bridge, count, on_channel};
 use crate::tests::harness::Harness;
 use lapin::options::{
     BasicGetOptions, BasicPublishOptions, ConfirmSelectOptions, QueueDeclareOptions, QueueDeleteOptions,
@@ -10,6 +10,7 @@ use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Confirmation};
 use serde_json::{Value, json};
 use std::time::Duration;
+use testkit::eventually;
 
 /// The route of a queue or topic, as the API shows it.
 fn route(bridge: &Harness, name: &str) -> Value {
@@ -54,9 +55,9 @@ fn messages_in(bridge: &Harness, topic: &str) -> u64 {
 fn whatever_rabbitmq_takes_by_default_arrives_in_the_topic() {
     let broker = Broker::start();
     let bridge = bridge(&broker);
-    until("the route is open", || route(&bridge, "in -> orders")["open"] == true);
+    eventually("the route is open", || route(&bridge, "in -> orders")["open"] == true);
     send_to_broker(&broker, &[1_000, 16 << 20, 2_000]);
-    until("all are in the topic", || messages_in(&bridge, "orders") == 3);
+    eventually("all are in the topic", || messages_in(&bridge, "orders") == 3);
 }
 
 #[test]
@@ -64,11 +65,11 @@ fn a_message_of_rabbitmq_that_can_never_be_taken_is_parked_there_and_what_came_l
     // This version takes messages of 128 MiB.
     let broker = Broker::start_of_debian();
     let bridge = bridge(&broker);
-    until("the route is open", || route(&bridge, "in -> orders")["open"] == true);
+    eventually("the route is open", || route(&bridge, "in -> orders")["open"] == true);
     send_to_broker(&broker, &[1_000, 17 << 20, 2_000]);
-    until("the others are in the topic", || messages_in(&bridge, "orders") == 2);
-    until("it is parked", || count(&broker, "in.refused") == 1 && count(&broker, "in") == 0);
-    until("they are counted", || route(&bridge, "in -> orders")["moved"] == 2);
+    eventually("the others are in the topic", || messages_in(&bridge, "orders") == 2);
+    eventually("it is parked", || count(&broker, "in.refused") == 1 && count(&broker, "in") == 0);
+    eventually("they are counted", || route(&bridge, "in -> orders")["moved"] == 2);
     let shown = route(&bridge, "in -> orders");
     assert_eq!((&shown["moved"], &shown["refused"], &shown["parked"]), (&json!(2), &json!(1), &json!(1)), "{shown}");
     let metrics = bridge.request("GET", "/metrics", &[], &[]).text();
@@ -76,8 +77,8 @@ fn a_message_of_rabbitmq_that_can_never_be_taken_is_parked_there_and_what_came_l
 
     let again = bridge.request("POST", "/api/v1/queue/routes/retake", &[], br#"{"queue":"in"}"#);
     assert_eq!(again.json().unwrap(), json!({ "count": 1 }), "{}", again.text());
-    until("it is refused again", || route(&bridge, "in -> orders")["refused"] == 2);
-    until("it is parked again", || count(&broker, "in.refused") == 1);
+    eventually("it is refused again", || route(&bridge, "in -> orders")["refused"] == 2);
+    eventually("it is parked again", || count(&broker, "in.refused") == 1);
     on_channel(&broker, async |channel| {
         let parked = channel.basic_get("in.refused".into(), BasicGetOptions::default()).await.unwrap().unwrap();
         assert_eq!(parked.delivery.data.len(), 17 << 20);
@@ -92,22 +93,22 @@ fn a_small_topic_takes_a_backlog_in_pieces_and_parking_survives_the_deletion_of_
     let broker = Broker::start();
     let bridge = bridge(&broker);
     assert_eq!(bridge.request("PUT", "/api/v1/queue/topics/orders", &[], br#"{"max_bytes":3000}"#).status, 200);
-    until("the route is open", || route(&bridge, "in -> orders")["open"] == true);
+    eventually("the route is open", || route(&bridge, "in -> orders")["open"] == true);
     send_to_broker(&broker, &[5_000]);
-    until("it is parked", || route(&bridge, "in -> orders")["parked"] == 1);
+    eventually("it is parked", || route(&bridge, "in -> orders")["parked"] == 1);
     on_channel(&broker, async |channel| {
         channel.queue_delete("in.refused".into(), QueueDeleteOptions::default()).await.unwrap();
     });
     // The topic is full after two. The others come as one batch, which is larger than the whole topic.
     send_to_broker(&broker, &[1_000, 1_000, 1_000, 1_000, 5_000, 1_000, 1_000, 1_000]);
     let mut done = 0;
-    until("all that fit arrive", || {
+    eventually("all that fit arrive", || {
         done += bridge.pull(json!({})).iter().filter(|message| bridge.settle(message, "ack") == "done").count();
         done == 7
     });
     let counted =
         ["expired_messages_total", "parked_messages"].map(|name| format!("{name}{{route=\"in -> orders\"}} 1"));
-    until("one is parked, and one is counted as gone", || {
+    eventually("one is parked, and one is counted as gone", || {
         let metrics = bridge.request("GET", "/metrics", &[], &[]).text();
         counted.iter().all(|line| metrics.contains(line))
     });
@@ -127,14 +128,14 @@ for body, correlation in ('first', 'a'), ('binary', uuid.NAMESPACE_DNS.bytes), (
 fn a_message_with_a_binary_correlation_id_is_parked_and_arrives_by_a_retake() {
     let broker = Broker::start();
     let bridge = bridge(&broker);
-    until("the route is open", || route(&bridge, "in -> orders")["open"] == true);
+    eventually("the route is open", || route(&bridge, "in -> orders")["open"] == true);
     let mut python = std::process::Command::new(testkit::rabbitmq::prepared().join("venv/bin/python"));
     assert!(python.args(["-c", BINARY_CORRELATION, &broker.url()]).status().unwrap().success());
-    until("the others are in the topic", || messages_in(&bridge, "orders") == 2);
+    eventually("the others are in the topic", || messages_in(&bridge, "orders") == 2);
     // From a queue that the operator made, with other arguments than ours.
     let again = bridge.request("POST", "/api/v1/queue/routes/retake", &[], br#"{"queue":"in"}"#);
     assert_eq!(again.json().unwrap(), json!({ "count": 1 }));
-    until("it is in the topic too", || messages_in(&bridge, "orders") == 3);
+    eventually("it is in the topic too", || messages_in(&bridge, "orders") == 3);
     let last = bridge.pull(json!({})).remove(2);
     assert!(last["data"] == "binary" && last["headers"]["outrigger-properties"]["base64"].is_string(), "{last}");
 }
@@ -156,7 +157,7 @@ fn a_message_whose_headers_rabbitmq_has_no_room_for_is_a_dead_letter_and_what_ca
     let bridge = bridge(&broker);
     let headers: Value = (0..24).map(|number| (format!("h{number}"), json!("x".repeat(6_000)))).collect();
     publish(&bridge, &json!([{ "data": 1 }, { "data": 2, "headers": headers }, { "data": 3 }]));
-    until("all have their fate", || forwarding(&bridge, "")["depth"] == 0);
+    eventually("all have their fate", || forwarding(&bridge, "")["depth"] == 0);
     assert_eq!(taken(&broker), ["1", "3"]);
     let dead = forwarding(&bridge, "/dead-letters")["dead_letters"].clone();
     assert_eq!((&dead[0]["data"], &dead[0]["reason"]), (&json!(2), &json!("refused")));
@@ -167,13 +168,13 @@ fn a_message_whose_headers_rabbitmq_has_no_room_for_is_a_dead_letter_and_what_ca
 fn a_message_that_ends_the_channel_is_found_among_others_and_sent_again_once_the_cause_is_mended() {
     let broker = Broker::start_with("max_message_size = 1000000\n");
     let bridge = bridge(&broker);
-    until("the route is open", || route(&bridge, "mails -> /out")["open"] == true);
+    eventually("the route is open", || route(&bridge, "mails -> /out")["open"] == true);
     let large = "x".repeat(2_000_000);
     let mut messages: Vec<Value> = (0..20).map(|number| json!({ "data": number })).collect();
     messages.insert(7, json!({ "data": large }));
     messages.insert(12, json!({ "data": large }));
     publish(&bridge, &json!(messages));
-    until("all have their fate", || forwarding(&bridge, "")["depth"] == 0);
+    eventually("all have their fate", || forwarding(&bridge, "")["depth"] == 0);
     let mut found = taken(&broker);
     found.dedup();
     let mut seen = std::collections::BTreeSet::new();
@@ -189,7 +190,7 @@ fn a_message_that_ends_the_channel_is_found_among_others_and_sent_again_once_the
     broker.control(&["eval", "application:set_env(rabbit, max_message_size, 100000000)."]).unwrap();
     let path = "/api/v1/queue/topics/mails/subscriptions/rabbitmq/dead-letters/redrive";
     assert_eq!(bridge.request("POST", path, &[], br#"{"all":true}"#).json().unwrap()["count"], 2);
-    until("they arrive", || forwarding(&bridge, "")["depth"] == 0);
+    eventually("they arrive", || forwarding(&bridge, "")["depth"] == 0);
     assert_eq!((taken(&broker).len(), &forwarding(&bridge, "")["dead_letters"]), (2, &json!(0)));
 }
 
@@ -205,12 +206,12 @@ fn messages_wait_while_the_queue_of_the_broker_is_full_and_none_is_given_up() {
     });
     let bridge = bridge(&broker);
     publish(&bridge, &(0..20).map(|number| json!({ "data": number })).collect());
-    until("the queue is full", || count(&broker, "out") == 5);
-    until("it is told", || !route(&bridge, "mails -> /out")["waiting_for"].is_null());
+    eventually("the queue is full", || count(&broker, "out") == 5);
+    eventually("it is told", || !route(&bridge, "mails -> /out")["waiting_for"].is_null());
     std::thread::sleep(Duration::from_secs(2));
     assert_eq!((&forwarding(&bridge, "")["depth"], &forwarding(&bridge, "")["dead_letters"]), (&json!(15), &json!(0)));
     let mut found = Vec::new();
-    until("all arrive", || {
+    eventually("all arrive", || {
         found.extend(taken(&broker));
         found.len() >= 20
     });

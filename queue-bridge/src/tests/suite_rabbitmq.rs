@@ -7,7 +7,7 @@ mod faults;
 mod proxy;
 mod refused;
 
-use super::harness::{Harness, PATIENCE};
+use super::harness::Harness;
 use crate::QueueBridgeConfig;
 use crate::config::{ConsumeConfig, PublishConfig};
 use broker::Broker;
@@ -16,7 +16,8 @@ use lapin::types::{AMQPValue, FieldTable};
 use lapin::{BasicProperties, Connection, ConnectionProperties};
 use serde_json::{Value, json};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use testkit::{DEADLINE, eventually};
 use tokio::runtime::Runtime;
 
 /// A broker that is killed right after a queue was made forgets its messages. So that tests are about our side, it rests before.
@@ -32,7 +33,7 @@ fn on_channel<T>(broker: &Broker, work: impl AsyncFnOnce(lapin::Channel) -> T) -
         connection.close(200, "OK".into()).await.unwrap();
         result
     };
-    let result = runtime.block_on(async { tokio::time::timeout(2 * PATIENCE, working).await });
+    let result = runtime.block_on(async { tokio::time::timeout(DEADLINE, working).await });
     runtime.shutdown_background();
     result.expect("the broker answers")
 }
@@ -43,14 +44,6 @@ fn count(broker: &Broker, queue: &str) -> u32 {
         let declared = channel.queue_declare(queue.into(), passive, FieldTable::default()).await;
         declared.map_or(0, |queue| queue.message_count())
     })
-}
-
-fn until(what: &str, mut is_so: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !is_so() {
-        assert!(begun.elapsed() < 2 * PATIENCE, "not within {PATIENCE:?}: {what}");
-        std::thread::sleep(Duration::from_millis(50));
-    }
 }
 
 fn bridge(broker: &Broker) -> Harness {
@@ -98,17 +91,19 @@ fn check_both_ways(mut broker: Broker) {
     check_unroutable(&bridge);
 
     publish(&bridge, "mails", 0, 2_000);
-    until("2000 messages are forwarded", || count(&broker, "out") == 2_000);
+    eventually("2000 messages are forwarded", || count(&broker, "out") == 2_000);
     std::thread::sleep(REST);
     broker.kill();
     publish(&bridge, "mails", 2_000, 2_100);
     let gauge = "outrigger_queue_broker_connected{route=\"mails -> /out\"} 0";
-    until("the broken connection is noticed", || bridge.request("GET", "/metrics", &[], &[]).text().contains(gauge));
+    eventually("the broken connection is noticed", || {
+        bridge.request("GET", "/metrics", &[], &[]).text().contains(gauge)
+    });
     let json = [("content-type", "application/json")];
     let answer = bridge.request("POST", "/api/v1/queue/topics/mails/messages", &json, b"2100");
     assert_eq!((answer.status, &answer.json().unwrap()["spooled"]), (202, &json!(true)));
     broker.run().unwrap();
-    until("what was published meanwhile is forwarded", || count(&broker, "out") >= 2_101);
+    eventually("what was published meanwhile is forwarded", || count(&broker, "out") >= 2_101);
     let numbers = on_channel(&broker, async |channel| {
         let mut numbers = Vec::new();
         let options = BasicGetOptions { no_ack: true };
@@ -136,23 +131,22 @@ fn two_messages_of_one_id_stay_two_when_the_broker_hands_them_out_again() {
             channel.basic_publish("".into(), "in".into(), options, b"same", properties.clone()).await.unwrap();
         }
         for _ in 0..2 {
-            while channel.basic_get("in".into(), BasicGetOptions::default()).await.unwrap().is_none() {
-                tokio::time::sleep(Duration::from_millis(20)).await;
-            }
+            let get = async || channel.basic_get("in".into(), BasicGetOptions::default()).await.unwrap();
+            testkit::eventually_async("the broker hands out the message", get).await;
         }
     });
     let bridge = bridge(&broker);
-    until("the messages are in the topic", || {
+    eventually("the messages are in the topic", || {
         let topic = bridge.request("GET", "/api/v1/queue/topics/orders", &[], &[]);
         topic.json().unwrap()["messages"] == 2
     });
-    until("the broker has forgotten them", || count(&broker, "in") == 0);
+    eventually("the broker has forgotten them", || count(&broker, "in") == 0);
 }
 
 /// Messages of a queue that a service uses by AMQP, with headers whose types count.
 fn check_inbound(broker: &Broker, bridge: &Harness) {
     // A quorum queue can be looked up before it accepts messages. Once it has a consumer, it does.
-    until("the queue is made and consumed", || {
+    eventually("the queue is made and consumed", || {
         on_channel(broker, async |channel| {
             let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
             let declared = channel.queue_declare("in".into(), passive, FieldTable::default()).await;
@@ -180,14 +174,14 @@ fn check_inbound(broker: &Broker, bridge: &Harness) {
         let topic = bridge.request("GET", "/api/v1/queue/topics/orders", &[], &[]);
         topic.json().unwrap()["messages"].as_u64().unwrap_or(0)
     };
-    until("the messages are in the topic", || stored() >= 2);
+    eventually("the messages are in the topic", || stored() >= 2);
     assert_eq!(stored(), 2);
     let message = bridge.pull(json!({})).remove(0);
     assert_eq!((&message["id"], &message["data"]), (&json!("m-1"), &json!({ "a": 1 })));
     assert_eq!(message["headers"]["ce-type"], "order.paid");
     assert_eq!(message["headers"]["amqp-correlation-id"], "c-1");
     assert_eq!(message["headers"]["count"], json!({ "amqp_type": "I", "base64": "AAAABw==", "value": 7 }));
-    until("the broker has forgotten them", || count(broker, "in") == 0);
+    eventually("the broker has forgotten them", || count(broker, "in") == 0);
 }
 
 /// A message that no queue is bound for is a dead letter, and only that one.
@@ -195,6 +189,6 @@ fn check_unroutable(bridge: &Harness) {
     publish(bridge, "lost", 0, 3);
     let path = "/api/v1/queue/topics/lost/subscriptions/rabbitmq/dead-letters";
     let dead = || bridge.request("GET", path, &[], &[]).json().unwrap()["dead_letters"].clone();
-    until("unroutable messages are dead letters", || dead().as_array().is_some_and(|dead| dead.len() == 3));
+    eventually("unroutable messages are dead letters", || dead().as_array().is_some_and(|dead| dead.len() == 3));
     assert_eq!(dead()[0]["reason"], "unroutable");
 }

@@ -1,0 +1,143 @@
+//! Builds and runs a selection of tests: with cargo-nextest where it is installed or can be downloaded, else with `cargo test`.
+//!
+//! Both select tests by the same substrings of their paths, and neither retries a test.
+//!
+//! Start at [`Runner::run`].
+
+mod tally;
+
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+use crate::failure::Failure;
+use crate::{ready, stage};
+pub(crate) use tally::Tally;
+
+/// A test belongs to the suite NAME when its path has a module `suite_NAME`.
+pub(crate) const SUITE_PREFIX: &str = "suite_";
+
+/// Seeds property tests. It is the same in each run unless the caller sets it, so a failure repeats; the soak draws new cases.
+const RANDOM_SEED: &str = "PROPTEST_RNG_SEED";
+/// Where .config/nextest.toml has nextest write its results.
+const NEXTEST_RESULTS: &str = "target/nextest/default/junit.xml";
+
+/// A profile of cargo.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Profile {
+    Dev,
+    Release,
+}
+
+impl Profile {
+    fn name(self) -> &'static str {
+        match self {
+            Profile::Dev => "dev",
+            Profile::Release => "release",
+        }
+    }
+
+    /// The path of `outrigger` in this profile.
+    pub(crate) fn binary(self) -> PathBuf {
+        let folder = match self {
+            Profile::Dev => "debug",
+            Profile::Release => "release",
+        };
+        stage::target_folder().join(folder).join("outrigger")
+    }
+
+    /// Builds `outrigger`, and returns its path.
+    pub(crate) fn build_binary(self) -> Result<PathBuf, Failure> {
+        let targets: &[&str] = match self {
+            // With the test programs, so that outside crates get the features of tests and are compiled only once.
+            Profile::Dev => &["--workspace", "--bin", "outrigger", "--tests"],
+            Profile::Release => &[],
+        };
+        stage::run(stage::cargo(&["build", "--locked", "--profile", self.name()]).args(targets))?;
+        Ok(self.binary())
+    }
+}
+
+/// Which tests to run, and how.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Selection {
+    /// Cargo's arguments that name the test programs.
+    pub(crate) programs: &'static [&'static str],
+    pub(crate) profile: Profile,
+    /// The build of `outrigger` that the tests start; `None` when they start none.
+    pub(crate) binary: Option<Profile>,
+    /// Whether each test runs with no other beside it.
+    pub(crate) is_alone: bool,
+}
+
+/// Runs tests, and counts their results.
+#[derive(Default)]
+pub(crate) struct Runner {
+    nextest: Option<PathBuf>,
+    pub(crate) tally: Tally,
+}
+
+impl Runner {
+    /// Finds or installs cargo-nextest.
+    pub(crate) fn new() -> Runner {
+        let nextest = ready::nextest().inspect_err(|failure| println!("using `cargo test`: {failure}")).ok();
+        Runner { nextest, tally: Tally::default() }
+    }
+
+    /// Runs the selected tests that match `filter`, which is a list of libtest's arguments.
+    pub(crate) fn run(&mut self, selection: Selection, filter: &[String]) -> Result<(), Failure> {
+        let mut command = self.command(selection);
+        command.args(["--locked", "--no-fail-fast"]).args(selection.programs).arg("--").args(filter);
+        ready::add_unpacked_programs(&mut command);
+        if let Some(profile) = selection.binary {
+            command.env("OUTRIGGER_BIN", profile.build_binary()?);
+        }
+        if std::env::var_os(RANDOM_SEED).is_none() {
+            command.env(RANDOM_SEED, "1");
+        }
+        let counted_before = self.tally.passed + self.tally.failed;
+        self.run_and_count(&mut command)?;
+        if self.tally.passed + self.tally.failed == counted_before {
+            return Err(Failure::Refused(format!("no test matches `{}`", filter.join(" "))));
+        }
+        Ok(())
+    }
+
+    fn command(&self, selection: Selection) -> Command {
+        let profile = selection.profile.name();
+        let (mut command, threads) = match &self.nextest {
+            Some(nextest) => {
+                let arguments =
+                    ["nextest", "run", "--profile", "default", "--retries", "0", "--cargo-profile", profile];
+                (stage::program(&nextest.to_string_lossy(), &arguments), "NEXTEST_TEST_THREADS")
+            }
+            None => (stage::cargo(&["test", "--profile", profile]), "RUST_TEST_THREADS"),
+        };
+        if selection.is_alone {
+            command.env(threads, "1");
+        } else if std::env::var_os(threads).is_none() {
+            // End-to-end tests mostly wait.
+            let cores = std::thread::available_parallelism().map_or(1, usize::from);
+            command.env(threads, (cores + 2).to_string());
+        }
+        command
+    }
+
+    fn run_and_count(&mut self, command: &mut Command) -> Result<(), Failure> {
+        if self.nextest.is_none() {
+            return stage::run_reading(command, &mut |line| {
+                println!("{line}");
+                self.tally.read_libtest(line);
+            });
+        }
+        let results = crate::repository().join(NEXTEST_RESULTS);
+        if results.exists() {
+            let failed = |source| Failure::Disk { action: "remove", path: results.display().to_string(), source };
+            fs::remove_file(&results).map_err(failed)?;
+        }
+        let ran = stage::run(command);
+        // There is no file when the build failed.
+        self.tally.read_junit(&fs::read_to_string(&results).unwrap_or_default());
+        ran
+    }
+}

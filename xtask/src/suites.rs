@@ -1,0 +1,300 @@
+//! The test suites: what each runs, what it needs, and which changes call for it.
+//!
+//! A test is in the suite NAME when its path has a module `suite_NAME`, and in `default` when it has none.
+//!
+//! Start at [`SUITES`].
+
+mod needs;
+
+use crate::failure::Failure;
+use crate::ready::Need;
+use crate::runner::{Profile, SUITE_PREFIX, Selection};
+use crate::{page, release, stage, tidy};
+use needs::*;
+
+/// The suite that runs when none is named.
+pub(crate) const DEFAULT: &str = "default";
+
+/// A named group of tests and checks.
+pub(crate) struct Suite {
+    pub(crate) name: &'static str,
+    pub(crate) summary: &'static str,
+    /// CI runs the suite when a file changes whose path starts with one of these.
+    pub(crate) folders: &'static [&'static str],
+    pub(crate) needs: &'static [Need],
+    pub(crate) steps: &'static [Step],
+}
+
+/// One part of a suite.
+pub(crate) enum Step {
+    /// A named check, which counts as one test.
+    Check(&'static str, fn() -> Result<(), Failure>),
+    /// Test programs, and which of their tests run.
+    Tests(Selection, Tests),
+}
+
+/// Which tests of a program run.
+#[derive(Clone, Copy)]
+pub(crate) enum Tests {
+    /// Those below the suite's module.
+    OfSuite,
+    /// Those that are in no named suite.
+    Default,
+    /// Both. In an optimised build, the default tests try all their random cases.
+    DefaultAndOfSuite,
+}
+
+/// Every test program, unoptimised.
+const ALL_DEV: Selection = Selection {
+    programs: &["--workspace", "--tests"],
+    profile: Profile::Dev,
+    binary: Some(Profile::Dev),
+    is_alone: false,
+};
+/// The end-to-end tests, against the binary of `cargo run --release`.
+const E2E: Selection =
+    Selection { programs: &["--workspace", "--test", "e2e"], binary: Some(Profile::Release), ..ALL_DEV };
+/// The optimised unit tests of the crates that have long proofs or limits. With `outrigger`, outside crates keep the features
+/// of the release build and are not compiled again.
+const OPTIMISED_UNITS: Selection = Selection {
+    programs: &[
+        "--lib",
+        "-poutrigger",
+        "-pwal",
+        "-ptext-index",
+        "-pparts",
+        "-pwire",
+        "-ppromql",
+        "-psignals",
+        "-pmetric-store",
+        "-pevaluate",
+        "-pquery",
+        "-pinsights",
+        "-pcollector",
+        "-pcache-scripts",
+        "-pqueue-engine",
+    ],
+    profile: Profile::Release,
+    binary: None,
+    is_alone: false,
+};
+
+/// All suites, in the order in which they run.
+pub(crate) const SUITES: &[Suite] = &[
+    Suite {
+        name: DEFAULT,
+        summary: "format, tidy, unit tests, short crash proofs, and end-to-end tests that need only our binary",
+        folders: &[],
+        needs: &[],
+        steps: &[
+            Step::Check("format", format),
+            Step::Check("tidy", || tidy::run(&[])),
+            Step::Tests(ALL_DEV, Tests::Default),
+        ],
+    },
+    Suite {
+        name: "clippy",
+        summary: "lints of code and tests",
+        folders: &[],
+        needs: &[],
+        steps: &[Step::Check("clippy", clippy)],
+    },
+    Suite {
+        name: "macos",
+        summary: "code and tests compile for macOS; nothing is linked or run",
+        folders: &["Cargo.lock", "base/service/src/platform", "base/basics/src/os_disk"],
+        needs: &[LINUX, RUSTUP, PYTHON, Need::Tools(release::install_zig, "Zig, and Rust's library for macOS")],
+        steps: &[Step::Check("macos", release::check_macos)],
+    },
+    Suite {
+        name: "promql",
+        summary: "the 2,214 cases of Prometheus' own test scripts",
+        folders: &["collector/promql/", "docs/promql.md"],
+        needs: &[Need::PromqlScripts],
+        steps: &[Step::Tests(
+            Selection { programs: &["-p", "promql", "--features", "suites"], binary: None, ..ALL_DEV },
+            Tests::OfSuite,
+        )],
+    },
+    Suite {
+        name: "packaging",
+        summary: "the tools of a release, the generated manifests, and the workflows",
+        folders: &["packaging/", "kubernetes/", ".github/", "xtask/src/release"],
+        needs: &[LINUX, MICROMAMBA, GIT, HELM],
+        steps: &[Step::Tests(
+            Selection { programs: &["-p", "xtask", "--features", "suites"], binary: None, ..ALL_DEV },
+            Tests::OfSuite,
+        )],
+    },
+    Suite {
+        name: "redis",
+        summary: "the cache-proxy with Redis, Valkey, real clients and job queues",
+        folders: &["cache-proxy/", "tests/e2e/cache", "tests/real-input/cache/"],
+        needs: &[MICROMAMBA, Need::Node, PYTHON, OPENSSL, SIDEKIQ, REDIS, CACHE_CLIENTS],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "rabbitmq",
+        summary: "the queue-bridge with RabbitMQ and its clients",
+        folders: &["queue-bridge/src/", "tests/real-input/queue/", "base/testkit/src/rabbitmq"],
+        needs: &[PYTHON, RABBITMQ, QUEUE_CLIENTS],
+        // Brokers that start together keep each other from answering in time.
+        steps: &[Step::Tests(
+            Selection {
+                programs: &["--workspace", "--lib", "--features", "queue-bridge/suites"],
+                is_alone: true,
+                ..ALL_DEV
+            },
+            Tests::OfSuite,
+        )],
+    },
+    Suite {
+        name: "sdks",
+        summary: "real SDKs, Envoy, MCP clients, DuckDB, and examples/shop",
+        folders: &[
+            "collector/receivers/",
+            "collector/wire/",
+            "collector/api/src/mcp",
+            "examples/",
+            "tests/real-input/",
+        ],
+        needs: &[LINUX, Need::Node, PYTHON, CURL, OPENSSL, JAVA, MAVEN, REAL_SENDERS, MCP_CLIENTS, SHOP],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "prometheus",
+        summary: "Prometheus, promtool, Alertmanager, and Grafana's dashboards",
+        folders: &["collector/rules/", "collector/fleet-metrics/", "collector/api/src/prometheus", "dashboards/"],
+        needs: &[LINUX, Need::Node, PYTHON, PROMETHEUS, ALERTMANAGER, REAL_SENDERS],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "compose",
+        summary: "docker-compose.yml and its configurations; no container is run",
+        folders: &["docker-compose.yml", "docker/", "Dockerfile"],
+        needs: &[MICROMAMBA, Need::Node, PYTHON, YAML, COMPOSE, RABBITMQ, CACHE_CLIENTS, QUEUE_CLIENTS],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "kubernetes",
+        summary: "the manifests and the chart, against their schemas and a real API server",
+        folders: &["kubernetes/", "packaging/chart/"],
+        needs: &[LINUX, MICROMAMBA, Need::Node, PYTHON, YAML, HELM, REAL_SENDERS, API_SERVER],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "bucket",
+        summary: "collectors that share a simulated S3 bucket",
+        folders: &["collector/bucket/", "collector/replication/", "collector/src/bucket", "base/testkit/src/s3"],
+        needs: &[FAKETIME],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "faults",
+        summary: "system calls that fail, and data of earlier versions",
+        folders: &["base/wal/", "base/basics/", "tests/formats/", "tests/e2e/syscall_faults"],
+        needs: &[PTRACE, CURL, STRACE, FAKETIME, REDIS, IP],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "power-cut",
+        summary: "power cuts and full disks, on loop devices",
+        folders: &["base/wal/", "base/basics/", "tests/e2e/power_cut", "tests/e2e/disk_full"],
+        needs: &[LOOP_DEVICES, STRACE, XFS, EXT4],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "docs",
+        summary: "the commands of the README and the guides",
+        folders: &["README", "docs/", "outrigger/src/"],
+        needs: &[LINUX, CURL, OPENSSL, REDIS, IP],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "network",
+        summary: "several machines in network namespaces: the guides' scenarios, and cut links to a bucket",
+        folders: &["collector/bucket/", "collector/replication/", "docs/scale.md", "docs/operations/"],
+        needs: &[NAMESPACES, CURL, OPENSSL, REDIS, FAKETIME, IP],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "browser",
+        summary: "the web UI: types, unit tests, the committed build, and Chromium",
+        folders: &["collector/ui/", "collector/api/", "collector/sign-in/"],
+        needs: &[Need::Node, CHROMIUM, KOREAN_FONTS, Need::Tools(page::install, "the web UI's npm packages")],
+        steps: &[Step::Check("web UI", page::check), Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "proofs",
+        summary: "long proofs, and property tests with all their cases",
+        folders: &["base/wal/", "collector/parts/", "collector/ingest/", "collector/query/", "collector/evaluate/"],
+        needs: &[],
+        steps: &[Step::Tests(OPTIMISED_UNITS, Tests::DefaultAndOfSuite), Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "limits",
+        summary: "limits on time, memory and stack; one test at a time",
+        folders: &["base/service/", "outrigger/allocator/", "cache-proxy/cache-scripts/", "tests/e2e/neighbours"],
+        needs: &[LINUX, PYTHON, REDIS, RABBITMQ, QUEUE_CLIENTS],
+        steps: &[
+            Step::Tests(Selection { is_alone: true, ..OPTIMISED_UNITS }, Tests::OfSuite),
+            Step::Tests(Selection { is_alone: true, ..E2E }, Tests::OfSuite),
+        ],
+    },
+];
+
+/// Finds a suite by its name.
+pub(crate) fn named(name: &str) -> Result<&'static Suite, Failure> {
+    SUITES.iter().find(|suite| suite.name == name).ok_or_else(|| {
+        let names: Vec<&str> = SUITES.iter().map(|suite| suite.name).collect();
+        Failure::Usage(format!("there is no suite `{name}`; choose from {}", names.join(", ")))
+    })
+}
+
+impl Suite {
+    /// The name of the modules that hold its tests.
+    pub(crate) fn module(&self) -> String {
+        format!("{SUITE_PREFIX}{}", self.name.replace('-', "_"))
+    }
+
+    /// Tells whether a changed file calls for this suite: it lies in one of its folders, or holds some of its tests.
+    pub(crate) fn is_affected_by(&self, path: &str, text: &str) -> bool {
+        self.folders.iter().any(|folder| path.starts_with(folder))
+            || (path.ends_with(".rs") && text.contains(&format!("mod {}", self.module())))
+    }
+}
+
+impl Tests {
+    /// The arguments that select these tests, for libtest and nextest alike.
+    pub(crate) fn filter(self, suite: &Suite) -> Vec<String> {
+        let skip = |other: &Suite| ["--skip".to_string(), format!("{}::", other.module())];
+        match self {
+            Tests::OfSuite => vec![format!("{}::", suite.module())],
+            Tests::Default => SUITES.iter().flat_map(skip).collect(),
+            Tests::DefaultAndOfSuite => SUITES.iter().filter(|other| other.name != suite.name).flat_map(skip).collect(),
+        }
+    }
+}
+
+fn format() -> Result<(), Failure> {
+    require_component("fmt", "rustfmt")?;
+    stage::run(&mut stage::cargo(&["fmt", "--all", "--check"]))
+}
+
+fn clippy() -> Result<(), Failure> {
+    require_component("clippy", "clippy")?;
+    let mut command = stage::cargo(&["clippy", "--locked", "--workspace", "--all-targets", "--features", "suites"]);
+    stage::run(command.args(["--quiet", "--", "--deny", "warnings"]))
+}
+
+/// Formatting and lints come with rustup's usual profile, and not with its minimal one.
+fn require_component(tool: &str, component: &str) -> Result<(), Failure> {
+    if stage::succeeds(&mut stage::cargo(&[tool, "--version"])) {
+        return Ok(());
+    }
+    println!("installing with rustup: {component}");
+    stage::run(&mut stage::program("rustup", &["component", "add", component]))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,51 @@
+//! Everything that a suite may need beyond Rust and a C compiler.
+
+use crate::ready::Need::{self, Machine, Script, System, Tools, Unpacked};
+use crate::release;
+
+pub(super) const LINUX: Need = Machine("Linux", "test \"$(uname)\" = Linux");
+pub(super) const RUSTUP: Need = Machine("rustup (https://rustup.rs)", "command -v rustup");
+pub(super) const MICROMAMBA: Need = Machine("micromamba (https://mamba.readthedocs.io)", "command -v micromamba");
+pub(super) const LOOP_DEVICES: Need =
+    Machine("root and loop devices", "test \"$(id -u)\" = 0 && test -e /dev/loop-control");
+pub(super) const NAMESPACES: Need = Machine("root and network namespaces", "unshare --net true");
+pub(super) const PTRACE: Need =
+    Machine("Linux with ptrace allowed", "test -d /proc/self && ! grep -qs 3 /proc/sys/kernel/yama/ptrace_scope");
+
+/// The scripts prefer Debian's own Python, because another one may come without venv.
+pub(super) const PYTHON: Need =
+    System("python3-venv", "$(command -v /usr/bin/python3 || echo python3) -c 'import ensurepip, venv'");
+pub(super) const YAML: Need = System("python3-yaml", "/usr/bin/python3 -c 'import yaml'");
+pub(super) const CURL: Need = System("curl", "command -v curl");
+pub(super) const GIT: Need = System("git", "command -v git");
+pub(super) const OPENSSL: Need = System("openssl", "command -v openssl");
+pub(super) const JAVA: Need = System("default-jdk-headless", "command -v javac");
+pub(super) const MAVEN: Need = System("maven", "command -v mvn");
+pub(super) const SIDEKIQ: Need = System("ruby-sidekiq", "command -v sidekiq");
+pub(super) const COMPOSE: Need = System("docker-compose", "command -v docker-compose");
+pub(super) const CHROMIUM: Need = System("chromium", "command -v chromium");
+pub(super) const KOREAN_FONTS: Need = System("fonts-noto-cjk", "test -d /usr/share/fonts/opentype/noto");
+
+pub(super) const REDIS: Need = Unpacked("redis-server", "redis-server --version && redis-cli --version");
+pub(super) const PROMETHEUS: Need = Unpacked("prometheus", "command -v prometheus && command -v promtool");
+pub(super) const ALERTMANAGER: Need = Unpacked("prometheus-alertmanager", "command -v prometheus-alertmanager");
+pub(super) const RABBITMQ: Need =
+    Unpacked("rabbitmq-server", "test -d /usr/lib/rabbitmq/bin || test -d \"$UNPACKED/usr/lib/rabbitmq/bin\"");
+pub(super) const FAKETIME: Need =
+    Unpacked("libfaketime", "test -d /usr/lib/*/faketime || test -d \"$UNPACKED\"/usr/lib/*/faketime");
+pub(super) const STRACE: Need = Unpacked("strace", "command -v strace");
+pub(super) const IP: Need = Unpacked("iproute2", "command -v ip");
+pub(super) const XFS: Need = Unpacked("xfsprogs", "command -v mkfs.xfs");
+pub(super) const EXT4: Need = Unpacked("e2fsprogs", "command -v mkfs.ext4");
+
+pub(super) const HELM: Need = Tools(release::install_checkers, "helm and actionlint");
+pub(super) const API_SERVER: Need =
+    Script("tests/real-input/kubernetes/prepare.sh", "kube-apiserver, kubectl and etcd");
+pub(super) const REAL_SENDERS: Need =
+    Script("tests/real-input/prepare.sh", "Envoy, SDKs for Python and Node, DuckDB, and schema checkers");
+pub(super) const CACHE_CLIENTS: Need =
+    Script("tests/real-input/cache/prepare.sh", "Valkey, Redis 8, and clients for Python and Node");
+pub(super) const QUEUE_CLIENTS: Need =
+    Script("tests/real-input/queue/prepare.sh", "RabbitMQ 4, and clients for Python");
+pub(super) const MCP_CLIENTS: Need = Script("tests/real-input/mcp/prepare.sh", "the official MCP clients");
+pub(super) const SHOP: Need = Script("examples/shop/prepare.sh", "the packages of examples/shop");
