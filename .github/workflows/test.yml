@@ -35,7 +35,7 @@ jobs:
           # For a new tag this is no commit, so all suites run.
           CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
 
-  # Not run yet: so far macOS has only been checked from Linux, by `cargo xtask test macos`.
+  # Not run yet. From Linux, `cargo xtask test macos` checks that the code compiles.
   macos:
     runs-on: macos-15
     timeout-minutes: 90

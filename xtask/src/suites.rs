@@ -102,7 +102,8 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "macos",
         summary: "code and tests compile for macOS; nothing is linked or run",
-        folders: &["Cargo.lock", "base/service/src/platform", "base/basics/src/os_disk"],
+        // CI does not run it yet: the whole suite has not been run once.
+        folders: &[],
         needs: &[LINUX, RUSTUP, PYTHON, Need::Tools(release::install_zig, "Zig, and Rust's library for macOS")],
         steps: &[Step::Check("macos", release::check_macos)],
     },
