@@ -1,14 +1,14 @@
 //! The commands of the README and of the documentation do what they say, as printed.
 //!
 //! They name the usual ports, so they run in a network of their own where those are free (`unshare --net`, for root);
-//! without root they run where we are, one page at a time, and the usual ports must be free.
+//! where that is not allowed, they run where we are, one page at a time, and the usual ports must be free.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use testkit::eventually;
 use testkit::outrigger_process::binary_path;
-use tests::environment::{is_root, repository, require_program};
+use tests::environment::{repository, require_program, run};
 use tests::readme::{commands, first_missing};
 
 mod machines;
@@ -36,7 +36,7 @@ impl Collector {
     pub(crate) fn start(dir: &Path, variables: &str) -> Collector {
         require_program("curl");
         let binary = binary_path();
-        let has_own_network = is_root();
+        let has_own_network = run("unshare", &["--net", "true"]).is_ok();
         let usual_ports = (!has_own_network).then(lock_usual_ports);
         let start = format!("exec env {variables} '{}' --data '{}'", binary.display(), dir.join("data").display());
         let mut command = if has_own_network {

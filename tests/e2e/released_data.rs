@@ -54,8 +54,8 @@ fn configured(version: &str) -> tempfile::TempDir {
 
 fn unpacked(version: &str) -> tempfile::TempDir {
     let dir = configured(version);
-    let archive = folder(version).join("data.tar.gz");
-    run("tar", &["--no-same-owner", "-xzf", text(&archive), "-C", text(dir.path())]).unwrap();
+    let archive = fs::File::open(folder(version).join("data.tar.gz")).unwrap();
+    tar::Archive::new(flate2::read::GzDecoder::new(archive)).unpack(dir.path()).unwrap();
     dir
 }
 

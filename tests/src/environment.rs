@@ -8,6 +8,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+pub use testkit::real_input_dir;
+
 /// How many rounds a proof makes: few in the test command, many in a soak (`OUTRIGGER_SOAK=1`).
 pub fn rounds(in_tests: usize, in_soak: usize) -> usize {
     if is_soak() { in_soak } else { in_tests }
@@ -62,14 +64,6 @@ pub fn faketime_library() -> PathBuf {
 /// The root of the repository.
 pub fn repository() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
-}
-
-/// Where suites install what they need. Debian's packages are unpacked in its folder `debian`.
-pub fn real_input_dir() -> PathBuf {
-    match env::var_os("OUTRIGGER_REAL_INPUT") {
-        Some(dir) => PathBuf::from(dir),
-        None => repository().join("target/real-input"),
-    }
 }
 
 /// Runs a program to its end; an error says what it printed.

@@ -2,6 +2,7 @@
 
 use crate::failure::Failure;
 use crate::runner::Profile;
+use crate::suites::{SUITES, Suite};
 use crate::{ready, stage, suites};
 
 /// Benchmarks that run outside programs, each with the suite that installs those programs.
@@ -63,13 +64,23 @@ pub(crate) fn soak(arguments: &[String]) -> Result<(), Failure> {
         ready::add_unpacked_programs(&mut command).args(words);
         command
     };
+    // Limits hold only for a test that runs alone, so such a test must be named.
+    let is_skipped =
+        |suite: &&Suite| ready::missing(suite.needs).is_some() || (suite.name == "limits" && arguments.is_empty());
+    let mut skipped = Vec::new();
+    for suite in SUITES.iter().filter(is_skipped) {
+        println!("not run: the suite `{}`", suite.name);
+        skipped.extend(["--skip".to_string(), format!("{}::", suite.module())]);
+    }
     let mut command = tests(&["--test", "e2e", "--", "--nocapture"]);
-    let end_to_end = stage::run(command.args(arguments).env("OUTRIGGER_SOAK", "1").env("OUTRIGGER_BIN", binary));
+    let end_to_end =
+        stage::run(command.args(arguments).args(&skipped).env("OUTRIGGER_SOAK", "1").env("OUTRIGGER_BIN", binary));
     if !arguments.is_empty() {
         return end_to_end;
     }
     let seeds =
         stage::run(tests(&["--lib", "--", "--nocapture", "whatever_the_lot"]).env("OUTRIGGER_SOAK_SEEDS", SOAK_SEEDS));
-    let properties = stage::run(tests(&["--lib", "--bins"]).env("OUTRIGGER_PROPERTY_ROUNDS", SOAK_ROUNDS));
+    let properties =
+        stage::run(tests(&["--lib", "--bins", "--"]).args(&skipped).env("OUTRIGGER_PROPERTY_ROUNDS", SOAK_ROUNDS));
     end_to_end.and(seeds).and(properties)
 }

@@ -108,7 +108,7 @@ pub(crate) fn install(needs: &[Need]) -> Result<(), Failure> {
     }
     for need in needs {
         if let Need::Script(_, what) | Need::Tools(_, what) = need {
-            println!("installing into the target folder, unless already there: {what}");
+            println!("installing, unless already there: {what}");
         }
         match *need {
             Need::Script(script, _) => stage::run(&mut stage::program("sh", &[script]))?,

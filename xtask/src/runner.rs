@@ -84,7 +84,7 @@ impl Runner {
         Runner { nextest, tally: Tally::default() }
     }
 
-    /// Runs the selected tests that match `filter`, which is a list of libtest's arguments.
+    /// Runs the selected tests that match `filter`, which is a list of libtest's arguments. It is no failure when none matches.
     pub(crate) fn run(&mut self, selection: Selection, filter: &[String]) -> Result<(), Failure> {
         let mut command = self.command(selection);
         command.args(["--locked", "--no-fail-fast"]).args(selection.programs).arg("--").args(filter);
@@ -95,20 +95,22 @@ impl Runner {
         if std::env::var_os(RANDOM_SEED).is_none() {
             command.env(RANDOM_SEED, "1");
         }
-        let counted_before = self.tally.passed + self.tally.failed;
-        self.run_and_count(&mut command)?;
-        if self.tally.passed + self.tally.failed == counted_before {
-            return Err(Failure::Refused(format!("no test matches `{}`", filter.join(" "))));
-        }
-        Ok(())
+        self.run_and_count(&mut command)
     }
 
     fn command(&self, selection: Selection) -> Command {
         let profile = selection.profile.name();
         let (mut command, threads) = match &self.nextest {
             Some(nextest) => {
-                let arguments =
-                    ["nextest", "run", "--profile", "default", "--retries", "0", "--cargo-profile", profile];
+                let arguments = [
+                    "nextest",
+                    "run",
+                    "--profile=default",
+                    "--retries=0",
+                    "--no-tests=pass",
+                    "--cargo-profile",
+                    profile,
+                ];
                 (stage::program(&nextest.to_string_lossy(), &arguments), "NEXTEST_TEST_THREADS")
             }
             None => (stage::cargo(&["test", "--profile", profile]), "RUST_TEST_THREADS"),

@@ -38,9 +38,7 @@ pub(crate) enum Step {
 pub(crate) enum Tests {
     /// Those below the suite's module.
     OfSuite,
-    /// Those that are in no named suite.
-    Default,
-    /// Both. In an optimised build, the default tests try all their random cases.
+    /// Those too that are in no named suite. In an optimised build, the default tests try all their random cases.
     DefaultAndOfSuite,
 }
 
@@ -61,6 +59,7 @@ const OPTIMISED_UNITS: Selection = Selection {
         "--lib",
         "-poutrigger",
         "-pwal",
+        "-pservice",
         "-ptext-index",
         "-pparts",
         "-pwire",
@@ -89,7 +88,7 @@ pub(crate) const SUITES: &[Suite] = &[
         steps: &[
             Step::Check("format", format),
             Step::Check("tidy", || tidy::run(&[])),
-            Step::Tests(ALL_DEV, Tests::Default),
+            Step::Tests(ALL_DEV, Tests::DefaultAndOfSuite),
         ],
     },
     Suite {
@@ -102,8 +101,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "macos",
         summary: "code and tests compile for macOS; nothing is linked or run",
-        // CI does not run it yet: the whole suite has not been run once.
-        folders: &[],
+        folders: &["Cargo.lock", "base/service/src/platform", "base/basics/src/os_disk"],
         needs: &[LINUX, RUSTUP, PYTHON, Need::Tools(release::install_zig, "Zig, and Rust's library for macOS")],
         steps: &[Step::Check("macos", release::check_macos)],
     },
@@ -138,7 +136,7 @@ pub(crate) const SUITES: &[Suite] = &[
         name: "rabbitmq",
         summary: "the queue-bridge with RabbitMQ and its clients",
         folders: &["queue-bridge/src/", "tests/real-input/queue/", "base/testkit/src/rabbitmq"],
-        needs: &[PYTHON, RABBITMQ, QUEUE_CLIENTS],
+        needs: &[MICROMAMBA, PYTHON, RABBITMQ, QUEUE_CLIENTS],
         // Brokers that start together keep each other from answering in time.
         steps: &[Step::Tests(
             Selection {
@@ -158,6 +156,10 @@ pub(crate) const SUITES: &[Suite] = &[
             "collector/api/src/mcp",
             "examples/",
             "tests/real-input/",
+            "tests/e2e/encrypted",
+            "tests/e2e/outside_readers",
+            "tests/e2e/real_input",
+            "tests/e2e/shop",
         ],
         needs: &[LINUX, Need::Node, PYTHON, CURL, OPENSSL, JAVA, MAVEN, REAL_SENDERS, MCP_CLIENTS, SHOP],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
@@ -228,15 +230,38 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "proofs",
         summary: "long proofs, and property tests with all their cases",
-        folders: &["base/wal/", "collector/parts/", "collector/ingest/", "collector/query/", "collector/evaluate/"],
+        folders: &[
+            "base/wal/",
+            "collector/src/",
+            "collector/text-index/",
+            "collector/parts/",
+            "collector/wire/",
+            "collector/signals/",
+            "collector/metric-store/",
+            "collector/ingest/",
+            "collector/evaluate/",
+            "collector/query/",
+            "collector/insights/",
+            "queue-bridge/queue-engine/",
+        ],
         needs: &[],
         steps: &[Step::Tests(OPTIMISED_UNITS, Tests::DefaultAndOfSuite), Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {
         name: "limits",
         summary: "limits on time, memory and stack; one test at a time",
-        folders: &["base/service/", "outrigger/allocator/", "cache-proxy/cache-scripts/", "tests/e2e/neighbours"],
-        needs: &[LINUX, PYTHON, REDIS, RABBITMQ, QUEUE_CLIENTS],
+        folders: &[
+            "base/service/",
+            "outrigger/allocator/",
+            "collector/src/",
+            "collector/wire/",
+            "collector/promql/",
+            "collector/query/",
+            "cache-proxy/src/",
+            "cache-proxy/cache-scripts/",
+            "tests/e2e/neighbours",
+        ],
+        needs: &[LINUX, MICROMAMBA, PYTHON, REDIS, RABBITMQ, QUEUE_CLIENTS],
         steps: &[
             Step::Tests(Selection { is_alone: true, ..OPTIMISED_UNITS }, Tests::OfSuite),
             Step::Tests(Selection { is_alone: true, ..E2E }, Tests::OfSuite),
@@ -266,14 +291,15 @@ impl Suite {
 }
 
 impl Tests {
-    /// The arguments that select these tests, for libtest and nextest alike.
-    pub(crate) fn filter(self, suite: &Suite) -> Vec<String> {
-        let skip = |other: &Suite| ["--skip".to_string(), format!("{}::", other.module())];
-        match self {
-            Tests::OfSuite => vec![format!("{}::", suite.module())],
-            Tests::Default => SUITES.iter().flat_map(skip).collect(),
-            Tests::DefaultAndOfSuite => SUITES.iter().filter(|other| other.name != suite.name).flat_map(skip).collect(),
+    /// The arguments that select these tests, for libtest and nextest alike. With `names`, they select the tests of those
+    /// names instead, except those of other suites.
+    pub(crate) fn filter(self, suite: &Suite, names: &[String]) -> Vec<String> {
+        if matches!(self, Tests::OfSuite) && names.is_empty() {
+            return vec![format!("{}::", suite.module())];
         }
+        let others = SUITES.iter().filter(|other| other.name != suite.name);
+        let skipped = others.flat_map(|other| ["--skip".to_string(), format!("{}::", other.module())]);
+        names.iter().cloned().chain(skipped).collect()
     }
 }
 

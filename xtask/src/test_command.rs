@@ -96,19 +96,27 @@ fn run_suite(suite: &Suite, installed: Result<(), Failure>, filter: &[String], r
         runner.tally.fail(format!("{}: installation: {failure}", suite.name));
         return false;
     }
+    let counted = |runner: &Runner| runner.tally.passed + runner.tally.failed;
+    let counted_before = counted(runner);
     for step in suite.steps {
-        let failed_before = runner.tally.failed;
+        let (failed_before, counted_before) = (runner.tally.failed, counted(runner));
         let (name, result) = match step {
             Step::Check(..) if !filter.is_empty() => continue,
             Step::Check(name, check) => (*name, check().inspect(|()| runner.tally.passed += 1)),
-            Step::Tests(selection, _) if !filter.is_empty() => ("tests", runner.run(*selection, filter)),
-            Step::Tests(selection, tests) => ("tests", runner.run(*selection, &tests.filter(suite))),
+            Step::Tests(selection, tests) => ("tests", runner.run(*selection, &tests.filter(suite, filter))),
         };
-        if let Err(failure) = result
-            && runner.tally.failed == failed_before
-        {
-            runner.tally.fail(format!("{}: {name}: {failure}", suite.name));
+        match result {
+            Err(failure) if runner.tally.failed == failed_before => {
+                runner.tally.fail(format!("{}: {name}: {failure}", suite.name));
+            }
+            Ok(()) if filter.is_empty() && counted(runner) == counted_before => {
+                runner.tally.fail(format!("{}: a step has no tests", suite.name));
+            }
+            Ok(()) | Err(_) => {}
         }
+    }
+    if counted(runner) == counted_before {
+        runner.tally.fail(format!("{}: no test matches `{}`", suite.name, filter.join(" ")));
     }
     runner.tally.failed == failed_before
 }

@@ -46,25 +46,17 @@ pub struct RabbitMq {
 
 /// Where `prepare.sh` installs what the tests of the queue need.
 pub fn prepared() -> PathBuf {
-    real_input_dir().join("queue")
-}
-
-fn real_input_dir() -> PathBuf {
-    let given = std::env::var_os("OUTRIGGER_REAL_INPUT").map(PathBuf::from);
-    given.unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../../target/real-input"))
+    crate::real_input_dir().join("queue")
 }
 
 impl RabbitMq {
-    /// Starts the newest version that is installed, with its files in `dir` and the settings of `rabbitmq.conf` there.
+    /// Starts RabbitMQ 4, with its files in `dir` and the settings of `rabbitmq.conf` there.
     ///
     /// # Errors
-    /// When none is installed, or it does not start; with what it printed.
+    /// When it is not installed, or does not start; with what it printed.
     pub fn start(dir: &Path) -> io::Result<RabbitMq> {
         let newest = prepared().join("rabbitmq");
-        match newest.join("bin/erl").is_file() {
-            true => RabbitMq::start_of(dir, newest.join("lib/rabbitmq/sbin"), Some(newest.join("bin"))),
-            false => RabbitMq::start_of_debian(dir),
-        }
+        RabbitMq::start_of(dir, newest.join("lib/rabbitmq/sbin"), Some(newest.join("bin")))
     }
 
     /// Starts Debian's version: the one unpacked in `target/real-input/debian`, else the system's.
@@ -72,7 +64,7 @@ impl RabbitMq {
     /// # Errors
     /// As [`RabbitMq::start`].
     pub fn start_of_debian(dir: &Path) -> io::Result<RabbitMq> {
-        let unpacked = |path| Some(real_input_dir().join("debian").join(path)).filter(|path| path.is_dir());
+        let unpacked = |path| Some(crate::real_input_dir().join("debian").join(path)).filter(|path| path.is_dir());
         let scripts = unpacked(OF_DEBIAN).unwrap_or_else(|| Path::new("/").join(OF_DEBIAN));
         RabbitMq::start_of(dir, scripts, unpacked(ERLANG_OF_DEBIAN))
     }

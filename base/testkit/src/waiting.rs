@@ -11,6 +11,8 @@ use std::time::{Duration, Instant};
 
 /// The longest wait for anything that a test expects to happen: a condition, a response, a message or an exit.
 pub const DEADLINE: Duration = Duration::from_secs(120);
+/// A timeout of the product that must not expire during a test.
+pub const NEVER: Duration = Duration::from_secs(3_600);
 /// The shortest pause between two polls.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 /// The longest pause between two polls.

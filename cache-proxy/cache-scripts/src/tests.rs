@@ -170,12 +170,14 @@ fn evaluated_scripts_are_evicted_and_loaded_ones_stay() {
 mod suite_limits {
     use super::*;
 
-    /// The stack of a thread that runs scripts. Unoptimised code needs far more.
-    const STACK_BYTES: usize = if cfg!(debug_assertions) { 64 << 20 } else { 2 << 20 };
-
     #[test]
     fn what_would_overflow_a_stack_or_a_counter_is_an_ordinary_error() {
-        std::thread::Builder::new().stack_size(STACK_BYTES).spawn(check_overflows).unwrap().join().unwrap();
+        std::thread::Builder::new()
+            .stack_size(testkit::WORKER_STACK_BYTES)
+            .spawn(check_overflows)
+            .unwrap()
+            .join()
+            .unwrap();
     }
 
     fn check_overflows() {

@@ -14,7 +14,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 use testkit::http_client::{HttpAnswer, HttpConnection, get};
-use testkit::{DEADLINE, eventually_async, reserve_address};
+use testkit::{DEADLINE, NEVER, eventually_async, reserve_address};
 use tokio::task::spawn_blocking;
 
 const ONE_RECORD: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"front door"}}]}]}]}"#;
@@ -132,12 +132,17 @@ async fn both_otlp_ports_and_the_pages_for_operators_are_served() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stop_in_the_middle_of_requests_ends_in_time_and_keeps_every_yes() {
+async fn a_stop_in_the_middle_of_requests_ends_and_keeps_every_yes() {
+    // The stuck request uses up the listeners' share of this, and the rest suffices on a busy machine.
+    stop_in_the_middle_of_requests(Duration::from_secs(10)).await;
+}
+
+/// Returns how long the stop took.
+async fn stop_in_the_middle_of_requests(deadline: Duration) -> Duration {
     let dir = tempfile::tempdir().unwrap();
     // Only the deadline of the stop ends a request here.
-    let never = Duration::from_secs(3_600);
     let server =
-        Server::new(ServerSettings { body_idle: never, body_grace: never, drain: never, ..ServerSettings::default() });
+        Server::new(ServerSettings { body_idle: NEVER, body_grace: NEVER, drain: NEVER, ..ServerSettings::default() });
     let collector = Collector::start(&config(), Environment { server, ..environment(dir.path()) }).await.unwrap();
     let address = collector.addresses().otlp_http;
     // A request whose body never ends must not hold up the stop, and gets no yes.
@@ -161,10 +166,10 @@ async fn a_stop_in_the_middle_of_requests_ends_in_time_and_keeps_every_yes() {
             ask(web, "/api/v1/ingest").await.json().unwrap()["accounts"].as_array().is_some_and(|all| !all.is_empty())
         })
         .await;
-        // The stuck request uses up the listeners' share of this, and the rest suffices on a busy machine.
-        tokio::time::timeout(DEADLINE, collector.stop(Duration::from_secs(10))).await.expect("the stop ends")
+        let begun = Instant::now();
+        (tokio::time::timeout(DEADLINE, collector.stop(deadline)).await.expect("the stop ends"), begun.elapsed())
     };
-    let (acknowledged, late) = tokio::join!(sender, stop);
+    let (acknowledged, (late, took)) = tokio::join!(sender, stop);
     assert!(acknowledged > 0);
     assert!(!late.contains(&"logs wal writer") && !late.contains(&"logs store"), "{late:?}");
     drop(stuck);
@@ -174,6 +179,7 @@ async fn a_stop_in_the_middle_of_requests_ends_in_time_and_keeps_every_yes() {
     // The last one may have been durable without its yes being heard.
     assert!((acknowledged..=acknowledged + 1).contains(&kept), "{kept} of {acknowledged}");
     stopped_whole(collector).await;
+    took
 }
 
 /// More of these than a replay reads in the time that a start takes.
@@ -273,5 +279,15 @@ mod suite_proofs {
         assert_eq!(ledger["accounts"][0]["stored"], LONG_REQUESTS * LONG_RECORDS, "{ledger}");
         assert_eq!(ledger["wal"]["lost_entries"], 0, "{ledger}");
         stopped_whole(collector).await;
+    }
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_stop_in_the_middle_of_requests_ends_in_time() {
+        let took = stop_in_the_middle_of_requests(Duration::from_secs(2)).await;
+        assert!(took < Duration::from_secs(4), "{took:?}");
     }
 }

@@ -58,28 +58,38 @@ fn late_timers_are_counted_once_for_all_workers() {
     check(&registry, 1, "1");
 }
 
-/// Blocks for longer than the others take together, because it has to be seen by real workers. A busy machine
-/// adds stalls of its own, so the exact count is left to the tests above.
-#[test]
-fn one_blocked_worker_of_several_is_noticed_and_so_is_a_loop_of_one() {
-    let block = || std::thread::sleep(LOOK * 5);
-    let is_counted = |line: &str| {
-        line.strip_prefix("outrigger_event_loop_stall_seconds_count{loop=\"test\"} ").is_some_and(|count| count != "0")
+/// Blocks one worker of a real runtime, and returns the stalls that were counted: with several workers, and with one.
+fn stalls_of_a_blocked_worker() -> [u64; 2] {
+    let count = |registry: &Registry| {
+        let name = "outrigger_event_loop_stall_seconds_count{loop=\"test\"} ";
+        registry.exposition().lines().find_map(|line| line.strip_prefix(name)?.parse().ok()).unwrap_or(0)
     };
-    let watched = |runtime: &tokio::runtime::Runtime| {
+    let several = tokio::runtime::Builder::new_multi_thread().worker_threads(3).enable_time().build().unwrap();
+    let one = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    [several, one].map(|runtime| {
         let (registry, shutdown, tasks) = (Registry::new(), Shutdown::new(), Tasks::new());
         runtime.block_on(async {
             tasks.spawn("watch", watch_loop("test", registry.clone(), shutdown.clone()));
             tokio::time::sleep(LOOK * 2).await;
-            tasks.spawn("blocks", async move { block() });
-            eventually_async("the stall is counted", async || registry.exposition().lines().any(is_counted)).await;
+            tasks.spawn("blocks", async move { std::thread::sleep(LOOK * 5) });
+            tokio::time::sleep(LOOK * 8).await;
+            eventually_async("the stall is counted", async || count(&registry) > 0).await;
             shutdown.request();
             tasks.join(DEADLINE).await;
         });
-    };
-    let several = tokio::runtime::Builder::new_multi_thread().worker_threads(3).enable_time().build().unwrap();
-    let one = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
-    for runtime in [several, one] {
-        watched(&runtime);
+        count(&registry)
+    })
+}
+
+/// A busy machine adds stalls of its own.
+#[test]
+fn one_blocked_worker_of_several_is_noticed_and_so_is_a_loop_of_one() {
+    assert!(!stalls_of_a_blocked_worker().contains(&0));
+}
+
+mod suite_limits {
+    #[test]
+    fn a_blocked_worker_is_counted_once() {
+        assert_eq!(super::stalls_of_a_blocked_worker(), [1, 1]);
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use http::{Method, StatusCode, header};
 use http_body_util::BodyExt;
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use testkit::{DEADLINE, eventually_async};
+use testkit::{DEADLINE, NEVER, eventually_async};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -22,8 +22,6 @@ use crate::tasks::Tasks;
 use crate::tls::tests::Authority;
 use crate::tls::{Tls, TlsFiles};
 
-/// Longer than any test waits.
-const NEVER: Duration = Duration::from_secs(3_600);
 /// A deadline that is meant to pass, and that a well-behaved client meets on a busy machine too.
 const SHORT: Duration = Duration::from_secs(1);
 
@@ -552,4 +550,31 @@ async fn a_retired_connection_ends_when_it_is_evicted() {
 #[test]
 fn a_connection_has_fewer_streams_where_memory_is_short() {
     assert_eq!([64 << 20, 1 << 30].map(|bytes| ServerSettings::default().fit_into(bytes).streams_max()), [16, 100]);
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn every_deadline_closes_its_connection_less_than_a_second_late() {
+        let cases: [(fn(), Duration); 12] = [
+            (a_silent_connection_is_closed, SHORT),
+            (a_partial_header_is_closed, SHORT),
+            (a_dripped_header_is_closed_though_it_never_stops, SHORT),
+            (half_a_preface_of_http2_is_closed, SHORT),
+            (a_preface_of_http2_and_then_silence_is_closed_by_the_unanswered_ping_or_the_rest, SHORT * 3),
+            (an_idle_connection_is_closed_later_than_a_slow_header, SHORT * 3),
+            (a_stalled_body_is_answered_and_closed, SHORT * 2),
+            (a_dripped_body_is_closed_though_it_never_stops, SHORT * 2),
+            (a_peer_that_takes_no_answer_is_closed, SHORT * 2),
+            (an_http2_peer_that_opens_no_window_is_closed, SHORT * 3),
+            (stopping_half_way_through_a_body_is_over_at_the_deadline, SHORT * 2),
+            (a_handshake_that_does_not_come_about_is_closed_and_counted, SHORT),
+        ];
+        for (number, (case, deadline)) in cases.into_iter().enumerate() {
+            let begun = Instant::now();
+            case();
+            assert!(begun.elapsed() < deadline + Duration::from_secs(1), "case {number} took {:?}", begun.elapsed());
+        }
+    }
 }

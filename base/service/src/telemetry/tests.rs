@@ -416,7 +416,12 @@ async fn an_endpoint_with_tls_is_held_against_its_authority_and_given_the_token(
 fn an_endpoint_that_does_not_answer_costs_counted_records_and_no_waiting() {
     // It holds the first batch until the export times out. Records are dropped meanwhile, so logging did not wait.
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut config = config(&format!("http://{}", silent.local_addr().unwrap()), false);
+    check_flood_is_dropped(silent.local_addr().unwrap());
+}
+
+/// Logs twice as many records as the queue holds to an endpoint that takes none, and stops.
+fn check_flood_is_dropped(endpoint: SocketAddr) {
+    let mut config = config(&format!("http://{endpoint}"), false);
     config.log.level = LogLevel::Debug;
     let (telemetry, dispatch, screen) = begin(&config);
     let registry = Registry::new();
@@ -461,4 +466,22 @@ fn without_an_endpoint_and_self_logs_nothing_is_queued_and_the_end_is_immediate(
     telemetry.shutdown(DEADLINE);
     assert!(started.elapsed() < DEADLINE, "the deadline is not waited for");
     assert!(screen.text().contains("hello"));
+}
+
+mod suite_limits {
+    use super::*;
+
+    #[test]
+    fn an_endpoint_that_is_gone_costs_counted_records_and_no_waiting() {
+        let begun = Instant::now();
+        check_flood_is_dropped(testkit::reserve_address().unwrap());
+        assert!(begun.elapsed() < Duration::from_secs(2), "{:?}", begun.elapsed());
+    }
+
+    #[test]
+    fn a_stop_without_an_endpoint_takes_less_than_a_second() {
+        let begun = Instant::now();
+        without_an_endpoint_and_self_logs_nothing_is_queued_and_the_end_is_immediate();
+        assert!(begun.elapsed() < Duration::from_secs(1), "{:?}", begun.elapsed());
+    }
 }

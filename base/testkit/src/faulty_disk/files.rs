@@ -71,7 +71,7 @@ impl FileState {
 
     pub(super) fn set_len(&mut self, bytes: u64) {
         let bytes = usize::try_from(bytes).expect("a file in memory is addressed by memory");
-        self.seen.resize(bytes, 0);
+        resize(&mut self.seen, bytes);
         self.unsynced.push(Change::Length(bytes));
     }
 
@@ -118,10 +118,16 @@ impl FileState {
     }
 }
 
+/// Cuts a file, or pads it with zeros. Without optimisation, `Vec::resize` would take half the time of a crash proof.
+fn resize(file: &mut Vec<u8>, length: usize) {
+    file.truncate(length);
+    file.extend_from_slice(&vec![0; length - file.len()]);
+}
+
 fn put(file: &mut Vec<u8>, at: usize, bytes: &[u8]) {
     let end = at + bytes.len();
     if file.len() < end {
-        file.resize(end, 0);
+        resize(file, end);
     }
     file[at..end].copy_from_slice(bytes);
 }
@@ -129,7 +135,7 @@ fn put(file: &mut Vec<u8>, at: usize, bytes: &[u8]) {
 fn make_durable(durable: &mut Vec<u8>, change: Change) {
     match change {
         Change::Write { at, bytes } => put(durable, at, &bytes),
-        Change::Length(bytes) => durable.resize(bytes, 0),
+        Change::Length(bytes) => resize(durable, bytes),
     }
 }
 
@@ -138,7 +144,7 @@ fn make_durable_by_lot(durable: &mut Vec<u8>, change: Change, chance: &mut Chanc
         Change::Write { at, bytes } => (at, bytes),
         Change::Length(bytes) => {
             if chance.once_in(2) {
-                durable.resize(bytes, 0);
+                resize(durable, bytes);
             }
             return;
         }

@@ -4,11 +4,8 @@ use super::*;
 use service::SystemClock;
 use std::sync::Barrier;
 use std::time::Instant;
-use testkit::{DEADLINE, eventually_async};
+use testkit::{DEADLINE, NEVER, eventually_async};
 use tokio::task::JoinSet;
-
-/// Longer than any test waits.
-const NEVER: Duration = Duration::from_secs(3_600);
 
 /// The nice value of the calling thread.
 #[cfg(target_os = "linux")]

@@ -182,16 +182,16 @@ fn guard_with(memory_bytes: u64) -> (QueryGuard, MemoryBudget) {
 mod suite_limits {
     use super::*;
 
-    /// The stack of a query thread. Unoptimised code needs far more.
-    const STACK_BYTES: usize = if cfg!(debug_assertions) { 64 << 20 } else { 2 << 20 };
-
     #[test]
     fn the_deepest_filter_fits_the_stack() {
         let ask = || {
             search(&snapshot_of_count(3), &request_of(nested(FILTER_DEPTH_MAX)), &patient_guard())
                 .map(|answer| answer.records.len())
         };
-        assert_eq!(std::thread::Builder::new().stack_size(STACK_BYTES).spawn(ask).unwrap().join().unwrap(), Ok(3));
+        assert_eq!(
+            std::thread::Builder::new().stack_size(testkit::WORKER_STACK_BYTES).spawn(ask).unwrap().join().unwrap(),
+            Ok(3)
+        );
     }
 }
 

@@ -3,14 +3,12 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use testkit::DEADLINE;
+use testkit::{DEADLINE, NEVER};
 
 use super::*;
 
 /// Short enough for a test, long enough to be noticed.
 const DELAY: Duration = Duration::from_millis(40);
-/// Longer than any test waits.
-const NEVER: Duration = Duration::from_secs(3_600);
 
 type Sent = Arc<Mutex<Vec<Vec<u32>>>>;
 
