@@ -1,7 +1,7 @@
 # An image from source: the binary of `cargo build --profile dist` on a small Debian, run by an unprivileged user.
 # docker-compose.yml builds it. `cargo xtask release` makes the image of a version, which has the same user, paths and ports but
 # no shell.
-# This file is linted and has not been built by the tests, which run without Docker.
+# Only `cargo xtask test containers` builds this file, and that suite has never been run.
 FROM rust:1.95-bookworm AS build
 WORKDIR /source
 COPY . .
@@ -12,10 +12,11 @@ RUN useradd --system --uid 10001 --create-home --home-dir /var/lib/outrigger out
 COPY --from=build /source/target/dist/outrigger /usr/local/bin/outrigger
 # The authorities for a bucket or another destination at an https:// address.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY docker/ /etc/outrigger/
+COPY docker/outrigger.yaml /etc/outrigger/
 USER outrigger
 WORKDIR /var/lib/outrigger
 VOLUME /var/lib/outrigger
-EXPOSE 4317 4318 7070
+EXPOSE 4317 4318 6380 7070 7071 7072
+# A variable and not an argument, so that it also applies to a subcommand and to `docker exec`.
+ENV OUTRIGGER_CONFIG=/etc/outrigger/outrigger.yaml
 ENTRYPOINT ["/usr/local/bin/outrigger"]
-CMD ["--config", "/etc/outrigger/outrigger.yaml"]

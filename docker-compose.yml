@@ -2,9 +2,10 @@
 # Grafana with boards for all of them and for the fleet. Everything they need is in this folder and in two files that one command
 # makes: a token, and its hash.
 #
-#     mkdir secrets
+#     mkdir -m 700 secrets && mkdir secrets/hashes
 #     outrigger token new fleet --scope ingest,query,alerts,admin,cache,queue --tenant default,_self \
-#       > secrets/fleet.token 2> secrets/tokens.yaml
+#       > secrets/fleet.token 2> secrets/hashes/tokens.yaml
+#     chmod -R a+rX secrets/*   # the containers run as other users; the mode of `secrets` keeps the files private
 #     docker compose up --build
 #
 # That builds the image from source. With the image of a release, run these instead of the last line:
@@ -19,29 +20,43 @@
 #     export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20$(cat secrets/fleet.token)"
 #
 # A single shared token is only for trying it out. Otherwise give each caller its own, with only the scopes it needs.
+# An edit of secrets/hashes/tokens.yaml takes effect within seconds, and one of docker/*.yaml after `docker compose restart`.
 # Ports are opened on the loopback of this machine only. Before opening others, read docs/operations/security.md on TLS.
 # docker/three-collectors.yml adds two collectors and a bucket.
-# The tests check this file (`docker-compose config`, and every name in it against the program) and do not run it.
+# `cargo xtask test compose` checks this file against the program. `cargo xtask test containers` starts it, but has never been run.
+x-logging: &logging
+  driver: json-file
+  options: { max-size: 10m, max-file: "5" }
+
+x-outrigger: &outrigger
+  image: outrigger
+  # The image is built or loaded here. An image of that name in a public registry is not ours.
+  pull_policy: never
+  restart: unless-stopped
+  # The drain on SIGTERM has its own deadline, which is shorter.
+  stop_grace_period: 40s
+  logging: *logging
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+
+# Configuration and hashes are mounted as folders. A mount of one file keeps showing the old file after an editor has replaced it.
+# Each service takes half of its `mem_limit` as its memory budget.
 services:
   collector:
+    <<: *outrigger
     build: .
-    image: outrigger
-    command: ["collector", "--config", "/etc/outrigger/outrigger.yaml"]
-    restart: unless-stopped
-    # The drain on SIGTERM has its own deadline, which is shorter.
-    stop_grace_period: 40s
+    command: [collector]
+    environment: { OUTRIGGER_CONFIG: /etc/outrigger/collector.yaml }
+    mem_limit: 4g
     ports:
       - "127.0.0.1:4317:4317"
       - "127.0.0.1:4318:4318"
       - "127.0.0.1:7070:7070"
     volumes:
       - outrigger-data:/var/lib/outrigger
-    secrets:
-      - source: tokens
-        target: tokens.yaml
-    read_only: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
+      - ./docker:/etc/outrigger:ro
+      - ./secrets/hashes:/run/secrets/hashes:ro
     healthcheck:
       test: [CMD, outrigger, ready, --url, "http://127.0.0.1:7070"]
       interval: 10s
@@ -50,24 +65,22 @@ services:
 
   # One address for the cache of every service. Its callers' tokens have the scope `cache`.
   cache-proxy:
-    image: outrigger
+    <<: *outrigger
     depends_on: [collector, valkey]
-    command: ["cache-proxy", "--config", "/etc/outrigger/cache-proxy.yaml"]
-    restart: unless-stopped
-    stop_grace_period: 40s
+    command: [cache-proxy]
+    environment: { OUTRIGGER_CONFIG: /etc/outrigger/cache-proxy.yaml }
+    mem_limit: 1g
     ports:
       - "127.0.0.1:6380:6380"
       - "127.0.0.1:7071:7071"
     tmpfs: ["/var/lib/outrigger/data:uid=10001"]
+    volumes:
+      - ./docker:/etc/outrigger:ro
+      - ./secrets/hashes:/run/secrets/hashes:ro
     secrets:
-      - source: tokens
-        target: tokens.yaml
       # Used by the cache-proxy to report to the collector.
       - source: token
         target: token
-    read_only: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
     healthcheck:
       test: [CMD, outrigger, ready, --url, "http://127.0.0.1:7071"]
       interval: 10s
@@ -81,6 +94,8 @@ services:
     image: valkey/valkey:9.1
     command: [valkey-server, --protected-mode, "no", --save, "", --maxmemory, 256mb, --maxmemory-policy, allkeys-lfu]
     restart: unless-stopped
+    mem_limit: 512m
+    logging: *logging
     user: "999:999"
     read_only: true
     cap_drop: [ALL]
@@ -91,25 +106,23 @@ services:
       timeout: 5s
 
   # One address for the messages of every service. Its callers' tokens have the scope `queue`.
+  # The queue has one replica and one disk: its volume holds all messages, also those that it has taken from RabbitMQ.
   queue-bridge:
-    image: outrigger
+    <<: *outrigger
     depends_on: [collector, rabbitmq]
-    command: ["queue-bridge", "--config", "/etc/outrigger/queue-bridge.yaml"]
-    restart: unless-stopped
-    stop_grace_period: 40s
+    command: [queue-bridge]
+    environment: { OUTRIGGER_CONFIG: /etc/outrigger/queue-bridge.yaml }
+    mem_limit: 1g
     ports:
       - "127.0.0.1:7072:7072"
     volumes:
       - queue-data:/var/lib/outrigger
+      - ./docker:/etc/outrigger:ro
+      - ./secrets/hashes:/run/secrets/hashes:ro
     secrets:
-      - source: tokens
-        target: tokens.yaml
       # Used by the queue-bridge to report to the collector.
       - source: token
         target: token
-    read_only: true
-    cap_drop: [ALL]
-    security_opt: ["no-new-privileges:true"]
     healthcheck:
       test: [CMD, outrigger, ready, --url, "http://127.0.0.1:7072"]
       interval: 10s
@@ -124,6 +137,8 @@ services:
     hostname: rabbitmq
     restart: unless-stopped
     stop_grace_period: 60s
+    mem_limit: 1g
+    logging: *logging
     volumes:
       - ./docker/rabbitmq.conf:/etc/rabbitmq/conf.d/20-outrigger.conf:ro
       - rabbitmq-data:/var/lib/rabbitmq
@@ -139,6 +154,8 @@ services:
     image: grafana/grafana:13.2.3
     depends_on: [collector]
     restart: unless-stopped
+    mem_limit: 1g
+    logging: *logging
     ports:
       - "127.0.0.1:3000:3000"
     environment:
@@ -164,9 +181,6 @@ volumes:
   grafana-data:
 
 secrets:
-  # The hash, for services that check the token.
-  tokens:
-    file: ./secrets/tokens.yaml
   # The token itself, for clients that present it.
   token:
     file: ./secrets/fleet.token

@@ -1,24 +1,16 @@
-# Configuration inside the container. A container listens beyond its own loopback, so callers must present a token.
+# The configuration in the image, for `docker run`. A container listens beyond its own loopback, so callers must present a token.
+# The first start makes one and prints it, unless OUTRIGGER_SECURITY_TOKEN_FILE names a token file of yours.
 data_dir: /var/lib/outrigger/data
 security:
-  token_file: /run/secrets/tokens.yaml
+  token_file: ${env:OUTRIGGER_SECURITY_TOKEN_FILE:-/var/lib/outrigger/tokens.yaml}
+  create_token_file: true
 collector:
   otlp:
     grpc: { listen: "0.0.0.0:4317" }
     http: { listen: "0.0.0.0:4318" }
   http: { listen: "0.0.0.0:7070" }
-  # The labels that boards made for OpenTelemetry filter by.
-  metrics: { resource_labels: [service.name, service.namespace, deployment.environment.name] }
-  # What the pages Caches and Queues show.
-  bridges:
-    caches: [{ name: cache-proxy, url: "http://cache-proxy:7071" }]
-    queues: [{ name: queue-bridge, url: "http://queue-bridge:7072" }]
-  # People sign in with their company account; see docs/operations/sign-in.md. For the pages Caches and Queues, each
-  # bridge above then needs a `token_file`. Mount the files as secrets.
-  # sign_in:
-  #   oidc:
-  #     issuer: https://login.example/realms/fleet
-  #     client_id: outrigger
-  #     client_secret_file: PATH_OF_THE_SECRET
-  #     public_url: https://outrigger.example
-  #     roles: [{ groups: [on-call], scopes: [query, alerts, cache, queue] }]
+cache:
+  resp: { listen: "0.0.0.0:6380" }
+  http: { listen: "0.0.0.0:7071" }
+queue:
+  http: { listen: "0.0.0.0:7072" }

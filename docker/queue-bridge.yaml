@@ -1,8 +1,8 @@
-# Configuration of the queue-bridge inside the container. A container listens beyond its own loopback, so callers must present a
+# Configuration of the queue-bridge in docker-compose.yml. A container listens beyond its own loopback, so callers must present a
 # token with the scope `queue`.
 data_dir: /var/lib/outrigger/data
 security:
-  token_file: /run/secrets/tokens.yaml
+  token_file: /run/secrets/hashes/tokens.yaml
 telemetry:
   otlp: { endpoint: "http://collector:4317", token_file: /run/secrets/token, metrics_interval: 15s }
 queue:

@@ -9,9 +9,14 @@
 #
 # All containers share one machine, so this is for trying it out. docs/scale.md says how to grow and shrink.
 # The tests check this file (`docker-compose config`, and its commands against the program) and do not run it.
+x-logging: &logging
+  driver: json-file
+  options: { max-size: 10m, max-file: "5" }
+
 x-in-bucket: &in-bucket
-  command: ["collector", "--bucket", "s3://telemetry/fleet", "--config", "/etc/outrigger/outrigger.yaml"]
+  command: ["collector", "--bucket", "s3://telemetry/fleet"]
   environment:
+    OUTRIGGER_CONFIG: /etc/outrigger/collector.yaml
     AWS_ENDPOINT_URL: http://bucket:9000
     AWS_ACCESS_KEY_ID: outrigger
     AWS_SECRET_ACCESS_KEY: ${BUCKET_SECRET_KEY:?see the first lines of docker/three-collectors.yml}
@@ -21,14 +26,14 @@ x-in-bucket: &in-bucket
 x-further-collector: &further-collector
   <<: *in-bucket
   image: outrigger
+  pull_policy: never
   depends_on: [bucket, collector]
   restart: unless-stopped
   stop_grace_period: 40s
   networks:
     default: { aliases: [collector] }
-  secrets:
-    - source: tokens
-      target: tokens.yaml
+  mem_limit: 4g
+  logging: *logging
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -43,19 +48,21 @@ services:
     <<: *further-collector
     hostname: collector-2
     ports: ["127.0.0.1:4417:4317", "127.0.0.1:4418:4318", "127.0.0.1:7170:7070"]
-    volumes: ["collector-2-data:/var/lib/outrigger"]
+    volumes: ["collector-2-data:/var/lib/outrigger", "./docker:/etc/outrigger:ro", "./secrets/hashes:/run/secrets/hashes:ro"]
 
   collector-3:
     <<: *further-collector
     hostname: collector-3
     ports: ["127.0.0.1:4517:4317", "127.0.0.1:4518:4318", "127.0.0.1:7270:7070"]
-    volumes: ["collector-3-data:/var/lib/outrigger"]
+    volumes: ["collector-3-data:/var/lib/outrigger", "./docker:/etc/outrigger:ro", "./secrets/hashes:/run/secrets/hashes:ro"]
 
   # The release that Outrigger was tried with. It is old, so it has no published port. A folder of its volume is a bucket.
   bucket:
     image: quay.io/minio/minio:RELEASE.2025-01-20T14-49-07Z
     entrypoint: [sh, -c, "mkdir -p /data/telemetry && exec minio server /data --address :9000"]
     restart: unless-stopped
+    mem_limit: 1g
+    logging: *logging
     environment:
       MINIO_ROOT_USER: outrigger
       MINIO_ROOT_PASSWORD: ${BUCKET_SECRET_KEY}

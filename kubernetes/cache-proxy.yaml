@@ -23,11 +23,15 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         fsGroup: 10001
+        # Otherwise each new pod makes the data files readable and writable by the group.
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: cache-proxy
           image: outrigger:0.1.0
-          args: [cache-proxy, --config, /etc/outrigger/cache-proxy.yaml]
+          args: [cache-proxy]
+          env:
+            - { name: OUTRIGGER_CONFIG, value: /etc/outrigger/cache-proxy.yaml }
           ports:
             - { name: redis, containerPort: 6380 }
             - { name: http, containerPort: 7071 }
@@ -43,6 +47,9 @@ spec:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
             failureThreshold: 6
+          # The ports stay open until the Service has stopped sending to this pod.
+          lifecycle:
+            preStop: { sleep: { seconds: 5 } }
           resources:
             limits:
               memory: 1Gi

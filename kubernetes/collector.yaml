@@ -21,11 +21,15 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         fsGroup: 10001
+        # Otherwise each new pod makes the data files readable and writable by the group.
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: collector
           image: outrigger:0.1.0
-          args: [collector, --config, /etc/outrigger/collector.yaml]
+          args: [collector]
+          env:
+            - { name: OUTRIGGER_CONFIG, value: /etc/outrigger/collector.yaml }
           ports:
             - { name: otlp-grpc, containerPort: 4317 }
             - { name: otlp-http, containerPort: 4318 }
@@ -42,6 +46,9 @@ spec:
             httpGet: { path: /healthz, port: web }
             periodSeconds: 10
             failureThreshold: 6
+          # The ports stay open until the Service has stopped sending to this pod.
+          lifecycle:
+            preStop: { sleep: { seconds: 5 } }
           # Outrigger takes half of the memory limit for requests, recent records and searches.
           resources:
             limits:

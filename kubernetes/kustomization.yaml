@@ -19,6 +19,8 @@ configMapGenerator:
 # Made by `outrigger token new`; they are not in the repository.
 secretGenerator:
   - name: outrigger-tokens
+    # With a fixed name, a change restarts no pod. The program reads both files again.
+    options: { disableNameSuffixHash: true }
     files:
       - secrets/tokens.yaml
       - secrets/token

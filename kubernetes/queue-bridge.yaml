@@ -1,11 +1,13 @@
 # Generated from packaging/chart by `cargo xtask release manifests`. To change it in this repository, edit the chart.
-# One address for the messages of every service. Its volume holds the messages or, with RabbitMQ, those not forwarded yet.
+# One address for the messages of every service. The queue has one replica and one disk: its volume holds all messages, also those
+# that it has taken from RabbitMQ. If the volume is lost, so are they.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: queue-bridge
   labels: { app.kubernetes.io/name: queue-bridge, app.kubernetes.io/part-of: outrigger }
 spec:
+  # Do not raise this. Replicas cannot share a queue.
   replicas: 1
   # Two processes cannot share one volume.
   strategy: { type: Recreate }
@@ -22,11 +24,15 @@ spec:
         runAsNonRoot: true
         runAsUser: 10001
         fsGroup: 10001
+        # Otherwise each new pod makes the data files readable and writable by the group.
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: queue-bridge
           image: outrigger:0.1.0
-          args: [queue-bridge, --config, /etc/outrigger/queue-bridge.yaml]
+          args: [queue-bridge]
+          env:
+            - { name: OUTRIGGER_CONFIG, value: /etc/outrigger/queue-bridge.yaml }
           ports:
             - { name: http, containerPort: 7072 }
           # It answers only once its data is open, which can mean a restore from a bucket. This allows an hour.
@@ -41,6 +47,9 @@ spec:
             httpGet: { path: /healthz, port: http }
             periodSeconds: 10
             failureThreshold: 6
+          # The ports stay open until the Service has stopped sending to this pod.
+          lifecycle:
+            preStop: { sleep: { seconds: 5 } }
           resources:
             limits:
               memory: 1Gi

@@ -8,6 +8,7 @@
 //! Start at [`run`].
 
 mod locks;
+mod memory;
 mod open_loop;
 mod queue;
 mod sides;
@@ -41,6 +42,7 @@ pub fn run() -> io::Result<()> {
     }
     let dir = scratch_dir()?;
     let mut report = Report::begin("cache", dir.path());
+    let memory_ratio = memory::peak_ratio(dir.path(), &mut report)?;
     let durable_cpu_ratio = queue::cpu_ratio(dir.path(), &mut report)?;
     let sides = Sides::start(dir.path(), &Side::ALL)?;
     let mut all: BTreeMap<(Side, u32), Vec<Measured>> = BTreeMap::new();
@@ -96,6 +98,7 @@ pub fn run() -> io::Result<()> {
             ("durable_list_cpu_ratio", two(durable_cpu_ratio)),
             ("lock_p1_cpu_ratio", two(lock(Side::Embedded, 1) / lock(Side::Direct, 1))),
             ("lock_p16_cpu_ratio", two(lock(Side::Embedded, 16) / lock(Side::Direct, 16))),
+            ("peak_memory_ratio_valkey", two(memory_ratio)),
             ("near_cpu_ratio", two(cpu(Side::Near, 1) / cpu(Side::Proxy, 1))),
             ("nutcracker_p1_ratio_direct", two(rate(Side::Nutcracker, 1) / rate(Side::Direct, 1))),
             ("nutcracker_p16_ratio_direct", two(rate(Side::Nutcracker, 16) / rate(Side::Direct, 16))),

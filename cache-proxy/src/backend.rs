@@ -3,6 +3,7 @@
 //! The proxy's own commands (topology, health checks, the HTTP API) use the `redis` crate: see `client`. Requests of Redis
 //! clients are relayed as bytes, over streams that [`Backend::connect`] opens.
 
+mod address;
 mod breaker;
 mod calls;
 mod client;
@@ -156,7 +157,7 @@ pub(crate) struct Backend {
     /// How long a reply may take.
     pub(crate) timeout: Duration,
     layout: watch::Sender<Arc<Layout>>,
-    /// Notified when a redirect or a failure suggests that the layout has changed.
+    /// Notified when a redirect or a failure suggests that the layout, or the server behind the address, has changed.
     outdated: Notify,
     /// Values that are also kept in this process, if a namespace asks for that.
     pub(crate) near: Option<Arc<Near>>,

@@ -5,6 +5,7 @@ use crate::clients::Clients;
 use crate::config::{CacheProxyConfig, NamespaceConfig, WhenFull};
 use crate::durable::{Durable, DurableKeys, Syncing};
 use crate::error::CacheProxyError;
+use crate::freed::FreedBytes;
 use crate::near::Near;
 use crate::observed::Observed;
 use crate::services::{Services, services};
@@ -72,6 +73,7 @@ impl Cache {
             clock: Arc::clone(&environment.clock),
             durable: durable_keys,
             threads: BackgroundThreads::new("cache long turn"),
+            freed: FreedBytes::default(),
         });
         // An invalid URL was already refused when the configuration was checked.
         let url = config.backend.url.as_deref().and_then(|url| BackendUrl::parse(url).ok());

@@ -15,8 +15,10 @@ mod clients;
 mod config;
 mod connection;
 mod credentials;
+mod defragmentation;
 mod durable;
 mod error;
+mod freed;
 mod http_api;
 mod lifecycle;
 mod limits;
@@ -42,3 +44,5 @@ pub use error::CacheProxyError;
 pub use http_api::document as openapi_document;
 pub use lifecycle::{Addresses, CacheProxy, Prepared};
 pub use metrics::Metric;
+/// Copies the write-ahead log of this service while it runs, for a backup.
+pub use wal::copy as copy_wal;

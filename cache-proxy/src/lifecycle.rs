@@ -3,6 +3,7 @@
 use crate::app::{self, HttpApp};
 use crate::cache::Cache;
 use crate::config::{CacheProxyConfig, HTTP_KEY};
+use crate::defragmentation::defragment;
 use crate::error::CacheProxyError;
 use crate::http_api::Api;
 use crate::maintenance;
@@ -10,8 +11,8 @@ use crate::metrics;
 use crate::resp_listener::RespListener;
 use crate::workers::Workers;
 use service::{
-    AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, RequestMetrics, Tasks,
-    bind,
+    AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, MaintenanceLock,
+    RequestMetrics, Tasks, bind,
 };
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -39,6 +40,7 @@ pub struct Prepared {
     threads: Tasks,
     environment: Environment,
     lock: DataLock,
+    maintenance: MaintenanceLock,
 }
 
 /// A running cache-proxy. It is ended by [`CacheProxy::stop`].
@@ -64,12 +66,15 @@ impl CacheProxy {
         let tls = environment.tls.clone();
         let resp = RespListener::bind(&config.resp.listen, &environment)?;
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
-        let lock = DataLock::take(&environment.data_dir.join(FOLDER))?;
+        let dir = environment.data_dir.join(FOLDER);
+        let (lock, maintenance) = (DataLock::take(&dir)?, MaintenanceLock::open(&dir)?);
         let threads = Tasks::new();
+        let no_backup = maintenance.hold();
         let cache = Cache::open(config, &environment, &threads, resp.address().port())?;
+        drop(no_backup);
         metrics::show(&environment.registry, &cache);
         let workers = Workers::start(&threads, &cache, &environment.registry)?;
-        Ok(Prepared { http, resp, cache, workers, threads, environment, lock })
+        Ok(Prepared { http, resp, cache, workers, threads, environment, lock, maintenance })
     }
 
     /// Where it listens, with the real ports.
@@ -120,7 +125,7 @@ impl Prepared {
     /// Begins to answer; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> CacheProxy {
         let (addresses, app) = (self.addresses(), self.app());
-        let Prepared { http, resp, cache, workers, threads, environment, lock } = self;
+        let Prepared { http, resp, cache, workers, threads, environment, lock, maintenance } = self;
         let Environment { guard, auth, server, .. } = environment;
         let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();
@@ -129,7 +134,14 @@ impl Prepared {
         let maintained = Arc::clone(&cache);
         listeners.spawn("maintenance of the cache", move |shutdown| maintenance::maintain(maintained, shutdown));
         let logged = Arc::clone(&cache);
-        listeners.spawn("log of the cache", move |shutdown| maintenance::maintain_log(logged, shutdown));
+        listeners.spawn("log of the cache", move |shutdown| maintenance::maintain_log(logged, maintenance, shutdown));
+        let fragmented = Arc::clone(&cache);
+        listeners.spawn("defragmentation of the cache", |shutdown| async move {
+            tokio::select! {
+                () = defragment(&fragmented.tenants) => {}
+                () = shutdown.requested() => {}
+            }
+        });
         if let Some(backend) = cache.backend.clone() {
             listeners.spawn("monitor of the backend", |shutdown| async move {
                 tokio::select! {

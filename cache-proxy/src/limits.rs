@@ -100,6 +100,8 @@ pub(crate) const SENTINEL_TIMEOUT: Duration = Duration::from_millis(300);
 const _: () = assert!(SENTINEL_TIMEOUT.as_millis() * 3 < BACKEND_CONNECT_TIMEOUT.as_millis());
 /// How often the Sentinels are asked for the primary. Writes to a replaced primary are lost for this long.
 pub(crate) const SENTINEL_INTERVAL: Duration = Duration::from_millis(250);
+/// How often a new connection checks which server has the address of a single backend. A `READONLY` error causes a check at once.
+pub(crate) const ADDRESS_INTERVAL: Duration = Duration::from_secs(5);
 /// The longest [`BACKEND_PAUSE`], after repeated failures.
 pub(crate) const BACKEND_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Longest reply to the proxy's own commands, such as the one for a cluster's slots. A longer one is invalid.
@@ -127,6 +129,9 @@ pub(crate) const SPLIT_NAMED_BYTES_MAX: usize = 32 * 1024;
 pub(crate) const TRACKING_REQUESTS_MAX: usize = 16;
 /// Reads that a new client may have in flight on multiplexed connections. Each reply allows one more, up to the ceilings above.
 pub(crate) const FIRST_READS_MAX: u64 = 2;
+/// Reads that may wait on the connection for clients that have closed their side. Further ones get an error, because the backend would
+/// hold their replies in its memory.
+pub(crate) const LAST_READS_MAX: usize = 256;
 /// Requests that a client must send one at a time, after a deep pipeline, before it is multiplexed again.
 pub(crate) const SINGLE_REQUESTS: u32 = 100;
 /// Requests that may wait for a multiplexed connection. At the ceiling each client sends one at a time.
@@ -180,3 +185,5 @@ pub(crate) const HOT_KEYS_FADE: Duration = Duration::from_secs(60);
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the end of a TLS connection may wait for the other side.
 pub(crate) const CLOSE_PATIENCE: Duration = Duration::from_secs(1);
+/// Defragmentation pauses this long after a step while clients wait for the engine.
+pub(crate) const DEFRAGMENT_PAUSE: Duration = Duration::from_millis(1);

@@ -3,7 +3,7 @@
 use crate::cache::Cache;
 use crate::limits::{EVICTED_WORK_INTERVAL, LOGGED_KEY_BYTES_MAX, STANDING_INTERVAL};
 use cache_engine::limits::SWEEP_INTERVAL;
-use service::Shutdown;
+use service::{MaintenanceLock, Shutdown};
 use std::sync::Arc;
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
@@ -34,12 +34,14 @@ pub(crate) async fn maintain(cache: Arc<Cache>, shutdown: Shutdown) {
 }
 
 /// Keeps the log of durable namespaces short. This waits for long turns of every tenant, so it is a task of its own.
-pub(crate) async fn maintain_log(cache: Arc<Cache>, shutdown: Shutdown) {
+pub(crate) async fn maintain_log(cache: Arc<Cache>, maintenance: MaintenanceLock, shutdown: Shutdown) {
     let Some(durable) = &cache.durable else { return };
     let maintained = async {
         loop {
             sleep(STANDING_INTERVAL).await;
-            durable.maintain(&cache.tenants).await;
+            if let Some(_no_backup) = maintenance.try_hold() {
+                durable.maintain(&cache.tenants).await;
+            }
         }
     };
     tokio::select! {

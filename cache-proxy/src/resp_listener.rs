@@ -4,7 +4,7 @@ use crate::cache::Cache;
 use crate::config::RESP_KEY;
 use crate::error::CacheProxyError;
 use crate::workers::{Arrival, Workers};
-use service::bind::judge;
+use service::bind::{judge, keep_alive};
 use service::config::ListenAddress;
 use service::tls::Tls;
 use service::{BindError, BindRequest, Environment, Shutdown};
@@ -32,6 +32,7 @@ impl RespListener {
         let cannot = |source: io::Error| explain(address, source);
         let socket = std::net::TcpListener::bind(address).map_err(cannot)?;
         socket.set_nonblocking(true).map_err(cannot)?;
+        keep_alive(&socket).map_err(cannot)?;
         let socket = TcpListener::from_std(socket).map_err(cannot)?;
         let address = socket.local_addr().map_err(cannot)?;
         Ok(RespListener { socket, address, tls })

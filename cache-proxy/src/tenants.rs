@@ -11,6 +11,7 @@
 
 use crate::clients::Clients;
 use crate::durable::DurableKeys;
+use crate::freed::FreedBytes;
 use crate::limits::BUSY_POLL_INTERVAL;
 use crate::metrics::{Figures, Tally};
 use crate::session::Statistics;
@@ -45,6 +46,7 @@ pub(crate) struct Common {
     /// `None` if no key outlives the process.
     pub(crate) durable: Option<DurableKeys>,
     pub(crate) threads: BackgroundThreads,
+    pub(crate) freed: FreedBytes,
 }
 
 /// All tenants that have come so far.
@@ -235,6 +237,11 @@ impl Tenant {
             }
         }
         None
+    }
+
+    /// Whether a task waits for the engine.
+    pub(crate) fn has_waiting_tasks(&self) -> bool {
+        self.waiting.load(Ordering::SeqCst) > 0
     }
 
     /// Runs a long turn off the event loop. It continues even if its result is no longer awaited; `None` if it
@@ -428,12 +435,13 @@ impl DerefMut for Turn<'_> {
 
 impl Drop for Turn<'_> {
     fn drop(&mut self) {
-        let discarded = self.engine.take_discarded();
+        let (discarded, freed_bytes) = (self.engine.take_discarded(), self.engine.take_freed_bytes());
         drop(self.state.take());
         fence(Ordering::SeqCst);
         if self.tenant.waiting.load(Ordering::SeqCst) > 0 {
             self.tenant.freed.notify_one();
         }
+        self.tenant.common.freed.add(freed_bytes, &self.tenant.common.settings.memory);
         if let Some(discarded) = discarded {
             drop(self.tenant.common.threads.spawn(move || drop(discarded)));
         }

@@ -4,7 +4,8 @@
 //! carries many short requests. A client with state on the server owns one alone (`relay::dedicated`).
 //!
 //! A server answers the requests of a connection in order. So reads, writes and scripts are multiplexed separately, or a paused
-//! write or a busy script of one client would hold up the reads of all others.
+//! write or a busy script of one client would hold up the reads of all others. So are the reads of clients that are new or leaving:
+//! no reply slows their arrival, so they can ask for more than a connection carries.
 
 mod connection;
 mod multiplexed;
@@ -23,6 +24,10 @@ use tokio::task::JoinSet;
 /// How a request can hold up a connection. A connection of one class can also carry the requests of the classes before it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) enum Class {
+    /// A read of a client that has closed its side of the connection, and has probably left.
+    LastRead,
+    /// A read of a client that has not read before.
+    FirstRead,
     /// Answered even during `CLIENT PAUSE WRITE`.
     #[default]
     Read,
@@ -33,6 +38,8 @@ pub(crate) enum Class {
 }
 
 impl Class {
+    pub(crate) const COUNT: usize = Class::Script as usize + 1;
+
     pub(crate) fn of(command: Option<Command>) -> Class {
         match command {
             Some(command) if command.group() == Group::Scripts => Class::Script,

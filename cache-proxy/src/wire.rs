@@ -5,9 +5,9 @@
 use crate::limits::{CLOSE_PATIENCE, HANDSHAKE_TIMEOUT, PEER_CHECK_INTERVAL};
 use service::tls::Tls;
 use std::io;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, Interest, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
@@ -30,6 +30,7 @@ impl Wire {
     pub(crate) async fn connect(address: &str, tls: Option<&TlsConnector>) -> io::Result<Wire> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
+        service::bind::keep_alive(&stream)?;
         let Some(tls) = tls else { return Ok(Wire::Clear(stream)) };
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
@@ -68,16 +69,30 @@ impl Wire {
 
     /// Returns once the peer has closed its side, but not before [`PEER_CHECK_INTERVAL`]. Reads nothing.
     pub(crate) async fn closed_by_peer(&self) {
-        let socket = match self {
-            Wire::Clear(socket) => socket,
-            Wire::Encrypted(stream) => stream.get_ref().0,
-        };
         loop {
             // A socket with unread bytes is always ready, so it is polled.
             sleep(PEER_CHECK_INTERVAL).await;
-            if !socket.ready(Interest::READABLE).await.is_ok_and(|ready| !ready.is_read_closed()) {
+            if !self.socket().ready(Interest::READABLE).await.is_ok_and(|ready| !ready.is_read_closed()) {
                 return;
             }
+        }
+    }
+
+    /// Tells whether the event loop has seen the peer close its side, perhaps behind unread bytes. Makes no system call.
+    pub(crate) fn is_closed_by_peer(&self) -> bool {
+        let ready = pin!(self.socket().ready(Interest::READABLE)).poll(&mut Context::from_waker(Waker::noop()));
+        matches!(ready, Poll::Ready(Ok(ready)) if ready.is_read_closed())
+    }
+
+    /// Tells whether the peer has reset the connection, as it does when bytes arrive after it has left.
+    pub(crate) fn is_reset(&self) -> bool {
+        self.socket().peer_addr().is_err()
+    }
+
+    fn socket(&self) -> &TcpStream {
+        match self {
+            Wire::Clear(socket) => socket,
+            Wire::Encrypted(stream) => stream.get_ref().0,
         }
     }
 

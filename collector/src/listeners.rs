@@ -128,7 +128,6 @@ pub(crate) fn web_front(web: &WebApp, environment: &Environment) -> Arc<AccessCo
     let (receiver, sign_in) = (web.receiver.clone(), web.sign_in.clone());
     let refuse = Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&receiver, refusal, request));
     let guard = environment.guard.clone().with_names_in(access::routes_with_names());
-    let guard = guard.with_host(sign_in.public_host().as_deref());
     let front = AccessControl::new(guard, environment.auth.clone(), Arc::new(access::web));
     Arc::new(front.with_sessions(Arc::new(sign_in)).refusing_with(refuse))
 }

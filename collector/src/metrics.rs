@@ -214,7 +214,7 @@ impl Metric {
             ),
             Metric::DroppedRecords => MetricDef::counter(
                 "outrigger_dropped_records_total",
-                "Records that were acknowledged and are not stored. Any reason but `rule` is a fault.",
+                "Records that were acknowledged and are not stored. Any reason but `rule` and `series_limit` is a fault.",
                 ACCOUNT_REASON,
             ),
             Metric::InFlightRecords => MetricDef::gauge(

@@ -19,5 +19,6 @@ mod prometheus;
 mod refused_requests;
 mod restart;
 mod saved_views;
+mod series_limits;
 mod tempo;
 mod traces_as_sent;

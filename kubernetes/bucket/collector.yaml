@@ -18,7 +18,7 @@ spec:
                   matchLabels: { app.kubernetes.io/name: collector }
       containers:
         - name: collector
-          args: [collector, --bucket, $(BUCKET_URL), --config, /etc/outrigger/collector.yaml]
+          args: [collector, --bucket, $(BUCKET_URL)]
           env:
             - { name: BUCKET_URL, valueFrom: { secretKeyRef: { name: outrigger-bucket, key: BUCKET_URL } } }
           # The variables of AWS: key, region and endpoint.

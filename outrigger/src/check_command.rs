@@ -50,7 +50,10 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
         let config = is_config_needed.then(|| config::load(&args.config)).transpose()?.map(|loaded| loaded.config);
         return passed(String::new(), report, config).map_err(|failure| with_config_tip(failure, &args.files));
     }
-    let loaded = config::load(&args.config)?;
+    let mut loaded = config::load(&args.config)?;
+    if loaded.config.security.token_file_to_create().is_some() {
+        loaded.config.security.token_file = None;
+    }
     let credentials = Credentials::open(&loaded.config)?;
     let mut text = format!("fine: {}\n", loaded.source);
     if let Some(tokens) = credentials.token_count() {

@@ -6,7 +6,7 @@ use crate::cache_command::CacheCommand;
 use crate::check_command::CheckArgs;
 use crate::compare_command::CompareArgs;
 use crate::connection::ConnectionArgs;
-use crate::data_command::{AdoptArgs, BackupArgs, CheckDataArgs, FetchArgs};
+use crate::data_command::{AdoptArgs, BackupArgs, CheckDataArgs, FetchArgs, RestoreArgs};
 use crate::delete_command::DeleteArgs;
 use crate::demo_command::DemoArgs;
 use crate::diff_command::DiffArgs;
@@ -121,7 +121,7 @@ pub(crate) enum Command {
     Ready(ConnectionArgs),
     /// Check a configuration or rule files, run unit tests for rules, or show when alerts would have fired (--since)
     Check(CheckArgs),
-    /// Maintain the data directory: check, backup, rebuild-index, adopt, fetch
+    /// Maintain the data directory: check, backup, restore, rebuild-index, adopt, fetch
     #[command(subcommand)]
     Data(DataCommand),
     /// Print the configuration keys or their schema
@@ -169,9 +169,10 @@ pub(crate) enum DeleteCommand {
 pub(crate) enum DataCommand {
     /// Verify every checksum in the parts of logs, spans and metrics; damage is reported, and nothing is changed
     Check(CheckDataArgs),
-    /// Back up all data, or only telemetry while a process runs; start on the backup's directory to restore it. With
-    /// --url, only the process at that URL is used
+    /// Back up telemetry, the queue and durable keys, also while services run, into a directory or an archive
     Backup(BackupArgs),
+    /// Restore an archive into a data directory, after verifying it
+    Restore(RestoreArgs),
     /// Rebuild damaged indexes from the records, which are checked first
     RebuildIndex(CheckDataArgs),
     /// Take over a collector from the bucket: into an empty data directory, or with --url into a running collector

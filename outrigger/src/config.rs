@@ -14,6 +14,7 @@ use service::bind::{BindRequest, judge};
 use service::config::{Check, Config, ListenAddress, MemorySize};
 use service::telemetry::TelemetryConfig;
 use std::fmt;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 /// The file that is read when none is named.
@@ -59,9 +60,11 @@ pub(crate) struct MemoryConfig {
 pub(crate) struct SecurityConfig {
     /// The file with the tokens that are accepted; `outrigger token new` makes its entries. Read again when it changes.
     pub(crate) token_file: Option<PathBuf>,
+    /// True creates a missing `token_file` at the start, with one token that has every scope. The token is printed once.
+    pub(crate) create_token_file: bool,
     /// What the holders of client certificates may do (see `tls.client_authority_file`).
     pub(crate) client_certificates: Vec<ClientCertificateConfig>,
-    /// Host names by which callers without a credential may reach this process, in addition to those of loopback.
+    /// Host names by which callers may reach this process while it requires no credentials, in addition to those of loopback.
     pub(crate) allowed_hosts: Vec<String>,
     /// Origins of web pages that may call and read the answers, such as https://grafana.example.
     pub(crate) allowed_origins: Vec<String>,
@@ -120,6 +123,14 @@ impl Default for MemoryConfig {
     }
 }
 
+impl SecurityConfig {
+    /// The token file, if the next start has to create it.
+    pub(crate) fn token_file_to_create(&self) -> Option<&Path> {
+        let is_missing = |path: &&Path| path.symlink_metadata().is_err_and(|error| error.kind() == ErrorKind::NotFound);
+        self.token_file.as_deref().filter(|_| self.create_token_file).filter(is_missing)
+    }
+}
+
 impl OutriggerConfig {
     /// Whether callers must authenticate.
     pub(crate) fn has_credentials(&self) -> bool {
@@ -175,8 +186,17 @@ impl OutriggerConfig {
     }
 
     fn check_security(&self, check: &mut Check<'_>) {
-        let SecurityConfig { token_file, client_certificates, .. } = &self.security;
-        check_file(check, "security.token_file", token_file.as_deref());
+        let SecurityConfig { token_file, create_token_file, client_certificates, .. } = &self.security;
+        match token_file {
+            Some(file) if self.security.token_file_to_create().is_none() => {
+                check.require_readable("security.token_file", file);
+            }
+            None if *create_token_file => {
+                let keys = ["security.create_token_file", "security.token_file"];
+                check.refuse(&keys, "no file is named", "together with security.token_file");
+            }
+            Some(_) | None => {}
+        }
         if !client_certificates.is_empty() && self.tls.client_authority_file.is_none() {
             check.refuse(
                 &["security.client_certificates"],
@@ -223,7 +243,7 @@ impl OutriggerConfig {
             ("tls.client_authority_file", client_authority_file),
         ];
         for (key, file) in files {
-            check_file(check, key, file.as_deref());
+            file.iter().for_each(|file| check.require_readable(key, file));
         }
         if certificate_file.is_some() != key_file.is_some() {
             let key = if certificate_file.is_some() { "tls.certificate_file" } else { "tls.key_file" };
@@ -252,14 +272,6 @@ impl Config for OutriggerConfig {
         self.check_tls(check);
         self.check_security(check);
         self.check_listeners(check);
-    }
-}
-
-fn check_file(check: &mut Check<'_>, key: &str, file: Option<&Path>) {
-    let Some(file) = file else { return };
-    if let Err(error) = std::fs::File::open(file) {
-        let message = format!("cannot read {}: {error}", file.display());
-        check.refuse(&[key], message, "a file that this process may read");
     }
 }
 

@@ -1,13 +1,18 @@
 //! `outrigger data`: maintains the stored data.
 //!
 //! `check` reads every byte and verifies its checksum, without starting. `rebuild-index` rebuilds damaged indexes.
-//! `backup`, and the commands that need the bucket, have modules of their own.
+//! `backup`, `restore` and the commands that need the bucket have modules of their own.
 
+mod archive;
 mod backup;
 mod bucket;
+mod files;
+mod restore;
 
 pub(crate) use backup::{BackupArgs, backup};
 pub(crate) use bucket::{AdoptArgs, FetchArgs, adopt, fetch};
+pub(crate) use files::refuse_unfinished;
+pub(crate) use restore::{RestoreArgs, restore};
 
 use crate::command_line::ConfigArgs;
 use crate::config;
@@ -49,6 +54,7 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
     if !dir.is_dir() {
         return Err(Failure::usage(format!("there is no directory {}", dir.display())));
     }
+    refuse_unfinished(&dir)?;
     let has_data = ["logs", "wal", "queue", "cache"].iter().any(|folder| dir.join(folder).is_dir());
     let has_other_files = OsDisk.list(&dir).is_ok_and(|entries| entries.iter().any(|entry| entry.name != "lock"));
     if has_other_files && !has_data {

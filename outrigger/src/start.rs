@@ -50,9 +50,13 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
     // Before any service opens its files.
     let downgrade = if args.allow_downgrade { Downgrade::Allowed } else { Downgrade::Refused };
     let directories = data_version::directories(&loaded.config.data_dir, chosen);
+    crate::data_command::refuse_unfinished(&loaded.config.data_dir)?;
     data_version::refuse_newer(&OsDisk, &directories, crate::VERSION, downgrade)?;
     collector::refuse_earlier_build(&OsDisk, &loaded.config.data_dir)
         .map_err(|error| Failure::of(error.class(), &error))?;
+    if let Some(path) = loaded.config.security.token_file_to_create() {
+        crate::token_command::create_file(path)?;
+    }
     let credentials = Credentials::open(&loaded.config)?;
     if credentials.has_secrets()
         || loaded.config.collector.sign_in.oidc.is_some()

@@ -254,7 +254,7 @@ fn storage_left(days: f64) -> String {
 }
 
 /// A readable size: `11.6GiB` says more than an exact number of bytes.
-fn rounded(bytes: u64) -> String {
+pub(crate) fn rounded(bytes: u64) -> String {
     const UNITS: [(u64, &str); 3] = [(basics::GIB, "GiB"), (basics::MIB, "MiB"), (basics::KIB, "KiB")];
     for (unit, name) in UNITS {
         if bytes >= unit {

@@ -1,11 +1,15 @@
-//! `outrigger token new`: a token for a sender or a reader, shown once and stored nowhere.
+//! `outrigger token new`: a token for a sender or a reader, shown once and stored nowhere. Also the first token of a
+//! process that creates its own token file.
 
 use crate::failure::Failure;
 use basics::TenantName;
 use clap::Args;
 use service::Scope;
 use service::auth::{NewToken, TokenRequest, new_token};
-use std::io::IsTerminal;
+use std::fs::{self, File};
+use std::io::{IsTerminal, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
 
 /// What the token is for.
 #[derive(Debug, Args)]
@@ -29,6 +33,23 @@ pub(crate) fn run(args: NewTokenArgs) -> Result<(), Failure> {
         eprintln!("The token, which is shown only once:");
     }
     crate::print(&format!("{}\n", made.token.expose()))
+}
+
+/// Creates a token file with one token that may do everything, and prints that token.
+pub(crate) fn create_file(path: &Path) -> Result<(), Failure> {
+    let tenants = ["default", "_self"].map(str::to_owned).to_vec();
+    let made = new_token(&TokenRequest { name: "admin".to_owned(), scopes: Scope::ALL.to_vec(), tenants });
+    let cannot = |error| Failure::invalid(format!("cannot create the token file {}: {error}", path.display()));
+    let draft = path.with_added_extension("new");
+    let mut file = File::options().write(true).create(true).truncate(true).mode(0o600).open(&draft).map_err(cannot)?;
+    write!(file, "tokens:\n{}", made.entry).and_then(|()| file.sync_all()).map_err(cannot)?;
+    // Printed before the rename, so that a crash cannot leave a file whose token was never shown.
+    crate::print(&format!(
+        "Creating {} with this token, which has every scope and is shown only once:\n\n  {}\n\n",
+        path.display(),
+        made.token.expose()
+    ))?;
+    fs::rename(&draft, path).and_then(|()| File::open(path.with_file_name("."))?.sync_all()).map_err(cannot)
 }
 
 fn request(args: NewTokenArgs) -> Result<TokenRequest, Failure> {

@@ -15,7 +15,8 @@ tokens:
   existingSecret: outrigger-tokens
 
 # Each service below also takes `env`, `podAnnotations`, `nodeSelector`, `tolerations` and `serviceAccountName`, as a pod does.
-# Its `config` is merged into the file of the same service in the chart's folder config/.
+# Its `config` is merged into the file of the same service in the chart's folder config/. Before an upgrade, a Job runs
+# `outrigger check` on the result.
 collector:
   resources:
     requests: { cpu: "1", memory: 2Gi }
@@ -42,6 +43,8 @@ cache:
   storage: {}
   config: {}
 
+# The queue has one replica and one disk, so `replicas` is refused. Its volume holds all messages, also those that it has taken from
+# RabbitMQ: choose a storage class that survives the loss of a node.
 queue:
   enabled: true
   resources:

@@ -137,7 +137,8 @@ class Container(Installation):
         (root.path / "run/secrets").mkdir()
         (root.path / "run/secrets/tokens.yaml").write_text(made.stderr)
         (root.path / "run/secrets/token").write_text(made.stdout)
-        self.environment = {**ENVIRONMENT, "OUTRIGGER_TOKEN_FILE": "/run/secrets/token"}
+        tokens = {"OUTRIGGER_SECURITY_TOKEN_FILE": "/run/secrets/tokens.yaml", "OUTRIGGER_TOKEN_FILE": "/run/secrets/token"}
+        self.environment = {**dict(variable.split("=", 1) for variable in process["env"]), **ENVIRONMENT, **tokens}
 
 
 class Package(Installation):

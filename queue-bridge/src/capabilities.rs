@@ -138,7 +138,7 @@ fn rabbitmq(capability: Capability) -> Manner {
         Capability::DurableAck => Manner::Itself("quorum queues and confirms"),
         Capability::Order => Manner::Itself("a lost connection can duplicate messages"),
         Capability::OrderingKey => {
-            Manner::Emulated("the next message of a key leaves after the broker confirmed the last")
+            Manner::Emulated("one message of a key is forwarded at a time, and the key travels as a header")
         }
         Capability::Delay => Manner::Emulated("the message waits in the topic"),
         Capability::Expiry => Manner::Itself("the remaining time becomes `expiration`"),

@@ -1,5 +1,6 @@
 //! The section `queue` of the configuration file.
 
+use crate::rabbitmq::loops;
 use basics::{GIB, MIB, TenantName};
 use queue_engine::{EngineSettings, Name};
 use schemars::JsonSchema;
@@ -156,6 +157,13 @@ impl QueueBridgeConfig {
         if routes.consume.iter().any(|route| !(1..=QUEUE_NAME_MAX).contains(&route.queue.len())) {
             let allowed = "names of 1 to 247 bytes, so that .refused can be appended";
             check.refuse(&["queue.rabbitmq.consume"], "the name of a queue is empty or too long", allowed);
+        }
+        if let Some(PublishConfig { topic, routing_key, .. }) = loops::first_looping(routes) {
+            let message = format!(
+                "these routes form a loop: the topic {topic:?} is forwarded to the queue {routing_key:?}, from which \
+                 queue.rabbitmq.consume leads back into it"
+            );
+            check.refuse(&["queue.rabbitmq.publish"], message, "one topic to publish to, and another to consume from");
         }
         let consume = routes.consume.iter().map(|route| ("consume", &route.topic, &route.tenant, None));
         let publish =

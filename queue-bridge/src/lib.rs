@@ -20,6 +20,7 @@ mod lifecycle;
 mod limits;
 mod message_json;
 mod metrics;
+mod outage;
 mod publish;
 mod pull;
 mod push;
@@ -42,6 +43,8 @@ pub use error::QueueBridgeError;
 pub use lifecycle::{Addresses, Prepared, QueueBridge};
 pub use metrics::Metric;
 pub use routes::openapi_document;
+/// Copies the write-ahead log of this service while it runs, for a backup.
+pub use wal::copy as copy_wal;
 
 #[cfg(test)]
 mod tests;

@@ -17,7 +17,8 @@ use crate::traces::Traces;
 use crate::waiters::Waiters;
 use queue_engine::OpenReport;
 use service::{
-    AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, RequestMetrics, bind,
+    AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, MaintenanceLock,
+    RequestMetrics, bind,
 };
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -63,7 +64,7 @@ impl QueueBridge {
         let tls = environment.tls.clone();
         let http = bind(BindRequest { key: HTTP_KEY, address: &config.http.listen, has_credentials, tls })?;
         let dir = environment.data_dir.join(FOLDER);
-        let lock = DataLock::take(&dir)?;
+        let (lock, maintenance) = (DataLock::take(&dir)?, MaintenanceLock::open(&dir)?);
         let waiters = Arc::new(Waiters::new());
         let woken = waiters.clone();
         let settings = config.engine(&dir, environment.budget.limit_bytes());
@@ -72,12 +73,16 @@ impl QueueBridge {
             clock: environment.clock.clone(),
             budget: environment.budget.clone(),
             salt_seed: environment.salt_seed,
+            run_id: service::clock::random_u64(),
             on_ready: Box::new(move |subscription| woken.wake(subscription)),
         };
+        let no_backup = maintenance.hold();
         let queue_engine::Opened { engine, wal_writer, segment_preparer, report } =
             queue_engine::open(settings, engine_environment)?;
+        drop(no_backup);
         say_opened(&report);
-        let threads = Threads::start(engine.clone(), wal_writer, segment_preparer, environment.health.clone())?;
+        let threads =
+            Threads::start(engine.clone(), wal_writer, segment_preparer, environment.health.clone(), maintenance)?;
         let (clock, budget) = (environment.clock.clone(), environment.budget.clone());
         let allows_private_webhooks = config.webhooks.allow_private;
         let traces = Arc::new(Traces::new(clock.clone()));

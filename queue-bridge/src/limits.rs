@@ -42,3 +42,13 @@ pub(crate) const PAGES_PER_TENANT: usize = 2;
 pub(crate) const LOOKUPS_AT_ONCE: usize = 16;
 /// How long the disk may take to make an operation durable, before its outcome is called unknown.
 pub(crate) const DURABLE_DEADLINE: Duration = Duration::from_secs(30);
+/// Different messages that fail in a row before the webhook counts as failing. Further failures cost no attempts.
+pub(crate) const OUTAGE_MESSAGES: usize = 5;
+/// Different messages that fail in a row before the webhook gets only one round of requests a second.
+pub(crate) const THROTTLE_MESSAGES: usize = 100;
+/// Shortest and longest wait of a message that failed during an outage.
+pub(crate) const OUTAGE_DELAY_MIN: Duration = Duration::from_secs(1);
+pub(crate) const OUTAGE_DELAY_MAX: Duration = Duration::from_secs(300);
+/// Failed messages that are remembered for one webhook. At the limit all are forgotten, and their next failure counts as
+/// their first.
+pub(crate) const FAILING_MESSAGES_MAX: usize = 10_000;

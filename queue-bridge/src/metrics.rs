@@ -54,6 +54,8 @@ pub enum Metric {
     BrokerParkedMessages,
     /// RabbitMQ: parked messages that are gone.
     BrokerExpiredMessages,
+    /// RabbitMQ: messages that returned to their own topic.
+    BrokerLoopedMessages,
     /// RabbitMQ: whether a route is open.
     BrokerConnected,
     /// Pulls that wait.
@@ -70,7 +72,7 @@ pub enum Metric {
 
 impl Metric {
     /// All of them, in the order of the page.
-    pub const ALL: [Metric; 27] = [
+    pub const ALL: [Metric; 28] = [
         Metric::PublishedMessages,
         Metric::DuplicateMessages,
         Metric::RefusedPublishes,
@@ -92,6 +94,7 @@ impl Metric {
         Metric::BrokerRefusedMessages,
         Metric::BrokerParkedMessages,
         Metric::BrokerExpiredMessages,
+        Metric::BrokerLoopedMessages,
         Metric::BrokerConnected,
         Metric::WaitingPulls,
         Metric::WalUsedBytes,
@@ -124,9 +127,10 @@ impl Metric {
                 MetricDef::counter(name, help, &["tenant", "topic", "subscription", "reason"])
             }
             Metric::Pushes => MetricDef::counter(name, help, &["outcome"]),
-            Metric::BrokerMessages | Metric::BrokerRefusedMessages | Metric::BrokerExpiredMessages => {
-                MetricDef::counter(name, help, &["route"])
-            }
+            Metric::BrokerMessages
+            | Metric::BrokerRefusedMessages
+            | Metric::BrokerExpiredMessages
+            | Metric::BrokerLoopedMessages => MetricDef::counter(name, help, &["route"]),
             Metric::BrokerConnected | Metric::BrokerParkedMessages => MetricDef::gauge(name, help, &["route"]),
             Metric::WaitingPulls | Metric::WalUsedBytes | Metric::WalLimitBytes => MetricDef::gauge(name, help, &[]),
             Metric::WalSyncs | Metric::WalFailures => MetricDef::counter(name, help, &[]),
@@ -196,6 +200,10 @@ impl Metric {
                 "outrigger_queue_broker_expired_messages_total",
                 "Messages that left a queue .refused without a retake: they expired, or were removed at the broker.",
             ),
+            Metric::BrokerLoopedMessages => (
+                "outrigger_queue_broker_looped_messages_total",
+                "Messages that RabbitMQ returned to the topic that forwarded them. They are not stored again.",
+            ),
             Metric::BrokerConnected => {
                 ("outrigger_queue_broker_connected", "1 while a route to RabbitMQ can move messages.")
             }
@@ -254,6 +262,10 @@ impl BrokerCounts {
 
     pub(crate) fn expired(&self, route: &str, count: u64) {
         self.0.counter(&Metric::BrokerExpiredMessages.def(), &[route]).add(count);
+    }
+
+    pub(crate) fn looped(&self, route: &str, count: u64) {
+        self.0.counter(&Metric::BrokerLoopedMessages.def(), &[route]).add(count);
     }
 
     pub(crate) fn connected(&self, route: &str, is_connected: bool) {

@@ -2,7 +2,8 @@
 //!
 //! A push is an ordinary consumer: it pulls with a lease, sends, and settles according to the response. Attempts,
 //! pauses and dead letters are therefore those of the subscription, and survive a restart. An unreachable endpoint uses
-//! no attempts: its subscription pauses, and the messages wait.
+//! no attempts: its subscription pauses, and the messages wait. Nor does one that fails every message
+//! ([`crate::outage`]).
 //!
 //! Start at [`Pusher::run`].
 
@@ -11,6 +12,7 @@ use crate::cloud_events::{encoded, event_attributes, to_structured};
 use crate::durable::{blocking, durable};
 use crate::limits::PULL_BYTES_MAX;
 use crate::metrics::PushCounts;
+use crate::outage::OutageDetector;
 use crate::pull::{PullOutcome, pull_now};
 use crate::routes::ApiState;
 use crate::tenant_shares::TenantShare;
@@ -28,8 +30,9 @@ use queue_engine::{Action, DeadReason, Delivery, HeaderValue as StoredValue, Not
 use service::telemetry::TraceContext;
 use service::{BodyLimits, Shutdown};
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
@@ -42,6 +45,10 @@ const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 /// Pause when an endpoint says that it is gone for good.
 const GONE_PAUSE: Duration = Duration::from_secs(300);
+/// Pause between two rounds of requests to an endpoint that fails every message.
+const THROTTLE_PAUSE: Duration = Duration::from_secs(1);
+/// Wait before a failure makes a dead letter, in which the next messages can show that the endpoint is at fault.
+const DEAD_LETTER_WAIT: Duration = Duration::from_secs(1);
 /// How long requests may go on after shutdown begins.
 const STOP_GRACE: Duration = Duration::from_secs(1);
 /// Bytes of a response that are kept as the reason for a failure.
@@ -64,6 +71,7 @@ struct Push {
     webhook: Webhook,
     /// Nothing is sent until this pause ends.
     pause: Mutex<Pause>,
+    outage: Mutex<OutageDetector>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -122,7 +130,7 @@ impl Pusher {
         let pause = Mutex::new(Pause { until: Instant::now(), next: PAUSE_MIN });
         let (state, client, counts) = (self.state.clone(), self.client.clone(), self.counts.clone());
         let share = state.shares.of(&target.tenant);
-        Arc::new(Push { state, client, share, counts, target, webhook, pause })
+        Arc::new(Push { state, client, share, counts, target, webhook, pause, outage: Mutex::default() })
     }
 }
 
@@ -150,10 +158,10 @@ impl Push {
         let stop = self.state.waiters.stop.clone();
         let mut sending = JoinSet::new();
         let (connections, wakener) = (self.share.pushes.fair_share(), self.state.waiters.of(self.target.number.0));
+        let slots = Arc::new(Semaphore::new(self.webhook.concurrency));
         while !stop.is_requested() && !own_stop.is_requested() {
-            while sending.len() >= self.webhook.concurrency {
-                sending.join_next().await;
-            }
+            // Waits for a free slot.
+            drop(slots.acquire().await);
             while sending.try_join_next().is_some() {}
             let until = self.pause.lock().unwrap_or_else(PoisonError::into_inner).until;
             tokio::select! {
@@ -161,8 +169,8 @@ impl Push {
                 () = stop.requested() => continue,
                 () = own_stop.requested() => continue,
             }
-            let wanted = self.webhook.concurrency - sending.len();
-            let places: Vec<Reservation> = (0..wanted).map_while(|_| connections.try_reserve(1)).collect();
+            let take_place = || Some((slots.clone().try_acquire_owned().ok()?, connections.try_reserve(1)?));
+            let places: Vec<(OwnedSemaphorePermit, Reservation)> = std::iter::from_fn(take_place).collect();
             if places.is_empty() {
                 tokio::select! {
                     Some(_) = sending.join_next() => {}
@@ -177,8 +185,8 @@ impl Push {
             };
             let wait = match pull_now(&self.state, &self.target.tenant, self.target.number, request).await {
                 Ok(PullOutcome::Found(deliveries)) => {
-                    for (delivery, place) in deliveries.into_iter().zip(places) {
-                        sending.spawn(self.clone().deliver(delivery, place));
+                    for (delivery, (slot, place)) in deliveries.into_iter().zip(places) {
+                        sending.spawn(self.clone().deliver(delivery, slot, place));
                     }
                     continue;
                 }
@@ -197,8 +205,8 @@ impl Push {
         while sending.join_next().await.is_some() {}
     }
 
-    async fn deliver(self: Arc<Self>, delivery: Delivery, place: Reservation) {
-        let receipt = delivery.receipt;
+    async fn deliver(self: Arc<Self>, delivery: Delivery, slot: OwnedSemaphorePermit, place: Reservation) {
+        let (receipt, sequence) = (delivery.receipt, delivery.message.sequence());
         let copies = if self.webhook.format == WebhookFormat::Structured { 3 } else { 1 };
         // A message that is too large for the share would otherwise never be sent.
         let bytes = (delivery.message.stored_len() as u64 * copies).min(self.share.answers.limit_bytes() / 4 * 3);
@@ -211,7 +219,10 @@ impl Push {
             return;
         };
         let work = self.state.traces.handed_out(self.target.as_ref(), &delivery, DeliveryStep::Push);
+        let is_last = delivery.is_last_attempt;
+        let sent = Instant::now();
         let outcome = self.send(delivery, work.as_ref().map(Work::context)).await;
+        let ended_at = self.state.clock.now();
         drop((memory, place));
         self.counts.note(match &outcome {
             Outcome::Taken => "taken",
@@ -222,10 +233,17 @@ impl Push {
         let action = match outcome {
             Outcome::Taken => {
                 self.pause.lock().unwrap_or_else(PoisonError::into_inner).next = PAUSE_MIN;
+                self.outage().succeeded(sequence, Instant::now());
                 Action::Ack
             }
-            Outcome::Failed { error, delay } => Action::Nack { delay, error },
-            Outcome::Refused { error } => Action::Reject { error, reason: DeadReason::Rejected },
+            Outcome::Failed { error, delay } => {
+                self.note_failure(sequence, sent, &error);
+                Action::Nack { delay, error }
+            }
+            Outcome::Refused { error } => {
+                self.note_failure(sequence, sent, &error);
+                Action::Reject { error, reason: DeadReason::Rejected }
+            }
             Outcome::Unreachable { error } => {
                 self.hold(None, &error);
                 Action::Release
@@ -235,8 +253,20 @@ impl Push {
                 Action::Release
             }
         };
+        let mut action = self.excused(action);
+        if matches!(action, Action::Reject { .. }) || (is_last && matches!(action, Action::Nack { .. })) {
+            drop(slot);
+            tokio::select! {
+                () = tokio::time::sleep(DEAD_LETTER_WAIT) => {}
+                () = self.state.waiters.stop.requested() => {}
+            }
+            action = self.excused(action);
+            if !matches!(action, Action::Postpone { .. }) {
+                self.outage().forget(sequence);
+            }
+        }
         if let Some(work) = work {
-            work.end(&action, self.state.clock.now());
+            work.end(&action, ended_at);
         }
         let settled = durable(|done| {
             let settle =
@@ -245,6 +275,33 @@ impl Push {
         });
         if settled.await.is_err() {
             tracing::debug!("the outcome of a push could not be recorded; the message will be delivered again");
+        }
+    }
+
+    fn outage(&self) -> MutexGuard<'_, OutageDetector> {
+        self.outage.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes a failed request, and slows down if the endpoint fails every message.
+    fn note_failure(&self, sequence: u64, sent: Instant, why: &str) {
+        if self.outage().failed(sequence, sent) {
+            let (topic, subscription) = (self.target.topic.as_str(), self.target.subscription.as_str());
+            tracing::warn!(topic, subscription, why, "a webhook fails every message; no attempts are counted");
+        }
+        if self.outage().is_throttled() {
+            let mut pause = self.pause.lock().unwrap_or_else(PoisonError::into_inner);
+            pause.until = pause.until.max(Instant::now() + THROTTLE_PAUSE);
+        }
+    }
+
+    /// During an outage, replaces a failure with one that costs no attempt.
+    fn excused(&self, action: Action) -> Action {
+        match (action, self.outage().delay(Instant::now())) {
+            (Action::Nack { delay: retry_after, error }, Some(delay)) => {
+                Action::Postpone { delay: delay.max(retry_after.unwrap_or_default()), error }
+            }
+            (Action::Reject { error, .. }, Some(delay)) => Action::Postpone { delay, error },
+            (action, _) => action,
         }
     }
 

@@ -8,6 +8,7 @@
 //!   never lose it;
 //! - a permanently refused message is kept with its reason, and later ones continue: the broker's messages go to a
 //!   queue next to their own ([`parking`]), a topic's messages become dead letters;
+//! - no message returns into a topic that forwarded it ([`loops`]);
 //! - connections and channels are supervised here and never recovered by the library, which duplicates bindings when it
 //!   does so;
 //! - each wait for the broker has a deadline: a connection that the broker blocks stops all writes.
@@ -16,6 +17,7 @@
 
 mod blame;
 mod inbound;
+pub(crate) mod loops;
 mod outbound;
 mod parking;
 pub(crate) mod properties;

@@ -1,7 +1,7 @@
 //! Settles pulled messages: ack, nack, release, extend or reject.
 
 use crate::answers::off_loop;
-use crate::api_error::ApiError;
+use crate::api_error::{ApiError, Reason};
 use crate::body;
 use crate::bounded_json::List;
 use crate::durable::{durable, durable_off_loop};
@@ -9,11 +9,15 @@ use crate::limits::{INLINE_BYTES_MAX, INLINE_RECEIPTS_MAX, RECEIPTS_MAX, SETTLE_
 use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
 use axum::extract::{Request, State};
 use axum::response::Response;
+use basics::ErrorClass;
 use http::Method;
 use queue_engine::{Action, DeadReason, Receipt, Settled, WhenDurable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
+
+/// The result and the error code for a receipt of another queue.
+const FOREIGN_RECEIPT: &str = "foreign_receipt";
 
 /// A receipt, and what to do with its message.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -57,9 +61,28 @@ struct Results {
 #[schemars(rename = "SettledReceipt")]
 struct ResultBody {
     receipt: String,
-    /// `lease_lost`: the message was already settled or delivered again, and nothing changed.
-    #[schemars(extend("enum" = ["done", "lease_lost"]))]
+    /// `lease_lost`: the message was already settled or delivered again, and nothing changed. `foreign_receipt`: another
+    /// queue-bridge handed the message out, and nothing changed.
+    #[schemars(extend("enum" = ["done", "lease_lost", FOREIGN_RECEIPT]))]
     result: &'static str,
+    /// With `foreign_receipt`: what to do about it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<Reason>,
+}
+
+impl ResultBody {
+    fn new(receipt: String, settled: Settled) -> ResultBody {
+        let (result, error) = match settled {
+            Settled::Done => ("done", None),
+            Settled::LeaseLost => ("lease_lost", None),
+            Settled::Foreign => {
+                let message = "this receipt is from another queue-bridge, or from before the data directory was \
+                               replaced; settle a message where it was pulled, and run only one replica";
+                (FOREIGN_RECEIPT, Some(ApiError::new(ErrorClass::Invalid, FOREIGN_RECEIPT, message).into_reason()))
+            }
+        };
+        ResultBody { receipt, result, error }
+    }
 }
 
 impl Asked {
@@ -96,7 +119,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     let operation = on_subscription(Method::POST, "/settle", "Acknowledges, retries, extends or rejects leased messages")
         .body::<Vec<Asked>>()
         .body_example(
-            r#"[{"receipt": "1-1-1", "action": "ack"}, {"receipt": "1-2-1", "action": "reject", "error": "no such address"}]"#,
+            r#"[{"receipt": "1-1-1.9f3c5a1e7b20d846", "action": "ack"}, {"receipt": "1-2-1.9f3c5a1e7b20d846", "action": "reject", "error": "no such address"}]"#,
         )
         .json::<Results>(200, "The results.");
     routes.add(operation.errors(WRITE_ERRORS), settle);
@@ -120,11 +143,6 @@ async fn settle(State(state): State<ApiState>, target: Target, request: Request)
     let settled = if is_long { durable_off_loop(settle).await? } else { durable(settle).await? };
     let is_done = |(_, settled): &(_, &Settled)| **settled == Settled::Done;
     state.traces.settled(traced.iter().zip(&settled).filter(is_done).map(|((receipt, action), _)| (*receipt, action)));
-    let result = |settled: Settled| match settled {
-        Settled::Done => "done",
-        Settled::LeaseLost => "lease_lost",
-    };
-    let results = asked.into_iter().zip(settled);
-    let results = results.map(|(asked, settled)| ResultBody { receipt: asked.receipt, result: result(settled) });
+    let results = asked.into_iter().zip(settled).map(|(asked, settled)| ResultBody::new(asked.receipt, settled));
     whole.answer(Results { results: results.collect() }).await
 }

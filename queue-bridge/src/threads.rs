@@ -5,7 +5,7 @@
 use crate::error::QueueBridgeError;
 use basics::error_chain;
 use queue_engine::Engine;
-use service::{Health, Tasks, ThreadKind};
+use service::{Health, MaintenanceLock, Tasks, ThreadKind};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 use wal::{SegmentPreparer, WalState, WalWriter};
@@ -31,13 +31,14 @@ impl Threads {
         wal_writer: WalWriter,
         segment_preparer: SegmentPreparer,
         health: Health,
+        lock: MaintenanceLock,
     ) -> Result<Threads, QueueBridgeError> {
         let (log, maintenance) = (Tasks::new(), Tasks::new());
         let (stop, stopped) = sync_channel(1);
         let maintained = engine.clone();
         writer(&log, "queue wal writer", move || wal_writer.run())?;
         writer(&log, "queue wal spares", move || segment_preparer.run())?;
-        writer(&maintenance, "queue maintenance", move || maintain(&maintained, &health, &stopped))?;
+        writer(&maintenance, "queue maintenance", move || maintain(&maintained, &health, &lock, &stopped))?;
         Ok(Threads { engine, log, maintenance, stop })
     }
 
@@ -55,10 +56,12 @@ fn writer(tasks: &Tasks, name: &'static str, work: impl FnOnce() + Send + 'stati
     tasks.thread(name, ThreadKind::Writer, work).map_err(|source| QueueBridgeError::Thread { name, source })
 }
 
-fn maintain(engine: &Engine, health: &Health, stopped: &Receiver<()>) {
+fn maintain(engine: &Engine, health: &Health, lock: &MaintenanceLock, stopped: &Receiver<()>) {
     let mut told = None;
     while stopped.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        if let Err(error) = engine.maintain() {
+        if let Some(_no_backup) = lock.try_hold()
+            && let Err(error) = engine.maintain()
+        {
             tracing::warn!(error = error_chain(&error).as_str(), "a checkpoint of the queue failed and is tried again");
         }
         let log = engine.log_stats().state;

@@ -53,6 +53,7 @@ impl Work {
         let (outcome, error) = match action {
             Action::Ack => ("ack", None),
             Action::Release => ("release", None),
+            Action::Postpone { error, .. } => ("release", Some(error)),
             Action::Extend(_) => ("extend", None),
             Action::Nack { error, .. } => ("nack", Some(error)),
             Action::Reject { error, .. } => ("reject", Some(error)),

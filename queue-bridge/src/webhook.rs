@@ -14,7 +14,7 @@ const CONCURRENCY_MAX: usize = 100;
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 
 /// Pushes messages to a webhook as CloudEvents. 2xx acknowledges a message, 415 makes it a dead letter, and any other status is a
-/// failed attempt. An unreachable endpoint uses no attempts.
+/// failed attempt. An endpoint that is unreachable, or fails every message, uses no attempts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Webhook {

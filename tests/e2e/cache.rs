@@ -5,6 +5,7 @@ mod ceilings;
 mod cluster;
 mod encrypted;
 mod failover;
+mod fragmentation;
 mod histories;
 mod http;
 mod introspection;
@@ -18,7 +19,7 @@ mod relay;
 mod scripts;
 mod services;
 
-pub(crate) use process::CacheProcess;
+pub(crate) use process::{CacheProcess, Typist};
 use std::process::Command;
 use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;

@@ -5,6 +5,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::Write;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use testkit::outrigger_process::binary_path;
@@ -70,19 +71,35 @@ fn ports_of_ours(services: &Value) -> BTreeMap<String, BTreeSet<u16>> {
         if service["image"] != "outrigger" {
             continue;
         }
-        let command = texts(&service["command"]);
-        let [_, "--config", config] = command[..] else { panic!("{name}: {command:?}") };
         let mut ports = BTreeSet::new();
-        listening(&yaml(&file(&in_image(config))), &mut ports);
+        listening(&yaml(&config_of(service)), &mut ports);
         all.insert(name.clone(), ports);
     }
     all
 }
 
-/// Where the Dockerfile has a file of its image from.
-pub(crate) fn in_image(path: &str) -> String {
-    assert!(file("Dockerfile").contains("\nCOPY docker/ /etc/outrigger/\n"));
-    path.replace("/etc/outrigger/", "docker/")
+/// The folders of the repository that a service mounts, each after its path in the container.
+fn mounts_of(service: &Value) -> Vec<(&str, &str)> {
+    let mounts = texts(&service["volumes"]).into_iter().filter(|volume| volume.starts_with('/'));
+    mounts.filter_map(|volume| volume.strip_suffix(":ro")?.split_once(':')).map(|(from, to)| (to, from)).collect()
+}
+
+/// The configuration of a service of ours, which must be in a mounted folder.
+fn config_of(service: &Value) -> String {
+    let (folder, name) = service["environment"]["OUTRIGGER_CONFIG"].as_str().unwrap().rsplit_once('/').unwrap();
+    let (_, from) = mounts_of(service).into_iter().find(|(to, _)| *to == folder).unwrap();
+    fs::read_to_string(Path::new(from).join(name)).unwrap()
+}
+
+/// Runs in `dir` the commands with which docker-compose.yml begins, and returns the token that they make.
+pub(crate) fn make_secrets(dir: &Path) -> String {
+    let text = file("docker-compose.yml");
+    let commands = text.lines().filter_map(|line| line.strip_prefix("#     "));
+    let script: Vec<&str> = commands.take_while(|line| !line.starts_with("docker ")).collect();
+    let script = format!("umask 077\noutrigger() {{ \"$0\" \"$@\"; }}\n{}", script.join("\n"));
+    let made = Command::new("sh").args(["-ec", &script]).arg(binary_path()).current_dir(dir).output().unwrap();
+    assert!(made.status.success(), "{made:?}");
+    fs::read_to_string(dir.join("secrets/fleet.token")).unwrap().trim().to_owned()
 }
 
 /// Fails unless the program knows these arguments.
@@ -112,23 +129,17 @@ mod suite_compose {
     #[test]
     fn containers_start_the_program_with_configurations_that_it_takes() {
         let dir = tempfile::tempdir().unwrap();
-        let comment = file("docker-compose.yml");
-        let comment = comment.replace("\\\n#", "");
-        let line = comment.lines().find(|line| line.contains(" token new ")).unwrap();
-        let (command, files) = line.trim_start_matches(['#', ' ']).split_once(" > ").unwrap();
-        let command = command.trim_end();
-        assert_eq!(files, "secrets/fleet.token 2> secrets/tokens.yaml");
-        let arguments = command.split_once("outrigger ").unwrap().1.split(' ');
-        let made = Command::new(binary_path()).args(arguments).output().unwrap();
-        assert!(made.status.success(), "{made:?}");
-        fs::write(dir.path().join("tokens.yaml"), &made.stderr).unwrap();
-        fs::write(dir.path().join("token"), &made.stdout).unwrap();
+        make_secrets(dir.path());
+        let secrets = dir.path().join("secrets");
+        let mode = |name: &str| fs::metadata(secrets.join(name)).unwrap().permissions().mode() & 0o777;
+        assert_eq!([".", "hashes", "hashes/tokens.yaml", "fleet.token"].map(mode), [0o700, 0o755, 0o644, 0o644]);
 
         let compose = compose();
         for name in ["collector", "cache-proxy", "queue-bridge"] {
             let service = &compose["services"][name];
             let command = texts(&service["command"]);
-            let config = file(&in_image(command[2])).replace("/run/secrets", &dir.path().display().to_string());
+            let config = config_of(service).replace("/run/secrets/token", "/run/secrets/fleet.token");
+            let config = config.replace("/run/secrets", &secrets.display().to_string());
             let config = config.replace("/var/lib/outrigger", &dir.path().display().to_string());
             let path = dir.path().join("outrigger.yaml");
             fs::write(&path, config).unwrap();
@@ -193,7 +204,7 @@ mod suite_compose {
         let (first, store) = (&compose["services"]["collector"], &compose["services"]["bucket"]);
         let command = texts(&first["command"]);
         check_arguments(&command);
-        let ["collector", "--bucket", url, "--config", config] = command[..] else { panic!("{command:?}") };
+        let ["collector", "--bucket", url] = command[..] else { panic!("{command:?}") };
         let (bucket, _) = url.strip_prefix("s3://").unwrap().split_once('/').unwrap();
         let port = first["environment"]["AWS_ENDPOINT_URL"].as_str().unwrap().strip_prefix("http://bucket:").unwrap();
         let script = texts(&store["entrypoint"])[2];
@@ -203,18 +214,19 @@ mod suite_compose {
         assert!(store["ports"].is_null(), "only the collectors reach the store");
 
         let mut listens = BTreeSet::new();
-        listening(&yaml(&file(&in_image(config))), &mut listens);
+        listening(&yaml(&config_of(first)), &mut listens);
         let mut taken = BTreeSet::new();
         for name in ["collector", "collector-2", "collector-3"] {
             let service = &compose["services"][name];
-            for key in ["image", "command", "environment", "secrets"] {
+            for key in ["image", "command", "environment"] {
                 assert_eq!(service[key], first[key], "{name}: {key}");
             }
+            assert_eq!(mounts_of(service), mounts_of(first), "{name}");
             let ports = texts(&service["ports"]).into_iter().map(|port| port.trim_end_matches("/tcp").rsplit_once(':'));
             let (outside, inside): (Vec<&str>, Vec<&str>) = ports.flatten().unzip();
             assert_eq!(inside.iter().map(|port| port.parse().unwrap()).collect::<BTreeSet<u16>>(), listens, "{name}");
-            for own in outside.into_iter().chain([service["hostname"].as_str().unwrap(), texts(&service["volumes"])[0]])
-            {
+            let volume = texts(&service["volumes"]).into_iter().find(|volume| !volume.starts_with('/')).unwrap();
+            for own in outside.into_iter().chain([service["hostname"].as_str().unwrap(), volume]) {
                 assert!(taken.insert(own), "{name} shares {own}");
             }
         }
@@ -258,33 +270,31 @@ mod suite_compose {
     fn files_of_containers_are_in_the_repository_and_where_their_readers_look() {
         let compose = compose();
         for (name, service) in compose["services"].as_object().unwrap() {
+            for volume in texts(&service["volumes"]).into_iter().filter(|volume| !volume.starts_with('/')) {
+                assert!(
+                    compose["volumes"][volume.split(':').next().unwrap()].is_object(),
+                    "{name}: {volume} is no volume"
+                );
+            }
             // What is mounted from the repository, and everything that names a path in the container.
-            let mut mounts = Vec::new();
-            for volume in texts(&service["volumes"]) {
-                let mut parts = volume.split(':');
-                let (from, to) = (parts.next().unwrap(), parts.next().unwrap());
-                if from.starts_with('/') {
-                    assert!(Path::new(from).exists(), "{name}: {from} is not there");
-                    mounts.push((to.to_owned(), from.to_owned()));
-                } else {
-                    assert!(compose["volumes"][from].is_object(), "{name}: {from} is no volume");
-                }
-            }
-            let given: BTreeSet<String> =
+            let (hashes, mounts): (Vec<_>, Vec<_>) =
+                mounts_of(service).into_iter().partition(|(_, from)| from.ends_with("/secrets/hashes"));
+            assert!(mounts.iter().all(|(_, from)| Path::new(from).exists()), "{name}: {mounts:?}");
+            let mut given: BTreeSet<String> =
                 service["secrets"].as_array().into_iter().flatten().map(secret_path).collect();
+            given.extend(hashes.iter().map(|(to, _)| format!("{to}/tokens.yaml")));
             let mut words = service["command"].to_string() + &service["environment"].to_string();
-            for (_, from) in &mounts {
-                words.push_str(&all_yaml_below(Path::new(from)));
-            }
             if service["image"] == "outrigger" {
-                words.push_str(&file(&in_image(texts(&service["command"])[2])));
+                words.push_str(&config_of(service));
+            } else {
+                words.extend(mounts.iter().map(|(_, from)| all_yaml_below(Path::new(from))));
             }
             for path in words.split(|sign: char| sign.is_whitespace() || "\"'{}=,".contains(sign)) {
                 if path.starts_with("/run/secrets/") {
                     assert!(given.contains(path), "{name} is not given {path}");
                 } else if path.starts_with("/etc/") && service["image"] != "outrigger" {
                     let is_there = mounts.iter().any(|(to, from)| {
-                        path.strip_prefix(to.as_str()).is_some_and(|rest| Path::new(&format!("{from}{rest}")).exists())
+                        path.strip_prefix(to).is_some_and(|rest| Path::new(&format!("{from}{rest}")).exists())
                     });
                     assert!(is_there, "{name}: nothing is mounted at {path}");
                 }
@@ -297,6 +307,65 @@ mod suite_compose {
                 "nobody makes the secret {name}"
             );
         }
+    }
+
+    /// A mount of one file keeps the old file when an editor replaces it, and with it a revoked token.
+    #[test]
+    fn the_token_file_is_in_a_mounted_folder() {
+        let compose = compose_with(&["--file", "docker/three-collectors.yml"]);
+        for service in compose["services"].as_object().unwrap().values().filter(|it| it["image"] == "outrigger") {
+            let config = yaml(&config_of(service));
+            let (folder, _) = config["security"]["token_file"].as_str().unwrap().rsplit_once('/').unwrap();
+            assert!(mounts_of(service).iter().any(|(to, _)| *to == folder), "{service}");
+        }
+    }
+
+    #[test]
+    fn every_container_has_limits_and_our_image_is_never_pulled() {
+        let all = compose_with(&["--file", "docker/three-collectors.yml"]);
+        for (name, service) in all["services"].as_object().unwrap() {
+            assert!(!service["mem_limit"].is_null() && service["logging"]["options"]["max-size"].is_string(), "{name}");
+        }
+        // Compose 1 forgets `pull_policy` when it merges files.
+        for (name, service) in compose()["services"].as_object().unwrap() {
+            assert_eq!(service["pull_policy"] == "never", service["image"] == "outrigger", "{name}");
+        }
+    }
+
+    /// The rules are applied by the library with which `docker-compose` packs a context.
+    #[test]
+    fn the_build_context_has_the_sources_and_no_secret() {
+        let root = repository().canonicalize().unwrap();
+        // Cargo lists there every file that the binary was built from.
+        let compiled = fs::read_to_string(binary_path().with_extension("d")).unwrap();
+        let compiled = compiled.split_whitespace().skip(1).map(|path| Path::new(path).canonicalize().unwrap());
+        let compiled = compiled.filter(|path| path.is_file() && !path.starts_with(binary_path().parent().unwrap()));
+        let mut needed: BTreeSet<String> =
+            compiled.filter_map(|path| Some(path.strip_prefix(&root).ok()?.display().to_string())).collect();
+        assert!(needed.len() > 500, "{needed:?}");
+        needed.extend(["Cargo.toml", "Cargo.lock", "xtask/Cargo.toml", "docker/outrigger.yaml"].map(str::to_owned));
+        let folders =
+            ["", "docker/", "docs/", "kubernetes/", "packaging/chart/", "collector/ui/web/", "outrigger/src/"];
+        let names = ["token", "fleet.token", "tokens.yaml", "a.key", ".env", "secrets/any", "outrigger-data/tenants"];
+        let secrets = folders.iter().flat_map(|folder| names.map(|name| format!("{folder}{name}")));
+
+        let dir = tempfile::tempdir().unwrap();
+        for path in needed.iter().cloned().chain(secrets).map(|path| dir.path().join(path)) {
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, "").unwrap();
+        }
+        let script = "import sys; from docker.utils.build import exclude_paths; \
+                      print(*exclude_paths('.', sys.argv[1:]), sep='\\n')";
+        let rules = file(".dockerignore");
+        let rules = rules.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
+        let listed =
+            Command::new("/usr/bin/python3").args(["-c", script]).args(rules).current_dir(&dir).output().unwrap();
+        assert!(listed.status.success(), "{listed:?}");
+        let listed = String::from_utf8(listed.stdout).unwrap();
+        let sent: BTreeSet<String> =
+            listed.lines().filter(|path| dir.path().join(path).is_file()).map(str::to_owned).collect();
+        let wrong: Vec<&String> = sent.symmetric_difference(&needed).collect();
+        assert!(wrong.is_empty(), "missing from the context, or secret and in it: {wrong:?}");
     }
 
     #[test]

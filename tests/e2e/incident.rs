@@ -322,6 +322,45 @@ fn a_chosen_value_is_masked_in_every_shape_and_other_numbers_stay() {
     assert!(dir.path().read_dir().unwrap().all(|entry| entry.unwrap().path().extension() != Some("partial".as_ref())));
 }
 
+#[test]
+fn a_value_is_followed_from_every_place_where_its_field_is_masked() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut process = start_ready(&ProcessPlan::in_dir(dir.path()));
+    let time = (SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() - 60_000_000_000).to_string();
+    let lines = [
+        r#"INFO signup {"email":"secret1@example.com"}"#,
+        "signup email=secret2@example.com, plan=pro",
+        "GET /signup?plan=a&email=secret3%40example.com 200",
+        "Email: secret4@example.com has signed up",
+        "<user><email>secret5@example.com</email></user>",
+    ];
+    let sentences = (1..=8).map(|number| format!("no mail to secret{number}@example.com today"));
+    let logs = lines.map(str::to_owned).into_iter().chain(sentences);
+    let logs: Value = logs.map(|text| json!({ "timeUnixNano": time, "body": { "stringValue": text } })).collect();
+    let event = json!({ "timeUnixNano": time, "attributes": attributes(&[("email", "secret6@example.com")]) });
+    let words = ["--email", "secret7@example.com"].map(|word| json!({ "stringValue": word }));
+    let span = json!({
+        "traceId": "1".repeat(32), "spanId": "1".repeat(16), "name": "signup", "startTimeUnixNano": time, "endTimeUnixNano": time,
+        "events": [event], "attributes": [{ "key": "arguments", "value": { "arrayValue": { "values": words } } }],
+        "status": { "code": 2, "message": "unknown email=secret8@example.com." },
+    });
+    for (path, body) in [
+        ("/v1/traces", json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": [span] }] }] })),
+        ("/v1/logs", json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": logs }] }] })),
+    ] {
+        assert_eq!(post(process.otlp_http, path, "", &body), 200, "{path}");
+    }
+    let web = process.web;
+    let is_stored = || Ok(ask(web, "/api/v1/logs/search?since=1h")["records"][12].is_object());
+    process.wait_until("stored", DEADLINE, is_stored).unwrap();
+
+    let file = get(web, "/api/v1/incident/file?mask=email&keep_secrets=true", DEADLINE).unwrap();
+    let archive = String::from_utf8_lossy(&zstd::decode_all(&*file.body).unwrap()).into_owned();
+    let leaked: Vec<u8> = (1..=8).filter(|number| archive.contains(&format!("secret{number}"))).collect();
+    assert!(leaked.is_empty(), "{leaked:?}");
+    assert!(archive.matches("] today").count() >= 8 && archive.contains("plan=pro"), "{archive}");
+}
+
 fn sample() -> std::path::PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("formats/incident-1/orders.incident")
 }

@@ -1,7 +1,7 @@
 //! `kubernetes/` and the Helm chart that it is generated from: every port, path, name and key fits the others and the
 //! program, and a real API server accepts each manifest. No container is run.
 
-use crate::compose::{check_arguments, file, in_image, listening, texts, yaml, yaml_documents};
+use crate::compose::{check_arguments, file, listening, texts, yaml, yaml_documents};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs;
@@ -97,7 +97,7 @@ mod suite_kubernetes {
         }
 
         let kinds: Vec<&Value> = least.iter().map(|object| &object["kind"]).collect();
-        assert_eq!(kinds, ["ConfigMap", "Service", "StatefulSet"]);
+        assert_eq!(kinds, ["ConfigMap", "Service", "StatefulSet", "ConfigMap", "Job"]);
         assert!(yaml(configurations(&least)["collector.yaml"].as_str().unwrap())["collector"]["bridges"].is_null());
 
         let merged = yaml(configurations(&full)["cache-proxy.yaml"].as_str().unwrap());
@@ -111,7 +111,7 @@ mod suite_kubernetes {
             (&claim["storageClassName"], json!("fast")),
             (&pod["containers"][0]["image"], json!("registry.example/outrigger:1.2.3")),
             (&pod["containers"][0]["resources"]["limits"]["memory"], json!("16Gi")),
-            (&pod["containers"][0]["env"][1]["name"], json!("AWS_REGION")),
+            (&pod["containers"][0]["env"][2]["name"], json!("AWS_REGION")),
             (&pod["containers"][0]["envFrom"][0]["secretRef"]["name"], json!("our-bucket")),
             (&pod["volumes"][1]["secret"]["secretName"], json!("our-tokens")),
             (&pod["nodeSelector"], json!({ "disk": "ssd" })),
@@ -156,12 +156,10 @@ mod suite_kubernetes {
         for name in SERVICES {
             let pod = &one(&objects, &["StatefulSet", "Deployment"], name)["spec"]["template"]["spec"];
             let container = &pod["containers"][0];
-            let arguments = texts(&container["args"]);
-            let [subcommand, "--config", path] = arguments[..] else { panic!("{name}: {arguments:?}") };
-            assert_eq!(
-                (subcommand, &container["image"]),
-                (name, &Value::from(concat!("outrigger:", env!("CARGO_PKG_VERSION"))))
-            );
+            assert_eq!(container["args"], json!([name]));
+            assert_eq!(container["image"], concat!("outrigger:", env!("CARGO_PKG_VERSION")));
+            assert_eq!(container["env"][0]["name"], "OUTRIGGER_CONFIG");
+            let path = container["env"][0]["value"].as_str().unwrap();
             let mounts = container["volumeMounts"].as_array().unwrap();
             let mounted = |place: &str| mounts.iter().any(|mount| mount["mountPath"] == place);
             assert!(mounted("/etc/outrigger") && mounted("/run/secrets") && mounted("/var/lib/outrigger"), "{name}");
@@ -194,8 +192,17 @@ mod suite_kubernetes {
         let user =
             &one(&objects, &["StatefulSet"], "collector")["spec"]["template"]["spec"]["securityContext"]["runAsUser"];
         assert!(file("Dockerfile").contains(&format!("--uid {user} ")), "{user}");
-        assert_eq!(in_image("/etc/outrigger/outrigger.yaml"), "docker/outrigger.yaml");
         assert!(!repository().join("kubernetes/secrets").exists(), "a token belongs into no repository");
+    }
+
+    #[test]
+    fn a_replaced_pod_serves_until_the_service_forgets_it_and_keeps_the_modes_of_its_files() {
+        let objects = manifests();
+        for name in SERVICES {
+            let pod = &one(&objects, &["StatefulSet", "Deployment"], name)["spec"]["template"]["spec"];
+            assert!(pod["containers"][0]["lifecycle"]["preStop"]["sleep"]["seconds"].is_u64(), "{name}");
+            assert_eq!(pod["securityContext"]["fsGroupChangePolicy"], "OnRootMismatch", "{name}");
+        }
     }
 
     /// `an_api_server_accepts_the_manifests_and_their_pods` applies the component.
@@ -250,7 +257,7 @@ mod suite_kubernetes {
         );
         let mut python = Command::new("/usr/bin/python3");
         python.arg(repository().join("tests/real-input/kubernetes/cluster.py")).arg(server.join("bin")).arg(helm());
-        let output = python.output().unwrap();
+        let output = python.arg(binary_path()).output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     }
 

@@ -10,11 +10,13 @@
 
 mod endings;
 
+mod backup;
 mod boards;
 mod bucket;
 mod cache;
 mod compose;
 mod connections;
+mod containers;
 mod counted;
 mod demo;
 mod first_steps;

@@ -53,10 +53,7 @@ fn sums_go_on_after_a_kill_and_from_a_backup() {
     command.args(["data", "backup"]).arg(&backup).arg("--data-dir").arg(&plan.data_dir).args(["--url", &url]);
     let made = command.output().unwrap();
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
-    assert!(
-        String::from_utf8_lossy(&made.stderr).contains("stop the process to include queue/"),
-        "what is left out is named"
-    );
+    assert!(String::from_utf8_lossy(&made.stdout).contains("telemetry, the queue"), "what it holds is named");
     send(&process, 100);
     see(&process, 107);
     process.terminate(DEADLINE).unwrap();

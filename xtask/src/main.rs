@@ -66,8 +66,8 @@ const COMMANDS: &[Command] = &[
     },
     Command {
         name: "judge",
-        arguments: "cache [NAME ...] [--side SIDE] [--binary FILE] [--write]",
-        summary: "runs real programs and test suites against the cache, and against redis-server",
+        arguments: "cache [NAME ...]",
+        summary: "runs real programs and test suites against the cache, and against redis-server; `judge --help` says more",
         run: judging::judge,
     },
     Command {
@@ -105,8 +105,12 @@ fn main() -> ExitCode {
         eprint!("{}", usage());
         return ExitCode::from(EXIT_USAGE);
     };
+    if ["--help", "-h", "help"].contains(&name.as_str()) {
+        print!("{}", usage());
+        return ExitCode::SUCCESS;
+    }
     let Some(command) = COMMANDS.iter().find(|command| command.name == name) else {
-        eprintln!("xtask: there is no chore `{name}`");
+        eprintln!("xtask: there is no command `{name}`");
         eprint!("{}", usage());
         return ExitCode::from(EXIT_USAGE);
     };
@@ -121,7 +125,7 @@ fn main() -> ExitCode {
 }
 
 fn usage() -> String {
-    let mut text = String::from("usage: cargo xtask CHORE\n\n");
+    let mut text = String::from("usage: cargo xtask COMMAND\n\n");
     for command in COMMANDS {
         let call = format!("{} {}", command.name, command.arguments);
         text.push_str(&format!("  {call:<28} {}\n", command.summary));

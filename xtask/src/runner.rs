@@ -4,6 +4,7 @@
 //!
 //! Start at [`Runner::run`].
 
+mod early_build;
 mod tally;
 
 use std::fs;
@@ -12,6 +13,7 @@ use std::process::Command;
 
 use crate::failure::Failure;
 use crate::{ready, stage};
+use early_build::EarlyBuild;
 pub(crate) use tally::Tally;
 
 /// A test belongs to the suite NAME when its path has a module `suite_NAME`.
@@ -74,14 +76,15 @@ pub(crate) struct Selection {
 #[derive(Default)]
 pub(crate) struct Runner {
     nextest: Option<PathBuf>,
+    early_build: EarlyBuild,
     pub(crate) tally: Tally,
 }
 
 impl Runner {
-    /// Finds or installs cargo-nextest.
-    pub(crate) fn new() -> Runner {
+    /// Finds or installs cargo-nextest, and starts the release builds that these selections will need.
+    pub(crate) fn new(selections: Vec<Selection>) -> Runner {
         let nextest = ready::nextest().inspect_err(|failure| println!("using `cargo test`: {failure}")).ok();
-        Runner { nextest, tally: Tally::default() }
+        Runner { nextest, early_build: EarlyBuild::start(selections), tally: Tally::default() }
     }
 
     /// Runs the selected tests that match `filter`, which is a list of libtest's arguments. It is no failure when none matches.
@@ -90,7 +93,8 @@ impl Runner {
         command.args(["--locked", "--no-fail-fast"]).args(selection.programs).arg("--").args(filter);
         ready::add_unpacked_programs(&mut command);
         if let Some(profile) = selection.binary {
-            command.env("OUTRIGGER_BIN", profile.build_binary()?);
+            let is_built = profile == Profile::Release && self.early_build.wait_for_binary();
+            command.env("OUTRIGGER_BIN", if is_built { profile.binary() } else { profile.build_binary()? });
         }
         if std::env::var_os(RANDOM_SEED).is_none() {
             command.env(RANDOM_SEED, "1");

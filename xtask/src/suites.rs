@@ -101,7 +101,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "macos",
         summary: "code and tests compile for macOS; nothing is linked or run",
-        folders: &["Cargo.lock", "base/service/src/platform", "base/basics/src/os_disk"],
+        folders: &["base/service/src/platform", "base/basics/src/os_disk"],
         needs: &[LINUX, RUSTUP, PYTHON, Need::Tools(release::install_zig, "Zig, and Rust's library for macOS")],
         steps: &[Step::Check("macos", release::check_macos)],
     },
@@ -174,9 +174,17 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "compose",
         summary: "docker-compose.yml and its configurations; no container is run",
-        folders: &["docker-compose.yml", "docker/", "Dockerfile"],
+        folders: &["docker-compose.yml", "docker/", "Dockerfile", ".dockerignore"],
         needs: &[MICROMAMBA, Need::Node, PYTHON, YAML, COMPOSE, RABBITMQ, CACHE_CLIENTS, QUEUE_CLIENTS],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
+        name: "containers",
+        summary: "builds the Dockerfile, and runs the image alone and under Compose; this suite has never been run",
+        // CI does not run it until it has passed once.
+        folders: &[],
+        needs: &[DOCKER],
+        steps: &[Step::Check("image", build_image), Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {
         name: "kubernetes",
@@ -312,6 +320,11 @@ fn clippy() -> Result<(), Failure> {
     require_component("clippy", "clippy")?;
     let mut command = stage::cargo(&["clippy", "--locked", "--workspace", "--all-targets", "--features", "suites"]);
     stage::run(command.args(["--quiet", "--", "--deny", "warnings"]))
+}
+
+/// A step of its own, because the build takes longer than a test may.
+fn build_image() -> Result<(), Failure> {
+    stage::run(&mut stage::program("docker", &["build", "--tag", "outrigger-test", "."]))
 }
 
 /// Formatting and lints come with rustup's usual profile, and not with its minimal one.

@@ -1,7 +1,7 @@
 //! `cargo xtask test`: runs the default tests, or named suites.
 //!
 //! Always true:
-//! - the needs of all chosen suites are checked and installed before anything is built;
+//! - the needs of all chosen suites are checked before anything is built, and installed before any test runs;
 //! - every chosen suite runs, whatever an earlier one found, so one run shows all failures;
 //! - a suite that did not run is never counted. The last lines name it, with the command that runs it;
 //! - nothing waits for a person: programs are started without stdin.
@@ -75,8 +75,12 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
         }
         report.unavailable.push((suite.name, missing));
     }
-    let mut runner = Runner::new();
     chosen.retain(|suite| report.unavailable.iter().all(|(name, _)| *name != suite.name));
+    // A single suite has little to wait for, and shows the progress of its builds.
+    let steps = chosen.iter().filter(|_| chosen.len() > 1).flat_map(|suite| suite.steps);
+    let selections =
+        steps.filter_map(|step| if let Step::Tests(selection, _) = step { Some(*selection) } else { None });
+    let mut runner = Runner::new(selections.collect());
     let installed: Vec<_> = chosen.iter().map(|suite| ready::install(suite.needs)).collect();
     for (suite, installed) in chosen.into_iter().zip(installed) {
         println!("\n== {}: {}", suite.name, suite.summary);

@@ -91,7 +91,8 @@ impl AccessControl {
         };
         // No browser uses HTTP/2 without TLS, so no page sent this request; and a gateway may use any host name for us.
         let is_beyond_pages = request.version == Version::HTTP_2 && !connection.is_tls;
-        if caller.proof == Proof::None && !is_beyond_pages {
+        // Where credentials are required, a page that rebinds its name reaches only open routes, which show no data.
+        if caller.proof == Proof::None && !is_beyond_pages && !self.wants_credentials() {
             self.guard.check_host(request)?;
         }
         // From here on, only code that calls another process on the caller's behalf needs the credential.

@@ -5,13 +5,14 @@
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::os::fd::AsFd;
 use std::sync::Arc;
 
 use basics::ErrorClass;
-use socket2::{Domain, Protocol, Socket, Type};
+use socket2::{Domain, Protocol, SockRef, Socket, TcpKeepalive, Type};
 
 use crate::config::ListenAddress;
-use crate::limits::ACCEPT_BACKLOG;
+use crate::limits::{ACCEPT_BACKLOG, KEEPALIVE_AFTER, KEEPALIVE_INTERVAL};
 use crate::server::Listener;
 use crate::tls::Tls;
 
@@ -132,6 +133,15 @@ pub fn judge(request: &BindRequest<'_>) -> Result<SocketAddr, BindError> {
     Ok(address)
 }
 
+/// Makes the kernel close a TCP connection whose peer has vanished. Accepted connections inherit this from their listener.
+///
+/// # Errors
+/// When the system refuses the socket options.
+pub fn keep_alive(socket: &impl AsFd) -> io::Result<()> {
+    SockRef::from(socket)
+        .set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_AFTER).with_interval(KEEPALIVE_INTERVAL))
+}
+
 fn is_loopback(ip: IpAddr) -> bool {
     ip.to_canonical().is_loopback()
 }
@@ -141,6 +151,7 @@ fn listen(address: SocketAddr) -> io::Result<std::net::TcpListener> {
     // Lingering connections of the previous run must not prevent a restart.
     socket.set_reuse_address(true)?;
     socket.set_nonblocking(true)?;
+    keep_alive(&socket)?;
     socket.bind(&address.into())?;
     socket.listen(ACCEPT_BACKLOG)?;
     Ok(socket.into())

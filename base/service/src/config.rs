@@ -110,7 +110,7 @@ pub(crate) fn load_edited<T: Config>(path: &Path, edit: impl Fn(String) -> Strin
 
 fn read_bounded(path: &Path) -> Result<String, String> {
     use std::io::Read;
-    let cannot = |error: std::io::Error| format!("cannot read the file: {error}");
+    let cannot = |error: std::io::Error| format!("cannot read the file: {}", check::explained(&error));
     let file = std::fs::File::open(path).map_err(cannot)?;
     let mut bytes = Vec::new();
     file.take(CONFIG_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(cannot)?;

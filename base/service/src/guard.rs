@@ -3,8 +3,8 @@
 //! A server on loopback is reachable from every web page its user opens. A page can send requests here (but not read
 //! the answers), and it can rebind its own name to 127.0.0.1 (and then read them). `Origin` and `Sec-Fetch-Site` reveal
 //! the first attack, `Host` the second. A page on another port of this machine is `same-site`, and as foreign as any
-//! other. A rebound page has no token, certificate or cookie of ours to attach, so `Host` is only checked for callers
-//! without one.
+//! other. A rebound page has no token, certificate or cookie of ours to attach, so `Host` is only checked where
+//! callers need none.
 
 use std::net::IpAddr;
 
@@ -36,13 +36,6 @@ impl Guard {
         Guard { routes_with_names: routes.into_iter().map(Into::into).collect(), ..self }
     }
 
-    /// Also allows this host name.
-    #[must_use]
-    pub fn with_host(mut self, host: Option<&str>) -> Guard {
-        self.hosts.extend(host.map(str::to_owned));
-        self
-    }
-
     /// Runs the checks that apply to every caller.
     ///
     /// # Errors
@@ -54,7 +47,7 @@ impl Guard {
         self.check_origin(request)
     }
 
-    /// Checks the name the request was sent to; for callers without a credential.
+    /// Checks the name the request was sent to; for listeners that require no credential.
     ///
     /// # Errors
     /// [`Refusal::Host`].

@@ -84,6 +84,10 @@ pub(crate) const PAGE_SHARES: usize = 3;
 pub(crate) const CONNECTIONS_PER_PORT_MAX: usize = 1_024;
 /// Most clients of the Redis protocol at once, as in Redis. At the ceiling one is evicted in the same way.
 pub(crate) const CACHE_CLIENTS_MAX: usize = 10_000;
+/// A silent connection gets its first keepalive probe after this time. A host that has taken over the peer's address resets it then.
+pub(crate) const KEEPALIVE_AFTER: Duration = Duration::from_secs(15);
+/// The time between further probes. Linux and macOS close the connection after eight or nine without a reply.
+pub(crate) const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 /// Connections that wait in the kernel to be accepted.
 pub const ACCEPT_BACKLOG: i32 = 1_024;
 /// Pause after the process ran out of file descriptors.

@@ -19,7 +19,7 @@ pub enum Refusal {
     )]
     Path,
     /// The `Host` is none of ours; a web page may have rebound a name of its own to this address.
-    #[error("this server does not answer to that Host; add it to allowed_hosts, or send a token")]
+    #[error("this server does not answer to that Host; add it to security.allowed_hosts")]
     Host,
     /// The request was made by a page of another origin.
     #[error("requests from pages of another origin are refused; add the origin to allowed_origins")]

@@ -89,11 +89,7 @@ impl PositionFile {
     /// Reads the file. The state is `None` if the file is missing or cannot be trusted.
     pub(crate) fn open(disk: Arc<dyn Disk>, dir: &Path) -> Result<(PositionFile, Option<Remembered>), WalError> {
         let mut file = StateFile::new(disk, dir.join(NAME), FORMAT);
-        let found = match file.read() {
-            // The headers of the segments know a position too.
-            Err(StateError::Damaged { .. } | StateError::Disk { action: "read", .. }) => None,
-            state => state?.and_then(|state| decode(&state)),
-        };
+        let found = trusted(file.read())?;
         let mut position = PositionFile { file, is_written: true, remembered: Remembered::NOTHING };
         match found {
             Some(found) if is_off(Protection::PositionSyncAtOpen) => position.remembered = found,
@@ -130,6 +126,19 @@ impl PositionFile {
             }
             result => result,
         }
+    }
+}
+
+/// Reads the position of a log that another process has open, and writes nothing. `None` as for [`PositionFile::open`].
+pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<Remembered>, WalError> {
+    trusted(FORMAT.read(disk, &dir.join(NAME)))
+}
+
+fn trusted(read: Result<Option<Vec<u8>>, StateError>) -> Result<Option<Remembered>, WalError> {
+    match read {
+        // The headers of the segments know a position too.
+        Err(StateError::Damaged { .. } | StateError::Disk { action: "read", .. }) => Ok(None),
+        state => Ok(state?.and_then(|state| decode(&state))),
     }
 }
 

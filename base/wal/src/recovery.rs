@@ -9,7 +9,10 @@
 //!
 //! Start at [`open`].
 
+mod copy;
 mod segment_files;
+
+pub use copy::copy;
 
 use crate::error::WalError;
 use crate::format::PAGE;

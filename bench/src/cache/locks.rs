@@ -48,7 +48,7 @@ pub(super) fn cpu_us(sides: &Sides, side: Side, pipeline: u32) -> io::Result<f64
     Ok(cpu.as_secs_f64() * 1e6 / f64::from(rounds * CONNECTIONS * pipeline))
 }
 
-fn request(words: &[&str]) -> String {
+pub(super) fn request(words: &[&str]) -> String {
     words
         .iter()
         .fold(format!("*{}\r\n", words.len()), |request, word| format!("{request}${}\r\n{word}\r\n", word.len()))

@@ -26,6 +26,10 @@ pub(super) enum Side {
     DurableDirect,
     /// The embedded cache with a durable database.
     DurableEmbedded,
+    /// `valkey-server` with 410 MiB for keys.
+    Valkey,
+    /// The embedded cache with as much, as in a container of 1 GiB.
+    LimitedEmbedded,
 }
 
 impl Side {
@@ -37,7 +41,8 @@ impl Side {
             Side::Direct => "redis-server",
             Side::Proxy => "through us",
             Side::Nutcracker => "nutcracker",
-            Side::Embedded => "embedded cache",
+            Side::Embedded | Side::LimitedEmbedded => "embedded cache",
+            Side::Valkey => "valkey-server",
             Side::Near => "near cache",
             Side::DurableDirect => "redis-server, synced",
             Side::DurableEmbedded => "durable embedded cache",
@@ -82,8 +87,14 @@ impl Sides {
                     }
                     command
                 }
+                Side::Valkey => {
+                    let mut command = Command::new(testkit::real_input_dir().join("cache/valkey-server"));
+                    command.args(["--port", &address.port().to_string(), "--bind", "127.0.0.1", "--save", ""]);
+                    command.args(["--maxmemory", "410mb"]);
+                    command
+                }
                 Side::Nutcracker => nutcracker(&folder, address, server)?,
-                Side::Proxy | Side::Near | Side::Embedded | Side::DurableEmbedded => {
+                Side::Proxy | Side::Near | Side::Embedded | Side::DurableEmbedded | Side::LimitedEmbedded => {
                     outrigger(&folder, side, address, server)?
                 }
             };
@@ -128,7 +139,8 @@ fn outrigger(folder: &Path, side: Side, address: SocketAddr, server: SocketAddr)
             format!("  backend: {{ url: \"redis://{server}\" }}\n  namespaces: [{{ name: near, near: true }}]\n")
         }
         Side::DurableEmbedded => "  durable_databases: [0]\n  memory: 512MiB\n".to_owned(),
-        Side::Direct | Side::DurableDirect | Side::Nutcracker | Side::Embedded => String::new(),
+        Side::LimitedEmbedded => "  memory: 410MiB\nmemory: { budget: 820MiB }\n".to_owned(),
+        Side::Direct | Side::DurableDirect | Side::Valkey | Side::Nutcracker | Side::Embedded => String::new(),
     };
     let settings = format!(
         "data_dir: data\ncache:\n  resp: {{ listen: \"{address}\" }}\n  http: {{ listen: \"{http}\" }}\n{more}"

@@ -52,6 +52,7 @@ impl EngineSide {
             clock: Arc::new(RealClock(Instant::now())),
             budget: MemoryBudget::new(4 * GIB),
             salt_seed: 7,
+            run_id: 1,
             on_ready: Box::new(|_| ()),
         };
         let opened = queue_engine::open(EngineSettings::new(dir), environment).map_err(io::Error::other)?;

@@ -11,6 +11,7 @@
 mod rewrite;
 
 use crate::context::{Class, EngineContext};
+use crate::defragment::{Defragmenter, Remaining};
 use crate::error::CommandError;
 use crate::journal::record::{Key, Record};
 use crate::journal::{self, Recorded, Recorder, Undo};
@@ -463,6 +464,22 @@ impl Database {
         let place = places.find(|place| self.keys.at(*place).is_some_and(is_text))?;
         self.text_at = usize::try_from(place).unwrap_or(0);
         Some(place)
+    }
+
+    /// Shows the allocations of its keys to the defragmenter, and returns whether all were shown.
+    pub(crate) fn relocate(
+        &mut self,
+        keys: &mut Remaining,
+        elements: &mut Remaining,
+        defragmenter: &mut Defragmenter,
+    ) -> bool {
+        self.keys.relocate(keys, defragmenter, |defragmenter, _, entry| {
+            // The key at which the last step ended may be gone, so its position is taken in any case.
+            let mut remaining = elements.take();
+            let is_done = entry.is_none_or(|entry| entry.value.relocate(&mut remaining, defragmenter));
+            *elements = remaining.filter(|_| !is_done);
+            is_done
+        })
     }
 
     /// Removes expired keys and fields among the next keys, and tells whether there were enough to continue at once.

@@ -16,6 +16,7 @@ use crate::commands::streams::reads;
 use crate::commands::{self, Call, Stop};
 use crate::context::{Counts, EngineContext, Namespace, PushMessage, Sign, Waiter};
 use crate::database::{Database, DatabaseId, NEVER};
+use crate::defragment::{Defragmenter, Freed, Progress};
 use crate::error::CommandError;
 use crate::limits::{DATABASES, SWEPT_KEYS};
 use crate::memory::{Share, SharedMemory};
@@ -80,6 +81,7 @@ pub struct Engine {
     ctx: EngineContext,
     memory: Share,
     shared: SharedMemory,
+    freed: Freed,
 }
 
 impl Engine {
@@ -90,6 +92,7 @@ impl Engine {
             ctx: EngineContext::new(settings),
             memory: settings.memory.join(),
             shared: settings.memory.clone(),
+            freed: Freed::default(),
         }
     }
 
@@ -109,6 +112,9 @@ impl Engine {
         self.ctx.return_memory();
         if command.flags().grows() || caller.is_tracking {
             self.settle();
+        }
+        if self.freed.is_changed(self.ctx.counts.bytes) {
+            self.freed.note(self.ctx.counts.bytes, if command.flags().grows() { request.payload_bytes() } else { 0 });
         }
         ran
     }
@@ -299,6 +305,21 @@ impl Engine {
         self.ctx.waiting.wake_group_readers(|waiter| waiter.is_claiming);
         self.give_memory_back();
         is_more
+    }
+
+    /// Returns about how many bytes were freed since the last call. They may have left holes for a [`Defragmenter`].
+    pub fn take_freed_bytes(&mut self) -> u64 {
+        self.freed.note(self.ctx.counts.bytes, 0);
+        std::mem::take(&mut self.freed.bytes)
+    }
+
+    /// Takes one step of a defragmenter's walk, of about half a millisecond. Returns whether the walk through this engine is done.
+    pub fn defragment(&mut self, defragmenter: &mut Defragmenter, progress: &mut Progress) -> bool {
+        defragmenter.begin_step();
+        let Progress { databases, keys, elements } = progress;
+        defragmenter.walk(databases, self.databases.len(), |defragmenter, number| {
+            self.databases[number].relocate(keys, elements, defragmenter)
+        })
     }
 
     /// The counters so far.

@@ -7,6 +7,7 @@
 //! [`Database`](crate::database::Database) removes expired fields before a command sees the hash.
 
 use crate::database::NEVER;
+use crate::defragment::{Defragmenter, Remaining};
 use crate::journal::record::{put_bytes, take_array, take_bytes};
 use crate::journal::{Recorded, Recorder, write_outcome};
 use crate::table::Table;
@@ -124,6 +125,14 @@ impl Hash {
             self.remove(&field);
         }
         self.pack();
+    }
+
+    /// See [`Table::relocate`].
+    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+        self.fields.relocate(remaining, defragmenter, |defragmenter, _, value| {
+            value.into_iter().for_each(|value| defragmenter.visit(value));
+            true
+        })
     }
 
     /// A copy for another key.

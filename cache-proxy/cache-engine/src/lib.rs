@@ -16,6 +16,7 @@
 mod commands;
 mod context;
 mod database;
+mod defragment;
 mod dump;
 mod engine;
 mod error;
@@ -33,6 +34,7 @@ mod table;
 mod value;
 
 pub use context::{Channel, Counts, Namespace, PushMessage, Subscriptions, TrackingSettings};
+pub use defragment::{Defragmenter, Progress};
 pub use dump::fuzz as fuzz_dump;
 pub use engine::{
     Caller, ClientId, Discarded, Engine, EngineSettings, EvictedWork, HotKey, LONG_EFFORT, NamespaceSettings, Ran,

@@ -74,3 +74,7 @@ pub const STREAM_CLAIM_ATTEMPTS: usize = 10;
 pub const FIELD_TIME_MS_MAX: u64 = (1 << 46) - 1;
 /// Expired fields that one sweep removes from a database: about half a millisecond. The next one continues.
 pub const SWEPT_FIELDS: usize = 1_000;
+/// Allocations and slots that one step of defragmentation visits: about half a millisecond. The next one continues.
+pub const DEFRAGMENT_STEP_EFFORT: usize = 40_000;
+/// Defragmentation looks at the keys only after this many bytes were freed, and moves them only if that returns as many.
+pub const FRAGMENTED_BYTES_MIN: usize = 4 * 1024 * 1024;

@@ -5,6 +5,7 @@
 //!
 //! A long list is copied into the log as blanks, which later pieces fill in. Changes meanwhile apply to blanks as well.
 
+use crate::defragment::{Defragmenter, Remaining};
 use crate::journal::record::{put_bytes, put_count, take_array, take_byte, take_bytes, take_count};
 use crate::journal::{Recorded, Recorder};
 use crate::value::allocated;
@@ -58,6 +59,17 @@ impl List {
 
     pub(crate) fn elements(&self) -> &VecDeque<Box<[u8]>> {
         &self.elements
+    }
+
+    /// Shows its allocations to the defragmenter, and returns whether all were shown.
+    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+        defragmenter.walk(remaining, self.elements.len(), |defragmenter, place| {
+            defragmenter.visit(&mut self.elements[place]);
+            if place == 0 {
+                defragmenter.visit(&mut self.elements);
+            }
+            true
+        })
     }
 
     pub(crate) fn push(&mut self, end: End, element: &[u8]) {

@@ -59,6 +59,11 @@ impl SharedMemory {
         self.bytes_max
     }
 
+    /// What the engines have reserved for keys.
+    pub fn used_bytes(&self) -> u64 {
+        self.keys.used_bytes()
+    }
+
     /// Whether rarely used keys are evicted when memory is full.
     pub fn evicts(&self) -> bool {
         self.evicts

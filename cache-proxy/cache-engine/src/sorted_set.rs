@@ -5,6 +5,7 @@
 //!
 //! Always true: `order` holds each place of `members` once, by score and then by the bytes of the member.
 
+use crate::defragment::{Defragmenter, Remaining};
 use crate::journal::Recorder;
 use crate::table::Table;
 use std::cmp::Ordering;
@@ -51,6 +52,19 @@ impl SortedSet {
     /// The order follows from the members, so only their changes are recorded.
     pub(crate) fn members_recorder(&mut self) -> &mut Recorder {
         &mut self.members.recorder
+    }
+
+    /// See [`Table::relocate`]. The order has no more blocks than the table has places, so one walk covers both.
+    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+        self.members.relocate(remaining, defragmenter, |defragmenter, place, _| {
+            if let Some(block) = self.order.get_mut(place) {
+                defragmenter.visit(block);
+            }
+            if place == 0 {
+                defragmenter.visit(&mut self.order);
+            }
+            true
+        })
     }
 
     pub(crate) fn score(&self, member: &[u8]) -> Option<f64> {

@@ -11,6 +11,7 @@ mod entries;
 mod group;
 mod id;
 
+use crate::defragment::{Defragmenter, Remaining};
 use crate::journal::Recorder;
 pub(crate) use change::StreamChange;
 pub(crate) use entries::{Entries, Entry, Fields};
@@ -62,6 +63,11 @@ impl Stream {
     /// About how many pending entries, consumers and groups it has.
     pub(crate) fn group_elements(&self) -> usize {
         self.group_bytes / PENDING_BYTES
+    }
+
+    /// Shows the allocations of its entries to the defragmenter, and returns whether all were shown.
+    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+        self.entries.relocate(remaining, defragmenter)
     }
 
     /// A copy for another key.

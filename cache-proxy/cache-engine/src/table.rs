@@ -7,6 +7,7 @@
 //! - a scan sees every entry that exists from its start to its end;
 //! - `payload_bytes` is the total weight of keys and values.
 
+use crate::defragment::{Defragmenter, Remaining};
 use crate::journal::{self, Element, Recorder};
 use crate::rng::Rng;
 use crate::value::{Weigh, allocated};
@@ -281,6 +282,32 @@ impl<V: Weigh> Table<V> {
         let is_growing = self.is_indexed && self.len + count > self.index.capacity();
         let is_packed = self.slots.len() > SPARSE_PLACES_MIN && self.len.saturating_sub(count) * 4 <= self.slots.len();
         if is_growing || is_packed { self.len } else { 0 }
+    }
+
+    /// Shows its allocations to the defragmenter, and returns whether all were shown. `visit` gets each place with its value,
+    /// if it has one, and returns whether it is done with it.
+    pub(crate) fn relocate(
+        &mut self,
+        remaining: &mut Remaining,
+        defragmenter: &mut Defragmenter,
+        mut visit: impl FnMut(&mut Defragmenter, usize, Option<&mut V>) -> bool,
+    ) -> bool {
+        let is_done =
+            defragmenter.walk(remaining, self.slots.len(), |defragmenter, place| match &mut self.slots[place] {
+                Slot::Used { key, value } => {
+                    let is_done = visit(defragmenter, place, Some(value));
+                    if is_done {
+                        defragmenter.visit(key);
+                    }
+                    is_done
+                }
+                Slot::Free { .. } => visit(defragmenter, place, None),
+            });
+        if is_done {
+            defragmenter.visit(&mut self.slots);
+            defragmenter.visit(&mut self.index);
+        }
+        is_done
     }
 
     /// How many places there are, used or not.

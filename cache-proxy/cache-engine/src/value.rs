@@ -1,5 +1,6 @@
 //! What a key can hold, and what that weighs in memory.
 
+use crate::defragment::{Defragmenter, Remaining};
 pub(crate) use crate::hash::Hash;
 pub(crate) use crate::list::{End, List};
 use crate::sorted_set::SortedSet;
@@ -114,6 +115,30 @@ impl Value {
                 copy.wrap()
             }
         }
+    }
+
+    /// Shows its allocations to the defragmenter, and returns whether all were shown.
+    pub(crate) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+        let is_done = match self {
+            Value::Text(_) => true,
+            Value::Hash(hash) => hash.relocate(remaining, defragmenter),
+            Value::List(list) => list.relocate(remaining, defragmenter),
+            Value::Set(set) => set.relocate(remaining, defragmenter, |_, _, _| true),
+            Value::Sorted(sorted) => sorted.relocate(remaining, defragmenter),
+            Value::Stream(stream) => stream.relocate(remaining, defragmenter),
+        };
+        if !is_done {
+            return false;
+        }
+        match self {
+            Value::Text(text) => defragmenter.visit(text),
+            Value::Hash(hash) => defragmenter.visit(hash),
+            Value::List(list) => defragmenter.visit(list),
+            Value::Set(set) => defragmenter.visit(set),
+            Value::Sorted(sorted) => defragmenter.visit(sorted),
+            Value::Stream(stream) => defragmenter.visit(stream),
+        }
+        true
     }
 
     /// The name that `OBJECT ENCODING` would return in Redis, using the same size thresholds.

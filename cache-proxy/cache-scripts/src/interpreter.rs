@@ -11,7 +11,9 @@ use crate::host::{Host, LogLine};
 use crate::libraries::random::Random;
 use crate::libraries::redis::{ASK_ONLY, Calls};
 use crate::libraries::{bit, cjson, cmsgpack, guards, random, redis, strings, structs};
-use crate::limits::{IDLE_BYTES_MAX, IDLE_INTERPRETERS_MAX, INSTRUCTIONS_PER_CHECK, MESSAGE_BYTES_MAX};
+use crate::limits::{
+    BYTES_PER_CHECK, IDLE_BYTES_MAX, IDLE_INTERPRETERS_MAX, INSTRUCTIONS_PER_CHECK, MESSAGE_BYTES_MAX,
+};
 use crate::meter::{Allowance, Meter, Stop};
 use crate::replies::{Writer, text_field};
 use crate::script::{CHUNK_NAME, Digest, Script};
@@ -68,6 +70,8 @@ pub(crate) struct Interpreter {
     functions: BTreeMap<Digest, RegistryKey>,
     lua: Lua,
     meter: Rc<Meter>,
+    /// The instructions between two calls of the hook; 0 until it is set.
+    hook_interval: u32,
     state: Rc<redis::State>,
     json: Rc<Cell<cjson::Settings>>,
     random: Rc<Random>,
@@ -135,9 +139,6 @@ impl Interpreter {
             noted.set(script_line(lua).unwrap_or(1));
             Ok(error)
         })?;
-        let hooked = Rc::clone(&meter);
-        let triggers = HookTriggers::new().every_nth_instruction(INSTRUCTIONS_PER_CHECK);
-        lua.set_global_hook(triggers, move |_, _| hooked.check().map(|()| VmState::Continue))?;
         Ok(Interpreter {
             globals,
             redis: libraries.raw_get("redis")?,
@@ -148,6 +149,7 @@ impl Interpreter {
             functions: BTreeMap::new(),
             lua,
             meter,
+            hook_interval: 0,
             state,
             json,
             random,
@@ -171,7 +173,7 @@ impl Interpreter {
         self.random.set(invocation.seed);
         self.error_line.set(1);
         let begun = out.len();
-        let ran = self.attempt(invocation, host, out);
+        let ran = self.set_hook(allowance).and_then(|()| self.attempt(invocation, host, out));
         let log = self.state.log.take();
         let stop = match (self.meter.finish(), ran) {
             (None, Ok(())) => return Ok(log),
@@ -183,6 +185,17 @@ impl Interpreter {
         };
         out.truncate(begun);
         Err(stop)
+    }
+
+    /// Makes Lua check the meter as often as the allowance of memory needs. Coroutines inherit the hook.
+    fn set_hook(&mut self, allowance: &Allowance) -> Result<()> {
+        let interval = u32::try_from(BYTES_PER_CHECK / allowance.bytes.max(1)).unwrap_or(u32::MAX);
+        let interval = interval.clamp(1, INSTRUCTIONS_PER_CHECK);
+        if std::mem::replace(&mut self.hook_interval, interval) == interval {
+            return Ok(());
+        }
+        let (meter, triggers) = (Rc::clone(&self.meter), HookTriggers::new().every_nth_instruction(interval));
+        self.lua.set_global_hook(triggers, move |_, _| meter.check().map(|()| VmState::Continue))
     }
 
     fn attempt(&mut self, invocation: &Invocation<'_>, host: &mut dyn Host, out: &mut Vec<u8>) -> Result<()> {

@@ -10,8 +10,10 @@ pub const SHORT_BYTES: usize = 256 * 1024;
 pub const SHORT_STEPS: usize = 100_000;
 /// The longest source that is compiled there. Lua needs quadratic time for long conditions.
 pub const SHORT_SOURCE_BYTES: usize = 2 * 1024;
-/// A script that needs more than [`SHORT_BYTES`] runs again with this much reserved, and only then with its whole ceiling.
+/// A script that needs more than [`SHORT_BYTES`] runs again with this much reserved.
 pub const MEDIUM_BYTES: usize = 4 * 1024 * 1024;
+/// Each further attempt gets this many times as much, up to the script's limit.
+pub const GROWTH_FACTOR: usize = 8;
 /// Longest source. A longer one is refused, because compiling cannot be interrupted: the worst source of this length
 /// takes about a second. The longest script of BullMQ has 40 KB.
 pub const SOURCE_BYTES_MAX: usize = 128 * 1024;
@@ -28,8 +30,11 @@ pub const IDLE_INTERPRETERS_MAX: usize = 32;
 pub const IDLE_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// An interpreter keeps the buffers of a request up to this size.
 pub const SPARE_REQUEST_BYTES_MAX: usize = 4 * 1024;
-/// Instructions between two looks at the clock.
+/// Most instructions between two looks at the clock.
 pub const INSTRUCTIONS_PER_CHECK: u32 = 100;
+/// One instruction can compare or copy all of a script's memory. An attempt with more memory looks at the clock more often, so that
+/// its instructions pass over at most this much between two looks.
+pub const BYTES_PER_CHECK: usize = 128 * 1024 * 1024;
 /// Steps of library functions between two looks at the clock.
 pub const STEPS_PER_CHECK: usize = 1_024;
 /// The steps to convert one value between Lua and bytes.

@@ -8,7 +8,9 @@
 use crate::error::ScriptError;
 use crate::host::{Host, LogLine, Pace};
 use crate::interpreter::{Interpreter, Invocation, Owner};
-use crate::limits::{EVALUATED_MAX, LOG_LINES_PER_SECOND, MEDIUM_BYTES, SHORT_BYTES, SHORT_TIME, SOURCE_BYTES_MAX};
+use crate::limits::{
+    EVALUATED_MAX, GROWTH_FACTOR, LOG_LINES_PER_SECOND, MEDIUM_BYTES, SHORT_BYTES, SHORT_TIME, SOURCE_BYTES_MAX,
+};
 use crate::meter::{Allowance, Stop};
 use crate::script::{Declared, Digest, Script, digest};
 use crate::store::Store;
@@ -129,7 +131,7 @@ impl Scripts {
             }
             // The other half is for the replies of its commands, the record of its changes, and other clients.
             let spare = usize::try_from(self.owner.budget.free_bytes() / 2).unwrap_or(usize::MAX);
-            let wanted = if allowance.bytes < MEDIUM_BYTES { MEDIUM_BYTES.min(bytes_max) } else { bytes_max };
+            let wanted = allowance.bytes.saturating_mul(GROWTH_FACTOR).max(MEDIUM_BYTES).min(bytes_max);
             if wanted > spare && spare < allowance.bytes * 2 {
                 return Err(ScriptError::NoMemory);
             }

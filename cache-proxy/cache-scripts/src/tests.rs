@@ -63,6 +63,24 @@ fn no_script_outlasts_its_time() {
 }
 
 #[test]
+fn a_script_with_long_strings_looks_at_the_clock_more_often() {
+    // Each read advances the clock by ten microseconds, so `os.clock` counts the looks.
+    let looks = |bytes: usize, run: &str| {
+        let script = format!(
+            "local a = ('x'):rep({bytes})
+             local b, begun = a .. 'y', os.clock()
+             local function compare() for i = 1, 200 do local _ = b < 'x' end end
+             {run}
+             return (os.clock() - begun) * 1e5"
+        );
+        say(&tenant(), &script)[1..].parse::<u32>().unwrap()
+    };
+    for run in ["compare()", "coroutine.wrap(compare)()"] {
+        assert!(looks(10, run) < 15 && looks(3_000_000, run) > 60, "{} and {}", looks(10, run), looks(3_000_000, run));
+    }
+}
+
+#[test]
 fn a_source_that_could_take_seconds_to_compile_is_refused() {
     let (scripts, source) = (tenant(), format!("return {}1", "a or ".repeat(30_000)));
     assert!(say(&scripts, &source).starts_with("LIMIT a script may have at most"));

@@ -236,10 +236,15 @@ impl Backend {
             values = values.into_iter().skip(1).step_by(2).collect();
         }
         let replies = Replies { values, memory };
-        if self.may_fail_over() && replies.first_error(&["READONLY"]).is_some() {
-            self.note_failover();
-        } else if client.is_reusable() {
-            node.pool.idle().push((client, failovers));
+        match replies.first_error(&["READONLY"]) {
+            Some(_) if self.may_fail_over() => self.note_failover(),
+            // A new connection may reach another server.
+            Some(_) => {
+                node.pool.close_idle();
+                self.doubt_layout();
+            }
+            None if client.is_reusable() => node.pool.idle().push((client, failovers)),
+            None => {}
         }
         Ok(replies)
     }

@@ -1,7 +1,7 @@
 //! The topology of the backend: one server, or the primaries of a cluster with their slots.
 //!
 //! The server of the URL is asked which it is. A cluster is asked again after a redirect, after a failure, and periodically.
-//! Sentinels are asked periodically too.
+//! Sentinels are asked periodically too, and so is the address of a single server (`address`).
 //! A node whose circuit breaker is open gets health checks, so it counts as up again even while no client uses it.
 //!
 //! Start at [`Backend::monitor`].
@@ -174,7 +174,7 @@ impl Backend {
 
     /// Keeps the layout and the health of the nodes up to date. Never returns.
     pub(crate) async fn monitor(&self) {
-        tokio::join!(self.follow_layout(), self.follow_primary(), self.check_health());
+        tokio::join!(self.follow_layout(), self.follow_primary(), self.follow_address(), self.check_health());
     }
 
     /// Notices a failover that no connection does: the old primary may hang, or go on accepting writes that are then lost.

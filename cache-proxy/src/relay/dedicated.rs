@@ -514,7 +514,10 @@ impl ConnectionUser for Owner<'_> {
             if let Recipient::Client(_, number) = in_flight.recipient {
                 *self.last_error = Some(number);
             }
-            *self.is_demoted |= bytes.starts_with(b"-READONLY") && self.backend.may_fail_over();
+            if bytes.starts_with(b"-READONLY") {
+                *self.is_demoted = true;
+                self.backend.doubt_layout();
+            }
             if bytes.starts_with(b"-MOVED ") || bytes.starts_with(b"-ASK ") {
                 self.backend.doubt_layout();
                 bytes = if in_flight.is_apart { APART } else { MOVED };

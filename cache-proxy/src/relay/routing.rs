@@ -12,8 +12,8 @@ use super::rewrite::{Join, Rewrite, cursor_of};
 use super::split::{Part, Parts, stride};
 use crate::backend::{Cluster, ConnectionSettings, Layout, NO_SLOT, SEVERAL_SLOTS, encode};
 use crate::limits::{
-    CLUSTER_PIPELINE_MAX, FIRST_READS_MAX, MULTIPLEXED_PIPELINE_MAX, MULTIPLEXED_REQUEST_BYTES_MAX, NEAR_GRACE,
-    SINGLE_REQUESTS,
+    CLUSTER_PIPELINE_MAX, FIRST_READS_MAX, LAST_READS_MAX, MULTIPLEXED_PIPELINE_MAX, MULTIPLEXED_REQUEST_BYTES_MAX,
+    NEAR_GRACE, SINGLE_REQUESTS,
 };
 use crate::near::{Forget, Near, Waiter, asked, is_kept};
 use crate::upstream::{Class, InFlight, MultiplexedConnection, Multiplexer, Recipient};
@@ -23,16 +23,22 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 const TOO_MANY_CONNECTIONS: &str = "too many connections to the backend begin at once; the command was not carried out";
+const TOO_MANY_LAST_READS: &str =
+    "UNAVAILABLE too many clients close their connection before their reply; the command was not carried out";
 
 /// What one client has learned about its use of multiplexed connections.
 pub(super) struct Router {
     multiplexer: Arc<Multiplexer>,
     /// The connections that it has used, by node index and class.
-    connections: Vec<[Option<Arc<MultiplexedConnection>>; 3]>,
+    connections: Vec<[Option<Arc<MultiplexedConnection>>; Class::COUNT]>,
     /// The class and number of its latest request.
     last_sent: Option<(Class, u64)>,
     /// The highest class that it has pipelined behind a lower one.
     mixed_class: Class,
+    /// The connection that its requests of [`Class::Read`] use. It changes only while none is in flight.
+    read_class: Class,
+    /// It has sent a command that reads keys.
+    has_read: bool,
     /// Parses the requests behind the current one.
     lookahead: Parser,
     /// Its latest request that may change a near value, and its latest that waits for one.
@@ -63,6 +69,8 @@ impl Router {
             connections: Vec::new(),
             last_sent: None,
             mixed_class: Class::Read,
+            read_class: Class::FirstRead,
+            has_read: false,
             lookahead: Parser::default(),
             last_change: None,
             last_near: None,
@@ -182,9 +190,22 @@ impl Relay {
         self.dedicated.is_active && is_pipelined && !self.is_cluster()
     }
 
-    /// Sends a request that needs no state on the server: whole, or split if a cluster keeps its keys apart.
+    /// Sends a request that needs no state on the server.
     #[inline]
     pub(super) fn send_stateless(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+        if outgoing.queue.pending == 0 {
+            self.choose_read_class(outgoing);
+        }
+        let is_last_read = self.router.read_class == Class::LastRead && outgoing.is_read();
+        if is_last_read && !self.dedicated.is_active && !self.state.server_state.exists() {
+            return self.send_last_read(outgoing);
+        }
+        self.send_by_route(outgoing)
+    }
+
+    /// Sends a request whole, or split if a cluster keeps its keys apart.
+    #[inline]
+    fn send_by_route(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
         if self.is_cluster()
             && !self.state.server_state.in_multi
             && let Some(command) = outgoing.command
@@ -300,6 +321,7 @@ impl Relay {
         if queue.pending > 0 && self.router.is_congested {
             return Break(Next::Wait);
         }
+        self.router.has_read |= outgoing.is_read();
         self.count_key(outgoing);
         let is_change = forget.is_some();
         let number = self.expect(Expected { rewrite, forget, ..Expected::at(outgoing.arrived) });
@@ -307,7 +329,41 @@ impl Relay {
         if is_change {
             self.router.last_change = Some(number);
         }
-        Continue((number, class))
+        Continue((number, if class == Class::Read { self.router.read_class } else { class }))
+    }
+
+    /// Chooses the connection for the reads of a burst, so that clients that come and go do not hold up those that stay.
+    #[inline]
+    fn choose_read_class(&mut self, outgoing: &Outgoing<'_>) {
+        // A client that has waited for its replies before, and sends one request, is spared the check.
+        let may_leave = !outgoing.rest.is_empty() || (self.router.read_class != Class::Read && outgoing.is_read());
+        self.router.read_class = if may_leave && self.stream.is_closed_by_peer() {
+            Class::LastRead
+        } else if self.router.has_read {
+            Class::Read
+        } else {
+            Class::FirstRead
+        };
+    }
+
+    /// Sends a read of a client that has closed its side. It gets one reply at a time, because only a write shows whether it has left.
+    #[cold]
+    fn send_last_read(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
+        if outgoing.queue.pending > 0 || self.has_unsent_replies() {
+            return Break(Next::Wait);
+        }
+        if self.stream.is_reset() {
+            self.is_output_closed = true;
+            return Continue(());
+        }
+        let is_full = |index| {
+            let connection = self.router.connection(&self.layout, &self.state.settings, (index, Class::LastRead));
+            connection.is_some_and(|connection| connection.waiting() >= LAST_READS_MAX)
+        };
+        if (0..self.layout.nodes().len()).any(is_full) {
+            return self.refuse(TOO_MANY_LAST_READS, outgoing.arrived);
+        }
+        self.send_by_route(outgoing)
     }
 
     /// Sends a request to the nodes at these indexes.

@@ -71,6 +71,7 @@ fn memory(cache: &Cache, turn: &Turn<'_>, figures: &Figures, policy: &str) -> Ve
     let bytes = figures.counts.bytes;
     vec![
         format!("used_memory:{bytes}"),
+        format!("used_memory_rss:{}", service::telemetry::resident_bytes().unwrap_or(0)),
         format!("used_memory_dataset:{bytes}"),
         format!("number_of_cached_scripts:{}", turn.tenant().scripts.count()),
         format!("maxmemory:{}", memory.bytes_max()),

@@ -211,7 +211,7 @@ pub(crate) struct BackendConnection {
     pub(crate) node: Arc<Node>,
     budget: MemoryBudget,
     state: State,
-    /// Wakes the user of an open connection when Sentinels replace its primary.
+    /// Wakes the user of an open connection when its primary is replaced.
     failover: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
     output: Vec<u8>,
     /// Where the first byte of `output` that is still needed is.
@@ -273,6 +273,11 @@ impl BackendConnection {
     /// Tells whether no request waits for a reply.
     pub(crate) fn is_idle(&self) -> bool {
         self.in_flight.is_empty()
+    }
+
+    /// Counts the requests that wait for a reply.
+    pub(super) fn in_flight(&self) -> usize {
+        self.in_flight.len()
     }
 
     /// Tells whether the oldest request is one that the server answers without waiting.
@@ -344,7 +349,7 @@ impl BackendConnection {
             self.state = State::Idle;
             let (stream, failovers) = connected.map_err(Closed::NotConnected)?;
             self.state = State::Open(stream, failovers);
-            if self.backend.may_fail_over() {
+            if self.node.address.is_none() {
                 self.failover = Some(Box::pin(Arc::clone(&self.backend).wait_for_failover(failovers)));
             }
         }

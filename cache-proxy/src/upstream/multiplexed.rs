@@ -35,6 +35,8 @@ struct Inbox {
     in_flight: VecDeque<InFlight>,
     /// Bytes that the task has taken and could not write.
     backlog_bytes: usize,
+    /// Requests that the task has taken and that have no reply yet.
+    unanswered: usize,
     waker: Option<Waker>,
 }
 
@@ -59,13 +61,20 @@ impl MultiplexedConnection {
         is_congested
     }
 
+    /// Counts the requests that wait for a reply.
+    pub(crate) fn waiting(&self) -> usize {
+        let inbox = self.lock();
+        inbox.unanswered + inbox.in_flight.len()
+    }
+
     /// Relays requests over one connection after the other. Never returns.
     pub(super) async fn run(self: Arc<Self>, multiplexer: Arc<Multiplexer>) {
         let Multiplexer { backend, budget, .. } = &*multiplexer;
         let open = || BackendConnection::new(Arc::clone(backend), Arc::clone(&self.node), budget.clone());
         let mut connection = open();
         loop {
-            let mut task = Task { handle: &self, multiplexer: &multiplexer, is_checking_role: false };
+            let mut task =
+                Task { handle: &self, multiplexer: &multiplexer, is_checking_role: false, is_demoted: false };
             let closed = poll_fn(|context| task.poll(&mut connection, context)).await;
             let mut old = std::mem::replace(&mut connection, open());
             task.recover(&closed, old.unanswered(), &mut connection);
@@ -79,6 +88,7 @@ impl MultiplexedConnection {
             connection.append(&mut inbox.in_flight, &mut inbox.bytes);
             inbox.bytes.shrink_to(BACKLOG_BYTES);
         }
+        inbox.unanswered = connection.in_flight();
         if inbox.waker.is_none() {
             inbox.waker = Some(context.waker().clone());
         }
@@ -94,12 +104,14 @@ struct Task<'t> {
     handle: &'t MultiplexedConnection,
     multiplexer: &'t Multiplexer,
     is_checking_role: bool,
+    /// The node has refused a write as a replica, and a new connection to its address may reach another one.
+    is_demoted: bool,
 }
 
 impl Task<'_> {
     fn poll(&mut self, connection: &mut BackendConnection, context: &mut Context<'_>) -> Poll<Closed> {
         loop {
-            if !connection.is_outdated() {
+            if !connection.is_outdated() && !self.is_demoted {
                 self.handle.empty_inbox_into(connection, context);
             } else if connection.is_idle() {
                 return Poll::Ready(Closed::Broken("has another primary"));
@@ -118,7 +130,7 @@ impl Task<'_> {
             return unanswered.iter().for_each(|request| request.in_flight.fail(backend, &text));
         }
         // A healthy server may hold back writes and scripts.
-        if matches!(closed, Closed::TimedOut) && self.handle.class == Class::Read {
+        if matches!(closed, Closed::TimedOut) && self.handle.class <= Class::Read {
             self.handle.node.note_timeout();
         }
         if let Some(near) = backend.near.as_ref().filter(|_| self.handle.settings.is_tracking) {
@@ -200,8 +212,10 @@ impl ConnectionUser for Task<'_> {
             return;
         }
         if reply.is_error {
+            let is_read_only = reply.bytes.starts_with(b"-READONLY");
+            self.is_demoted |= is_read_only && !backend.may_fail_over();
             // The node is asked, because a script can return the same error.
-            if reply.bytes.starts_with(b"-READONLY") && backend.may_fail_over() && !self.is_checking_role {
+            if is_read_only && backend.may_fail_over() && !self.is_checking_role {
                 self.is_checking_role = true;
                 let check = InFlight { needs_whole_reply: true, ..InFlight::new(Recipient::RoleCheck, ROLE.len()) };
                 self.handle.send(check, ROLE);

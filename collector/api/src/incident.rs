@@ -151,18 +151,20 @@ fn save(question: &Question<'_>, params: SaveParams) -> Result<Answer, ApiError>
         return Err(ApiError::parameter("about", format!("about has at most {INCIDENT_ABOUT_BYTES_MAX} bytes")));
     }
     let _memory = question.guard.reserve(INCIDENT_WORK_BYTES).map_err(|_| too_large("memory"))?;
-    let mut masker = Masker::new(&params.mask, flag("keep_secrets", params.keep_secrets.as_deref())?)?;
+    let masker = Masker::new(&params.mask, flag("keep_secrets", params.keep_secrets.as_deref())?)?;
     let mut found = findings::of_range(question, range, FINDINGS_MAX)?;
-    if masker.has_fields() {
-        records::note_values(question, range, &mut masker)?;
-        series::note_values(question, range, &mut masker)?;
-        findings::note_values(&found, &mut masker);
-        masker.follow_values()?;
-    }
-    findings::mask(&mut found, &masker);
-
     let archive = ArchiveWriter::new(question.text()).map_err(|_| too_large("memory"))?;
     let mut out = Output { archive, masker, memory_bytes: 0, left_out: 0, alerts: Vec::new() };
+    if out.masker.is_collecting() {
+        records::write(question, Signal::Logs, range, &mut out)?;
+        records::write(question, Signal::Spans, range, &mut out)?;
+        series::write(question, range, &mut out)?;
+        findings::collect_values(&found, &mut out.masker);
+        out.masker.collect_text(&params.about);
+        out.masker.follow_values()?;
+        out.alerts.clear();
+    }
+    findings::mask(&mut found, &out.masker);
     let logs = records::write(question, Signal::Logs, range, &mut out)?;
     let spans = records::write(question, Signal::Spans, range, &mut out)?;
     let (series, samples) = series::write(question, range, &mut out)?;
@@ -251,10 +253,13 @@ struct Output<'g> {
 }
 
 impl Output<'_> {
-    /// Masks a request and adds it.
+    /// Masks a request and adds it. The first pass only collects values from it.
     fn add_request(&mut self, member: Member, request: &[u8]) -> Result<(), ApiError> {
         let bug = |error: String| ApiError::new(ErrorClass::Internal, format!("the incident cannot be saved: {error}"));
         let rejected = read::survey(member, request).map_err(|error| bug(error.to_string()))?.rejected();
+        if self.masker.is_collecting() {
+            return self.masker.collect(member.form(), request, &rejected).map_err(|error| bug(error.to_string()));
+        }
         let masked = self.masker.request(member.form(), request, &rejected).map_err(|error| bug(error.to_string()))?;
         let surveyed = read::survey(member, &masked).map_err(|error| bug(error.to_string()))?;
         self.left_out += rejected.len() + surveyed.rejected().len();

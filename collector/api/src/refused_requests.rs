@@ -102,7 +102,7 @@ fn remedy(reason: &str) -> &'static str {
         "tenant" => "name a tenant that the token may act for, or leave X-Scope-OrgID out",
         "unmapped_certificate" => "map the subject of the certificate to scopes in the configuration",
         "path" => "correct the address: it holds a double slash, a dot segment or an encoded slash",
-        "host" => "add the name to allowed_hosts, or send a token",
+        "host" => "add the name to security.allowed_hosts",
         "origin" => "add the page's origin to allowed_origins",
         _ => "the message says what is wrong",
     }

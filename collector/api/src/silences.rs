@@ -75,7 +75,7 @@ impl Matcher {
                 return Err("it has too many large classes".to_owned());
             }
             // It is checked alone first, since `a)|(b` would escape the anchors.
-            LabelTest::Pattern(build(&pattern).and_then(|_| build(&format!("^(?:{pattern})$")))?)
+            LabelTest::Pattern(build(&pattern).and_then(|_| build(&format!("^(?:{pattern})$")))?.into())
         } else {
             LabelTest::Equal(self.value.as_str().into())
         };

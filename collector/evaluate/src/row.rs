@@ -5,7 +5,7 @@ use super::compare::holds;
 use super::compile::compile;
 use super::exists::ExistsTest;
 use super::question::{Condition, Node};
-use super::value_test::{ValueTest, value_passes};
+use super::value_test::{ValueTest, WORK_PER_VALUE, value_passes};
 use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
 use basics::Timestamp;
@@ -96,6 +96,9 @@ fn condition_matches(condition: &Condition, row: &dyn RowValues, guard: &QueryGu
                 return Ok(true);
             }
             let mut own = row.own_values();
+            // They were all copied, also those that are not searched.
+            let bytes_of = |value: &Value| if let Value::Bytes(bytes) = value { bytes.len() } else { 0 };
+            guard.spend(own.iter().map(|value| WORK_PER_VALUE + bytes_of(value)).sum())?;
             if test.number().is_some() && own.iter().any(|value| has_number(value, test)) {
                 return Ok(true);
             }

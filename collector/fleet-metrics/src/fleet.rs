@@ -1,6 +1,7 @@
 //! The series of all tenants, and their position in the write-ahead log.
 
 mod forget;
+mod replay;
 
 use crate::collector_label::with_label;
 use crate::counted::{LateService, Overflow, WithHistory};
@@ -39,7 +40,13 @@ pub struct FleetMetrics {
     budget: MemoryBudget,
     /// Estimate of what the tables take.
     bytes: AtomicU64,
-    /// What is reserved for them.
+    /// The series of the largest table, or more until the next eviction.
+    most_series: AtomicU64,
+    /// See [`FleetMetrics::set_replay_budget`]; 0 outside a replay.
+    replay_budget_bytes: AtomicU64,
+    /// What the tables took after they were last shed.
+    shed_bytes: AtomicU64,
+    /// What is reserved for the tables.
     memory: Mutex<Option<Reservation>>,
     tables: Mutex<BTreeMap<TenantId, Arc<Mutex<Table>>>>,
     /// The position of the write-ahead log after the last request that was added. Locked while points are added, so
@@ -129,6 +136,9 @@ impl FleetMetrics {
             seed,
             budget,
             bytes: AtomicU64::new(0),
+            most_series: AtomicU64::new(0),
+            replay_budget_bytes: AtomicU64::new(0),
+            shed_bytes: AtomicU64::new(0),
             memory: Mutex::default(),
             tables: Mutex::default(),
             next: Mutex::default(),
@@ -149,16 +159,28 @@ impl FleetMetrics {
         self.peers.get_or_init(|| peers);
     }
 
-    /// Adds points, and passes the resulting samples to `sink`. Call it within [`FleetMetrics::advance`].
+    /// Adds points, and passes the resulting samples to `sink`. Returns the rows that were dropped at a limit of the
+    /// tables or of `sink`. Call it within [`FleetMetrics::advance`].
     pub fn take(
         &self,
         tenant: TenantId,
         received: Timestamp,
         batch: DecodedMetrics,
         sink: Option<&mut dyn SeriesSink>,
-    ) {
+    ) -> Vec<usize> {
         let labels = (&*self.settings.resource_labels, self.collector.get());
-        self.change(&self.table(tenant), |table| table.take(batch, labels, received, sink));
+        self.change(&self.table(tenant), |table| table.take(batch, labels, received, sink))
+    }
+
+    /// How many series any tenant may still add. It never waits for a writer.
+    pub fn room_series(&self) -> u64 {
+        u64::from(self.settings.series_max).saturating_sub(self.most_series.load(Ordering::Relaxed))
+    }
+
+    /// The memory that any tenant may still take for new series. It never waits for a writer.
+    pub fn room_bytes(&self) -> u64 {
+        let limit = self.share_bytes();
+        SharedBytes { limit, used: self.bytes.load(Ordering::Relaxed) }.room_for(limit)
     }
 
     /// Keeps the metadata of a remote write request. Call it within [`FleetMetrics::advance`].
@@ -169,10 +191,11 @@ impl FleetMetrics {
     }
 
     /// Runs `work` for the request at `position`. A freeze sees all of it or nothing.
-    pub fn advance(&self, position: u64, work: impl FnOnce()) {
+    pub fn advance<T>(&self, position: u64, work: impl FnOnce() -> T) -> T {
         let mut next = lock(&self.next);
-        work();
+        let result = work();
         *next = (*next).max(position + 1);
+        result
     }
 
     /// Adds spans to the rates, errors and durations of their services. Late ones go to `history` at once. Call it within
@@ -296,6 +319,8 @@ impl FleetMetrics {
     /// Evicts idle series, and returns the tenants that have reached the ceiling since the last call.
     pub fn tend(&self, now: Timestamp) -> Vec<LimitReached> {
         let mut reached = Vec::new();
+        let most_series = self.tables().iter().map(|(_, table)| lock(table).series.len()).max();
+        self.most_series.store(most_series.unwrap_or(0) as u64, Ordering::Relaxed);
         for (tenant, table) in self.tables() {
             self.change(&table, |table| {
                 table.sweep(now);
@@ -403,8 +428,8 @@ impl FleetMetrics {
     }
 
     /// Changes a table, and tells it how much memory there is for new series.
-    fn change(&self, table: &Mutex<Table>, change: impl FnOnce(&mut Table)) {
-        let share = self.budget.limit_bytes() / SHARE_OF_BUDGET;
+    fn change<T>(&self, table: &Mutex<Table>, change: impl FnOnce(&mut Table) -> T) -> T {
+        let share = self.share_bytes();
         let limit = if self.may_grow() { share } else { 0 };
         let mut table = lock(table);
         let before = table.bytes;
@@ -413,17 +438,32 @@ impl FleetMetrics {
         // A lowered scale stays, so a moment in which requests hold all memory is no reason for it.
         table.growth_bytes_max = before + SharedBytes { limit: share + share / GROWTH_SHARE, used }.room_for(before);
         table.share_bytes = share;
-        change(&mut table);
+        let replay_limit = self.replay_limit_bytes();
+        table.is_replaying = replay_limit.is_some();
+        if let Some(limit) = replay_limit {
+            table.bytes_max = before + limit.saturating_sub(used);
+            table.growth_bytes_max = table.bytes_max;
+        }
+        let result = change(&mut table);
+        self.most_series.fetch_max(table.series.len() as u64, Ordering::Relaxed);
         if table.bytes >= before {
             self.bytes.fetch_add(table.bytes - before, Ordering::Relaxed);
         } else {
             self.bytes.fetch_sub(before - table.bytes, Ordering::Relaxed);
         }
+        result
+    }
+
+    /// The memory for the series of all tenants.
+    fn share_bytes(&self) -> u64 {
+        self.budget.limit_bytes() / SHARE_OF_BUDGET
     }
 
     /// Charges the memory of the tables, and returns whether they may grow.
     fn may_grow(&self) -> bool {
-        let wanted = self.bytes.load(Ordering::Relaxed) + RESERVE_BYTES;
+        // Totals from a run with more memory stay uncharged beyond this, or they would leave nothing for requests.
+        let charged_max = self.share_bytes() + self.share_bytes() / GROWTH_SHARE;
+        let wanted = self.bytes.load(Ordering::Relaxed).min(charged_max) + RESERVE_BYTES;
         let mut memory = lock(&self.memory);
         match &mut *memory {
             Some(held) if held.bytes() >= wanted => {

@@ -164,14 +164,15 @@ pub(crate) enum Taken {
 }
 
 /// Records the value after a point, or the value of a late point at its own time, and the point's exemplars. A total that
-/// was seen to start or restart gets a sample of 0 there, so that its first increase counts.
+/// was seen to start or restart gets a sample of 0 there, so that its first increase counts. Returns false if the store
+/// refused a series.
 pub(crate) fn record_point(
     series: &mut Series,
     (family, source): (&str, &str),
     (taken, times): (&Taken, PointTimes),
     exemplars: &[PointExemplar],
     sink: &mut dyn SeriesSink,
-) {
+) -> bool {
     let named = SeriesName { family, source, labels: &series.labels };
     let mut time_ms = times.interval().time_ms;
     // The current series continue, whatever buckets or quantiles a late point has.
@@ -197,12 +198,15 @@ pub(crate) fn record_point(
             (&*recorded, None)
         }
     };
+    let is_stored = !recorded.numbers.contains(&NO_SERIES);
     let bounds = match value {
         Some(SeriesValue::Histogram(histogram)) => Some(&*histogram.bounds),
         Some(SeriesValue::Number(..) | SeriesValue::Native(_)) | None => None,
-        Some(SeriesValue::Summary(_) | SeriesValue::Ended) => return,
+        Some(SeriesValue::Summary(_)) => return is_stored,
+        Some(SeriesValue::Ended) => return true,
     };
     exemplars.iter().for_each(|exemplar| recorded.record_exemplar(exemplar, bounds, time_ms, sink));
+    is_stored
 }
 
 impl Table {

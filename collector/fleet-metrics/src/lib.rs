@@ -11,7 +11,7 @@
 //! - an exponential histogram reaches the history as it was sent, as one series: a delta as a delta;
 //! - the output of [`FleetMetrics::freeze`] and the write-ahead log after its position hold all that was acknowledged;
 //! - memory is bounded: beyond the ceiling new series are left out and counted, and the metric and label at fault are
-//!   named.
+//!   named. A replay may exceed it, and then evicts series whose senders repeat their values (`fleet/replay.rs`).
 //!
 //! Not here: history. Scrapers keep it, and so does the store behind a `model::SeriesSink`.
 //!

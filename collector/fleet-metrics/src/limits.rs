@@ -3,7 +3,7 @@
 use basics::KIB;
 use std::time::Duration;
 
-/// The default limit of series for a tenant. Points of further series are acknowledged but not shown, and the metric
+/// The default limit of series for a tenant. Points of further series are dropped and counted, and the metric
 /// and label with the most series are named.
 pub const SERIES_MAX: u32 = 200_000;
 

@@ -177,7 +177,7 @@ impl SnapshotWriter {
     }
 }
 
-/// Reads a snapshot. Series beyond the current ceiling are left out.
+/// Reads a snapshot. Series beyond the current limit are left out, unless their totals are added up here.
 pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotContent, &'static str> {
     const SHORT: &str = "it is cut short";
     let (content, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>().ok_or(SHORT)?;
@@ -252,7 +252,7 @@ impl<'a> SnapshotReader<'a> {
             for _ in 0..count {
                 let source = *sources.get(usize::try_from(self.u32()?).ok()?)?;
                 let series = self.series(number, source, table)?;
-                if table.has_capacity() {
+                if table.has_capacity() || !series.is_repeated {
                     table.add_series(series);
                 }
             }

@@ -55,6 +55,8 @@ pub(crate) struct Table {
     pub(crate) bytes: u64,
     /// At this size it accepts no new series.
     pub(crate) bytes_max: u64,
+    /// Acknowledged points are being replayed, so `series_max` does not apply until [`Table::shed`].
+    pub(crate) is_replaying: bool,
     /// At this size its native histograms gain no buckets.
     pub(crate) growth_bytes_max: u64,
     /// The memory for the series of all tenants.
@@ -208,6 +210,7 @@ impl Table {
             bounds: BoundsTable::default(),
             bytes: 0,
             bytes_max: u64::MAX,
+            is_replaying: false,
             growth_bytes_max: u64::MAX,
             share_bytes: u64::MAX,
             described: BTreeMap::new(),
@@ -224,13 +227,14 @@ impl Table {
     }
 
     /// Adds points. `promoted` names the attributes of resources that become labels; `collector` labels the sums of deltas.
+    /// Returns the rows that were dropped at a limit.
     pub(crate) fn take(
         &mut self,
         batch: DecodedMetrics,
         (promoted, collector): (&[Box<str>], Option<&std::sync::Arc<str>>),
         received: Timestamp,
         mut sink: Option<&mut dyn SeriesSink>,
-    ) {
+    ) -> Vec<usize> {
         let streams: Vec<Stream> = batch.streams.iter().map(|stream| self.stream(stream, promoted, received)).collect();
         let heads: Vec<u128> =
             batch.metrics.iter().map(|head| self.head_hash(head, streams[head.stream as usize].hash)).collect();
@@ -238,6 +242,7 @@ impl Table {
         let shown = self.shown(received);
         let mut exemplars = batch.exemplars.iter().peekable();
         let (mut form, mut own_exemplars) = (Vec::new(), Vec::new());
+        let (mut dropped, mut over_limit) = (Vec::new(), self.left_out.over_limit);
         for (row, value) in batch.value.into_iter().enumerate() {
             let metric = batch.metric[row] as usize;
             form.clear();
@@ -272,6 +277,9 @@ impl Table {
             let (start, time) = (batch.start_unix_nano[row], batch.time_unix_nano[row]);
             let (kind, times) = (batch.metrics[metric].kind, PointTimes { start, time, received, shown });
             let Some((place, times)) = place.and_then(|place| self.writer_of(place, (kind, &value), times)) else {
+                if std::mem::replace(&mut over_limit, self.left_out.over_limit) < self.left_out.over_limit {
+                    dropped.push(row);
+                }
                 continue;
             };
             let Some(series) = self.series.get_mut(place) else { continue };
@@ -292,18 +300,21 @@ impl Table {
                 // The deltas of native histograms are stored as they are, and add up in a query.
                 let is_total = temporality_of(kind) == Temporality::Delta && !matches!(taken, Taken::Native(_));
                 with_label(collector.filter(|_| is_total), sink, &mut |sink| {
-                    record_point(series, (&family.name, source), (&taken, times), &own_exemplars, sink);
+                    if !record_point(series, (&family.name, source), (&taken, times), &own_exemplars, sink) {
+                        dropped.push(row);
+                    }
                 });
             }
             own_exemplars.iter().for_each(|exemplar| series.keep_exemplar(*exemplar));
             self.bytes = (self.bytes + series.bytes()).saturating_sub(before);
         }
-        if self.places.len() > 4 * self.series_max as usize + 1_024 {
+        if self.places.len() > 4 * self.series.len().max(self.series_max as usize) + 1_024 {
             self.forget_forms();
         }
         if self.stream_bytes > STREAM_BYTES_MAX {
             self.forget_streams();
         }
+        dropped
     }
 
     /// When scrapers first see a point that arrived at `received`: it may have waited during a scrape.
@@ -416,7 +427,11 @@ impl Table {
 
     /// True below the ceilings of series and of memory.
     pub(crate) fn has_capacity(&self) -> bool {
-        self.series.len() < self.series_max as usize && self.bytes < self.bytes_max
+        self.has_capacity_beside(self.series.len())
+    }
+
+    fn has_capacity_beside(&self, count: usize) -> bool {
+        (count < self.series_max as usize || self.is_replaying) && self.bytes < self.bytes_max
     }
 
     pub(crate) fn growth(&self) -> Growth {
@@ -444,20 +459,47 @@ impl Table {
         let oldest = now.saturating_sub(FORGET_AFTER);
         let idle = self.series.iter().filter(|(_, series)| series.seen < oldest).map(|(place, _)| place);
         let old: Vec<u32> = idle.filter(|place| !self.writers.has_others(*place)).collect();
-        for place in &old {
-            let Some(series) = self.series.remove(*place) else { continue };
-            self.bytes = self.bytes.saturating_sub(SERIES_CHARGE_BYTES + series.bytes());
-        }
-        self.forget_streams();
+        old.iter().for_each(|place| self.remove_series(*place));
         self.counted.repeats.expire(now);
         self.charge_recent_spans();
-        if !old.is_empty() {
+        self.writers.expire(now);
+        self.remove_unused(old.len(), oldest);
+        self.sweep_described(oldest);
+    }
+
+    /// Evicts the newest series until the table is within `series_max` and `bytes_max`. Their samples are in the history, and their
+    /// senders repeat their values. Totals that are added up here always stay. Does nothing during a scrape.
+    pub(crate) fn shed(&mut self, bytes_max: u64) {
+        let is_over = |table: &Table| table.series.len() > table.series_max as usize || table.bytes > bytes_max;
+        if self.scrapes > 0 || !is_over(self) {
+            return;
+        }
+        let count = self.series.len();
+        let mut repeated = self.series.numbers_of(|series| series.is_repeated && series.tally.is_none());
+        repeated.retain(|place| !self.writers.has_others(*place));
+        while is_over(self)
+            && let Some(place) = repeated.pop()
+        {
+            self.remove_series(place);
+        }
+        self.remove_unused(count - self.series.len(), Timestamp::MAX);
+    }
+
+    fn remove_series(&mut self, place: u32) {
+        let bytes = self.series.remove(place).map_or(0, |series| SERIES_CHARGE_BYTES + series.bytes());
+        self.bytes = self.bytes.saturating_sub(bytes);
+    }
+
+    /// Removes what referred to the series that were just removed, and unused sources that were last seen before `oldest`.
+    fn remove_unused(&mut self, removed_series: usize, oldest: Timestamp) {
+        self.forget_streams();
+        if removed_series > 0 {
             self.recount_shares();
         }
         let series = &self.series;
         self.counted.sweep(|place| series.get(place).is_some());
-        self.writers.sweep(now, |place| series.get(place).is_some());
-        if !old.is_empty() {
+        self.writers.sweep(|place| series.get(place).is_some());
+        if removed_series > 0 {
             self.places.retain(|_, place| series.get(*place).is_some());
             self.families.iter_mut().for_each(|(_, family)| family.series.retain(|place| series.get(*place).is_some()));
         }
@@ -475,7 +517,6 @@ impl Table {
         }
         self.source_numbers.retain(|_, number| self.sources.get(*number).is_some());
         self.bounds.sweep();
-        self.sweep_described(oldest);
     }
 
     /// Finds the largest metric if series were refused since the last call. Returns it unless it was reported already.
@@ -543,9 +584,7 @@ impl Table {
                 Some(*number)
             }
             // A source without a series is useless, so sources have the same limit as series.
-            None if self.bytes < self.bytes_max && self.sources.len() < self.series_max as usize => {
-                Some(self.add_source(new))
-            }
+            None if self.has_capacity_beside(self.sources.len()) => Some(self.add_source(new)),
             None => None,
         };
         let (scope, promoted) = (source::scope_labels(stream).into(), source::promoted_labels(stream, promoted).into());

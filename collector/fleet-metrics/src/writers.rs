@@ -44,12 +44,16 @@ pub struct TwoWriters {
 }
 
 impl Writers {
-    /// Forgets evicted series, and jobs that have one writer again.
-    pub(crate) fn sweep(&mut self, now: Timestamp, is_there: impl Fn(u32) -> bool) {
+    /// Forgets evicted series.
+    pub(crate) fn sweep(&mut self, is_there: impl Fn(u32) -> bool) {
         self.others.retain(|first, others| {
             others.retain(|(_, place)| is_there(*place));
             is_there(*first) && !others.is_empty()
         });
+    }
+
+    /// Forgets jobs that have one writer again.
+    pub(crate) fn expire(&mut self, now: Timestamp) {
         self.jobs.retain(|_, found| found.seen >= now.saturating_sub(TWO_WRITERS_SHOWN_FOR));
     }
 

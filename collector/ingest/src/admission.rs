@@ -2,7 +2,7 @@
 
 mod message;
 
-use crate::entry::{IngestEntry, entry_kind};
+use crate::entry::{IngestEntry, SeriesNote, entry_kind};
 use crate::error::IngestError;
 use crate::ledger::{Ledger, RequestSums, RuleCounts};
 use crate::limits::{
@@ -15,12 +15,15 @@ use crate::outbox::BLANK_REQUEST;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
 use crate::retries::{Done, KnownRequest, RequestKey, RetryStatus, Waiter};
-use crate::store_queue::{Doubt, Pending};
+use crate::series_limit::{SeriesRoom, SeriesVerdict};
+use crate::store_queue::{Answer, Doubt, Pending};
 use crate::telemetry_log::TelemetryLog;
 use crate::tenant_directory::TenantDirectory;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
+use fleet_metrics::FleetMetrics;
 use message::{json_remarks, message_for_sender};
+use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
 use signals::{RecordStore, RetentionRules};
 use std::sync::Arc;
@@ -99,6 +102,7 @@ pub struct Ingest {
     pub(crate) settings: IngestSettings,
     retention: RetentionRules,
     pace: Option<Pace>,
+    series_room: Option<Arc<SeriesRoom>>,
     /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
     is_fed: bool,
 }
@@ -124,6 +128,7 @@ impl Ingest {
             retention: RetentionRules::uniform(settings.retention),
             settings,
             pace: None,
+            series_room: None,
             is_fed: false,
         }
     }
@@ -140,6 +145,7 @@ impl Ingest {
             settings: self.settings.clone(),
             retention,
             pace: None,
+            series_room: None,
             is_fed: false,
         }
     }
@@ -152,6 +158,12 @@ impl Ingest {
     /// Paces admission to a store: while records are written to disk, at most `head_bytes` of new ones are admitted.
     pub fn paced_by(mut self, store: Arc<RecordStore>, head_bytes: u64) -> Ingest {
         self.pace = Some(Pace { store, head_bytes, pacer: Pacer::default() });
+        self.feeding()
+    }
+
+    /// Tells senders of metrics when these stores drop points at a limit of series.
+    pub fn limited_by(mut self, fleet: Arc<FleetMetrics>, history: Arc<MetricStore>) -> Ingest {
+        self.series_room = Some(Arc::new(SeriesRoom::new(fleet, history)));
         self.feeding()
     }
 
@@ -283,14 +295,27 @@ impl Ingest {
 
     /// Appends a request of metrics that holds none, so that the next seal of metrics has a new position.
     pub fn append_blank(&self) {
-        let (Some(reservation), Telemetry::Metrics) = (self.budget.try_reserve(0), self.signal) else { return };
+        if let Some(prepared) = self.prepare_blank() {
+            self.append(prepared, None, Box::new(drop));
+        }
+    }
+
+    /// Makes a verdict durable, and then answers its sender. If the log refuses the verdict, the sender is answered anyway, and a
+    /// replay stores the dropped points too.
+    pub(crate) fn append_verdict(&self, verdict: SeriesVerdict, answer: Answer) {
+        let Some(mut prepared) = self.prepare_blank() else { return answer(Some(&verdict)) };
+        prepared.entry.series = Some(SeriesNote::Verdict(verdict.clone()));
+        self.append(prepared, None, Box::new(move |_| answer(Some(&verdict))));
+    }
+
+    fn prepare_blank(&self) -> Option<PreparedRequest> {
+        let reservation = self.budget.try_reserve(0).filter(|_| self.signal == Telemetry::Metrics)?;
         let (tenant, plain) = (TenantId::SELF, Bytes::from_static(BLANK_REQUEST));
         let (format, coding, raw) = (Format::Protobuf, Coding::Identity, vec![plain.clone()]);
         let request = IngestRequest { tenant, format, coding, raw, plain, reservation };
-        if let Ok(mut prepared) = self.prepare(request, self.log.clock.now()) {
-            prepared.entry.has_untimed = true;
-            self.append(prepared, None, Box::new(drop));
-        }
+        let mut prepared = self.prepare(request, self.log.clock.now()).ok()?;
+        prepared.entry.has_untimed = true;
+        Some(prepared)
     }
 
     /// The largest request body that can be admitted, in bytes.
@@ -384,7 +409,7 @@ impl Ingest {
         };
         let masked_key = left_out.is_some().then(|| RequestKey::of_masked(tenant, self.signal, &message));
         let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
-        let entry = IngestEntry {
+        let mut entry = IngestEntry {
             tenant,
             format,
             coding,
@@ -397,9 +422,10 @@ impl Ingest {
             is_doubtful: false,
             written: survey.written,
             left_out,
+            series: None,
         };
         let (receipt, sums) = (entry.receipt(), RequestSums { by_rule, ..entry.sums() });
-        let pending = Pending {
+        let mut pending = Pending {
             signal: self.signal,
             position: 0,
             entry_bytes: 0,
@@ -412,8 +438,14 @@ impl Ingest {
             head_bytes: survey.head_bytes,
             reservation: Some(reservation),
             doubt: None,
+            claim: None,
             answer: None,
         };
+        pending.claim = self.series_room.as_ref().map(|room| room.claim(&pending));
+        entry.series = pending.claim.as_ref().map(|claim| SeriesNote::Request {
+            budget_bytes: self.budget.limit_bytes(),
+            awaits_verdict: claim.may_reach_limit,
+        });
         // Prometheus sends metadata, and at times exemplars, in requests without samples.
         let is_empty = pending.records == 0 && survey.written.exemplars == 0 && !survey.has_metadata;
         Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, cost, receipt })
@@ -468,18 +500,20 @@ impl Ingest {
                     // The request is remembered before it can be sealed, because a seal saves the remembered requests.
                     let waiters = in_flight.end(position.0, received_at, &receipt);
                     let log = in_flight.log.clone();
-                    let answer = move || {
+                    let answer = move |verdict: Option<&SeriesVerdict>| {
+                        let receipt = in_flight.amend(receipt, verdict);
                         in_flight.log.clone().when_safe(tenant, position.0, move |is_safe| {
                             done(answer_of(&receipt, is_safe));
                             in_flight.answer(waiters, &receipt, is_safe);
                         });
                     };
                     let pending = Pending { position: position.0, ..pending };
-                    if is_fed && log.queue.stores_at_once(&pending) {
+                    let may_reach_limit = pending.claim.as_ref().is_some_and(|claim| claim.may_reach_limit);
+                    if is_fed && (may_reach_limit || log.queue.stores_at_once(&pending)) {
                         log.queue.push(Pending { answer: Some(Box::new(answer)), ..pending });
                     } else {
                         log.queue.push(pending);
-                        answer();
+                        answer(None);
                     }
                 }
                 Err(error) => {
@@ -562,6 +596,15 @@ impl InFlightRequest {
         let Some(key) = self.key else { return Vec::new() };
         let masked_key = self.masked_key.map(Box::new);
         self.log.retries.end(key, Some(KnownRequest { position, received_at, receipt: receipt.clone(), masked_key }))
+    }
+
+    /// Adds dropped points to the answer, also for later retries.
+    fn amend(&self, mut receipt: Receipt, verdict: Option<&SeriesVerdict>) -> Receipt {
+        if let Some(verdict) = verdict {
+            verdict.amend(&mut receipt);
+            self.key.into_iter().for_each(|key| self.log.retries.amend(key, &receipt));
+        }
+        receipt
     }
 
     fn answer(&self, waiters: Vec<Waiter>, receipt: &Receipt, is_safe: bool) {

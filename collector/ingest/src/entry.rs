@@ -5,6 +5,7 @@
 
 use crate::admission::{Format, Receipt};
 use crate::ledger::RequestSums;
+use crate::series_limit::SeriesVerdict;
 use basics::{TenantId, Timestamp};
 use model::Telemetry;
 use std::collections::BTreeMap;
@@ -40,6 +41,12 @@ const FLAG_UNTIMED: u8 = 1;
 const FLAG_DOUBTFUL: u8 = 2;
 /// The counts of histograms and exemplars follow the message.
 const FLAG_WRITTEN: u8 = 4;
+/// The memory budget for series follows.
+const FLAG_BUDGET: u8 = 8;
+/// A later entry may hold a verdict on this one.
+const FLAG_AWAITS_VERDICT: u8 = 16;
+/// A verdict on an earlier entry follows.
+const FLAG_VERDICT: u8 = 32;
 /// A reason and an ordinal.
 const REJECTION_BYTES: usize = 5;
 
@@ -70,6 +77,22 @@ pub struct IngestEntry {
     pub written: WrittenCounts,
     /// Set when the entry holds a masked request.
     pub left_out: Option<LeftOut>,
+    /// Only in entries of metrics.
+    pub series: Option<SeriesNote>,
+}
+
+/// What an entry says about the limits of series.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SeriesNote {
+    /// The entry holds a request.
+    Request {
+        /// The memory budget for telemetry when it was admitted.
+        budget_bytes: u64,
+        /// Its sender waited for the store writer, so a later entry may hold a verdict on it.
+        awaits_verdict: bool,
+    },
+    /// The entry holds only a verdict on an earlier one.
+    Verdict(SeriesVerdict),
 }
 
 /// The records that were received and are not in the masked request.
@@ -128,7 +151,14 @@ impl IngestEntry {
         let has_written = self.written != WrittenCounts::default();
         let flags = flag(self.has_untimed, FLAG_UNTIMED)
             | flag(self.is_doubtful, FLAG_DOUBTFUL)
-            | flag(has_written, FLAG_WRITTEN);
+            | flag(has_written, FLAG_WRITTEN)
+            | match self.series {
+                None => 0,
+                Some(SeriesNote::Request { awaits_verdict, .. }) => {
+                    FLAG_BUDGET | flag(awaits_verdict, FLAG_AWAITS_VERDICT)
+                }
+                Some(SeriesNote::Verdict(_)) => FLAG_VERDICT,
+            };
         let mut bytes = Vec::with_capacity(length);
         let version = if self.left_out.is_some() { MASKED_VERSION } else { VERSION };
         bytes.extend_from_slice(&[version, format_code(self.format), coding_code(self.coding), flags]);
@@ -152,6 +182,15 @@ impl IngestEntry {
             for (reason, count) in rejected {
                 bytes.push(reason_code(*reason));
                 bytes.extend_from_slice(&count.to_le_bytes());
+            }
+        }
+        match &self.series {
+            None => {}
+            Some(SeriesNote::Request { budget_bytes, .. }) => bytes.extend(budget_bytes.to_le_bytes()),
+            Some(SeriesNote::Verdict(verdict)) => {
+                bytes.extend(verdict.position.to_le_bytes());
+                let counts = [verdict.unwritten.histograms, verdict.unwritten.exemplars, verdict.count()];
+                bytes.extend(counts.iter().chain(&verdict.ordinals).flat_map(|number| number.to_le_bytes()));
             }
         }
         bytes
@@ -188,6 +227,7 @@ impl IngestEntry {
         let written =
             (flags & FLAG_WRITTEN != 0).then(|| decode_written(&mut request)).transpose()?.unwrap_or_default();
         let left_out = (version == MASKED_VERSION).then(|| decode_left_out(&mut request)).transpose()?;
+        let series = decode_series(flags, &mut request)?;
         if rejections.last().is_some_and(|last| last.ordinal >= received) {
             return Err(EntryError::Malformed("a rejection beyond the records"));
         }
@@ -204,6 +244,7 @@ impl IngestEntry {
             is_doubtful: flags & FLAG_DOUBTFUL != 0,
             written,
             left_out,
+            series,
         };
         Ok((entry, request))
     }
@@ -224,10 +265,27 @@ fn decode_rejections(bytes: &[u8]) -> Result<Vec<Rejection>, EntryError> {
 }
 
 fn decode_written(rest: &mut &[u8]) -> Result<WrittenCounts, EntryError> {
-    let (counts, after) = rest.split_first_chunk::<8>().ok_or(EntryError::Malformed("cut short"))?;
+    Ok(WrittenCounts { histograms: u32::from_le_bytes(take(rest)?), exemplars: u32::from_le_bytes(take(rest)?) })
+}
+
+fn decode_series(flags: u8, rest: &mut &[u8]) -> Result<Option<SeriesNote>, EntryError> {
+    if flags & FLAG_BUDGET != 0 {
+        let (budget_bytes, awaits_verdict) = (u64::from_le_bytes(take(rest)?), flags & FLAG_AWAITS_VERDICT != 0);
+        return Ok(Some(SeriesNote::Request { budget_bytes, awaits_verdict }));
+    }
+    if flags & FLAG_VERDICT == 0 {
+        return Ok(None);
+    }
+    let (position, unwritten) = (u64::from_le_bytes(take(rest)?), decode_written(rest)?);
+    let count = u32::from_le_bytes(take(rest)?);
+    let ordinals = (0..count).map(|_| take(rest).map(u32::from_le_bytes)).collect::<Result<_, _>>()?;
+    Ok(Some(SeriesNote::Verdict(SeriesVerdict { position, ordinals, unwritten })))
+}
+
+fn take<const COUNT: usize>(rest: &mut &[u8]) -> Result<[u8; COUNT], EntryError> {
+    let (taken, after) = rest.split_first_chunk().ok_or(EntryError::Malformed("cut short"))?;
     *rest = after;
-    let mut counts = EntryCursor(counts);
-    Ok(WrittenCounts { histograms: u32::from_le_bytes(counts.take()), exemplars: u32::from_le_bytes(counts.take()) })
+    Ok(*taken)
 }
 
 fn decode_left_out(rest: &mut &[u8]) -> Result<LeftOut, EntryError> {

@@ -17,6 +17,8 @@ pub enum DropReason {
     Undecodable,
     /// A drop rule of the operator matched it.
     Rule,
+    /// It is a point of a new series beyond `collector.metrics.series`, or beyond the memory for series.
+    SeriesLimit,
 }
 
 impl DropReason {
@@ -25,6 +27,7 @@ impl DropReason {
         match self {
             DropReason::Undecodable => "undecodable",
             DropReason::Rule => "rule",
+            DropReason::SeriesLimit => "series_limit",
         }
     }
 }

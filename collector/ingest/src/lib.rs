@@ -3,11 +3,12 @@
 //! Always true:
 //! - a request is acknowledged only after its entry is durable in the write-ahead log;
 //! - the verdict on its records is decided before that, from the bytes and the limits alone, and is stored in the
-//!   entry, so a replay reaches the verdict that was acknowledged;
+//!   entry, so a replay reaches the verdict that was acknowledged. The verdict on points beyond a limit of series
+//!   follows in a second entry (`series_limit.rs`);
 //! - for a tenant with rules for masking or dropping, the entry holds the masked request, not the one that came;
 //! - records reach the store in the order of their entries, before and after a restart;
-//! - the memory of a request is reserved before it is admitted, so nothing is refused for memory after the
-//!   acknowledgement;
+//! - the memory of a request is reserved before it is admitted, so only new series are dropped for memory after
+//!   that;
 //! - a request that is sent again within ten minutes gets the same answer and is stored once;
 //! - a tenant's quota is checked once, at admission; a replay never checks it, since its requests were acknowledged;
 //! - [`Ledger`]: received = stored + rejected + dropped + in_flight, at every moment.
@@ -38,6 +39,7 @@ mod pace;
 mod quota;
 mod refused_requests;
 mod retries;
+mod series_limit;
 mod store_queue;
 mod telemetry_log;
 mod tenant_directory;
@@ -50,7 +52,7 @@ pub use backup::{
     RecordBackupSource, WAL_DIR, seal_metrics,
 };
 pub use collector_id::{open_collector_id, read_collector_id, write_collector_id};
-pub use entry::{EntryError, IngestEntry, LeftOut, entry_kind};
+pub use entry::{EntryError, IngestEntry, LeftOut, SeriesNote, entry_kind};
 pub use error::IngestError;
 pub use ledger::{AccountView, DropReason, Ledger, RefuseReason, Refused, RuleCounts};
 pub use limits::IngestSettings;
@@ -62,6 +64,7 @@ pub use model::{Signal, Telemetry};
 pub use outbox::{Outbox, OutboxEntries, blank_entry};
 pub use quota::{Allowance, OverQuota, Quota, QuotaSettings};
 pub use refused_requests::{RefusedLine, RefusedRequest, RefusedRequests};
+pub use series_limit::SeriesVerdict;
 pub use telemetry_log::{ReplayProgress, TelemetryLog};
 pub use tenant_directory::{TenantDirectory, TenantDirectoryError};
 pub use writer::{PeerEntry, PeerEntryError, PeerWriter, ReplayReport, StoreWriter};

@@ -33,8 +33,12 @@ pub const REPLAY_READ_PATIENCE: Duration = Duration::from_secs(5);
 /// A replay may exceed the budget by this share of it.
 pub const OVERDRAFT_SHARE_OF_BUDGET: u64 = 4;
 /// Requests that wait for a replay hold at most this part of the memory budget; further ones are refused with a retry hint. The
-/// replay needs the rest: a series that finds no memory would lose its acknowledged samples.
+/// replay needs the rest.
 pub const WAITING_SHARE_OF_BUDGET: u64 = 3;
+/// A generous estimate of the memory that a new series takes in one store. It decides which senders wait for the store writer.
+pub const NEW_SERIES_BYTES: u64 = KIB;
+/// The same for each byte of OTLP: a histogram's bucket takes 16 bytes there, and becomes a series.
+pub const NEW_SERIES_BYTES_PER_OTLP_BYTE: u64 = 32;
 /// Longest text that tells a sender why records were rejected.
 pub const MESSAGE_BYTES_MAX: usize = 4 * 1024;
 /// The writer takes requests of at most this many bytes in one go, so that a burst becomes searchable in steps.

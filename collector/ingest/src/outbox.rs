@@ -297,6 +297,7 @@ pub fn blank_entry(received_at: Timestamp) -> NewEntry {
         is_doubtful: false,
         written: wire::remote_write::WrittenCounts::default(),
         left_out: None,
+        series: None,
     };
     let slices = vec![header.encode_header().into(), Bytes::from_static(BLANK_REQUEST)];
     NewEntry { kind: entry_kind(Telemetry::Metrics), slices }

@@ -172,6 +172,14 @@ impl Retries {
         state.begun.remove(&key).unwrap_or_default()
     }
 
+    /// Replaces the answer to a request that is remembered.
+    pub(crate) fn amend(&self, key: RequestKey, receipt: &Receipt) {
+        let own = &mut self.lock().own;
+        let Some(known) = own.known.get(&key).cloned() else { return };
+        own.remove(key);
+        own.remember(key, KnownRequest { receipt: receipt.clone(), ..known });
+    }
+
     /// Remembers a request of the previous run.
     pub(crate) fn remember(&self, key: RequestKey, known: KnownRequest) {
         let mut state = self.lock();

@@ -8,6 +8,7 @@ use crate::entry_map::index_of;
 use crate::ledger::RequestSums;
 use crate::limits::{SEARCHABLE_FIRST_BYTES, SEARCHABLE_FIRST_QUEUE_BYTES, WRITER_STEP_BYTES};
 use crate::retries::RequestKey;
+use crate::series_limit::{SeriesClaim, SeriesVerdict};
 use basics::{Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use model::Telemetry;
@@ -38,9 +39,14 @@ pub(crate) struct Pending {
     pub(crate) reservation: Option<Reservation>,
     /// Set until it is known whether the request repeats an entry of the previous run.
     pub(crate) doubt: Option<Doubt>,
-    /// Answers a sender that waits until its records are searchable.
-    pub(crate) answer: Option<Box<dyn FnOnce() + Send>>,
+    /// For metrics: the room that its series may need.
+    pub(crate) claim: Option<SeriesClaim>,
+    /// Set when the sender waits until its records are stored.
+    pub(crate) answer: Option<Answer>,
 }
+
+/// Answers a sender, and tells it of the points that were dropped.
+pub(crate) type Answer = Box<dyn FnOnce(Option<&SeriesVerdict>) + Send>;
 
 /// What is needed to decide whether a request is a retry, and to count it then.
 pub(crate) struct Doubt {

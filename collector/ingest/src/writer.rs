@@ -3,27 +3,31 @@
 
 mod counter;
 mod peer;
+mod spill;
 mod unpack;
 
 pub use peer::{PeerEntry, PeerEntryError, PeerWriter};
 
 use crate::admission::Ingest;
-use crate::entry::{IngestEntry, signal_of};
+use crate::entry::{IngestEntry, SeriesNote, signal_of};
 use crate::ledger::{DropReason, Ledger};
 use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, OVERDRAFT_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, REPLAY_READ_PATIENCE,
     WRITER_STEP_BYTES,
 };
 use crate::retries::{KnownRequest, RequestKey};
+use crate::series_limit::{SeriesVerdict, VerdictReader};
 use crate::store_queue::Pending;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
-use crate::written_series::WrittenSeriesCache;
+use crate::written_series::{DroppedPoints, WrittenSeriesCache};
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, contain_panic, error_chain};
 use counter::RecordCounter;
 use fleet_metrics::FleetMetrics;
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
 use signals::{NewRecords, RecordStore};
+use spill::Spill;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use unpack::{message_of, pending_of, plain_of};
@@ -128,6 +132,8 @@ impl StoreWriter {
             step_bytes: 0,
             step_bytes_max: if reader.follows_panic() { 0 } else { WRITER_STEP_BYTES },
             is_patient: true,
+            spill: self.routes.iter().find_map(SignalRoute::spill),
+            verdicts: VerdictReader::default(),
         };
         let mut failing_since = None;
         loop {
@@ -167,6 +173,9 @@ impl StoreWriter {
         if let Some(RecordCounter { fleet, history }) = &self.counter {
             fleet.end_replay(self.log.clock.now(), |tenant, write| history.write(tenant, |sink| write(sink)));
         }
+        if let Some(spill) = replay.spill.take() {
+            spill.finish(&self.log.queue);
+        }
         self.log.note_stored(&[], next.0);
         for route in &self.routes {
             match &route.destination {
@@ -191,14 +200,27 @@ impl StoreWriter {
 
     /// Stores requests that were taken from the queue, and answers the senders that wait for that.
     pub(crate) fn store_queued(&self, mut requests: Vec<Pending>) {
-        let answers: Vec<_> = requests.iter_mut().filter_map(|pending| pending.answer.take()).collect();
-        self.store_step(WriteStep { requests, handled: Vec::new() }, Origin::Sender);
+        let answer_of = |pending: &mut Pending| Some((pending.position, pending.answer.take()?));
+        let answers: Vec<_> = requests.iter_mut().filter_map(answer_of).collect();
+        let (_, mut verdicts) = self.store_step(WriteStep { requests, handled: Vec::new() }, Origin::Sender, None);
         self.log.queue.note_stored();
-        answers.into_iter().for_each(|answer| answer());
+        let metrics = self.routes.iter().find(|route| route.ingest.signal() == Telemetry::Metrics);
+        for (position, answer) in answers {
+            match verdicts.remove(&position).zip(metrics) {
+                Some((verdict, metrics)) => metrics.ingest.append_verdict(verdict, answer),
+                None => answer(None),
+            }
+        }
     }
 
-    /// Decodes requests, makes their records readable, and counts them in the ledger. Returns the number of records.
-    fn store_step(&self, step: WriteStep, origin: Origin) -> u64 {
+    /// Decodes requests, makes their records readable, and counts them in the ledger. Returns the number of records, and the
+    /// dropped points by the position of their request.
+    fn store_step(
+        &self,
+        step: WriteStep,
+        origin: Origin,
+        mut spill: Option<&mut Spill<'_>>,
+    ) -> (u64, BTreeMap<u64, SeriesVerdict>) {
         let WriteStep { requests, mut handled } = step;
         let mut taken: Vec<TakenRequests> = self.routes.iter().map(|_| TakenRequests::default()).collect();
         // In the order of the log, because the position of the metrics covers all signals.
@@ -210,9 +232,13 @@ impl StoreWriter {
             if let Destination::Records(store) = &self.routes[number].destination {
                 store.append(std::mem::take(&mut taken[number].new));
             }
+            if let Some(spill) = &mut spill {
+                spill.make_room(&self.log.queue);
+            }
         }
-        let mut stored = 0;
-        for (route, TakenRequests { booked, .. }) in self.routes.iter().zip(taken) {
+        let (mut stored, mut all_verdicts) = (0, BTreeMap::new());
+        for (route, TakenRequests { booked, verdicts, .. }) in self.routes.iter().zip(taken) {
+            all_verdicts.extend(verdicts.into_iter().map(|verdict| (verdict.position, verdict)));
             for (tenant, records) in booked {
                 route.ingest.ledger().store(tenant, route.ingest.signal(), records);
                 stored += records;
@@ -220,7 +246,7 @@ impl StoreWriter {
         }
         handled.sort_unstable_by_key(|entry| entry.position);
         self.log.note_stored(&handled, handled.last().map_or(0, |last| last.position + 1));
-        stored
+        (stored, all_verdicts)
     }
 
     fn take_request(
@@ -248,11 +274,16 @@ impl StoreWriter {
             }
         } else if self.is_repeat(ledger, &mut pending) {
             route.destination.pass_over(&pending, &mut taken.new);
-        } else if let Err(error) = route.destination.take(&route.ingest, pending, origin, counter, &mut taken.new) {
-            drop_undecodable(ledger, position, (tenant, signal), records, &error);
         } else {
-            taken.booked.push((tenant, records));
-            (entry.is_appended, entry.is_counted) = (true, counter.is_some());
+            match route.destination.take(&route.ingest, pending, origin, counter, &mut taken.new) {
+                Err(error) => drop_undecodable(ledger, position, (tenant, signal), records, &error),
+                Ok(verdict) => {
+                    let dropped = verdict.as_ref().map_or(0, |verdict| drop_points(ledger, tenant, verdict));
+                    taken.booked.push((tenant, records.saturating_sub(dropped)));
+                    taken.verdicts.extend(verdict);
+                    (entry.is_appended, entry.is_counted) = (true, counter.is_some());
+                }
+            }
         }
         entry
     }
@@ -280,6 +311,19 @@ struct TakenRequests {
     new: Vec<NewRecords>,
     /// The tenant and the number of records of each.
     booked: Vec<(TenantId, u64)>,
+    verdicts: Vec<SeriesVerdict>,
+}
+
+impl SignalRoute {
+    /// Prepares the stores of metrics for a replay; `None` for records.
+    fn spill(&self) -> Option<Spill<'_>> {
+        let Destination::Metrics { fleet, history, written } = &self.destination else { return None };
+        let mut spill = Spill::new(fleet, history, written);
+        spill.allow(self.ingest.budget().limit_bytes());
+        // The restored newest values may not fit either.
+        fleet.shed_if_overfull();
+        Some(spill)
+    }
 }
 
 impl Destination {
@@ -311,7 +355,8 @@ impl Destination {
         }
     }
 
-    /// Decodes a request. Points of metrics can be read at once; records go to `new`.
+    /// Decodes a request. Points of metrics can be read at once; records go to `new`. Returns the points that were
+    /// dropped at a limit of series.
     fn take(
         &self,
         ingest: &Ingest,
@@ -319,14 +364,15 @@ impl Destination {
         origin: Origin,
         counter: Option<&RecordCounter>,
         new: &mut Vec<NewRecords>,
-    ) -> Result<(), DecodeError> {
-        match self {
+    ) -> Result<Option<SeriesVerdict>, DecodeError> {
+        let dropped = match self {
             Destination::Records(store) => {
                 let batch = decode_records(ingest, store, &pending)?;
                 if let Some(counter) = counter {
                     counter.count(&pending, origin, &batch);
                 }
                 new.push(new_records(pending, batch));
+                return Ok(None);
             }
             Destination::Metrics { fleet, history, written } if pending.is_remote_write => {
                 let (tenant, received_at) = (pending.tenant, pending.received_at);
@@ -337,21 +383,24 @@ impl Destination {
                     wire::remote_write::read(&pending.message, &pending.rejected, &limits, |_, _, _| {})?;
                 }
                 fleet.advance(pending.position, || {
-                    let mut metadata = Vec::new();
-                    history.write(tenant, |sink| metadata = written.take(&pending, &limits, sink));
+                    let (metadata, dropped) = history.write(tenant, |sink| written.take(&pending, &limits, sink));
                     fleet.describe(tenant, received_at, &metadata);
-                });
+                    dropped
+                })
             }
             Destination::Metrics { fleet, history, .. } => {
                 let batch = wire::otlp::records::decode_metrics(&pending.message, &pending.rejected)?;
                 check_count(batch.len(), &pending)?;
                 let Pending { tenant, position, received_at, .. } = pending;
-                fleet.advance(position, || {
-                    history.write(tenant, |sink| fleet.take(tenant, received_at, batch, Some(sink)));
-                });
+                let take = || history.write(tenant, |sink| fleet.take(tenant, received_at, batch, Some(sink)));
+                DroppedPoints { rows: fleet.advance(position, take), ..DroppedPoints::default() }
             }
-        }
-        Ok(())
+        };
+        Ok((!dropped.rows.is_empty()).then(|| {
+            let kept = kept_ordinals(pending.records, &pending.rejected);
+            let ordinals = dropped.rows.iter().filter_map(|row| kept.get(*row).copied()).collect();
+            SeriesVerdict { position: pending.position, ordinals, unwritten: dropped.unwritten }
+        }))
     }
 }
 
@@ -366,6 +415,9 @@ struct Replay<'a> {
     step_bytes_max: u64,
     /// No wait for memory has timed out so far.
     is_patient: bool,
+    /// `None` without a store for metrics.
+    spill: Option<Spill<'a>>,
+    verdicts: VerdictReader,
 }
 
 /// The queue was closed while a replay ran.
@@ -423,7 +475,8 @@ impl Replay<'_> {
         let mut memory = ReplayMemory { ingest: &route.ingest, reservation: None, bytes: 0 };
         self.reserve(&mut memory, entry.body.len() as u64 + if is_done { 0 } else { header.head_bytes })?;
         let plain = plain_of(&header, request, &mut |more| self.reserve(&mut memory, more))?;
-        if self.is_repeat(&header, (signal, position), plain.as_deref()) || is_done {
+        let verdict = self.series_verdict(&header, position);
+        if self.is_repeat(&header, (signal, position), plain.as_deref(), verdict.as_ref()) || is_done {
             return Ok(None);
         }
         let ledger = route.ingest.ledger();
@@ -444,11 +497,19 @@ impl Replay<'_> {
                 return Ok(None);
             }
         };
-        Ok(Some(Pending {
-            entry_bytes: entry.body.len() as u64,
-            reservation: memory.reservation,
-            ..pending_of(&header, (signal, position), message.into_owned().into())
-        }))
+        let mut pending = pending_of(&header, (signal, position), message.into_owned().into());
+        if let Some(verdict) = &verdict {
+            verdict.apply(&mut pending);
+            drop_points(ledger, header.tenant, verdict);
+        }
+        Ok(Some(Pending { entry_bytes: entry.body.len() as u64, reservation: memory.reservation, ..pending }))
+    }
+
+    /// Allows the series that an entry's run could hold, and returns the points that its sender was told are dropped.
+    fn series_verdict(&mut self, header: &IngestEntry, position: u64) -> Option<SeriesVerdict> {
+        let Some(SeriesNote::Request { budget_bytes, awaits_verdict }) = header.series else { return None };
+        self.spill.as_mut()?.allow(budget_bytes);
+        if awaits_verdict { self.verdicts.find(&self.writer.log.wal, position) } else { None }
     }
 
     fn store(&mut self) {
@@ -457,7 +518,7 @@ impl Replay<'_> {
         let StoreWriter { log, routes, .. } = self.writer;
         while routes.iter().any(|route| route.ingest.is_sealing_behind()) && !log.queue.pause(SEAL_PAUSE) {}
         let step = std::mem::take(&mut self.step);
-        self.report.records += self.writer.store_step(step, Origin::Replay);
+        self.report.records += self.writer.store_step(step, Origin::Replay, self.spill.as_mut()).0;
     }
 
     /// Remembers an entry so that its retries are recognised. True when it repeats an earlier entry, whose records are
@@ -467,6 +528,7 @@ impl Replay<'_> {
         header: &IngestEntry,
         (signal, position): (Telemetry, u64),
         plain: Result<&[u8], &DecodeError>,
+        verdict: Option<&SeriesVerdict>,
     ) -> bool {
         let Some(plain) = plain.ok().filter(|_| !header.has_untimed) else { return false };
         let retries = &self.writer.log.retries;
@@ -474,7 +536,9 @@ impl Replay<'_> {
         if header.is_doubtful && retries.is_repeat(key, position, header.received_at) {
             return true;
         }
-        retries.remember(key, KnownRequest::of_entry(header, position));
+        let mut known = KnownRequest::of_entry(header, position);
+        verdict.into_iter().for_each(|verdict| verdict.amend(&mut known.receipt));
+        retries.remember(key, known);
         false
     }
 
@@ -590,6 +654,13 @@ fn drop_undecodable(ledger: &Ledger, position: u64, account: (TenantId, Telemetr
     let name = signal.name();
     tracing::error!(signal = name, position, tenant = %tenant, records, error = %error, "acknowledged records cannot be decoded");
     ledger.drop_records(tenant, signal, records, DropReason::Undecodable);
+}
+
+/// Counts the points of a verdict as dropped, and returns their number.
+fn drop_points(ledger: &Ledger, tenant: TenantId, verdict: &SeriesVerdict) -> u64 {
+    let points = u64::from(verdict.count());
+    ledger.drop_records(tenant, Telemetry::Metrics, points, DropReason::SeriesLimit);
+    points
 }
 
 /// Only structural limits: which records are accepted was decided when they were acknowledged.

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Mutex, PoisonError};
 use wire::otlp::records::RecordLimits;
-use wire::remote_write::{WrittenMetadata, WrittenSample, WrittenSeries};
+use wire::remote_write::{WrittenCounts, WrittenMetadata, WrittenSample, WrittenSeries};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 /// The cache is cleared at this many series. Each costs 24 bytes, and is parsed again when it is next needed.
@@ -23,35 +23,57 @@ pub(crate) struct WrittenSeriesCache {
     places: Mutex<HashMap<u128, SeriesNumber>>,
 }
 
+/// What a store refused of a request.
+#[derive(Debug, Default)]
+pub(crate) struct DroppedPoints {
+    /// Indexes among the accepted points, ascending.
+    pub(crate) rows: Vec<usize>,
+    pub(crate) unwritten: WrittenCounts,
+}
+
 impl WrittenSeriesCache {
-    /// Passes all accepted samples and exemplars of a request to `sink`, and returns its metadata.
+    /// Frees the memory of the cache, once the history has evicted all series.
+    pub(crate) fn clear(&self) {
+        *self.places.lock().unwrap_or_else(PoisonError::into_inner) = HashMap::new();
+    }
+
+    /// Passes all accepted samples and exemplars of a request to `sink`. Returns its metadata, and what `sink` refused.
     pub(crate) fn take<'a>(
         &self,
         pending: &'a Pending,
         limits: &RecordLimits,
         sink: &mut dyn SeriesSink,
-    ) -> Vec<WrittenMetadata<'a>> {
+    ) -> (Vec<WrittenMetadata<'a>>, DroppedPoints) {
         let mut places = self.places.lock().unwrap_or_else(PoisonError::into_inner);
         if places.len() > CACHED_SERIES_MAX {
             places.clear();
         }
         let seed = self.seeds.hash_one(pending.tenant.0);
+        let (mut dropped, mut row) = (DroppedPoints::default(), 0);
         let read =
             wire::remote_write::read(&pending.message, &pending.rejected, limits, |series, samples, exemplars| {
-                take_series(&mut places, seed, series, (samples, exemplars), sink);
+                if !take_series(&mut places, seed, series, (samples, exemplars), sink) {
+                    dropped.rows.extend(row..row + samples.len());
+                    samples
+                        .iter()
+                        .for_each(|sample| dropped.unwritten.histograms += u32::from(sample.histogram.is_some()));
+                    dropped.unwritten.exemplars += u32::try_from(exemplars.len()).unwrap_or(0);
+                }
+                row += samples.len();
             });
         // The request was read before.
-        read.unwrap_or_default()
+        (read.unwrap_or_default(), dropped)
     }
 }
 
+/// Returns false if `sink` refused the series.
 fn take_series(
     places: &mut HashMap<u128, SeriesNumber>,
     seed: u64,
     series: &WrittenSeries<'_>,
     (mut samples, mut exemplars): (&[WrittenSample], &[Exemplar]),
     sink: &mut dyn SeriesSink,
-) {
+) -> bool {
     // Stops with false when the store does not know the number any more.
     let mut append = |number: SeriesNumber, sink: &mut dyn SeriesSink| {
         while samples.first().is_some_and(|sample| sink.append_sample(number, sample.as_sample())) {
@@ -64,12 +86,13 @@ fn take_series(
     };
     let key = series.key.map(|key| xxh3_128_with_seed(key, seed));
     if key.and_then(|key| places.get(&key)).is_some_and(|known| append(*known, sink)) {
-        return;
+        return true;
     }
     let labels = series.labels().into_iter().map(|(name, value)| (Arc::from(name), Arc::from(value)));
-    let Some(number) = sink.series(&LabelSet::new(labels.collect())) else { return };
+    let Some(number) = sink.series(&LabelSet::new(labels.collect())) else { return false };
     append(number, sink);
     if let Some(key) = key {
         places.insert(key, number);
     }
+    true
 }

@@ -67,14 +67,14 @@ impl Change {
         Change(Action::Logfmt { is_strict: true, chosen: Vec::new() })
     }
 
-    /// Applies the stage. A failure sets the label `__error__`, and keeps the entry. Regular expressions report their work
-    /// to `spend`; after its error the entry is incomplete.
+    /// Applies the stage. A failure sets the label `__error__`, and keeps the entry. Regular expressions and paths report their
+    /// work to `spend`; after its error the entry is incomplete.
     pub fn apply<E>(&self, entry: &mut Entry<'_>, spend: Spend<'_, E>) -> Result<(), E> {
         // Taken out, so that a parser can read it while it adds labels.
         let line = std::mem::take(&mut entry.line);
         let mut new_line = None;
         match &self.0 {
-            Action::Json(chosen) => json::extract(&line, chosen, entry),
+            Action::Json(chosen) => json::extract(&line, chosen, entry, spend)?,
             Action::Logfmt { is_strict: true, .. } if model::logfmt::walk(&line, &mut |_, _| {}).is_none() => {
                 entry.fail("LogfmtParserErr", "the line is not logfmt");
             }

@@ -186,3 +186,17 @@ fn a_stage_with_a_costly_regular_expression_can_be_stopped() {
         assert_eq!(applied.collect::<Vec<_>>(), [Ok(()), Err(())], "{stage}");
     }
 }
+
+#[test]
+fn json_reports_the_work_of_each_path() {
+    let line = format!(r#"{{"a":{{"b":"{}"}}}}"#, "x".repeat(1_000));
+    let plan = logs(r#"{} | json one="a.c", two="a.d""#).plan(&Keys::default());
+    let [Step::Change(change)] = &plan.steps[..] else { panic!("{plan:?}") };
+    let (record, work) = (record(&line), std::cell::Cell::new(0));
+    let spend = |more: usize| {
+        work.set(work.get() + more);
+        Ok::<(), ()>(())
+    };
+    change.apply(&mut Entry::of(&record), &spend).unwrap();
+    assert_eq!(work.get(), 4 * line.len());
+}

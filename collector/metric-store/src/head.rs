@@ -6,13 +6,13 @@
 //! Always true:
 //! - a series keeps its number while it is in the table, and a number is never reused;
 //! - samples are always accepted, because they were acknowledged. Bytes beyond the memory budget show in
-//!   [`HeadStats::uncharged_bytes`], and new series are refused;
+//!   [`HeadStats::uncharged_bytes`], and new series are refused, except in a replay;
 //! - a query holds the lock for at most a thousand series, the writer for one batch.
 //!
 //! Start at [`HeadWriter`].
 
 use crate::changes::{BatchRecorder, Change};
-use crate::limits::{CHARGE_BYTES, IDLE_SEALS_MAX, SERIES_AT_ONCE, SERIES_SHARE_OF_BUDGET};
+use crate::limits::{CHARGE_BYTES, IDLE_SEALS_MAX, OVERFULL_SHARE, SERIES_AT_ONCE, SERIES_SHARE_OF_BUDGET};
 use crate::open_samples::OpenSamples;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, TextHash};
 use hashbrown::HashTable;
@@ -116,11 +116,15 @@ const INDEX_BYTES: usize = 16;
 
 impl Head {
     pub(crate) fn new(budget: &MemoryBudget) -> Head {
+        Head::empty(budget, 0)
+    }
+
+    fn empty(budget: &MemoryBudget, births: u32) -> Head {
         let charged = budget.try_reserve(0).expect("nothing always fits");
         let table = Table {
             slots: Vec::new(),
             free: Vec::new(),
-            births: 0,
+            births,
             writes: 0,
             by_hash: HashTable::new(),
             tenants: BTreeMap::new(),
@@ -196,6 +200,19 @@ impl Head {
         Head { table: RwLock::new(next) }
     }
 
+    /// Like [`Head::successor`], without any series. Their numbers become unknown.
+    pub(crate) fn empty_successor(&self) -> Head {
+        let table = self.read();
+        Head::empty(&table.budget, table.births)
+    }
+
+    /// True when its series, or their samples, take more than the series may.
+    pub(crate) fn is_overfull(&self) -> bool {
+        let table = self.read();
+        let SharedBytes { limit, used } = table.series_memory();
+        used.max(table.sample_bytes as u64) > limit + limit / OVERFULL_SHARE
+    }
+
     /// True when a tenant had a sample recently.
     pub(crate) fn has_tenant(&self, tenant: TenantId) -> bool {
         self.read().tenants.contains_key(&tenant)
@@ -251,6 +268,8 @@ pub(crate) struct HeadWriter<'a> {
     table: RwLockWriteGuard<'a, Table>,
     tenant: TenantId,
     hash: &'a LabelHash,
+    /// In a replay: the memory budget of the run that acknowledged the samples.
+    pub(crate) replay_budget_bytes: Option<u64>,
     /// Series that were refused for lack of memory.
     pub(crate) refused_series: u64,
     /// Samples that a part cannot store, because of their time or their number of buckets.
@@ -266,7 +285,23 @@ impl<'a> HeadWriter<'a> {
     ) -> HeadWriter<'a> {
         let mut table = head.write();
         table.writes = table.writes.wrapping_add(1);
-        HeadWriter { recorder, table, tenant, hash, refused_series: 0, refused_samples: 0 }
+        HeadWriter { recorder, table, tenant, hash, replay_budget_bytes: None, refused_series: 0, refused_samples: 0 }
+    }
+
+    /// The memory that the series of all tenants take, without their samples.
+    pub(crate) fn series_bytes(&self) -> u64 {
+        self.table.series_memory().used
+    }
+
+    fn has_room(&mut self) -> bool {
+        let all = self.table.series_memory();
+        match self.replay_budget_bytes {
+            // The series of one request fitted into that run's share, and the head is spilled between requests.
+            Some(budget_bytes) => all.used < 2 * all.limit + budget_bytes / SERIES_SHARE_OF_BUDGET,
+            None => {
+                all.room_for(self.table.tenant_bytes.get(&self.tenant).copied().unwrap_or(0)) > 0 && self.table.charge()
+            }
+        }
     }
 
     /// Records a write to a series, after its labels if it is the first in this head. Call it before the write.
@@ -285,7 +320,8 @@ impl<'a> HeadWriter<'a> {
 impl SeriesSink for HeadWriter<'_> {
     fn series(&mut self, labels: &LabelSet) -> Option<SeriesNumber> {
         let hash = self.hash.of(labels);
-        let found = self.table.find(self.tenant, labels, hash).or_else(|| self.table.add(self.tenant, labels, hash));
+        let found = self.table.find(self.tenant, labels, hash);
+        let found = found.or_else(|| self.has_room().then(|| self.table.add(self.tenant, labels, hash)));
         self.refused_series += u64::from(found.is_none());
         found
     }
@@ -361,12 +397,13 @@ impl Table {
         Some(number(slot, self.slots[slot as usize].birth))
     }
 
-    fn add(&mut self, tenant: TenantId, labels: &LabelSet, hash: u64) -> Option<SeriesNumber> {
+    /// What the series take without their samples, and what they may take.
+    fn series_memory(&self) -> SharedBytes {
         let used = (self.by_hash.len() * size_of::<Slot>() + self.text_bytes + self.label_bytes) as u64;
-        let all = SharedBytes { limit: self.budget.limit_bytes() / SERIES_SHARE_OF_BUDGET, used };
-        if all.room_for(self.tenant_bytes.get(&tenant).copied().unwrap_or(0)) == 0 || !self.charge() {
-            return None;
-        }
+        SharedBytes { limit: self.budget.limit_bytes() / SERIES_SHARE_OF_BUDGET, used }
+    }
+
+    fn add(&mut self, tenant: TenantId, labels: &LabelSet, hash: u64) -> SeriesNumber {
         *self.tenant_bytes.entry(tenant).or_default() += unshared_bytes(labels);
         let pairs = labels.iter().map(|(name, value)| (self.text(name), self.text(value))).collect();
         let labels = LabelSet::new(pairs);
@@ -397,7 +434,7 @@ impl Table {
             }
         }
         self.label_bytes += label_bytes(&slot.labels);
-        Some(number(place, birth))
+        number(place, birth)
     }
 
     /// Interns a text.

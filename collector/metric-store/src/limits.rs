@@ -18,6 +18,8 @@ pub const IDLE_SEALS_MAX: u8 = 6;
 /// Series without their samples take at most this fraction of the memory budget, and one tenant cannot take all of it. Further
 /// series are refused and counted, because a seal does not free them.
 pub(crate) const SERIES_SHARE_OF_BUDGET: u64 = 4;
+/// A replay spills the head to disk when it exceeds that share by this fraction. Series that fitted before a restart then cause no seal.
+pub(crate) const OVERFULL_SHARE: u64 = 8;
 /// A query locks the head for this many series at a time, which bounds how long the writer waits.
 pub(crate) const SERIES_AT_ONCE: usize = 1_024;
 /// The head reserves memory in steps of this size.

@@ -190,7 +190,7 @@ impl SeriesSnapshot {
         watch.holds(signed(texts.len() * KNOWN_BYTES))?;
         for (place, text) in texts {
             watch.worked(text.len())?;
-            let fits = matcher.matches(&text);
+            let fits = matcher.matches_reporting(&text, &|work| watch.worked(work))?;
             known.insert(place, (text, fits));
         }
         Ok(())

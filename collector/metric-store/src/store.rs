@@ -9,12 +9,14 @@
 use crate::MetricStoreError;
 use crate::changes::{Changes, MetricDescription, Recorder};
 use crate::head::{Head, HeadStats, HeadWriter};
-use crate::limits::{GROUP_SHARE_OF_BUDGET, KEPT_BYTES, KEPT_SHARE_OF_BUDGET, WRITE_BYTES_PER_SAMPLE};
+use crate::limits::{
+    GROUP_SHARE_OF_BUDGET, KEPT_BYTES, KEPT_SHARE_OF_BUDGET, SERIES_SHARE_OF_BUDGET, WRITE_BYTES_PER_SAMPLE,
+};
 use crate::newest_file;
 use crate::replica::MetricReplica;
 use crate::series_kind::SeriesKind;
 use crate::snapshot::SeriesSnapshot;
-use basics::{Disk, MemoryBudget, TenantId};
+use basics::{Disk, MemoryBudget, SharedBytes, TenantId};
 use model::SeriesSink;
 use parts::series::{LabelHash, PartDeletes, SeriesSettings};
 use parts::{Lifecycle, RemoteParts, Replicas, SealReport, Store, StoreBackup, StoreCheck};
@@ -59,6 +61,10 @@ pub struct MetricStore {
     replicas: Replicas<MetricReplica>,
     refused_series: AtomicU64,
     refused_samples: AtomicU64,
+    /// What the series of the active head took after the last write. Read without the head's lock.
+    series_bytes: AtomicU64,
+    /// See [`MetricStore::set_replay_budget`]; 0 outside a replay.
+    replay_budget_bytes: AtomicU64,
 }
 
 impl std::fmt::Debug for MetricStore {
@@ -78,9 +84,21 @@ impl MetricStore {
         let hash = LabelHash::default();
         let kind = SeriesKind::new(settings, hash.clone());
         let store = Store::open_kind(kind, Head::new(budget), disk.clone(), dir)?.with_tombstones()?.charging(budget);
-        let (refused_series, refused_samples) = (AtomicU64::new(0), AtomicU64::new(0));
+        let (refused_series, refused_samples, series_bytes, replay_budget_bytes) = Default::default();
         let (dir, budget, (recorder, replicas)) = (dir.to_path_buf(), budget.clone(), Default::default());
-        Ok(MetricStore { store, disk, dir, hash, budget, recorder, replicas, refused_series, refused_samples })
+        Ok(MetricStore {
+            store,
+            disk,
+            dir,
+            hash,
+            budget,
+            recorder,
+            replicas,
+            refused_series,
+            refused_samples,
+            series_bytes,
+            replay_budget_bytes,
+        })
     }
 
     /// Checks the store in `dir`, which is not in use; see [`StoreCheck::of_kind`].
@@ -119,10 +137,30 @@ impl MetricStore {
     pub fn write<T>(&self, tenant: TenantId, batch: impl FnOnce(&mut dyn SeriesSink) -> T) -> T {
         let (head, recorder) = (self.store.active_head(), self.recorder.get().and_then(|all| all.batch(tenant)));
         let mut writer = HeadWriter::new(&head, tenant, &self.hash, recorder);
+        writer.replay_budget_bytes = Some(self.replay_budget_bytes.load(Ordering::Relaxed)).filter(|bytes| *bytes > 0);
         let result = batch(&mut writer);
+        self.series_bytes.store(writer.series_bytes(), Ordering::Relaxed);
         self.refused_series.fetch_add(writer.refused_series, Ordering::Relaxed);
         self.refused_samples.fetch_add(writer.refused_samples, Ordering::Relaxed);
         result
+    }
+
+    /// The memory that any tenant may still take for new series. It never waits for a writer.
+    pub fn room_bytes(&self) -> u64 {
+        let limit = self.budget.limit_bytes() / SERIES_SHARE_OF_BUDGET;
+        let all = SharedBytes { limit, used: self.series_bytes.load(Ordering::Relaxed) };
+        all.room_for(limit).min(self.budget.free_bytes())
+    }
+
+    /// Lets writes add the series that a run with this memory budget has acknowledged; `None` restores the limit. Meanwhile the
+    /// caller must [spill](MetricStore::spill) an overfull head after each request.
+    pub fn set_replay_budget(&self, budget_bytes: Option<u64>) {
+        self.replay_budget_bytes.store(budget_bytes.unwrap_or(0), Ordering::Relaxed);
+    }
+
+    /// True when the active head takes more than its share of the memory budget.
+    pub fn is_overfull(&self) -> bool {
+        self.store.active_head().is_overfull()
     }
 
     /// How often a new series was refused for lack of memory since the start.
@@ -228,7 +266,16 @@ impl MetricStore {
 
     /// Like [`MetricStore::freeze`], also when the log has not advanced.
     pub(crate) fn freeze_now(&self, next: u64, newest: impl FnOnce() -> Vec<u8>) -> bool {
-        let is_frozen = self.store.freeze_with(next, |head| Some((head.successor(), newest())));
+        self.freeze_before(Head::successor, next, newest)
+    }
+
+    /// Like [`MetricStore::freeze`], but the next head starts without series, so the seal frees all memory of this one.
+    pub fn spill(&self, next: u64, newest: impl FnOnce() -> Vec<u8>) -> bool {
+        next > self.sealed() && self.freeze_before(Head::empty_successor, next, newest)
+    }
+
+    fn freeze_before(&self, successor: fn(&Head) -> Head, next: u64, newest: impl FnOnce() -> Vec<u8>) -> bool {
+        let is_frozen = self.store.freeze_with(next, |head| Some((successor(head), newest())));
         if let Some(recorder) = self.recorder.get().filter(|_| is_frozen) {
             recorder.begin_head(next);
         }

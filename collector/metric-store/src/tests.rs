@@ -17,6 +17,7 @@ mod answers;
 mod deletes;
 mod faults;
 mod histograms;
+mod long_labels;
 mod memory;
 mod replicas;
 mod sample_part;
@@ -348,7 +349,7 @@ fn selection() -> impl Strategy<Value = SeriesSelection> {
     let equal = prop::sample::select(vec!["requests_total", "up", "host-1", "", "node"])
         .prop_map(|text| LabelTest::Equal(text.into()));
     let pattern = prop::sample::select(vec!["^(?:host-[01])$", "^(?:.+)$", "^(?:u.*|)$"])
-        .prop_map(|text| LabelTest::Pattern(regex::Regex::new(text).unwrap()));
+        .prop_map(|text| LabelTest::Pattern(regex::Regex::new(text).unwrap().into()));
     let matcher = (name, prop_oneof![equal, pattern], any::<bool>())
         .prop_map(|(name, test, is_negated)| LabelMatcher { name: name.into(), test, is_negated });
     let times = (-DAY_MS..DAY_MS * 2, 0..DAY_MS * 2);

@@ -108,6 +108,12 @@ impl InterruptibleRegex {
     }
 }
 
+impl From<Regex> for InterruptibleRegex {
+    fn from(regex: Regex) -> InterruptibleRegex {
+        InterruptibleRegex::new(regex)
+    }
+}
+
 fn width_of(tree: &Ast) -> usize {
     let sum = |parts: &[Ast]| parts.iter().map(width_of).fold(1, usize::saturating_add);
     match tree {

@@ -10,7 +10,8 @@
 //! Start at [`SeriesSource`].
 
 use crate::histogram::NativeHistogram;
-use regex::Regex;
+use crate::interruptible_regex::{InterruptibleRegex, Spend};
+use std::convert::Infallible;
 use std::fmt;
 use std::sync::Arc;
 
@@ -89,17 +90,23 @@ pub enum LabelTest {
     /// Exactly this text.
     Equal(Box<str>),
     /// A text that an expression matches in full. The code that compiles the expression anchors it.
-    Pattern(Regex),
+    Pattern(InterruptibleRegex),
 }
 
 impl LabelMatcher {
     /// Whether a value satisfies the matcher.
     pub fn matches(&self, value: &str) -> bool {
+        let Ok(fits) = self.matches_reporting::<Infallible>(value, &|_| Ok(()));
+        fits
+    }
+
+    /// Like [`LabelMatcher::matches`], for values of any length: an expression reports its work to `spend`.
+    pub fn matches_reporting<E>(&self, value: &str, spend: Spend<'_, E>) -> Result<bool, E> {
         let fits = match &self.test {
             LabelTest::Equal(wanted) => **wanted == *value,
-            LabelTest::Pattern(pattern) => pattern.is_match(value),
+            LabelTest::Pattern(pattern) => pattern.is_match(value, spend)?,
         };
-        fits != self.is_negated
+        Ok(fits != self.is_negated)
     }
 }
 

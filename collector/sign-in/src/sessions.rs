@@ -98,11 +98,6 @@ impl SignIn {
         })))
     }
 
-    /// The host name by which people reach the page before they have signed in, if the configuration names one.
-    pub fn public_host(&self) -> Option<String> {
-        self.0.provider.as_ref()?.config.public_host()
-    }
-
     /// Waits for running rechecks and writes; returns the names of those that were late.
     pub async fn stop(&self, within: Duration) -> Vec<&'static str> {
         self.0.tasks.join(within).await

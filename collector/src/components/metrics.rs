@@ -65,7 +65,8 @@ pub(crate) fn open(
     fleet.include_families(Box::new(DescribedByPeers(history.clone())));
     check_log_covers(admission.log(), Telemetry::Metrics, history.sealed())?;
     history.lifecycle().retain_by(settings.rules.clone());
-    let ingest = Arc::new(admission.sibling(Telemetry::Metrics, settings.rules.clone()).feeding());
+    let ingest = admission.sibling(Telemetry::Metrics, settings.rules.clone());
+    let ingest = Arc::new(ingest.limited_by(fleet.clone(), history.clone()));
     let store = Arc::new(MaintainedMetrics::new(fleet.clone(), history.clone(), ingest.consumer(), clock.clone()));
     let sealing = Sealing::of_metrics(settings.memory_bytes);
     let plan = StorePlan { store, log: ingest.consumer(), sealing, retention: settings.retention };

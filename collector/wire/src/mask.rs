@@ -17,12 +17,13 @@ mod pairs;
 mod presets;
 mod rewrite;
 mod rule;
+mod secrets;
 mod text;
 mod values;
 
 pub use forms::RequestForm;
 pub use presets::Preset;
-pub use rewrite::{MaskError, MaskJob, MaskedRequest, mask_request};
+pub use rewrite::{MaskError, MaskJob, MaskedRequest, mask_request, secrets_in_request};
 pub use rule::{MaskRule, MaskRuleError};
 
 use crate::limits::{MASK_LEVELS_MAX, MASK_TEXT_BYTES_MAX};
@@ -47,6 +48,13 @@ pub fn mask_text(rules: &[&MaskRule], text: &str) -> String {
     let mut out = Vec::new();
     text::render(text.as_bytes(), &marks, None, &mut |piece| out.extend_from_slice(piece));
     String::from_utf8_lossy(&out).into_owned()
+}
+
+/// Reports the values that [`mask_text`] would mask, like [`secrets_in_request`].
+pub fn secrets_in_text(rules: &[&MaskRule], text: &str, report: &mut dyn FnMut(&str)) {
+    let mut marks = Vec::new();
+    text::Searcher::new(rules).mark(text.as_bytes(), &mut marks);
+    secrets::report_marked(text.as_bytes(), &marks, report);
 }
 
 /// Calls `each` with the pieces of a masked request around the tags of its markers, which differ from process to process.

@@ -23,6 +23,11 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// `mi_option_purge_delay` in mimalloc.h: for how many milliseconds a freed page is kept.
 const PURGE_DELAY: c_int = 15;
+/// `mi_option_page_max_reclaim`: how many partly free pages of one block size a thread keeps for itself.
+const PAGE_MAX_RECLAIM: c_int = 41;
+/// By default a thread keeps all pages in which it frees a block. Other threads then cannot return such a page by emptying it, as
+/// the defragmentation of the cache does.
+const PAGES_KEPT: c_long = 4;
 
 #[expect(unsafe_code, reason = "the crate `mimalloc` links these functions and does not wrap them")]
 // SAFETY: these are their signatures in mimalloc.h. Any thread may collect at any time. An option is one word, which only one
@@ -35,6 +40,7 @@ unsafe extern "C" {
 
 /// Returns freed pages sooner as the resident memory nears `budget_bytes`, until the process stops.
 pub async fn purge_above(budget_bytes: u64, shutdown: Shutdown) {
+    mi_option_set(PAGE_MAX_RECLAIM, PAGES_KEPT);
     let mut rule = PurgeRule::new(budget_bytes, mi_option_get(PURGE_DELAY));
     loop {
         let step = rule.decide(resident_bytes().unwrap_or(0));

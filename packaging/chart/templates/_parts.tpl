@@ -23,21 +23,47 @@ metadata:
 spec:
   # The drain on SIGTERM has its own deadline, which is shorter.
   terminationGracePeriodSeconds: 60
-  automountServiceAccountToken: false
-  {{- range $key, $value := pick .own "serviceAccountName" "nodeSelector" "tolerations" }}
-  {{ $key }}: {{ toJson $value }}
+  {{- include "outrigger.placement" . | nindent 2 }}
+{{- end }}
+
+{{/* Where a pod runs, and as whom. */}}
+{{- define "outrigger.placement" -}}
+automountServiceAccountToken: false
+{{- range $key, $value := pick .own "serviceAccountName" "nodeSelector" "tolerations" }}
+{{ $key }}: {{ toJson $value }}
+{{- end }}
+{{- with .root.Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . }}
   {{- end }}
-  {{- with .root.Values.image.pullSecrets }}
-  imagePullSecrets:
-    {{- range . }}
-    - name: {{ . }}
-    {{- end }}
+{{- end }}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  fsGroup: 10001
+  # Otherwise each new pod makes the data files readable and writable by the group.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: { type: RuntimeDefault }
+{{- end }}
+
+{{/* A container's variables. Its configuration is named here, so that commands run by `kubectl exec` find it too. */}}
+{{- define "outrigger.env" -}}
+{{- $bucket := .root.Values.bucket }}
+{{- $isInBucket := and $bucket.enabled (eq .name "collector") -}}
+env:
+  {{- if $isInBucket }}
+  - { name: BUCKET_URL, valueFrom: { secretKeyRef: { name: {{ $bucket.existingSecret }}, key: BUCKET_URL } } }
   {{- end }}
-  securityContext:
-    runAsNonRoot: true
-    runAsUser: 10001
-    fsGroup: 10001
-    seccompProfile: { type: RuntimeDefault }
+  - { name: OUTRIGGER_CONFIG, value: /etc/outrigger/{{ .name }}.yaml }
+  {{- range .own.env }}
+  - {{ toJson . }}
+  {{- end }}
+{{- if $isInBucket }}
+# The variables of AWS: key, region and endpoint.
+envFrom:
+  - secretRef: { name: {{ $bucket.existingSecret }} }
+{{- end }}
 {{- end }}
 
 {{/* The end of a container: probes on the port named `port`, resources and mounts. */}}
@@ -54,11 +80,19 @@ livenessProbe:
   httpGet: { path: /healthz, port: {{ .port }} }
   periodSeconds: 10
   failureThreshold: 6
+# The ports stay open until the Service has stopped sending to this pod.
+lifecycle:
+  preStop: { sleep: { seconds: 5 } }
 {{- with .comment }}
 # {{ . }}
 {{- end }}
 resources:
   {{- toYaml .own.resources | nindent 2 }}
+{{ include "outrigger.confinement" . }}
+{{- end }}
+
+{{/* What a container may do, and its mounts. */}}
+{{- define "outrigger.confinement" -}}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

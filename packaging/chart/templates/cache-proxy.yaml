@@ -31,10 +31,8 @@ spec:
       containers:
         - name: cache-proxy
           image: {{ include "outrigger.image" . }}
-          args: [cache-proxy, --config, /etc/outrigger/cache-proxy.yaml]
-          {{- with $own.env }}
-          env: {{ toJson . }}
-          {{- end }}
+          args: [cache-proxy]
+          {{- include "outrigger.env" $service | nindent 10 }}
           ports:
             - { name: redis, containerPort: 6380 }
             - { name: http, containerPort: 7071 }

@@ -28,21 +28,11 @@ spec:
         - name: collector
           image: {{ include "outrigger.image" . }}
           {{- if $bucket.enabled }}
-          args: [collector, --bucket, $(BUCKET_URL), --config, /etc/outrigger/collector.yaml]
-          env:
-            - { name: BUCKET_URL, valueFrom: { secretKeyRef: { name: {{ $bucket.existingSecret }}, key: BUCKET_URL } } }
-            {{- range .Values.collector.env }}
-            - {{ toJson . }}
-            {{- end }}
-          # The variables of AWS: key, region and endpoint.
-          envFrom:
-            - secretRef: { name: {{ $bucket.existingSecret }} }
+          args: [collector, --bucket, $(BUCKET_URL)]
           {{- else }}
-          args: [collector, --config, /etc/outrigger/collector.yaml]
-          {{- with .Values.collector.env }}
-          env: {{ toJson . }}
+          args: [collector]
           {{- end }}
-          {{- end }}
+          {{- include "outrigger.env" $service | nindent 10 }}
           ports:
             - { name: otlp-grpc, containerPort: 4317 }
             - { name: otlp-http, containerPort: 4318 }

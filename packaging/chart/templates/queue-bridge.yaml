@@ -1,12 +1,14 @@
 {{- if .Values.queue.enabled }}
 {{- $service := dict "root" . "name" "queue-bridge" "own" .Values.queue "port" "http" "claim" "queue-data" -}}
-# One address for the messages of every service. Its volume holds the messages or, with RabbitMQ, those not forwarded yet.
+# One address for the messages of every service. The queue has one replica and one disk: its volume holds all messages, also those
+# that it has taken from RabbitMQ. If the volume is lost, so are they.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: queue-bridge
   labels: {{ include "outrigger.labels" "queue-bridge" }}
 spec:
+  # Do not raise this. Replicas cannot share a queue.
   replicas: 1
   # Two processes cannot share one volume.
   strategy: { type: Recreate }
@@ -17,10 +19,8 @@ spec:
       containers:
         - name: queue-bridge
           image: {{ include "outrigger.image" . }}
-          args: [queue-bridge, --config, /etc/outrigger/queue-bridge.yaml]
-          {{- with .Values.queue.env }}
-          env: {{ toJson . }}
-          {{- end }}
+          args: [queue-bridge]
+          {{- include "outrigger.env" $service | nindent 10 }}
           ports:
             - { name: http, containerPort: 7072 }
           {{- include "outrigger.container" $service | nindent 10 }}

@@ -2,6 +2,7 @@
 
 use crate::QueueError;
 use crate::clocks::Now;
+use crate::deferred::Cause;
 use crate::edit::Edit;
 use crate::engine::{Engine, SubscriptionRef, WhenDurable};
 use crate::limits::LOOKED_AT_ONCE;
@@ -115,7 +116,10 @@ pub enum TopicPosition {
 
 fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> SubscriptionView {
     let unseen = topic.unseen_from(subscription.next, now);
-    let oldest = [subscription.oldest_open(), topic.oldest_from(subscription.next, now)];
+    let deferred = Cause::ALL.map(|cause| subscription.deferred(cause));
+    let deferred_count: u64 = deferred.iter().map(|deferred| deferred.message_count()).sum();
+    let first_deferred = deferred.iter().filter_map(|deferred| deferred.within(0..=u64::MAX).next()).min();
+    let oldest = [subscription.oldest_open(), topic.oldest_from(first_deferred.unwrap_or(subscription.next), now)];
     let mut counts = subscription.counts;
     subscription.expired_told = subscription.expired_told.max(counts.expired + unseen.expired);
     counts.expired = subscription.expired_told;
@@ -124,7 +128,7 @@ fn view_of(topic: &Topic, subscription: &mut Subscription, now: Now) -> Subscrip
         settings: subscription.settings.clone(),
         created_at: subscription.created_at,
         next_sequence: subscription.next,
-        depth: unseen.waiting + subscription.alive().len() as u64,
+        depth: unseen.waiting + subscription.alive().len() as u64 + deferred_count,
         in_flight: subscription.leased_count(now) as u64,
         dead: subscription.dead().len() as u64,
         oldest_at: oldest.into_iter().flatten().min(),

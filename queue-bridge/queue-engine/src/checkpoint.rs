@@ -16,7 +16,8 @@
 
 use crate::QueueError;
 use crate::clocks::Now;
-use crate::compaction::{CompactionInput, Job};
+use crate::compaction::{CompactionInput, Job, Kept};
+use crate::deferred::Cause;
 use crate::edit::Edit;
 use crate::engine::{ENTRY_MARK, Engine, EngineShared};
 use crate::limits::{
@@ -294,12 +295,7 @@ impl Engine {
     }
 
     /// Merges parts into a new one. If a group is damaged or unreadable, they are left unchanged.
-    fn rewrite(
-        &self,
-        parts: Vec<Arc<Part>>,
-        kept: Option<&BTreeSet<u64>>,
-        result: &mut TopicResult,
-    ) -> Result<(), QueueError> {
+    fn rewrite(&self, parts: Vec<Arc<Part>>, kept: Option<&Kept>, result: &mut TopicResult) -> Result<(), QueueError> {
         let mut messages = Vec::new();
         for part in &parts {
             for index in 0..part.groups.len() {
@@ -312,7 +308,7 @@ impl Engine {
                         return Ok(());
                     }
                 };
-                let is_kept = |message: &Message| kept.is_none_or(|kept| kept.contains(&message.sequence()));
+                let is_kept = |message: &Message| kept.is_none_or(|kept| kept.contains(message));
                 messages.extend(group.into_iter().filter(is_kept));
             }
         }
@@ -458,7 +454,11 @@ fn pass_over(state: &mut QueueState, subscriptions: &[u32], part: &Part) {
         let next = subscription.next.max(part.last() + 1);
         let cursor = (subscription.next >= part.first()).then_some(Edit::Cursor { subscription: *id, next });
         let settled = open.into_iter().map(|sequence| Edit::Settled { subscription: *id, sequence });
-        let edits: Vec<Edit> = settled.chain(cursor).collect();
+        let chunks = Cause::ALL.into_iter().flat_map(|cause| {
+            let chunks = subscription.deferred(cause).without(part.first()..=part.last());
+            chunks.map(move |chunk| Edit::Chunk { subscription: *id, cause, chunk })
+        });
+        let edits: Vec<Edit> = settled.chain(cursor).chain(chunks).collect();
         edits.into_iter().for_each(|edit| state.apply(edit));
         for key in keys {
             let released = state.subscriptions.get(id).and_then(|subscription| subscription.released(key));

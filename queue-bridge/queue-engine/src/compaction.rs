@@ -1,14 +1,14 @@
 //! Decides which parts of a topic are deleted, shrunk or merged; [`crate::checkpoint`] does the work.
 //!
 //! A whole part is needed while a cursor is before its end, or while its messages may be replayed. After that only open
-//! messages are needed, including dead letters: a part without any is freed, and one with few is rewritten with only
-//! those. One old dead letter therefore retains nothing but itself. Expired messages are never needed, wherever the
-//! cursors are.
+//! and deferred messages are needed, including dead letters: a part without any is freed, and one with few is rewritten
+//! with only those. One old dead letter therefore retains nothing but itself. Other expired messages are never needed,
+//! wherever the cursors are: they are not written to parts, and a part with many is rewritten without them.
 
 use crate::clocks::Now;
-use crate::limits::{PART_BYTES, SMALL_PART_BYTES, SMALL_PARTS_MERGED};
+use crate::limits::{EXPIRED_SHARE, PART_BYTES, SMALL_PART_BYTES, SMALL_PARTS_MERGED};
 use crate::message::Message;
-use crate::part::Part;
+use crate::part::{Group, Part};
 use crate::settings::Overflow;
 use crate::subscription::Subscription;
 use crate::topic::Topic;
@@ -25,7 +25,21 @@ pub(crate) enum Job {
     /// Its topic is full and set to drop its oldest messages, needed or not.
     Drop(Arc<Part>),
     /// These become one, with the messages named here, or all of them.
-    Rewrite { parts: Vec<Arc<Part>>, kept: Option<BTreeSet<u64>> },
+    Rewrite { parts: Vec<Arc<Part>>, kept: Option<Kept> },
+}
+
+/// The messages that a rewrite keeps.
+#[derive(Debug)]
+pub(crate) struct Kept {
+    open: BTreeSet<u64>,
+    /// If set, also all that had not expired at this time.
+    unexpired_at: Option<Now>,
+}
+
+impl Kept {
+    pub(crate) fn contains(&self, message: &Message) -> bool {
+        self.open.contains(&message.sequence()) || self.unexpired_at.is_some_and(|now| !message.is_expired(now))
+    }
 }
 
 /// A topic under evaluation for compaction.
@@ -53,12 +67,13 @@ impl CompactionInput<'_> {
     /// over its limit, nothing is kept for a replay alone; the oldest messages go first.
     pub(crate) fn decide(&self) -> (Vec<Job>, Vec<Message>) {
         let (jobs, mut excess) = self.jobs();
-        let (cursor, open) =
-            (self.cursor(), self.open_within(self.topic.recent.front().map_or(0, Message::sequence)..=self.sealed_to));
+        // All messages in memory may have been published since `sealed_to` was taken.
+        let first = self.topic.recent.front().map_or(self.sealed_to, Message::sequence).min(self.sealed_to);
+        let (cursor, open) = (self.cursor(), self.open_within(first..=self.sealed_to));
         let mut is_needed = |message: &&Message| {
             let sequence = message.sequence();
             let is_replayable = || excess == 0 && self.is_replayable(message.published_at());
-            if sequence >= cursor || open.contains(&sequence) || is_replayable() {
+            if open.contains(&sequence) || (!message.is_expired(self.now) && (sequence >= cursor || is_replayable())) {
                 return true;
             }
             excess = excess.saturating_sub(message.bytes().len() as u64);
@@ -69,9 +84,11 @@ impl CompactionInput<'_> {
         (jobs, messages)
     }
 
+    /// The messages of a range that are open or deferred in any subscription.
     fn open_within(&self, range: RangeInclusive<u64>) -> BTreeSet<u64> {
         let open = self.subscriptions.iter().flat_map(|subscription| subscription.open_within(range.clone()));
-        open.map(|(sequence, _)| sequence).collect()
+        let deferred = self.subscriptions.iter().flat_map(|subscription| subscription.deferred_within(range.clone()));
+        open.map(|(sequence, _)| sequence).chain(deferred).collect()
     }
 
     /// What is to be done about the parts, and the bytes that the topic is over its limit afterwards.
@@ -102,15 +119,40 @@ impl CompactionInput<'_> {
     fn job_of(&self, part: &Arc<Part>, is_over: bool) -> Option<Job> {
         let is_passed = part.last() < self.cursor() && (is_over || !self.is_replayable(part.ends_at));
         if is_passed || part.run().unseen(0, self.now).waiting == 0 {
-            let kept = self.open_within(part.first()..=part.last());
-            if kept.is_empty() {
+            let open = self.open_within(part.first()..=part.last());
+            if open.is_empty() {
                 return Some(Job::Free(part.clone()));
             }
-            if kept.len() as u64 * 2 <= part.count() && !part.has_damage() {
-                return Some(Job::Rewrite { parts: vec![part.clone()], kept: Some(kept) });
+            if open.len() as u64 * 2 <= part.count() && !part.has_damage() {
+                return Some(Job::Rewrite { parts: vec![part.clone()], kept: Some(Kept { open, unexpired_at: None }) });
             }
         }
-        (is_over && self.topic.settings.overflow == Overflow::DropOldest).then(|| Job::Drop(part.clone()))
+        if is_over && self.topic.settings.overflow == Overflow::DropOldest {
+            return Some(Job::Drop(part.clone()));
+        }
+        let worthwhile_bytes = match (is_over || self.is_short_of_space, part.bytes() < SMALL_PART_BYTES) {
+            (true, true) => 0,
+            (true, false) => part.bytes() / EXPIRED_SHARE,
+            (false, _) => part.bytes() / 2,
+        };
+        self.without_expired(part, worthwhile_bytes)
+    }
+
+    /// Rewrites a part without its expired messages, if they take about `bytes_min` or more.
+    fn without_expired(&self, part: &Arc<Part>, bytes_min: u64) -> Option<Job> {
+        let expired_count = part.run().unseen(0, self.now).expired;
+        if expired_count == 0 || part.has_damage() {
+            return None;
+        }
+        let expired_bytes =
+            |group: &Group| u64::from(group.bytes) * group.expiries.past(self.now) / u64::from(group.count.max(1));
+        let bytes: u64 = part.groups.iter().map(expired_bytes).sum();
+        // Open messages stay although they have expired, and must not cause one rewrite after the other.
+        let open = self.open_within(part.first()..=part.last());
+        let freed_count = expired_count.saturating_sub(open.len() as u64);
+        let kept = Some(Kept { open, unexpired_at: Some(self.now) });
+        (freed_count > 0 && bytes.saturating_mul(freed_count) / expired_count >= bytes_min)
+            .then(|| Job::Rewrite { parts: vec![part.clone()], kept })
     }
 }
 

@@ -5,6 +5,7 @@
 
 use crate::bytes_at::{Reader, length_u32, put_text};
 use crate::clocks::StoredClocks;
+use crate::deferred::{Backlog, Cause, Chunk};
 use crate::expiries::Expiries;
 use crate::filter::Filter;
 use crate::ids::KnownId;
@@ -43,7 +44,7 @@ pub(crate) enum Edit {
     Open { subscription: u32, sequence: u64, message: OpenMessage },
     /// The message is settled.
     Settled { subscription: u32, sequence: u64 },
-    /// The cursor stands here, and nothing is open but dead letters. Receipts of earlier epochs do not count.
+    /// The cursor stands here, and nothing is open or deferred but dead letters. Receipts of earlier epochs do not count.
     Seek { subscription: u32, next: u64, epoch: u32 },
     /// The part is there. In the state file only.
     Part(Arc<Part>),
@@ -53,6 +54,12 @@ pub(crate) enum Edit {
     Ids { topic: u32, subscription: u32, part: u64 },
     /// The offset between the clocks.
     Clocks(StoredClocks),
+    /// The queue was started with this id.
+    Run { id: u64 },
+    /// These messages of a chunk are deferred, and no others.
+    Chunk { subscription: u32, cause: Cause, chunk: Chunk },
+    /// The blocked, deferred messages with this key lie here.
+    Backlog { subscription: u32, key: u64, backlog: Backlog },
 }
 
 impl Edit {
@@ -70,6 +77,9 @@ impl Edit {
             Edit::Id { .. } => 10,
             Edit::Ids { .. } => 11,
             Edit::Clocks(_) => 12,
+            Edit::Run { .. } => 13,
+            Edit::Chunk { .. } => 14,
+            Edit::Backlog { .. } => 15,
         }
     }
 
@@ -135,6 +145,18 @@ impl Edit {
                 out.extend_from_slice(&ahead.to_le_bytes());
                 out.extend_from_slice(&steady.0.to_le_bytes());
             }
+            Edit::Run { id } => out.extend_from_slice(&id.to_le_bytes()),
+            Edit::Chunk { subscription, cause, chunk } => {
+                out.extend_from_slice(&subscription.to_le_bytes());
+                out.push(cause.code());
+                chunk.write(out);
+            }
+            Edit::Backlog { subscription, key, backlog } => {
+                out.extend_from_slice(&subscription.to_le_bytes());
+                for number in [*key, backlog.first, backlog.last] {
+                    out.extend_from_slice(&number.to_le_bytes());
+                }
+            }
         }
     }
 
@@ -170,6 +192,16 @@ fn read_body(kind: u8, body: &mut Reader<'_>) -> Option<Edit> {
         }
         11 => Edit::Ids { topic: body.u32()?, subscription: body.u32()?, part: body.u64()? },
         12 => Edit::Clocks(StoredClocks { ahead: body.i64()?, steady: Timestamp(body.i64()?) }),
+        13 => Edit::Run { id: body.u64()? },
+        14 => {
+            let (subscription, code) = (body.u32()?, body.u8()?);
+            let cause = Cause::ALL.into_iter().find(|cause| cause.code() == code)?;
+            Edit::Chunk { subscription, cause, chunk: Chunk::read(body)? }
+        }
+        15 => {
+            let (subscription, key) = (body.u32()?, body.u64()?);
+            Edit::Backlog { subscription, key, backlog: Backlog { first: body.u64()?, last: body.u64()? } }
+        }
         _ => return None,
     })
 }

@@ -15,6 +15,7 @@
 use crate::QueueError;
 use crate::checkpoint::MaintenanceLock;
 use crate::clocks::{Clocks, Now};
+use crate::deferred::{Backlog, Cause, Chunk};
 use crate::edit::Edit;
 use crate::limits::UNREADABLE_AFTER;
 use crate::message::Message;
@@ -53,6 +54,7 @@ pub struct Engine {
 pub(crate) struct EngineShared {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) clocks: Clocks,
+    pub(crate) run_id: u64,
     pub(crate) settings: EngineSettings,
     pub(crate) parts_dir: PathBuf,
     pub(crate) wal: Wal,
@@ -170,6 +172,20 @@ impl<'s> Changes<'s> {
         self.make(Edit::Settled { subscription: self.subscription, sequence }, before);
     }
 
+    /// Records which messages of a chunk are deferred.
+    pub(crate) fn put_chunk(&mut self, cause: Cause, chunk: Chunk) {
+        let subscription = self.subscription;
+        let Some(before) = self.subscription().map(|of| of.deferred(cause).chunk_of(chunk.first)) else { return };
+        self.make(Edit::Chunk { subscription, cause, chunk }, Edit::Chunk { subscription, cause, chunk: before });
+    }
+
+    /// Records where the deferred messages of an ordering key lie.
+    pub(crate) fn put_backlog(&mut self, key: u64, backlog: Backlog) {
+        let subscription = self.subscription;
+        let Some(before) = self.subscription().map(|of| of.backlog(key)) else { return };
+        self.make(Edit::Backlog { subscription, key, backlog }, Edit::Backlog { subscription, key, backlog: before });
+    }
+
     /// Returns the edit that restores a message's current state.
     fn restoring(&mut self, sequence: u64) -> Edit {
         let subscription = self.subscription;
@@ -223,6 +239,16 @@ impl Engine {
     /// Stops accepting operations. The log's threads write what is queued and exit.
     pub fn close(&self) {
         self.shared.wal.close();
+    }
+
+    /// The random id of this start.
+    pub fn run_id(&self) -> u64 {
+        self.shared.run_id
+    }
+
+    /// Tells whether an id is that of this start or of an earlier one with the same data.
+    pub fn is_own_run(&self, run_id: u64) -> bool {
+        self.shared.lock().run_ids.contains(&run_id)
     }
 
     /// Figures of the log.

@@ -40,20 +40,19 @@ pub(crate) fn precision_of(ttl: Duration) -> u8 {
     u8::try_from((nanos / STEPS_PER_TTL).max(1).ilog2()).expect("an exponent of 64 bits is short")
 }
 
-impl Expiries {
-    /// Counts a message that expires at `until`.
-    pub(crate) fn add(&mut self, until: Moment, precision: u8) {
-        let round = |at: Timestamp| {
-            let below_step = (1_i64 << precision.min(62)) - 1;
-            Timestamp(at.0.saturating_add(below_step) & !below_step).max(at)
-        };
-        let rounded = match until {
-            Moment::Steady(at) => Moment::Steady(round(at)),
-            Moment::Wall(at) => Moment::Wall(round(at)),
-        };
-        self.put(rounded, 1);
+/// The moment from which a message that expires at `until` counts as expired.
+pub(crate) fn rounded(until: Moment, precision: u8) -> Moment {
+    let round = |at: Timestamp| {
+        let below_step = (1_i64 << precision.min(62)) - 1;
+        Timestamp(at.0.saturating_add(below_step) & !below_step).max(at)
+    };
+    match until {
+        Moment::Steady(at) => Moment::Steady(round(at)),
+        Moment::Wall(at) => Moment::Wall(round(at)),
     }
+}
 
+impl Expiries {
     pub(crate) fn put(&mut self, until: Moment, count: u32) {
         let known = self.0.entry(until).or_default();
         *known = known.saturating_add(count);

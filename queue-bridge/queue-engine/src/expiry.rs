@@ -1,16 +1,19 @@
-//! Expires open messages, dead letters beyond their subscription's limits, and idempotency keys, with or without pulls.
+//! Expires open and deferred messages, dead letters beyond their subscription's limits, and idempotency keys, with or
+//! without pulls.
 //!
-//! Messages that no subscription has seen need no work: their expiry follows from the time ([`crate::expiries`]), and a
-//! part is freed once all its messages have expired.
+//! Messages that no subscription has seen need no work: their expiry follows from the time ([`crate::expiries`]), and
+//! [`crate::compaction`] frees their space.
 
 use crate::QueueError;
 use crate::checkpoint::Maintenance;
 use crate::clocks::Now;
+use crate::deferred::{Cause, Earliest};
 use crate::engine::{Changes, Engine};
-use crate::limits::{CHANGED_AT_ONCE, ID_BYTES, IDS_PER_TOPIC_MAX, LOOKED_AT_ONCE};
+use crate::limits::{CHANGED_AT_ONCE, CHUNKS_EXPIRED_AT_ONCE, ID_BYTES, IDS_PER_TOPIC_MAX, LOOKED_AT_ONCE};
 use crate::pull::release_key;
 use crate::shares::fair_cut;
-use basics::TenantName;
+use crate::state::QueueState;
+use basics::{TenantName, carry_on};
 use std::collections::{BTreeSet, HashMap};
 
 /// Subscriptions scanned per call. The next call resumes after them.
@@ -25,7 +28,9 @@ impl Engine {
                 let state = self.shared.lock();
                 let mut looked_at = state.subscriptions.range(maintenance.expiry_from..);
                 let has_expired = |of: &crate::subscription::Subscription| {
-                    !of.expired(now, 1).is_empty() || !of.excess_dead(now, 1).is_empty()
+                    !of.expired(now, 1).is_empty()
+                        || !of.excess_dead(now, 1).is_empty()
+                        || Cause::ALL.into_iter().any(|cause| of.deferred(cause).first_expired(now).is_some())
                 };
                 let found = looked_at.by_ref().take(LOOKED_AT_ONCE).filter(|(_, of)| has_expired(of));
                 let found: Vec<u32> = found.map(|(id, _)| *id).collect();
@@ -33,6 +38,9 @@ impl Engine {
             };
             for subscription in found {
                 while self.end_expired_of(subscription, now)? >= CHANGED_AT_ONCE {}
+                for cause in Cause::ALL {
+                    carry_on(self.end_deferred_of(subscription, cause, now), "the next maintenance pass retries");
+                }
             }
             maintenance.expiry_from = next.unwrap_or(0);
             if next.is_none() {
@@ -81,6 +89,40 @@ impl Engine {
                 return;
             }
         }
+    }
+
+    /// Removes the expired messages from some chunks of deferred ones; blocks on the disk.
+    fn end_deferred_of(&self, subscription: u32, cause: Cause, now: Now) -> Result<(), QueueError> {
+        let first_expired = |state: &QueueState| {
+            let of = state.subscriptions.get(&subscription)?;
+            Some((of.topic, of.deferred(cause).first_expired(now)?))
+        };
+        for _ in 0..CHUNKS_EXPIRED_AT_ONCE {
+            let Some((topic, before)) = first_expired(&self.shared.lock()) else { break };
+            let (mut chunk, mut expired_count) = (before, 0);
+            chunk.expires = Earliest::NEVER;
+            for sequence in before.sequences_from(0) {
+                match self.fetch_from(topic, sequence)?.filter(|message| message.sequence() == sequence) {
+                    Some(message) if !message.is_expired(now) => chunk.expires.include(message.expires_rounded()),
+                    expired_or_damaged => {
+                        expired_count += u64::from(expired_or_damaged.is_some());
+                        chunk.remove(sequence);
+                    }
+                }
+            }
+            let mut state = self.shared.lock();
+            // A pull has changed the chunk meanwhile.
+            if first_expired(&state) != Some((topic, before)) {
+                continue;
+            }
+            let mut changes = Changes::new(&mut state, subscription);
+            changes.put_chunk(cause, chunk);
+            if let Some(of) = changes.subscription() {
+                of.counts.expired += expired_count;
+            }
+            changes.log(&self.shared, Box::new(|_| ()))?;
+        }
+        Ok(())
     }
 
     /// Removes a batch of expired messages; returns how many.

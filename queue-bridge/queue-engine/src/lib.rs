@@ -2,7 +2,8 @@
 //!
 //! A publish is in the write-ahead log (`wal`) before it is acknowledged. Recent messages are also in memory; they move
 //! to parts, which are freed or shrunk individually. A subscription is a cursor plus the open messages below it: in
-//! flight, delayed, waiting for another attempt, or dead letters.
+//! flight, delayed, blocked, waiting for another attempt, or dead letters. When there are many, further delayed and
+//! blocked ones are deferred, which takes one bit each.
 //!
 //! Always true:
 //! - every acknowledged operation survives any crash: published messages are there, settled ones are gone;
@@ -18,6 +19,7 @@ mod checkpoint;
 mod clocks;
 mod compaction;
 mod dead_letters;
+mod deferred;
 mod edit;
 mod engine;
 mod error;

@@ -34,9 +34,13 @@ pub const TABLE_BYTES_MAX: u64 = 512 * MIB;
 pub const SPARE_SHARE: u64 = 16;
 /// Subscriptions of one topic. At the ceiling a new one is refused.
 pub const SUBSCRIPTIONS_PER_TOPIC_MAX: usize = 100;
-/// Messages below the cursor of one subscription that are not settled: in flight, waiting, dead. At the ceiling the
-/// subscription hands out no new message until some of them are settled or deleted.
+/// Open messages of one subscription: in flight, waiting, dead. A chunk of deferred messages counts as one, and so does
+/// an ordering key that has some. At the ceiling the subscription hands out no new message until some are settled or deleted.
 pub const OPEN_PER_SUBSCRIPTION_MAX: usize = 100_000;
+/// The fraction of the limits on open messages from which delayed and blocked messages are deferred instead of opened.
+pub const WAITING_SHARE: u64 = 4;
+/// Chunks of deferred messages that one maintenance pass reads for a subscription, to find expired ones.
+pub const CHUNKS_EXPIRED_AT_ONCE: usize = 64;
 /// Open messages guaranteed to every subscription, regardless of the others.
 pub const OPEN_SHARE: usize = 16;
 /// Dead letters of one subscription. Beyond it the oldest expire, so that they never take all the places of open messages.
@@ -62,6 +66,8 @@ pub const PULL_MESSAGES_MAX: usize = 1_000;
 /// Steps of one pull before it releases the lock. Each skipped message (filtered, expired, delayed) is a step, and so
 /// is each header compared with a filter condition.
 pub const SCAN_STEPS_MAX: usize = 4_096;
+/// Starts of the queue whose ids are remembered. A stale receipt of an earlier start counts as one of another queue.
+pub const RUNS_MAX: usize = 1_000;
 /// Longest lease.
 pub const LEASE_MAX: Duration = Duration::from_secs(12 * 3600);
 /// Longest delay of a message.
@@ -80,6 +86,8 @@ pub const GROUP_BYTES: u64 = 256 * KIB;
 pub const PART_BYTES: u64 = 64 * MIB;
 /// Parts shorter than this are merged with their neighbours.
 pub const SMALL_PART_BYTES: u64 = 4 * MIB;
+/// When space is short, a part is rewritten once this fraction of it has expired; otherwise once half has.
+pub const EXPIRED_SHARE: u64 = 16;
 /// This many adjacent small parts are merged.
 pub const SMALL_PARTS_MERGED: usize = 8;
 /// Groups that are kept in memory after they were read.

@@ -8,7 +8,7 @@
 use crate::QueueError;
 use crate::bytes_at::{Reader, length_u32};
 use crate::clocks::{Moment, Now, When};
-use crate::expiries::{Expiries, precision_of};
+use crate::expiries::{Expiries, precision_of, rounded};
 use crate::limits::{FIELD_BYTES_MAX, HEADERS_BYTES_MAX, HEADERS_MAX, PAYLOAD_BYTES_MAX};
 use basics::{ByteSize, Timestamp};
 use bytes::Bytes;
@@ -293,11 +293,20 @@ impl Message {
         self.moment(32, FLAG_EXPIRES, FLAG_EXPIRES_STEADY)
     }
 
+    pub(crate) fn is_expired(&self, now: Now) -> bool {
+        self.expires().is_some_and(|until| until.is_past(now))
+    }
+
+    /// The expiry time, rounded up to the precision with which the message is counted.
+    pub(crate) fn expires_rounded(&self) -> Option<Moment> {
+        let [precision] = self.fixed(41);
+        self.expires().map(|until| rounded(until, precision))
+    }
+
     /// Counts it among those that expire, if it does.
     pub(crate) fn count_into(&self, expiries: &mut Expiries) {
-        if let Some(until) = self.expires() {
-            let [precision] = self.fixed(41);
-            expiries.add(until, precision);
+        if let Some(until) = self.expires_rounded() {
+            expiries.put(until, 1);
         }
     }
 

@@ -1,7 +1,8 @@
 //! A message below the cursor of a subscription that is not settled.
 
-use crate::bytes_at::{Reader, put_text};
+use crate::bytes_at::{Reader, length_u32, put_text};
 use crate::clocks::Moment;
+use crate::message::Message;
 use basics::Timestamp;
 
 /// The due time of messages that are deliverable immediately. They all share it, so that they stay in sequence order
@@ -80,9 +81,32 @@ pub(crate) struct OpenMessage {
     pub(crate) key: u64,
     /// The error reported by the last consumer.
     pub(crate) error: Box<str>,
+    /// The start of the queue that handed it out last; 0 for none.
+    pub(crate) run_id: u64,
 }
 
 impl OpenMessage {
+    /// A message that has never been handed out, and waits for its earliest delivery time, if any.
+    pub(crate) fn new(message: &Message) -> OpenMessage {
+        let (state, due) = match message.not_before() {
+            Some(Moment::Steady(due)) => (OpenState::Waiting, due),
+            Some(Moment::Wall(due)) => (OpenState::Scheduled, due),
+            None => (OpenState::Waiting, AT_ONCE),
+        };
+        OpenMessage {
+            state,
+            due,
+            published_at: message.published_at(),
+            expires: message.expires(),
+            bytes: length_u32(message.bytes().len()),
+            attempts: 0,
+            deliveries: 0,
+            key: message.key_hash(),
+            error: "".into(),
+            run_id: 0,
+        }
+    }
+
     pub(crate) fn is_dead(&self) -> bool {
         matches!(self.state, OpenState::Dead(_))
     }
@@ -119,6 +143,7 @@ impl OpenMessage {
         out.extend_from_slice(&self.deliveries.to_le_bytes());
         out.extend_from_slice(&self.key.to_le_bytes());
         put_text(out, &self.error);
+        out.extend_from_slice(&self.run_id.to_le_bytes());
     }
 
     pub(crate) fn read(reader: &mut Reader<'_>) -> Option<OpenMessage> {
@@ -139,6 +164,7 @@ impl OpenMessage {
             deliveries: reader.u32()?,
             key: reader.u64()?,
             error: reader.text()?.into(),
+            run_id: if reader.0.is_empty() { 0 } else { reader.u64()? },
         })
     }
 }

@@ -30,6 +30,8 @@ pub struct EngineEnvironment {
     pub budget: MemoryBudget,
     /// A number that differs from start to start.
     pub salt_seed: u64,
+    /// A random number that identifies this start in receipts. Callers see it, so it must not reveal `salt_seed`.
+    pub run_id: u64,
     /// Called when a subscription may have messages to hand out. Never under a lock of the engine.
     pub on_ready: OnReady,
 }
@@ -64,7 +66,7 @@ pub struct OpenReport {
 /// # Errors
 /// When the disk fails, or the state is damaged.
 pub fn open(settings: EngineSettings, environment: EngineEnvironment) -> Result<Opened, QueueError> {
-    let EngineEnvironment { disk, clock, budget, salt_seed, on_ready } = environment;
+    let EngineEnvironment { disk, clock, budget, salt_seed, run_id, on_ready } = environment;
     let parts_dir = settings.dir.join("parts");
     disk.create_dir_all(&parts_dir).map_err(QueueError::disk("create", &parts_dir))?;
     let stored = state_file::read(disk.as_ref(), &settings.dir)?;
@@ -99,11 +101,17 @@ pub fn open(settings: EngineSettings, environment: EngineEnvironment) -> Result<
     let is_charged = memory.try_grow_to(state.recent_bytes);
     debug_assert!(is_charged || state.recent_bytes > 0, "charging zero bytes always succeeds");
     drop(std::mem::take(&mut state.remains));
+    // Logged before the first entry of this start, so that opening itself writes nothing.
+    let (run, number, mut bytes) = (Edit::Run { id: run_id }, state.next_entry(), Vec::new());
+    run.write(&mut bytes);
+    state.unwritten.insert(number, bytes.into());
+    state.apply(run);
     let clocks = Clocks::resume(clock, state.clocks);
     let stored_bytes = AtomicU64::new(state.stored_bytes());
     let shared = EngineShared {
         disk,
         clocks,
+        run_id,
         settings,
         parts_dir,
         wal,

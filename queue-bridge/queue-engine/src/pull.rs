@@ -1,16 +1,19 @@
 //! Pulling: which messages a consumer gets, and for how long they are its own.
 //!
-//! Messages that are due again come first, then new ones from the cursor on. A message that cannot be handed out yet, since
-//! it is delayed or another one with its key is in flight, is noted as open, and the cursor moves on.
+//! Messages that are due come first, then those whose ordering key is free again, then new ones from the cursor on. A
+//! message that cannot be handed out yet, since it is delayed or another one with its key is in flight, is noted as open,
+//! or deferred when many are open ([`deferring`]). Either way the cursor moves on.
+
+mod deferring;
 
 use crate::QueueError;
-use crate::bytes_at::length_u32;
-use crate::clocks::{Moment, Now};
+use crate::clocks::Now;
+use crate::deferred::{Cause, past};
 use crate::edit::Edit;
 use crate::engine::{Changes, Engine, SubscriptionRef, UnreadGroup, WhenDurable};
 use crate::limits::{
     LEASE_MAX, OPEN_MESSAGE_BYTES, OPEN_PER_SUBSCRIPTION_MAX, OPEN_SHARE, PULL_MESSAGES_MAX, SCAN_STEPS_MAX,
-    SUBSCRIPTIONS_PER_TOPIC_MAX,
+    SUBSCRIPTIONS_PER_TOPIC_MAX, WAITING_SHARE,
 };
 use crate::message::Message;
 use crate::open_message::{DeadReason, OpenMessage, OpenState};
@@ -41,6 +44,8 @@ pub struct Delivery {
     pub message: Message,
     /// Which attempt this is; the first is 1.
     pub attempt: u32,
+    /// The message becomes a dead letter if this attempt fails.
+    pub is_last_attempt: bool,
     /// The end of the lease; no other consumer gets the message before then.
     pub lease_until: Timestamp,
     /// How long it has until it expires; `None` when it does not, as after it was sent back as a dead letter.
@@ -132,6 +137,7 @@ impl Engine {
         let lease_until = now.steady.saturating_add(request.lease.unwrap_or(known.settings.lease));
         let mut selection = Selection {
             id: subscription.0,
+            run_id: self.shared.run_id,
             topic: known.topic,
             request,
             now,
@@ -155,7 +161,7 @@ impl Engine {
             Stop::Scanned => Pulled::Again,
             Stop::End => {
                 let of = state.subscriptions.get(&subscription.0);
-                let next_due = of.into_iter().flat_map(Subscription::next_due).map(|due| due.after(now)).min();
+                let next_due = of.into_iter().flat_map(|of| of.next_due(now)).map(|due| due.after(now)).min();
                 Pulled::Nothing { next_due }
             }
         })
@@ -176,6 +182,7 @@ enum Stop {
 /// One pull while it chooses.
 struct Selection<'s> {
     id: u32,
+    run_id: u64,
     topic: u32,
     request: PullRequest,
     now: Now,
@@ -196,38 +203,94 @@ impl Selection<'_> {
             {
                 return Stop::End;
             }
-            let Some(subscription) = self.changes.state.subscriptions.get(&self.id) else { return Stop::End };
-            let (due, cursor) = (subscription.first_due(self.now), subscription.next);
-            let open_count = subscription.open_count();
-            // Subscriptions with few open messages continue, so that one subscription's dead letters do not stop the
-            // others.
-            let few = self.open_max / 4 / self.changes.state.subscriptions.len() as u64;
-            let is_full = open_count >= OPEN_PER_SUBSCRIPTION_MAX
-                || (open_count >= OPEN_SHARE
-                    && open_count as u64 >= few
-                    && !self.changes.state.open.admits(&subscription.tenant, 1, self.open_max));
-            let found = match self.changes.state.next_message(self.topic, due.unwrap_or(cursor)) {
-                Next::Unread(part, index) => return Stop::Unread(UnreadGroup { part, index }),
-                Next::Message(message) => Some(message),
-                Next::End => None,
-            };
-            steps += 1;
-            match (due, found) {
-                (Some(sequence), Some(message)) if message.sequence() == sequence => self.hand_out_again(message),
-                // It was dropped to make room, or is damaged.
-                (Some(sequence), _) => {
-                    let key = self.subscription().and_then(|of| of.get(sequence)).map_or(0, |open| open.key);
-                    self.settle(sequence, key);
-                }
-                (None, Some(message)) if !is_full => steps += self.hand_out_new(message),
-                (None, _) => return Stop::End,
+            match self.step() {
+                Ok(more) => steps += 1 + more,
+                Err(stop) => return stop,
             }
         }
         Stop::Scanned
     }
 
+    /// Examines what comes next. Returns the steps it cost beyond those of a plain message.
+    fn step(&mut self) -> Result<usize, Stop> {
+        let subscription = self.view()?;
+        let due = subscription.first_due(self.now);
+        let delayed = subscription.deferred(Cause::Delayed);
+        let first_delayed = past(delayed.due(), self.now).next();
+        if let Some((since, first)) = first_delayed
+            && due.is_none_or(|open| (since, first) < open)
+            && self.may_open_deferred()
+        {
+            let chunk = delayed.chunk_of(first);
+            return self.review_delayed(chunk);
+        }
+        if let Some((_, sequence)) = due {
+            let key = subscription.get(sequence).map_or(0, |open| open.key);
+            match self.message_at(sequence)? {
+                Some(message) => self.hand_out_again(message),
+                None => self.settle(sequence, key),
+            }
+            return Ok(0);
+        }
+        // In order while there is room, which needs no search.
+        let first_blocked = subscription.deferred(Cause::Blocked).within(0..=u64::MAX).next();
+        if let Some(sequence) = first_blocked
+            && !self.is_crowded()
+        {
+            return self.open_blocked(sequence).map(|()| 0);
+        }
+        if let Some(key) = subscription.first_free_backlog()
+            && self.may_open_deferred()
+        {
+            return self.search_backlog(key);
+        }
+        if self.is_full(subscription.entry_count(), 1) {
+            return self.make_room().map(|()| 0);
+        }
+        let cursor = subscription.next;
+        let message = self.message_from(cursor)?.ok_or(Stop::End)?;
+        Ok(self.hand_out_new(message))
+    }
+
+    fn view(&self) -> Result<&Subscription, Stop> {
+        self.changes.state.subscriptions.get(&self.id).ok_or(Stop::End)
+    }
+
     fn subscription(&mut self) -> Option<&mut Subscription> {
         self.changes.subscription()
+    }
+
+    /// Tells whether `count` open messages reach one `share`th of what the subscription may have.
+    fn is_full(&self, count: usize, share: u64) -> bool {
+        let (state, count) = (&self.changes.state, count as u64 * share);
+        // Subscriptions with few open messages continue, so that one subscription's dead letters do not stop the others.
+        let few = (self.open_max / 4 / state.subscriptions.len() as u64).max(OPEN_SHARE as u64);
+        let is_admitted = |of: &Subscription| state.open.admits(&of.tenant, 1, self.open_max / share);
+        count >= OPEN_PER_SUBSCRIPTION_MAX as u64 || (count >= few && !self.view().is_ok_and(is_admitted))
+    }
+
+    /// Tells whether messages that have to wait are deferred, to leave room for those that do not.
+    fn is_crowded(&self) -> bool {
+        self.view().is_ok_and(|of| self.is_full(of.entry_count(), WAITING_SHARE))
+    }
+
+    /// Chunks do not count here: if they filled the limit, none of them could ever be emptied.
+    fn may_open_deferred(&self) -> bool {
+        self.view().is_ok_and(|of| !self.is_full(of.open_count(), 1))
+    }
+
+    /// The first message of the topic from `sequence` on.
+    fn message_from(&mut self, sequence: u64) -> Result<Option<Message>, Stop> {
+        match self.changes.state.next_message(self.topic, sequence) {
+            Next::Unread(part, index) => Err(Stop::Unread(UnreadGroup { part, index })),
+            Next::Message(message) => Ok(Some(message)),
+            Next::End => Ok(None),
+        }
+    }
+
+    /// `None` if the message was dropped to make room, or is damaged.
+    fn message_at(&mut self, sequence: u64) -> Result<Option<Message>, Stop> {
+        Ok(self.message_from(sequence)?.filter(|message| message.sequence() == sequence))
     }
 
     fn hand_out_again(&mut self, message: Message) {
@@ -238,8 +301,8 @@ impl Selection<'_> {
         if open.expires.is_some_and(|until| until.is_past(now)) {
             subscription.counts.expired += 1;
             self.settle(sequence, open.key);
-        } else if subscription.is_key_busy(open.key, sequence) {
-            self.note(sequence, OpenMessage { state: OpenState::Blocked, ..open });
+        } else if is_blocked(subscription, sequence, &open) {
+            self.block(&message, open);
         } else if open.attempts >= subscription.settings.attempts_max {
             subscription.counts.dead_lettered += 1;
             let (key, error) =
@@ -261,8 +324,7 @@ impl Selection<'_> {
         if subscription.get(sequence).is_some() {
             return 0;
         }
-        let expires = message.expires();
-        if expires.is_some_and(|until| until.is_past(now)) {
+        if message.is_expired(now) {
             subscription.counts.expired += 1;
             return 0;
         }
@@ -273,29 +335,13 @@ impl Selection<'_> {
         if !is_wanted {
             return steps;
         }
-        let key = message.key_hash();
-        let is_blocked = subscription.is_key_busy(key, sequence);
-        let (state, due) = match message.not_before().filter(|due| !due.is_past(now)) {
-            Some(Moment::Steady(due)) => (OpenState::Waiting, due),
-            Some(Moment::Wall(due)) => (OpenState::Scheduled, due),
-            None if is_blocked => (OpenState::Blocked, now.steady),
-            None => (OpenState::Leased, self.lease_until),
-        };
-        let open = OpenMessage {
-            state,
-            due,
-            published_at: message.published_at(),
-            expires,
-            bytes: length_u32(message.bytes().len()),
-            attempts: 0,
-            deliveries: 0,
-            key,
-            error: "".into(),
-        };
-        if state == OpenState::Leased {
-            self.hand_out(message, open)
+        let open = OpenMessage::new(&message);
+        if !open.due().is_past(now) {
+            self.delay(&message, open);
+        } else if is_blocked(subscription, sequence, &open) {
+            self.block(&message, open);
         } else {
-            self.note(sequence, open)
+            self.hand_out(message, open);
         }
         steps
     }
@@ -307,17 +353,25 @@ impl Selection<'_> {
             due: self.lease_until,
             attempts: open.attempts.saturating_add(1),
             deliveries: open.deliveries.wrapping_add(1),
+            run_id: self.run_id,
             ..open
         };
         let Some(subscription) = self.subscription() else { return };
         subscription.counts.delivered += 1;
         subscription.counts.redelivered += u64::from(leased.deliveries > 1);
-        let epoch = subscription.epoch;
+        let (epoch, attempts_max) = (subscription.epoch, subscription.settings.attempts_max);
         self.bytes += message.bytes().len() as u64;
         self.deliveries.push(Delivery {
-            receipt: Receipt { subscription: self.id, sequence, delivery: leased.deliveries, epoch },
+            receipt: Receipt {
+                subscription: self.id,
+                sequence,
+                delivery: leased.deliveries,
+                epoch,
+                run_id: self.run_id,
+            },
             message,
             attempt: leased.attempts,
+            is_last_attempt: leased.attempts >= attempts_max,
             lease_until: now.shown(leased.due),
             expires_in: leased.expires.map(|until| until.after(now)),
         });
@@ -332,6 +386,13 @@ impl Selection<'_> {
         self.changes.settle(sequence);
         release_key(&mut self.changes, key);
     }
+}
+
+/// Tells whether a message has to wait for another one with its key. One that was handed out before has passed those
+/// that are deferred.
+fn is_blocked(subscription: &Subscription, sequence: u64, open: &OpenMessage) -> bool {
+    subscription.is_key_busy(open.key, sequence)
+        || (open.deliveries == 0 && subscription.backlog(open.key).first < sequence)
 }
 
 /// Releases the next message with a key, when no other one holds it.

@@ -7,6 +7,8 @@ use crate::limits::{ERROR_BYTES_MAX, LEASE_MAX};
 use crate::open_message::{AT_ONCE, DeadReason, OpenMessage, OpenState};
 use crate::pull::release_key;
 use crate::receipt::Receipt;
+use crate::state::QueueState;
+use crate::subscription::Subscription;
 use std::time::Duration;
 
 /// How a message is settled.
@@ -24,6 +26,13 @@ pub enum Action {
     },
     /// It was not tried: handed out again at once, and not counted as an attempt.
     Release,
+    /// It failed through no fault of its own: handed out again after a pause, and not counted as an attempt.
+    Postpone {
+        /// The pause.
+        delay: Duration,
+        /// What went wrong.
+        error: String,
+    },
     /// Extends the lease to this long from now.
     Extend(Duration),
     /// No attempt will help: it is a dead letter.
@@ -42,6 +51,8 @@ pub enum Settled {
     Done,
     /// The message is settled or was handed out again since; nothing has changed.
     LeaseLost,
+    /// Another queue made this delivery; nothing has changed.
+    Foreign,
 }
 
 impl Engine {
@@ -57,7 +68,9 @@ impl Engine {
     ) -> Result<Vec<Settled>, QueueError> {
         let now = self.shared.now();
         let is_too_long = |action: &Action| match action {
-            Action::Extend(time) | Action::Nack { delay: Some(time), .. } => *time > LEASE_MAX,
+            Action::Extend(time) | Action::Nack { delay: Some(time), .. } | Action::Postpone { delay: time, .. } => {
+                *time > LEASE_MAX
+            }
             Action::Ack | Action::Nack { .. } | Action::Release | Action::Reject { .. } => false,
         };
         if actions.iter().any(|(_, action)| is_too_long(action)) {
@@ -67,7 +80,13 @@ impl Engine {
         let id = state.subscription_id(&of)?;
         let mut changes = Changes::new(&mut state, id);
         let settled = actions.into_iter().map(|(receipt, action)| {
-            if receipt.subscription == id { settle_one(&mut changes, receipt, action, now) } else { Settled::LeaseLost }
+            if receipt.subscription == id && settle_one(&mut changes, receipt, action, now) {
+                Settled::Done
+            } else if is_own(changes.state, receipt) {
+                Settled::LeaseLost
+            } else {
+                Settled::Foreign
+            }
         });
         let settled: Vec<Settled> = settled.collect();
         changes.log(&self.shared, done)?;
@@ -103,12 +122,27 @@ impl Engine {
     }
 }
 
-fn settle_one(changes: &mut Changes<'_>, receipt: Receipt, action: Action, now: Now) -> Settled {
-    let Receipt { sequence, delivery, epoch, .. } = receipt;
-    let Some(subscription) = changes.subscription() else { return Settled::LeaseLost };
+/// Tells whether this queue may have made a delivery. A restored copy knows the start that it was copied from, but
+/// not the deliveries that the original made afterwards.
+fn is_own(state: &QueueState, receipt: Receipt) -> bool {
+    let was_made = |of: &Subscription| match of.get(receipt.sequence) {
+        _ if receipt.epoch != of.epoch => receipt.epoch < of.epoch,
+        Some(open) if open.deliveries == receipt.delivery => open.run_id == receipt.run_id,
+        Some(open) => receipt.delivery < open.deliveries,
+        None => receipt.sequence < of.next,
+    };
+    state.run_ids.iter().rev().any(|id| *id == receipt.run_id)
+        && state.subscriptions.get(&receipt.subscription).is_none_or(was_made)
+}
+
+/// Applies an action; `false` if the receipt is not that of the message's current lease.
+fn settle_one(changes: &mut Changes<'_>, receipt: Receipt, action: Action, now: Now) -> bool {
+    let Receipt { sequence, delivery, epoch, run_id, .. } = receipt;
+    let Some(subscription) = changes.subscription() else { return false };
     let open = subscription.get(sequence).filter(|_| subscription.epoch == epoch);
-    let is_current = |open: &&OpenMessage| open.state == OpenState::Leased && open.deliveries == delivery;
-    let Some(open) = open.filter(is_current).cloned() else { return Settled::LeaseLost };
+    let is_current =
+        |open: &&OpenMessage| open.state == OpenState::Leased && (open.deliveries, open.run_id) == (delivery, run_id);
+    let Some(open) = open.filter(is_current).cloned() else { return false };
     let key = open.key;
     let settings = &subscription.settings;
     let next = match action {
@@ -131,6 +165,10 @@ fn settle_one(changes: &mut Changes<'_>, receipt: Receipt, action: Action, now: 
             let attempts = open.attempts.saturating_sub(1);
             Some(OpenMessage { state: OpenState::Waiting, due: AT_ONCE, attempts, ..open })
         }
+        Action::Postpone { delay, error } => {
+            let (due, attempts) = (now.steady.saturating_add(delay), open.attempts.saturating_sub(1));
+            Some(OpenMessage { state: OpenState::Waiting, due, attempts, error: cut(&error), ..open })
+        }
         Action::Extend(lease) => Some(OpenMessage { due: now.steady.saturating_add(lease), ..open }),
         Action::Reject { error, reason } => {
             Some(OpenMessage { state: OpenState::Dead(reason), due: now.steady, error: cut(&error), ..open })
@@ -142,7 +180,7 @@ fn settle_one(changes: &mut Changes<'_>, receipt: Receipt, action: Action, now: 
         None => changes.settle(sequence),
     }
     release_key(changes, key);
-    Settled::Done
+    true
 }
 
 /// The beginning of an error text, as much as is kept.

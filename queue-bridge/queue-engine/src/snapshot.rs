@@ -25,6 +25,7 @@ pub(crate) fn body(shared: &EngineShared, bytes_max: u64) -> Vec<u8> {
     body.piece(|state, take| {
         take(Edit::Ids { topic: state.next_topic, subscription: state.next_subscription, part: state.next_part });
         take(Edit::Clocks(shared.now().stored()));
+        state.run_ids.iter().for_each(|id| take(Edit::Run { id: *id }));
     });
     body.topics();
     body.subscriptions();
@@ -76,7 +77,7 @@ impl Body<'_> {
                     // The cursor before the messages: what is handed out meanwhile is found open behind it.
                     if open_from == 0 || *id != from {
                         open_from = 0;
-                        subscription.restated(*id).into_iter().for_each(&mut *take);
+                        subscription.restated(*id).for_each(&mut *take);
                     }
                     for (sequence, message) in subscription.open_from(open_from) {
                         if count >= LOOKED_AT_ONCE {
@@ -86,7 +87,7 @@ impl Body<'_> {
                         take(Edit::Open { subscription: *id, sequence, message: message.clone() });
                         count += 1;
                     }
-                    count += 1;
+                    count += 1 + subscription.entry_count() - subscription.open_count();
                 }
             });
         }

@@ -8,7 +8,7 @@ use crate::clocks::StoredClocks;
 use crate::edit::Edit;
 use crate::group_cache::GroupCache;
 use crate::ids::KnownId;
-use crate::limits::DEFINITION_BYTES;
+use crate::limits::{DEFINITION_BYTES, RUNS_MAX};
 use crate::message::Message;
 use crate::name::Name;
 use crate::part::Part;
@@ -34,7 +34,7 @@ pub(crate) struct QueueState {
     pub(crate) recent_bytes: u64,
     /// Idempotency keys added since maintenance last enforced their limit. Until then they count like recent messages.
     pub(crate) new_id_count: u64,
-    /// Open messages of all subscriptions.
+    /// What all subscriptions count against the limit on open messages.
     pub(crate) open: Shares,
     /// Bytes that topics and subscriptions count for.
     pub(crate) definitions: Shares,
@@ -42,9 +42,12 @@ pub(crate) struct QueueState {
     /// Deleted items, kept until they can be freed outside the lock: they may hold millions of messages.
     pub(crate) remains: Vec<Remains>,
     pub(crate) clocks: StoredClocks,
+    /// The ids of the latest starts, oldest first.
+    pub(crate) run_ids: VecDeque<u64>,
     /// Parts of topics that were deleted, until a checkpoint removes their files.
     pub(crate) orphans: Vec<Arc<Part>>,
     /// Changes that the log took and failed to write, by the number of their entry. At most what may wait in the log.
+    /// The id of this start waits here too, until there is an entry to write.
     pub(crate) unwritten: BTreeMap<u64, Bytes>,
     /// Entries that the log took and failed to write.
     pub(crate) failed_entries: u64,
@@ -57,7 +60,7 @@ pub(crate) struct QueueState {
 pub(crate) enum Remains {
     Topic(Box<Topic>),
     Subscription(Box<Subscription>),
-    Open(Alive),
+    Open(Box<Alive>),
     Messages(VecDeque<Message>),
 }
 
@@ -85,6 +88,7 @@ impl QueueState {
             cache: GroupCache::default(),
             remains: Vec::new(),
             clocks: StoredClocks::default(),
+            run_ids: VecDeque::new(),
             orphans: Vec::new(),
             unwritten: BTreeMap::new(),
             failed_entries: 0,
@@ -177,7 +181,7 @@ impl QueueState {
             Edit::Seek { subscription, next, epoch } => {
                 let mut forgotten = None;
                 self.of(subscription, |of| forgotten = Some(of.seek(next, epoch)));
-                self.remains.extend(forgotten.map(Remains::Open));
+                self.remains.extend(forgotten.map(Box::new).map(Remains::Open));
             }
             Edit::Part(part) => {
                 self.next_part = self.next_part.max(part.id + 1);
@@ -197,21 +201,31 @@ impl QueueState {
                 self.next_part = self.next_part.max(part);
             }
             Edit::Clocks(clocks) => self.clocks = clocks,
+            Edit::Run { id } => {
+                if !self.run_ids.contains(&id) {
+                    self.run_ids.push_back(id);
+                }
+                if self.run_ids.len() > RUNS_MAX {
+                    self.run_ids.pop_front();
+                }
+            }
+            Edit::Chunk { subscription, cause, chunk } => self.of(subscription, |of| of.put_chunk(cause, chunk)),
+            Edit::Backlog { subscription, key, backlog } => self.of(subscription, |of| of.put_backlog(key, backlog)),
         }
     }
 
     /// Changes a subscription and keeps count of what is open.
     fn of(&mut self, subscription: u32, change: impl FnOnce(&mut Subscription)) {
         if let Some(subscription) = self.subscriptions.get_mut(&subscription) {
-            let before = subscription.open_count();
+            let before = subscription.entry_count();
             change(subscription);
-            self.open.resize(&subscription.tenant, before as u64, subscription.open_count() as u64);
+            self.open.resize(&subscription.tenant, before as u64, subscription.entry_count() as u64);
         }
     }
 
     fn forget_subscription(&mut self, id: u32) {
         if let Some(gone) = self.subscriptions.remove(&id) {
-            self.open.resize(&gone.tenant, gone.open_count() as u64, 0);
+            self.open.resize(&gone.tenant, gone.entry_count() as u64, 0);
             self.definitions.resize(&gone.tenant, gone.settings.memory_bytes(), 0);
             self.remains.push(Remains::Subscription(Box::new(gone)));
         }

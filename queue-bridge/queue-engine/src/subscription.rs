@@ -1,11 +1,13 @@
 //! A subscription: a cursor, and the messages below it that are not settled.
 //!
 //! Always true:
-//! - every message below the cursor is settled unless it is open: alive or a dead letter, never both;
-//! - the indexes beside the messages say the same as the messages: they are only touched by [`Subscription::put`] and
-//!   [`Subscription::settle`].
+//! - every message below the cursor is settled unless it is exactly one of these: alive, a dead letter, or deferred
+//!   ([`crate::deferred`]);
+//! - the indexes beside the messages say the same as the messages: they are only touched by [`Subscription::put`],
+//!   [`Subscription::settle`] and [`Subscription::put_backlog`].
 
 use crate::clocks::{Moment, Now};
+use crate::deferred::{Backlog, Cause, Chunk, Deferred, Timers, firsts, past};
 use crate::edit::Edit;
 use crate::limits::DEAD_PER_SUBSCRIPTION_MAX;
 use crate::name::Name;
@@ -62,19 +64,25 @@ pub(crate) struct Subscription {
     dead: Dead,
 }
 
-/// Open messages that are no dead letters.
+/// Open messages that are no dead letters, and deferred messages.
 #[derive(Debug, Default)]
 pub(crate) struct Alive {
     messages: BTreeMap<u64, OpenMessage>,
     /// Leased, waiting and scheduled messages by when they are handed out.
-    due: BTreeSet<(Moment, u64)>,
+    due: Timers,
     /// Those that expire, by when.
-    expiring: BTreeSet<(Moment, u64)>,
+    expiring: Timers,
     /// Which message holds a key.
     busy: HashMap<u64, u64>,
     /// Messages that wait for the one before them, by key.
     blocked: BTreeSet<(u64, u64)>,
     leased: usize,
+    deferred_delayed: Deferred,
+    deferred_blocked: Deferred,
+    /// By key; none is empty.
+    backlogs: BTreeMap<u64, Backlog>,
+    /// The first sequence and the key of each backlog whose key no message holds.
+    free_backlogs: BTreeSet<(u64, u64)>,
 }
 
 #[derive(Debug, Default)]
@@ -82,15 +90,6 @@ struct Dead {
     messages: BTreeMap<u64, OpenMessage>,
     by_age: BTreeSet<(Timestamp, u64)>,
     bytes: u64,
-}
-
-/// The ranges up to now on both clocks.
-fn past(now: Now) -> [RangeInclusive<(Moment, u64)>; 2] {
-    let first = Timestamp::MIN;
-    [
-        (Moment::Steady(first), 0)..=(Moment::Steady(now.steady), u64::MAX),
-        (Moment::Wall(first), 0)..=(Moment::Wall(now.wall), u64::MAX),
-    ]
 }
 
 impl Subscription {
@@ -126,6 +125,51 @@ impl Subscription {
         self.alive.messages.len() + self.dead.messages.len()
     }
 
+    /// What counts against the limits on open messages: those, the chunks of deferred messages, and the backlogs.
+    pub(crate) fn entry_count(&self) -> usize {
+        let chunk_count: usize = Cause::ALL.into_iter().map(|cause| self.deferred(cause).chunks().len()).sum();
+        self.open_count() + chunk_count + self.alive.backlogs.len()
+    }
+
+    pub(crate) fn deferred(&self, cause: Cause) -> &Deferred {
+        match cause {
+            Cause::Delayed => &self.alive.deferred_delayed,
+            Cause::Blocked => &self.alive.deferred_blocked,
+        }
+    }
+
+    /// Deferred messages of a range, the delayed ones first.
+    pub(crate) fn deferred_within(&self, range: RangeInclusive<u64>) -> impl Iterator<Item = u64> {
+        Cause::ALL.into_iter().flat_map(move |cause| self.deferred(cause).within(range.clone()))
+    }
+
+    pub(crate) fn put_chunk(&mut self, cause: Cause, chunk: Chunk) {
+        match cause {
+            Cause::Delayed => self.alive.deferred_delayed.put(chunk),
+            Cause::Blocked => self.alive.deferred_blocked.put(chunk),
+        }
+    }
+
+    pub(crate) fn backlog(&self, key: u64) -> Backlog {
+        self.alive.backlogs.get(&key).copied().unwrap_or(Backlog::EMPTY)
+    }
+
+    pub(crate) fn put_backlog(&mut self, key: u64, backlog: Backlog) {
+        let alive = &mut self.alive;
+        if let Some(before) = alive.backlogs.remove(&key) {
+            alive.free_backlogs.remove(&(before.first, key));
+        }
+        if !backlog.is_empty() {
+            alive.backlogs.insert(key, backlog);
+            alive.free_backlogs.extend((!alive.busy.contains_key(&key)).then_some((backlog.first, key)));
+        }
+    }
+
+    /// The key of the oldest backlog that no message holds up.
+    pub(crate) fn first_free_backlog(&self) -> Option<u64> {
+        self.alive.free_backlogs.first().map(|(_, key)| *key)
+    }
+
     /// Open messages that are no dead letters.
     pub(crate) fn alive(&self) -> &BTreeMap<u64, OpenMessage> {
         &self.alive.messages
@@ -153,8 +197,8 @@ impl Subscription {
         merged.map(|(sequence, open)| (*sequence, open))
     }
 
-    /// The edits that make the subscription, without its messages.
-    pub(crate) fn restated(&self, id: u32) -> [Edit; 2] {
+    /// The edits that make the subscription, without its open messages.
+    pub(crate) fn restated(&self, id: u32) -> impl Iterator<Item = Edit> {
         let made = Edit::Subscription {
             id,
             topic: self.topic,
@@ -163,15 +207,20 @@ impl Subscription {
             created_at: self.created_at,
             settings: self.settings.clone(),
         };
-        [made, Edit::Seek { subscription: id, next: self.next, epoch: self.epoch }]
+        let seek = Edit::Seek { subscription: id, next: self.next, epoch: self.epoch };
+        let chunks = Cause::ALL.into_iter().flat_map(move |cause| {
+            self.deferred(cause).chunks().map(move |&chunk| Edit::Chunk { subscription: id, cause, chunk })
+        });
+        let backlogs = self.alive.backlogs.iter();
+        let backlogs = backlogs.map(move |(&key, &backlog)| Edit::Backlog { subscription: id, key, backlog });
+        [made, seek].into_iter().chain(chunks).chain(backlogs)
     }
 
     /// Messages leased to consumers. Those with an expired lease wait for the next pull, though they are still marked
     /// as leased.
     pub(crate) fn leased_count(&self, now: Now) -> usize {
-        let [steady, _] = past(now);
         let is_leased = |sequence: &u64| self.get(*sequence).is_some_and(|open| open.state == OpenState::Leased);
-        let ended = self.alive.due.range(steady).filter(|(_, sequence)| is_leased(sequence)).count();
+        let ended = past(&self.alive.due, now).filter(|(_, sequence)| is_leased(sequence)).count();
         self.alive.leased - ended
     }
 
@@ -193,6 +242,9 @@ impl Subscription {
         alive.leased += usize::from(message.state == OpenState::Leased);
         if message.holds_key() {
             alive.busy.insert(message.key, sequence);
+            if let Some(backlog) = alive.backlogs.get(&message.key) {
+                alive.free_backlogs.remove(&(backlog.first, message.key));
+            }
         }
         alive.expiring.extend(message.expires.map(|at| (at, sequence)));
         alive.messages.insert(sequence, message);
@@ -214,33 +266,43 @@ impl Subscription {
         alive.leased -= usize::from(message.state == OpenState::Leased);
         if message.holds_key() && alive.busy.get(&message.key) == Some(&sequence) {
             alive.busy.remove(&message.key);
+            alive.free_backlogs.extend(alive.backlogs.get(&message.key).map(|backlog| (backlog.first, message.key)));
         }
         if let Some(at) = message.expires {
             alive.expiring.remove(&(at, sequence));
         }
     }
 
-    /// The earliest of the messages that are due.
-    pub(crate) fn first_due(&self, now: Now) -> Option<u64> {
-        let firsts = past(now).map(|range| self.alive.due.range(range).next());
-        firsts.into_iter().flatten().next().map(|(_, sequence)| *sequence)
+    /// The earliest of the open messages that are due, and since when it is.
+    pub(crate) fn first_due(&self, now: Now) -> Option<(Moment, u64)> {
+        past(&self.alive.due, now).next()
     }
 
-    /// When the next message is due.
-    pub(crate) fn next_due(&self) -> impl Iterator<Item = Moment> {
-        let wall = (Moment::Wall(Timestamp::MIN), 0);
-        let firsts = [self.alive.due.first(), self.alive.due.range(wall..).next()];
-        firsts.into_iter().flatten().map(|(due, _)| *due)
+    /// When the next message is due. Deferred messages that are due already wait for room, not for a time.
+    pub(crate) fn next_due(&self, now: Now) -> impl Iterator<Item = Moment> {
+        let deferred = firsts(self.alive.deferred_delayed.due()).filter(move |due| !due.is_past(now));
+        firsts(&self.alive.due).chain(deferred)
+    }
+
+    /// A delayed or blocked message that has never been handed out. Looks only at the ends of the indexes, and is for
+    /// callers that found no message due.
+    pub(crate) fn last_deferrable(&self) -> Option<(u64, OpenMessage)> {
+        let alive = &self.alive;
+        let last_steady = alive.due.range(..(Moment::Wall(Timestamp::MIN), 0)).next_back();
+        let delayed = alive.due.last().into_iter().chain(last_steady).map(|(_, sequence)| *sequence);
+        delayed.chain(alive.blocked.last().map(|(_, sequence)| *sequence)).find_map(|sequence| {
+            let open = alive.messages.get(&sequence).filter(|open| open.deliveries == 0)?;
+            Some((sequence, open.clone()))
+        })
     }
 
     /// Up to `count_max` expired messages that are not leased.
     pub(crate) fn expired(&self, now: Now, count_max: usize) -> Vec<u64> {
-        let past = past(now).into_iter().flat_map(|range| self.alive.expiring.range(range));
         let is_free = |sequence: &u64| {
             let open = self.alive.messages.get(sequence);
             open.is_some_and(|open| open.state != OpenState::Leased || open.due().is_past(now))
         };
-        past.map(|(_, sequence)| *sequence).filter(is_free).take(count_max).collect()
+        past(&self.alive.expiring, now).map(|(_, sequence)| sequence).filter(is_free).take(count_max).collect()
     }
 
     /// Up to `count_max` dead letters beyond the subscription's limits, oldest first, and whether each is too old.

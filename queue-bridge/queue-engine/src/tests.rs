@@ -4,6 +4,8 @@
 
 mod behaviour;
 mod crashes;
+mod deferred;
 mod harness;
 mod maintenance;
+mod receipts;
 mod tenants;

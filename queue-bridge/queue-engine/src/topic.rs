@@ -146,7 +146,7 @@ impl Topic {
                 continue;
             }
             for message in self.recent_from(sequence).take_while(|message| message.sequence() <= run.last) {
-                let is_expired = message.expires().is_some_and(|until| until.is_past(now));
+                let is_expired = message.is_expired(now);
                 unseen += Unseen { waiting: u64::from(!is_expired), expired: u64::from(is_expired) };
             }
         }
@@ -164,7 +164,7 @@ impl Topic {
                 return Some(group.begins_at);
             }
         }
-        let is_waiting = |message: &&Message| !message.expires().is_some_and(|until| until.is_past(now));
+        let is_waiting = |message: &&Message| !message.is_expired(now);
         for run in self.runs.iter().filter(|run| run.last >= sequence) {
             if sequence <= run.first && run.run().unseen(sequence, now).waiting == 0 {
                 continue;

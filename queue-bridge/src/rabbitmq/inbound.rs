@@ -1,7 +1,8 @@
 //! From a queue of the broker into a topic.
 
+use super::loops::{Mark, digest, marks};
 use super::parking::Parking;
-use super::properties::{expires_at, headers_of};
+use super::properties::{expires_at, headers_of, take_ordering_key};
 use super::topology::ensure_queue;
 use super::{Route, RouteError, lost, unreadable, within};
 use crate::config::ConsumeConfig;
@@ -155,9 +156,17 @@ impl Inbound<'_> {
     }
 
     /// Stores messages, waiting for room when there is none; `None` if shutdown begins meanwhile. Returns how many
-    /// were stored; the others are parked.
-    async fn store(&mut self, mut batch: Vec<Delivery>) -> Result<Option<u64>, RouteError> {
-        let messages: Arc<[NewMessage]> = batch.iter_mut().map(|delivery| message_of(self.route, delivery)).collect();
+    /// were stored; the others are parked, or came from this very topic.
+    async fn store(&mut self, batch: Vec<Delivery>) -> Result<Option<u64>, RouteError> {
+        let received_count = batch.len();
+        let converted = batch.into_iter().map(|mut delivery| (message_of(self.route, &mut delivery), delivery));
+        let (messages, batch): (Vec<NewMessage>, Vec<Delivery>) =
+            converted.filter(|(message, _)| !has_looped(self.route, message)).unzip();
+        self.route.reporter.looped((received_count - batch.len()) as u64);
+        if messages.is_empty() {
+            return Ok(Some(0));
+        }
+        let messages: Arc<[NewMessage]> = messages.into();
         let Some((verdicts, is_repeated)) = self.publish_patiently(&messages).await? else { return Ok(None) };
         let (mut again, mut stored) = (Vec::new(), 0);
         for ((delivery, verdict), message) in batch.iter().zip(verdicts).zip(messages.iter()) {
@@ -267,11 +276,20 @@ async fn next_batch(consumer: &mut Consumer) -> Result<(Vec<Delivery>, bool), Ro
     Ok((batch, has_ended))
 }
 
+/// Tells whether the route's topic has forwarded this message itself.
+fn has_looped(route: &Route, message: &NewMessage) -> bool {
+    let is_own = |mark: Mark| {
+        route.state.engine.is_own_run(mark.run_id)
+            && mark.digest == digest(&route.tenant, &route.topic, &message.payload)
+    };
+    marks(&message.headers).into_iter().any(is_own)
+}
+
 /// The message as the topic keeps it. Its payload moves there.
 fn message_of(route: &Route, delivery: &mut Delivery) -> NewMessage {
     let payload = std::mem::take(&mut delivery.data).into();
     let properties = &delivery.properties;
-    let headers = headers_of(properties, delivery.routing_key.as_str());
+    let mut headers = headers_of(properties, delivery.routing_key.as_str());
     let own = properties.message_id().as_ref().map(|id| id.as_str().to_owned());
     // Clients that use CloudEvents but not message ids set only the event's id.
     let of_event = headers.iter().find_map(|(name, value)| match value {
@@ -282,7 +300,7 @@ fn message_of(route: &Route, delivery: &mut Delivery) -> NewMessage {
     NewMessage {
         is_id_idempotent: id.is_some(),
         id: id.unwrap_or_else(|| new_id(route.state.clock.now())),
-        ordering_key: None,
+        ordering_key: take_ordering_key(&mut headers),
         content_type: properties.content_type().as_ref().map(|text| text.as_str().to_owned()).unwrap_or_default(),
         headers,
         payload,

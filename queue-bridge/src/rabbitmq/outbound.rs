@@ -10,6 +10,7 @@
 //! ([`super::blame`]), and becomes a dead letter with the broker's error text.
 
 use super::blame::{Blame, blame};
+use super::loops::{Mark, add_mark, digest};
 use super::properties::{Outgoing, header_frame_bytes, properties_of, sequence_of};
 use super::topology::{ensure_queue, verify_exchange};
 use super::{PAUSE_MAX, PAUSE_MIN, Route, RouteError, lost, within, within_unless_blocked};
@@ -75,7 +76,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         // The next window is fetched while this one is on its way.
         let both = async {
             tokio::join!(
-                forward(connection, &channel, config, &deliveries),
+                forward(route, connection, &channel, config, &deliveries),
                 next_messages(&route.state, &route.tenant, subscription, request, Duration::ZERO)
             )
         };
@@ -172,8 +173,10 @@ fn judge_failure(error: RouteError, deliveries: &[Delivery]) -> Result<Forwarded
 }
 
 /// The properties of a message, or why no broker would take them.
-fn checked_properties(delivery: &Delivery, frame_bytes_max: usize) -> Result<BasicProperties, String> {
-    let properties = properties_of(Outgoing::new(delivery));
+fn checked_properties(delivery: &Delivery, mark: Mark, frame_bytes_max: usize) -> Result<BasicProperties, String> {
+    let mut outgoing = Outgoing::new(delivery);
+    add_mark(&mut outgoing.headers, mark);
+    let properties = properties_of(outgoing);
     let bytes = header_frame_bytes(&properties)?;
     if bytes > frame_bytes_max {
         return Err(format!("its headers take {bytes} bytes, and the broker allows {frame_bytes_max}"));
@@ -183,6 +186,7 @@ fn checked_properties(delivery: &Delivery, frame_bytes_max: usize) -> Result<Bas
 
 /// Publishes a window, and returns the action for each message.
 async fn forward(
+    route: &Route,
     connection: &Connection,
     channel: &Channel,
     config: &PublishConfig,
@@ -193,7 +197,8 @@ async fn forward(
     let mut sending = Vec::with_capacity(deliveries.len());
     let mut refused = Vec::with_capacity(deliveries.len());
     for (delivery, payload) in deliveries.iter().zip(&payloads) {
-        let properties = checked_properties(delivery, frame_bytes_max);
+        let mark = Mark { run_id: route.state.engine.run_id(), digest: digest(&route.tenant, &route.topic, payload) };
+        let properties = checked_properties(delivery, mark, frame_bytes_max);
         refused.push(properties.as_ref().err().cloned());
         let Ok(properties) = properties else { continue };
         let (exchange, routing_key) = (config.exchange.as_str().into(), config.routing_key.as_str().into());

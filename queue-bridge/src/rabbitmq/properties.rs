@@ -12,6 +12,7 @@ use basics::Timestamp;
 use lapin::BasicProperties;
 use lapin::protocol::basic;
 use lapin::types::{AMQPValue, FieldTable, LongString, ShortString, generation, parsing};
+use queue_engine::limits::FIELD_BYTES_MAX;
 use queue_engine::{Delivery, HeaderValue, When};
 use serde_json::{Map, Number, Value};
 use std::io::Cursor;
@@ -19,6 +20,9 @@ use std::time::Duration;
 
 /// Identifies a returned message. It is a string, because clients truncate numbers.
 pub(crate) const SEQUENCE_HEADER: &str = "outrigger-sequence";
+const ORDERING_KEY: &str = "outrigger-ordering-key";
+/// The ordering key of a CloudEvent.
+const PARTITION_KEY: &str = "ce-partitionkey";
 const EVENT_PREFIXES: [&str; 2] = ["cloudEvents:", "cloudEvents_"];
 const EVENT_PREFIX: &str = "ce-";
 /// Longest non-string value: above the limit for all headers of a message, so that none is silently dropped.
@@ -69,6 +73,16 @@ pub(crate) fn headers_of(properties: &BasicProperties, routing_key: &str) -> Vec
         }
     }
     headers
+}
+
+/// Takes the ordering key out of the headers of a message from the broker; an event keeps its `partitionkey`. A key that
+/// is too long is cut, which at worst orders more messages than it has to.
+pub(crate) fn take_ordering_key(headers: &mut Vec<(String, HeaderValue)>) -> Option<String> {
+    let text_of = |wanted: &str| attribute_text(headers.iter().find(|(name, _)| name == wanted)?.1.clone());
+    let mut key = text_of(ORDERING_KEY).or_else(|| text_of(PARTITION_KEY))?;
+    key.truncate(key.floor_char_boundary(FIELD_BYTES_MAX));
+    headers.retain(|(name, _)| name != ORDERING_KEY);
+    Some(key)
 }
 
 /// When a message expires: the broker has milliseconds as a text, counted anew in each queue.
@@ -177,10 +191,12 @@ pub(crate) struct Outgoing<'m> {
 impl Outgoing<'_> {
     pub(crate) fn new(delivery: &Delivery) -> Outgoing<'_> {
         let message = &delivery.message;
+        let mut headers = message.headers();
+        headers.extend(message.ordering_key().map(|key| (ORDERING_KEY.to_owned(), HeaderValue::Text(key.to_owned()))));
         Outgoing {
             id: message.id(),
             content_type: message.content_type(),
-            headers: message.headers(),
+            headers,
             sequence: message.sequence(),
             expires_in: delivery.expires_in,
         }

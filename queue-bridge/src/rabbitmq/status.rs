@@ -170,6 +170,11 @@ impl RouteReporter {
         self.routes.change(self.index, |route| route.moved += count);
     }
 
+    /// Counts messages that returned to the topic that forwarded them.
+    pub(super) fn looped(&self, count: u64) {
+        self.counts.looped(&self.name, count);
+    }
+
     /// Reports a message that the other side refuses permanently, and where it is kept.
     pub(super) fn refused(&self, id: &str, reason: &str, kept: &str) {
         self.counts.refused(&self.name, 1);

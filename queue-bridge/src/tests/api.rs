@@ -285,3 +285,16 @@ fn large_messages_and_pages_arrive_whole() {
     assert_eq!((page["messages"].as_array().unwrap().len(), messages.len()), (5, 5));
     assert!(messages.iter().all(|message| message["data"] == text.as_str()));
 }
+
+#[test]
+fn a_receipt_of_another_replica_is_refused_and_one_from_before_a_restart_is_not() {
+    let [one, other] = [Harness::new(), Harness::new()];
+    let [foreign, own] = [&one, &other].map(|bridge| {
+        bridge.publish(&[], "order");
+        bridge.pull(json!({})).remove(0)
+    });
+    let answer = other.ask("/settle", json!([{ "receipt": foreign["receipt"], "action": "ack" }]));
+    let result = &answer["results"][0];
+    assert!(result["result"] == "foreign_receipt" && result["error"]["message"].is_string(), "{answer}");
+    assert_eq!(other.restarted().settle(&own, "ack"), "done");
+}

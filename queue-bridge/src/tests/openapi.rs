@@ -67,6 +67,11 @@ fn every_operation_of_the_document_answers_as_it_says() {
     }
     for (method, base, rest, status) in STEPS {
         check(&bridge, &document, (method, &format!("{base}{rest}")), None, *status);
+        if *rest == "/settle" {
+            // The receipts of the example are foreign, so the dead letter for the next steps is made here.
+            bridge.publish(&[], "bad");
+            assert_eq!(bridge.settle(&bridge.pull(json!({}))[0], "reject"), "done");
+        }
         untried.remove(&format!("{method} {base}{rest}"));
     }
     assert!(untried.is_empty(), "{untried:?}");

@@ -5,6 +5,8 @@ use crate::QueueBridgeConfig;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::Duration;
 use testkit::{DEADLINE, eventually, reserve_address};
@@ -24,13 +26,20 @@ impl Received {
 
 /// A service that answers each request with the next of these answers, and the last of them from then on.
 fn service(answers: &'static [&'static str]) -> (SocketAddr, Receiver<Received>) {
+    let mut rest = answers.iter();
+    service_with(move |_| rest.next().or(answers.last()).unwrap())
+}
+
+/// A service that answers each request as `answer` says.
+fn service_with(
+    mut answer: impl FnMut(&Received) -> &'static str + Send + 'static,
+) -> (SocketAddr, Receiver<Received>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
-    let (sender, receiver) = sync_channel(100);
+    let (sender, receiver) = sync_channel(10_000);
     std::thread::spawn(move || {
-        for (number, stream) in listener.incoming().enumerate() {
-            let answer = answers.get(number).or(answers.last()).unwrap();
-            if answer_one(stream.unwrap(), answer, &sender).is_none() {
+        for stream in listener.incoming() {
+            if answer_one(stream.unwrap(), &mut answer, &sender).is_none() {
                 return;
             }
         }
@@ -38,7 +47,11 @@ fn service(answers: &'static [&'static str]) -> (SocketAddr, Receiver<Received>)
     (address, receiver)
 }
 
-fn answer_one(stream: TcpStream, answer: &str, sender: &SyncSender<Received>) -> Option<()> {
+fn answer_one(
+    stream: TcpStream,
+    answer: &mut dyn FnMut(&Received) -> &'static str,
+    sender: &SyncSender<Received>,
+) -> Option<()> {
     let mut reader = BufReader::new(stream);
     let mut head = Vec::new();
     loop {
@@ -54,6 +67,7 @@ fn answer_one(stream: TcpStream, answer: &str, sender: &SyncSender<Received>) ->
     let length = received.header("content-length").and_then(|text| text.parse().ok()).unwrap_or(0);
     received.body = vec![0; length];
     reader.read_exact(&mut received.body).ok()?;
+    let answer = answer(&received);
     let answered = reader.get_mut().write_all(format!("HTTP/1.1 {answer}\r\nconnection: close\r\n\r\n").as_bytes());
     basics::carry_on(answered, "the bridge has gone");
     sender.send(received).ok()
@@ -62,7 +76,7 @@ fn answer_one(stream: TcpStream, answer: &str, sender: &SyncSender<Received>) ->
 fn bridge(allow_private: bool) -> Harness {
     let mut config = QueueBridgeConfig::default();
     config.webhooks.allow_private = allow_private;
-    Harness::open(std::sync::Arc::new(tempfile::tempdir().unwrap()), None, config)
+    Harness::open(Arc::new(tempfile::tempdir().unwrap()), None, config)
 }
 
 fn subscribe(bridge: &Harness, settings: &Value) -> u16 {
@@ -135,6 +149,50 @@ fn a_service_that_is_away_costs_no_attempts() {
     });
     let view = bridge.ask("", Value::Null);
     assert_eq!((&view["depth"], &view["dead_letters"]), (&json!(1), &json!(0)));
+}
+
+/// Publishes the numbers below `count`.
+fn publish_numbers(bridge: &Harness, count: u32) {
+    let batch = json!({ "messages": (0..count).map(|number| json!({ "data": number })).collect::<Vec<_>>() });
+    let path = "/api/v1/queue/topics/orders/messages/batch";
+    assert_eq!(bridge.request("POST", path, &[], batch.to_string().as_bytes()).status, 200);
+}
+
+#[track_caller]
+fn check_outage(failure: &'static str, concurrency: usize, max_attempts: u32) {
+    let bridge = bridge(true);
+    let is_down = Arc::new(AtomicBool::new(true));
+    let switch = is_down.clone();
+    let (address, received) = service_with(move |_| if is_down.load(Ordering::Relaxed) { failure } else { "200 OK" });
+    publish_numbers(&bridge, 20);
+    let push = json!({ "url": format!("http://{address}"), "concurrency": concurrency });
+    assert_eq!(subscribe(&bridge, &json!({ "push": push, "max_attempts": max_attempts, "backoff_min_ms": 0 })), 200);
+    for _ in 0..=20 * max_attempts {
+        received.recv_timeout(DEADLINE).unwrap();
+    }
+    switch.store(false, Ordering::Relaxed);
+    assert_eq!(wait_for(&bridge, |view| view["depth"] == 0)["dead_letters"], 0);
+}
+
+#[test]
+fn a_service_that_fails_every_message_makes_no_dead_letters() {
+    check_outage("500 Internal Server Error", 1, 2);
+}
+
+#[test]
+fn a_service_that_refuses_every_message_makes_no_dead_letters() {
+    check_outage("415 Unsupported Media Type", 10, 1);
+}
+
+#[test]
+fn many_bad_messages_in_a_row_hold_up_no_others_and_become_dead_letters() {
+    let bridge = bridge(true);
+    let is_bad = |request: &Received| serde_json::from_slice::<u32>(&request.body).unwrap() < 20;
+    let (address, _received) = service_with(move |request| if is_bad(request) { "500 Bad" } else { "200 OK" });
+    publish_numbers(&bridge, 40);
+    let push = json!({ "url": format!("http://{address}") });
+    assert_eq!(subscribe(&bridge, &json!({ "push": push, "max_attempts": 2, "backoff_min_ms": 10 })), 200);
+    assert_eq!(wait_for(&bridge, |view| view["depth"] == 0)["dead_letters"], 20);
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod emulation;
 mod faults;
 mod proxy;
 mod refused;
+mod round_trips;
 
 use super::harness::Harness;
 use crate::QueueBridgeConfig;

@@ -99,6 +99,7 @@ fn a_consumer_of_the_bridge_waits_also_when_callers_take_all_places() {
         clock: clock.clone(),
         budget: budget.clone(),
         salt_seed: 7,
+        run_id: 1,
         on_ready: Box::new(|_| ()),
     };
     let opened = queue_engine::open(EngineSettings::new(dir.path()), environment).unwrap();

@@ -211,6 +211,8 @@ mod suite_redis {
         let (_dir, cache) = before(address);
         let (mut client, mut control) = (cache.open(), Typist::to(address));
         assert_eq!([client.say("set a 1"), control.say("auth behind")], ["OK", "OK"]);
+        // The first read of a client uses another connection than its later ones.
+        assert_eq!(client.say("get a"), "1");
         let mut say_while_it_breaks = |line: &str| {
             // Reads and writes have a connection each, which must be open before it can break.
             assert_eq!([client.say("set a 1"), client.say("get a")], ["OK", "1"]);

@@ -3,7 +3,9 @@
 use super::ask;
 use super::backend::RedisServer;
 use super::process::{CacheProcess, Typist};
-use std::net::SocketAddr;
+use std::io;
+use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 use testkit::{DEADLINE, eventually, reserve_address};
@@ -55,6 +57,68 @@ fn check_noticed(is_noticed: impl FnMut() -> bool) {
     let begun = Instant::now();
     eventually("the failover is noticed", is_noticed);
     assert!(begun.elapsed() < NOTICED_WITHIN, "{:?}", begun.elapsed());
+}
+
+/// An address that forwards each new connection to the server that `target` names at that time.
+fn movable_address(target: Arc<Mutex<SocketAddr>>) -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    std::thread::spawn(move || {
+        for proxy in listener.incoming().flatten() {
+            let Ok(server) = TcpStream::connect(*target.lock().unwrap()) else { return };
+            for (mut from, mut to) in [(proxy.try_clone().unwrap(), server.try_clone().unwrap()), (server, proxy)] {
+                std::thread::spawn(move || io::copy(&mut from, &mut to).and_then(|_| to.shutdown(Shutdown::Write)));
+            }
+        }
+    });
+    address
+}
+
+/// Points the backend's address at a second server. `settings` are those of both servers, and `demotion` goes to the first.
+fn check_repointed(settings: &[&str], demotion: &str, check: impl FnOnce(&CacheProcess, Typist)) {
+    let ([old, new], dir) = ([(); 2].map(|()| reserve_address().unwrap()), tempfile::tempdir().unwrap());
+    let (_servers, target) =
+        ([old, new].map(|address| RedisServer::with(address, settings)), Arc::new(Mutex::new(old)));
+    let config = format!("backend: {{ url: \"redis://{}\" }}", movable_address(Arc::clone(&target)));
+    let cache = CacheProcess::start_in(dir.path(), &config, "");
+    let (mut dedicated, mut subscriber) = (cache.open(), cache.open());
+    let mut write = |value: &str| {
+        cache.say(&format!("set a:1 {value}"));
+        dedicated.say(&format!("mset a:2 {value} long {}", "x".repeat(40_000)));
+        ask(&cache, "PUT", "/v1/cache/a/3", &[], value);
+    };
+    write("old");
+    assert_eq!(cache.say("get a:1"), "old");
+    subscriber.send("subscribe news");
+    assert_eq!([(); 4].map(|()| subscriber.hear()), ["3", "subscribe", "news", "1"]);
+    *target.lock().unwrap() = new;
+    Typist::to(old).say(demotion);
+    let mut new_primary = Typist::to(new);
+    eventually("writes reach the new server", || {
+        write("new");
+        ["get a:1", "get a:2", "get a:3"].map(|line| new_primary.say(line)) == ["new"; 3]
+    });
+    check(&cache, subscriber);
+    cache.stop();
+}
+
+mod suite_redis {
+    use super::*;
+
+    #[test]
+    fn all_connections_follow_an_address_that_is_repointed() {
+        for demotion in ["replicaof 127.0.0.1 1", "ping"] {
+            check_repointed(&[], demotion, |cache, mut subscriber| {
+                assert_eq!(subscriber.hear_to_end(), "", "it is disconnected, so that it subscribes again");
+                assert_eq!(cache.say("get a:1"), "new");
+            });
+        }
+    }
+
+    #[test]
+    fn writes_follow_a_repointed_address_although_the_server_does_not_allow_info() {
+        check_repointed(&["--rename-command", "info", ""], "replicaof 127.0.0.1 1", |_, _| {});
+    }
 }
 
 mod suite_limits {

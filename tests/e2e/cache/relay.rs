@@ -320,6 +320,42 @@ mod suite_redis {
 
     /// On the slow link, a read that is queued behind 20 MB of replies for other clients times out.
     #[test]
+    fn a_read_does_not_wait_behind_the_replies_for_clients_that_come_and_leave() {
+        let setup = Setup::start_behind(slow_link);
+        let bystander = &mut setup.cache.open();
+        check(bystander, "setrange big 49999 x|get a", "50000|");
+        // Their replies would take 15 seconds on one connection, three times the timeout.
+        for _ in 0..400 {
+            setup.cache.connect().write_all("get big\r\n".repeat(3).as_bytes()).unwrap();
+        }
+        (0..20).for_each(|_| check(bystander, "get a", ""));
+        setup.cache.stop();
+    }
+
+    #[cfg(target_os = "linux")]
+    #[test]
+    fn the_connections_of_a_blocked_client_have_keepalive_in_both_directions() {
+        let mut setup = Setup::start();
+        let mut worker = setup.cache.open();
+        worker.send("blpop jobs 0");
+        setup.wait_for("info clients", "blocked_clients:1");
+        let clients = setup.direct.say("client list");
+        let blocked = clients.lines().find(|line| line.contains("cmd=blpop")).unwrap();
+        let outgoing: SocketAddr =
+            blocked.split(' ').find_map(|field| field.strip_prefix("addr=")).unwrap().parse().unwrap();
+        for local in [outgoing, setup.cache.resp] {
+            // The columns are the local address, the state (01 is established), and the timer (02 is keepalive).
+            let port = format!(":{:04X}", local.port());
+            eventually(&format!("the socket at {local} has a keepalive timer"), || {
+                let table = std::fs::read_to_string("/proc/net/tcp").unwrap();
+                let mut rows = table.lines().map(|line| line.split_whitespace().collect::<Vec<_>>());
+                rows.any(|row| row[1].ends_with(&port) && row[3] == "01" && row[5].starts_with("02:"))
+            });
+        }
+        setup.cache.stop();
+    }
+
+    #[test]
     fn a_read_does_not_wait_behind_the_long_replies_of_clients_that_pipeline_and_do_not_read() {
         let setup = Setup::start_behind(slow_link);
         let bystander = &mut setup.cache.open();

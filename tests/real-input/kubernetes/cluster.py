@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """Applies the manifests of kubernetes/ and the Helm chart to a real API server, and fails on any error or warning.
 
-    cluster.py BIN HELM
+    cluster.py BIN HELM OUTRIGGER
 
-BIN holds etcd, kube-apiserver and kubectl. There is no kubelet, so no container runs.
+BIN holds etcd, kube-apiserver and kubectl. There is no kubelet, so no container runs; this script runs the chart's Jobs
+with the binary OUTRIGGER.
 """
 
+import base64
 import json
 import secrets
 import shutil
@@ -99,6 +101,10 @@ def apply_all(cluster):
     return folders
 
 
+def variables(container):
+    return {variable["name"]: variable["value"] for variable in container.get("env", []) if "value" in variable}
+
+
 def check_pod(cluster, workload, objects):
     """Checks that the pod of a workload is admitted, and that the secrets and configuration that it names exist."""
     namespace, template = workload["metadata"]["namespace"], workload["spec"]["template"]
@@ -108,7 +114,7 @@ def check_pod(cluster, workload, objects):
     cluster.create({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": {**pod, "volumes": pod["volumes"] + claims}}, "--dry-run=server")
     files = [name for volume in pod["volumes"] if "configMap" in volume for name in objects["ConfigMap", namespace, volume["configMap"]["name"]]["data"]]
     for container in pod["containers"]:
-        assert Path(container["args"][-1]).name in files, (container["args"], files)
+        assert Path(variables(container).get("OUTRIGGER_CONFIG") or container["args"][-1]).name in files, (container, files)
         for variable in container.get("env", []):
             if secret := variable.get("valueFrom", {}).get("secretKeyRef"):
                 assert secret["key"] in objects["Secret", namespace, secret["name"]]["data"], secret
@@ -135,7 +141,20 @@ def check(cluster):
     # `kubectl diff` fails if applying again would change anything.
     for folder in folders:
         cluster.kubectl("diff", "--kustomize", folder)
+    check_new_token(cluster, folders[0])
     check_bucket(cluster, folders[0])
+
+
+def check_new_token(cluster, root):
+    """A changed token file reaches the secret, and replaces no pod."""
+    def templates():
+        return {key: one["spec"]["template"] for key, one in list_objects(cluster, "statefulsets,deployments").items()}
+
+    before = templates()
+    (root / "secrets/tokens.yaml").write_text("more")
+    cluster.kubectl("apply", "--kustomize", root)
+    assert templates() == before, "a new token restarts pods"
+    assert base64.b64decode(list_objects(cluster, "secrets")["Secret", "outrigger", "outrigger-tokens"]["data"]["tokens.yaml"]) == b"more"
 
 
 def check_bucket(cluster, root):
@@ -152,12 +171,35 @@ def check_bucket(cluster, root):
     cluster.kubectl("diff", "--kustomize", root)
 
 
-def check_chart(cluster, program):
+def run_job(cluster, job, outrigger):
+    """Does the work of the Job controller and the kubelet: runs the Job's command on its configuration, and reports the outcome."""
+    namespace, name, pod = job["metadata"]["namespace"], job["metadata"]["name"], job["spec"]["template"]["spec"]
+    objects = list_objects(cluster, "configmaps,secrets")
+    check_pod(cluster, job, objects)
+    [container], [config_map] = pod["containers"], [volume["configMap"]["name"] for volume in pod["volumes"] if "configMap" in volume]
+    folder = Path(tempfile.mkdtemp(dir=cluster.folder))
+    (folder / "tokens.yaml").write_text("tokens: []")
+    (folder / "token").write_text("test")
+    for file, text in objects["ConfigMap", namespace, config_map]["data"].items():
+        (folder / file).write_text(text.replace("/run/secrets", str(folder)))
+    environment = {key: value.replace("/etc/outrigger", str(folder)) for key, value in variables(container).items()}
+    has_passed = subprocess.run([outrigger, *container["args"]], env=environment, capture_output=True).returncode == 0
+    now, kinds = job["metadata"]["creationTimestamp"], ["SuccessCriteriaMet", "Complete"] if has_passed else ["FailureTarget", "Failed"]
+    status = {"startTime": now, "completionTime": now if has_passed else None, "conditions": [{"type": kind, "status": "True"} for kind in kinds]}
+    cluster.kubectl(f"--namespace={namespace}", "patch", "job", name, "--subresource=status", "--type=merge", "--patch", json.dumps({"status": status}))
+
+
+def check_chart(cluster, program, outrigger):
     """Installs the chart and upgrades it with other values. Needs the manifests applied with the bucket."""
-    def helm(*arguments):
-        done = subprocess.run([program, f"--kubeconfig={cluster.folder}/admin.kubeconfig", *arguments], capture_output=True, text=True,
-                              env={"HOME": str(cluster.folder)})
-        assert done.returncode == 0, done.stdout + done.stderr
+    def helm(*arguments, succeeds=True):
+        command = [program, f"--kubeconfig={cluster.folder}/admin.kubeconfig", *arguments]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env={"HOME": str(cluster.folder)}) as process:
+            while process.poll() is None:
+                for job in list_objects(cluster, "jobs").values():
+                    if not job["status"]:
+                        run_job(cluster, job, outrigger)
+                time.sleep(0.3)
+            assert (process.returncode == 0) == succeeds, process.stdout.read()
 
     def kubectl(*arguments):
         return cluster.kubectl("--namespace=charted", *arguments)
@@ -177,6 +219,11 @@ def check_chart(cluster, program):
     patched, charted = ({**objects["StatefulSet", name, "collector"]["spec"]["template"]["spec"], "volumes": None} for name in ["outrigger", "charted"])
     assert patched == charted, (patched, charted)
 
+    # A misspelt key stops an upgrade before it changes anything.
+    before = list_objects(cluster, "statefulsets")
+    helm("upgrade", *release, "--reuse-values", "--set=collector.config.collector.retension=1d", succeeds=False)
+    assert list_objects(cluster, "statefulsets") == before and "retension" not in kubectl("get", "configmap/outrigger-config", "--output=json")
+
     for values, count in [("full.yaml", 3), ("least.yaml", 1)]:
         helm("upgrade", *release, f"--values={Path(__file__).parent / values}", same_storage)
         objects = list_objects(cluster, "statefulsets,deployments,configmaps,secrets")
@@ -192,4 +239,4 @@ def check_chart(cluster, program):
 if __name__ == "__main__":
     with running(Path(sys.argv[1]).resolve()) as started:
         check(started)
-        check_chart(started, Path(sys.argv[2]).resolve())
+        check_chart(started, Path(sys.argv[2]).resolve(), Path(sys.argv[3]).resolve())

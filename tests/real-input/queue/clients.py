@@ -104,6 +104,7 @@ def check(direct, behind):
     direct["headers"] = direct["headers"] or {}
     direct["message_id"] = direct["message_id"] or direct["headers"]["ce-id"]
     behind["headers"].pop("outrigger-sequence")
+    behind["headers"].pop("outrigger-via")
     before, after = direct.pop("expiration"), behind.pop("expiration")
     assert (before is None) == (after is None), (before, after)
     assert before is None or 0 < int(after) <= int(before), (before, after)

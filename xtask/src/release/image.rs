@@ -13,8 +13,8 @@ use crate::failure::Failure;
 pub(super) const USER_ID: &str = "10001";
 pub(super) const ENTRY_POINT: &str = "/usr/local/bin/outrigger";
 pub(super) const DATA_FOLDER: &str = "/var/lib/outrigger";
-pub(super) const COMMAND: &str = r#"["--config", "/etc/outrigger/outrigger.yaml"]"#;
-pub(super) const PORTS: [u16; 3] = [4317, 4318, 7070];
+pub(super) const CONFIG_FILE: &str = "/etc/outrigger/outrigger.yaml";
+pub(super) const PORTS: [u16; 6] = [4317, 4318, 6380, 7070, 7071, 7072];
 /// From base-files: the name of the system, which scanners need, and the licences that the other packages refer to.
 const BASE_FILES: &[&str] = &[
     "usr/lib/os-release",
@@ -59,7 +59,7 @@ fn manifest(release: &Release<'_>, program: &Program, layout: &Path) -> Result<S
         r#"{{
   "created": "{date}", {platform},
   "config": {{
-    "User": "{USER_ID}:{USER_ID}", "Entrypoint": ["{ENTRY_POINT}"], "Cmd": {COMMAND}, "Env": ["PATH=/usr/local/bin"],
+    "User": "{USER_ID}:{USER_ID}", "Entrypoint": ["{ENTRY_POINT}"], "Env": ["PATH=/usr/local/bin", "OUTRIGGER_CONFIG={CONFIG_FILE}"],
     "WorkingDir": "{DATA_FOLDER}", "Volumes": {{"{DATA_FOLDER}": {{}}}}, "ExposedPorts": {{{ports}}},
     "Labels": {{
       "org.opencontainers.image.title": "Outrigger", "org.opencontainers.image.version": "{version}",
@@ -124,7 +124,10 @@ pub(super) fn root(release: &Release<'_>, program: &Program) -> Result<PathBuf, 
     files::write(&root.join("etc/nsswitch.conf"), "passwd: files\ngroup: files\nhosts: files dns\n")?;
     files::copy_executable(&program.binary, &root.join(ENTRY_POINT.trim_start_matches('/')))?;
     files::copy_folder(&program.documents, &root.join("usr/share/doc/outrigger"))?;
-    release.checkout.export("docker/", &root.join("etc/outrigger"))?;
+    files::copy(
+        &release.checkout.folder.join("docker/outrigger.yaml"),
+        &root.join(CONFIG_FILE.trim_start_matches('/')),
+    )?;
     Ok(root)
 }
 

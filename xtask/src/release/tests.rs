@@ -40,7 +40,7 @@ fn the_released_image_starts_like_that_of_the_dockerfile() {
     for line in [
         format!("--uid {} ", image::USER_ID),
         format!("\nENTRYPOINT [\"{}\"]\n", image::ENTRY_POINT),
-        format!("\nCMD {}\n", image::COMMAND),
+        format!("\nENV OUTRIGGER_CONFIG={}\n", image::CONFIG_FILE),
         format!("\nWORKDIR {0}\nVOLUME {0}\n", image::DATA_FOLDER),
         format!("\nEXPOSE {ports}\n"),
     ] {

@@ -6,6 +6,8 @@ use crate::release;
 pub(super) const LINUX: Need = Machine("Linux", "test \"$(uname)\" = Linux");
 pub(super) const RUSTUP: Need = Machine("rustup (https://rustup.rs)", "command -v rustup");
 pub(super) const MICROMAMBA: Need = Machine("micromamba (https://mamba.readthedocs.io)", "command -v micromamba");
+pub(super) const DOCKER: Need =
+    Machine("a Docker engine and `docker compose`", "docker info && docker compose version");
 pub(super) const LOOP_DEVICES: Need =
     Machine("root and loop devices", "test \"$(id -u)\" = 0 && test -e /dev/loop-control");
 pub(super) const NAMESPACES: Need = Machine("root and network namespaces", "unshare --net true");

@@ -74,6 +74,15 @@ async fn a_name_that_was_rebound_to_loopback_is_refused_unless_a_token_proves_wh
 }
 
 #[tokio::test]
+async fn with_a_token_file_any_host_name_reaches_the_open_routes_and_no_others() {
+    let (guarded, _) = guarded();
+    for host in ["outrigger.example.com", "collector.outrigger:7070"] {
+        assert!(admitted(&guarded, "/healthz", &[("host", host)]).await.is_ok(), "{host}");
+        assert_eq!(admitted(&guarded, "/search", &[("host", host)]).await, Err(Refusal::NoCredential), "{host}");
+    }
+}
+
+#[tokio::test]
 async fn with_a_token_file_a_token_is_owed_but_not_for_health() {
     let (access_control, token) = guarded();
     let bearer = format!("Bearer {token}");

@@ -211,7 +211,7 @@ fn read(path: &Path) -> Result<Vec<Entry>, Mistakes> {
 }
 
 /// Joins the output of several runs of `outrigger token new`: each has a heading, and only the first is kept. Lines
-/// keep their numbers.
+/// keep their numbers. A heading without entries is an empty list, so that removing the last token revokes it.
 fn with_one_heading(text: String) -> String {
     let mut has_heading = false;
     let mut joined = String::with_capacity(text.len());
@@ -220,7 +220,8 @@ fn with_one_heading(text: String) -> String {
         joined.push_str(if is_heading && has_heading { "\n" } else { line });
         has_heading |= is_heading;
     }
-    joined
+    let content = joined.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+    if content.eq(["tokens:"]) { "tokens: []".to_owned() } else { joined }
 }
 
 /// Adds the form of an entry to a mistake, and hides a token that was written in place of its hash: mistakes go to
@@ -255,7 +256,7 @@ fn refuse_if_public(path: &Path) -> Result<(), Mistakes> {
         return Ok(());
     }
     let message = format!("every user of this machine may write the file (mode {:03o})", mode & 0o777);
-    Err(Mistakes::of_file(&path.display().to_string(), message, "a file that only its owner may write: chmod 600"))
+    Err(Mistakes::of_file(&path.display().to_string(), message, "a file that only its owner may write: chmod go-w"))
 }
 
 /// The tenants of a rule that has been checked.

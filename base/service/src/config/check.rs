@@ -1,6 +1,8 @@
 //! Validates a tree against a schema: reports invalid values and keeps the valid ones.
 
 use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
 
 use serde_json::{Map, Value};
 
@@ -44,6 +46,14 @@ impl<'a> Check<'a> {
         self.mistakes.note(place, key, message, allowed);
     }
 
+    /// Reports a mistake about `key` if this process cannot open the file.
+    pub fn require_readable(&mut self, key: &str, file: &Path) {
+        if let Err(error) = std::fs::File::open(file) {
+            let message = format!("cannot read {}: {}", file.display(), explained(&error));
+            self.refuse(&[key], message, "a file that this process may read");
+        }
+    }
+
     /// Tells whether a key, or one below it, has a mistake, so that its value is not what was written.
     pub fn is_mistaken(&self, key: &str) -> bool {
         self.mistakes.is_mistaken(key)
@@ -65,6 +75,18 @@ impl<'a> Check<'a> {
         }
         Location { line: 1, column: 1 }
     }
+}
+
+/// Says why a file cannot be read. In a container the process seldom runs as the user who made the file.
+pub(super) fn explained(error: &io::Error) -> String {
+    if error.kind() != io::ErrorKind::PermissionDenied {
+        return error.to_string();
+    }
+    let user = rustix::process::geteuid().as_raw();
+    format!(
+        "{error} for user {user} (give a file that is mounted into a container the mode 0644, and keep it private with the \
+         mode 0700 on a folder above the mount)"
+    )
 }
 
 /// Walks a tree and a schema side by side.

@@ -393,3 +393,10 @@ fn the_published_schema_names_every_key_with_its_description() {
     assert_eq!(schema["properties"]["password"]["writeOnly"], true, "editors hide it");
     assert_eq!(schema["additionalProperties"], false);
 }
+
+#[test]
+fn a_file_that_may_not_be_read_is_reported_with_the_user_of_the_process() {
+    let text = super::check::explained(&std::io::ErrorKind::PermissionDenied.into());
+    let user = rustix::process::geteuid().as_raw();
+    assert!(text.contains(&format!(" for user {user} ")) && text.contains("0700"), "{text}");
+}

@@ -68,7 +68,7 @@ pub enum LogFormat {
 pub struct OtlpExportConfig {
     /// Its OTLP gRPC endpoint, such as http://127.0.0.1:14317 or https://telemetry.example:4317. Empty sends nothing.
     pub endpoint: String,
-    /// A file with the token to send there.
+    /// A file with the token to send there. Read again for each request.
     pub token_file: Option<PathBuf>,
     /// A PEM file with the authorities to trust for https. Without it, those of the system are trusted.
     pub ca_file: Option<PathBuf>,
@@ -120,12 +120,8 @@ impl TelemetryConfig {
                     "the key has no effect without an endpoint",
                     ENDPOINT_ALLOWED,
                 );
-            } else if let Err(error) = std::fs::File::open(path) {
-                check.refuse(
-                    &[key],
-                    format!("cannot read {}: {error}", path.display()),
-                    "a file that this process may read",
-                );
+            } else {
+                check.require_readable(key, path);
             }
         }
     }

@@ -40,6 +40,8 @@ pub(crate) struct Endpoint {
 #[derive(Clone, Default)]
 pub(crate) struct Bearer {
     token: Option<MetadataValue<Ascii>>,
+    /// Read before each call, so that the token can be replaced without a restart. The last valid token is kept.
+    token_file: Option<PathBuf>,
     tenant: Option<MetadataValue<Ascii>>,
 }
 
@@ -51,6 +53,10 @@ impl std::fmt::Debug for Bearer {
 
 impl Interceptor for Bearer {
     fn call(&mut self, mut request: Request<()>) -> Result<Request<()>, Status> {
+        let current = self.token_file.as_deref().and_then(|path| Secret::read(path).ok());
+        if let Some(Ok(value)) = current.filter(|token| !token.expose().is_empty()).as_ref().map(header_value) {
+            self.token = Some(value);
+        }
         let metadata = request.metadata_mut();
         for (name, value) in [("authorization", &self.token), ("x-scope-orgid", &self.tenant)] {
             match value {
@@ -76,7 +82,9 @@ impl Endpoint {
             Some("https") => Some(authorities(config.ca_file.as_deref())?),
             Some(_) | None => None,
         };
-        Endpoint::new(&uri, token.as_ref(), authorities)
+        let mut endpoint = Endpoint::new(&uri, token.as_ref(), authorities)?;
+        endpoint.bearer.token_file.clone_from(&config.token_file);
+        Ok(endpoint)
     }
 
     /// A collector on this machine that speaks without TLS. Must be called inside a runtime.
@@ -102,13 +110,7 @@ impl Endpoint {
             let tls = ClientTlsConfig::new().ca_certificate(Certificate::from_pem(pem));
             endpoint = endpoint.tls_config(tls).map_err(|_| unusable())?;
         }
-        let mut bearer = Bearer::default();
-        if let Some(token) = token {
-            let mut value: MetadataValue<Ascii> =
-                format!("Bearer {}", token.expose()).parse().map_err(|_| TelemetryError::Token)?;
-            value.set_sensitive(true);
-            bearer.token = Some(value);
-        }
+        let bearer = Bearer { token: token.map(header_value).transpose()?, ..Bearer::default() };
         Ok(Endpoint { channel: endpoint.connect_lazy(), address, bearer })
     }
 
@@ -148,6 +150,13 @@ impl Endpoint {
     fn unusable(&self) -> TelemetryError {
         TelemetryError::Endpoint { endpoint: self.address.clone() }
     }
+}
+
+fn header_value(token: &Secret<String>) -> Result<MetadataValue<Ascii>, TelemetryError> {
+    let mut value: MetadataValue<Ascii> =
+        format!("Bearer {}", token.expose()).parse().map_err(|_| TelemetryError::Token)?;
+    value.set_sensitive(true);
+    Ok(value)
 }
 
 /// The authorities to trust: those of the file, else those of the system.

@@ -33,7 +33,7 @@ pub(super) struct SegmentFiles {
 }
 
 /// What a file turned out to be.
-enum Kind {
+pub(super) enum Kind {
     Segment(SegmentHeader),
     /// Like a segment, with the header rebuilt from its batches.
     Damaged(SegmentHeader),
@@ -144,7 +144,7 @@ impl SegmentFiles {
     }
 }
 
-fn kind_of(disk: &dyn Disk, path: &Path, bytes: u64, kept_from: u64) -> Result<Kind, WalError> {
+pub(super) fn kind_of(disk: &dyn Disk, path: &Path, bytes: u64, kept_from: u64) -> Result<Kind, WalError> {
     let file = disk.open(path, OpenMode::Read).map_err(WalError::disk("open", path))?;
     let mut file = SalvageFile::new(file);
     let mut page = vec![0; usize::try_from(PAGE_BYTES.min(bytes)).unwrap_or(0)];

@@ -167,3 +167,35 @@ fn a_log_that_is_closed_half_way_answers_everybody() {
     assert_eq!(closed.into_inner(), APPENDERS);
     assert_eq!(read_all(&disk), acknowledged.into_inner().unwrap(), "all that was answered, and nothing else");
 }
+
+#[test]
+fn a_copy_beside_appenders_has_all_that_was_acknowledged_before_it_and_no_gap() {
+    let faulty = FaultyDisk::new(0);
+    let disk: Arc<dyn basics::Disk> = Arc::new(faulty.clone());
+    let answers = AtomicUsize::new(0);
+    beside_the_threads(&faulty, |wal| {
+        for round in 0..8 {
+            // Trimmed files are reused during the copy.
+            let before = answers.load(Ordering::Acquire) as u64;
+            wal.trim(Position(before.saturating_sub(100))).unwrap();
+            let dir = std::path::PathBuf::from(format!("/copy-{round}"));
+            thread::scope(|scope| {
+                scope.spawn(|| (0..150).try_for_each(|number| append(wal, number, &answers).map(drop)).unwrap());
+                crate::copy(&disk, &settings().dir, &dir).unwrap();
+            });
+            let opened = crate::open(disk.clone(), WalSettings { dir, ..settings_of_threads() }, 4).unwrap();
+            assert_eq!(
+                (opened.recovery.lost.len(), opened.recovery.damaged_files.len()),
+                (0, 0),
+                "{}",
+                opened.recovery
+            );
+            let (mut reader, mut next) = (opened.wal.reader(Position(0)), before.saturating_sub(100).max(1));
+            while let Some(entry) = reader.next().unwrap() {
+                assert_eq!(entry.position.0, next);
+                next += 1;
+            }
+            assert!(next > before, "the copy ends before {next}, and {before} was acknowledged");
+        }
+    });
+}

@@ -6,7 +6,14 @@ use crate::glob;
 use crate::sorted_set::SortedSet;
 use crate::table::Table;
 use crate::value::{Hash, Set, Weigh};
-use resp::parse_unsigned;
+use resp::{parse_integer, parse_unsigned};
+
+/// Redis packs a collection of up to this many entries, and returns a packed one whole whatever `COUNT` says.
+const PACKED_ENTRIES_MAX: usize = 128;
+/// One longer name or value keeps a collection from being packed.
+const PACKED_BYTES_MAX: usize = 64;
+/// A set of integers is packed up to this size.
+const PACKED_INTEGERS_MAX: usize = 512;
 
 /// The options of one scan step.
 struct ScanStep {
@@ -72,9 +79,16 @@ pub(super) fn scan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Scans one step of a collection; `write` writes each entry.
+/// True when Redis would pack a collection. `value_bytes` measures a value.
+fn is_packed<V: Weigh>(table: &Table<V>, value_bytes: impl Fn(&V) -> usize) -> bool {
+    table.len() <= PACKED_ENTRIES_MAX
+        && table.iter().all(|(name, value)| name.len().max(value_bytes(value)) <= PACKED_BYTES_MAX)
+}
+
+/// Scans one step of a collection, or all of a packed one; `write` writes each entry.
 fn answer<V: Weigh>(
     table: Option<&Table<V>>,
+    is_packed: impl Fn(&Table<V>) -> bool,
     step: &ScanStep,
     reply: &mut resp::Reply<'_>,
     parts: usize,
@@ -83,9 +97,7 @@ fn answer<V: Weigh>(
     let mut found: Vec<(&[u8], &V)> = Vec::new();
     let mut cursor = 0;
     if let Some(table) = table {
-        // Small collections come whole, as in Redis.
-        const WHOLE_MAX: usize = 128;
-        let count = if table.len() <= WHOLE_MAX { usize::MAX } else { step.count };
+        let count = if is_packed(table) { usize::MAX } else { step.count };
         cursor = table.scan(step.cursor, count, &mut |name, value| {
             if step.wants(name) {
                 found.push((name, value));
@@ -106,14 +118,23 @@ fn answer<V: Weigh>(
 pub(super) fn hscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2, Some("novalues"))?;
     let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
-    answer(hash.map(|hash| &**hash), &step, call.reply, 2, |reply, value| reply.bulk(value));
+    answer(
+        hash.map(|hash| &**hash),
+        |hash| is_packed(hash, |value| value.len()),
+        &step,
+        call.reply,
+        2,
+        |reply, value| reply.bulk(value),
+    );
     Ok(())
 }
 
 pub(super) fn sscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2, None)?;
     let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
-    answer(set, &step, call.reply, 1, |_, ()| {});
+    let has_only_integers =
+        |set: &Set| set.len() <= PACKED_INTEGERS_MAX && set.keys().all(|member| parse_integer(member).is_some());
+    answer(set, |set| is_packed(set, |()| 0) || has_only_integers(set), &step, call.reply, 1, |_, ()| {});
     Ok(())
 }
 
@@ -121,6 +142,13 @@ pub(super) fn zscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2, Some("noscores"))?;
     let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?.map(SortedSet::members);
     // A score is text here in both protocols.
-    answer(set, &step, call.reply, 2, |reply, score| reply.bulk(resp::format_float(*score).as_bytes()));
+    answer(
+        set,
+        |set| is_packed(set, |_| 0),
+        &step,
+        call.reply,
+        2,
+        |reply, score| reply.bulk(resp::format_float(*score).as_bytes()),
+    );
     Ok(())
 }

@@ -1,4 +1,5 @@
 mod ceilings;
+mod defragment;
 mod details;
 mod journal;
 mod one_step;

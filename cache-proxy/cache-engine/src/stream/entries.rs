@@ -7,6 +7,7 @@
 //! Always true: no block is empty, and its entries are above the `last` of the block before it.
 
 use super::Id;
+use crate::defragment::{Defragmenter, Remaining};
 use crate::limits::{STREAM_BLOCK_BYTES, STREAM_BLOCK_ENTRIES};
 use crate::value::allocated;
 use std::collections::VecDeque;
@@ -169,6 +170,17 @@ impl Entries {
 
     pub(super) fn bytes(&self) -> usize {
         self.block_bytes + allocated(self.blocks.capacity() * size_of::<Block>())
+    }
+
+    pub(super) fn relocate(&mut self, remaining: &mut Remaining, defragmenter: &mut Defragmenter) -> bool {
+        defragmenter.walk(remaining, self.blocks.len(), |defragmenter, place| {
+            defragmenter.visit(&mut self.blocks[place].names);
+            defragmenter.visit(&mut self.blocks[place].bytes);
+            if place == 0 {
+                defragmenter.visit(&mut self.blocks);
+            }
+            true
+        })
     }
 
     /// No entry has more bytes than this.

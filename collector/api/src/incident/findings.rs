@@ -7,7 +7,7 @@ use crate::limits::INCIDENT_JSON_BYTES_MAX;
 use crate::question::Question;
 use basics::Timestamp;
 use model::{MESSAGE_KEYS, TimeRange};
-use serde_json::Value;
+use serde_json::{Value, json};
 use wire::mask::MARKER;
 
 /// These hold times and fixed words, never telemetry.
@@ -33,10 +33,12 @@ fn named(value: &Value) -> Option<(&str, &str)> {
     value["field"].as_str().zip(value["value"].as_str())
 }
 
-pub(super) fn note_values(found: &Value, masker: &mut Masker) {
+pub(super) fn collect_values(found: &Value, masker: &mut Masker) {
     for finding in ["faults", "patterns"].iter().filter_map(|kind| found[kind].as_array()).flatten() {
         let shared = finding["shared"].as_array().into_iter().flatten();
-        shared.chain([&finding["only"]]).filter_map(named).for_each(|(key, value)| masker.note_text(key, value));
+        for (key, value) in shared.chain([&finding["only"]]).filter_map(named) {
+            masker.collect_text(&json!({ key: value }).to_string());
+        }
     }
 }
 

@@ -1,4 +1,7 @@
 //! The masking of one incident file: presets, chosen fields, and the values of those fields wherever else they occur.
+//!
+//! With chosen fields the data passes twice. The first pass collects every value that their rules would mask, so this file
+//! reads no text itself.
 
 use super::MaskedCount;
 use crate::error::ApiError;
@@ -7,12 +10,13 @@ use crate::limits::{
     INCIDENT_VALUES_MAX,
 };
 use basics::Timestamp;
-use model::Value;
 use serde_json::{Value as Json, json};
 use std::borrow::Cow;
-use std::collections::{BTreeSet, HashMap};
+use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
-use wire::mask::{MaskError, MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text};
+use wire::mask::{
+    MaskError, MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text, secrets_in_request, secrets_in_text,
+};
 
 const PRESETS: [(Preset, &str); 4] = [
     (Preset::Tokens, "tokens"),
@@ -22,17 +26,32 @@ const PRESETS: [(Preset, &str); 4] = [
 ];
 /// This many values fit the size limit of one regular expression.
 const VALUES_PER_PATTERN: usize = 200;
-/// The cache of keys is cleared at this size.
-const KEYS_MAX: usize = 10_000;
 
 pub(super) struct Masker {
     rules: Vec<(MaskRule, MaskedCount)>,
     /// The key of the tags. It is never written, so a tag cannot be used to check a guess.
     tags: RandomState,
-    /// Whether a key is a chosen field.
-    keys: HashMap<String, bool>,
-    values: BTreeSet<String>,
-    has_missed_values: bool,
+    values: Values,
+}
+
+/// The values of the chosen fields.
+#[derive(Default)]
+struct Values {
+    texts: BTreeSet<String>,
+    has_missed_some: bool,
+}
+
+impl Values {
+    fn add(&mut self, text: &str) {
+        if text.is_empty() || self.texts.contains(text) {
+            return;
+        }
+        if INCIDENT_VALUE_BYTES.contains(&text.len()) && self.texts.len() < INCIDENT_VALUES_MAX {
+            self.texts.insert(text.to_owned());
+        } else {
+            self.has_missed_some = true;
+        }
+    }
 }
 
 impl Masker {
@@ -41,8 +60,7 @@ impl Masker {
         if fields.len() > INCIDENT_FIELDS_MAX {
             return Err(ApiError::parameter("mask", format!("at most {INCIDENT_FIELDS_MAX} fields can be masked")));
         }
-        let (tags, keys, values) = Default::default();
-        let mut masker = Masker { rules: Vec::new(), tags, keys, values, has_missed_values: false };
+        let mut masker = Masker { rules: Vec::new(), tags: RandomState::new(), values: Values::default() };
         for (preset, name) in PRESETS.into_iter().filter(|_| !keeps_secrets) {
             masker.add("preset", name, MaskRule::new(&[preset], &[], &[]))?;
         }
@@ -65,12 +83,13 @@ impl Masker {
         self.rules.iter().filter(|(_, shown)| is_wanted(&shown.kind)).map(|(rule, _)| rule).collect()
     }
 
-    pub(super) fn has_fields(&self) -> bool {
-        !self.rules(|kind| kind == "field").is_empty()
+    /// True in the first pass: there are chosen fields, and [`Masker::follow_values`] has not been called.
+    pub(super) fn is_collecting(&self) -> bool {
+        self.rules.last().is_some_and(|(_, shown)| shown.kind == "field")
     }
 
     pub(super) fn has_missed_values(&self) -> bool {
-        self.has_missed_values
+        self.values.has_missed_some
     }
 
     pub(super) fn counts(&self) -> Vec<MaskedCount> {
@@ -83,81 +102,32 @@ impl Masker {
         key.match_indices('.').map(|(dot, _)| &key[..dot]).chain([key]).any(|path| masks_key(&rules, path))
     }
 
-    /// Remembers the values of chosen fields within `value`, whose dotted path is `key`.
-    pub(super) fn note(&mut self, key: &str, value: &Value) {
-        if self.is_chosen(key) {
-            return self.remember_all(value);
-        }
-        match value {
-            Value::Map(entries) => {
-                entries.iter().for_each(|(inner, value)| self.note(&format!("{key}.{inner}"), value))
-            }
-            Value::Array(items) => items.iter().for_each(|item| self.note(key, item)),
-            Value::Str(text) if text.starts_with('{') => {
-                self.note(key, &value_of(serde_json::from_str(text).unwrap_or_default()));
-            }
-            // Pairs in a sentence count too, so the verdict of the walk is ignored.
-            Value::Str(text) => {
-                model::logfmt::walk(text, &mut |key, written| match written.read() {
-                    model::logfmt::Word::Quoted(text) => self.note_text(key, &text),
-                    model::logfmt::Word::Plain(text) => self.note_text(key, text),
-                    model::logfmt::Word::Bare => {}
-                });
-            }
-            Value::Empty | Value::Bool(_) | Value::Int(_) | Value::Double(_) | Value::Bytes(_) => {}
-        }
+    /// Remembers the values of chosen fields in a text.
+    pub(super) fn collect_text(&mut self, text: &str) {
+        let mut values = std::mem::take(&mut self.values);
+        secrets_in_text(&self.rules(|kind| kind == "field"), text, &mut |value| values.add(value));
+        self.values = values;
     }
 
-    /// Remembers `text` if `key` is a chosen field.
-    pub(super) fn note_text(&mut self, key: &str, text: &str) {
-        if self.is_chosen(key) {
-            self.remember(text);
-        }
-    }
-
-    fn remember_all(&mut self, value: &Value) {
-        match value {
-            Value::Map(entries) => entries.iter().for_each(|(_, value)| self.remember_all(value)),
-            Value::Array(items) => items.iter().for_each(|item| self.remember_all(item)),
-            Value::Str(text) => self.remember(text),
-            Value::Bytes(bytes) => self.remember(str::from_utf8(bytes).unwrap_or_default()),
-            Value::Int(number) => self.remember(&number.to_string()),
-            Value::Double(number) => self.remember(&number.to_string()),
-            Value::Empty | Value::Bool(_) => {}
-        }
-    }
-
-    fn is_chosen(&mut self, key: &str) -> bool {
-        self.keys.get(key).copied().unwrap_or_else(|| {
-            let is_chosen = masks_key(&self.rules(|kind| kind == "field"), key);
-            if self.keys.len() >= KEYS_MAX {
-                self.keys.clear();
-            }
-            if key.len() <= *INCIDENT_VALUE_BYTES.end() {
-                self.keys.insert(key.to_owned(), is_chosen);
-            }
-            is_chosen
-        })
-    }
-
-    fn remember(&mut self, text: &str) {
-        if text.is_empty() || self.values.contains(text) {
-            return;
-        }
-        if INCIDENT_VALUE_BYTES.contains(&text.len()) && self.values.len() < INCIDENT_VALUES_MAX {
-            self.values.insert(text.to_owned());
-        } else {
-            self.has_missed_values = true;
-        }
+    /// Remembers the values of chosen fields in a request.
+    pub(super) fn collect(&mut self, form: RequestForm, request: &[u8], left_out: &[u32]) -> Result<(), MaskError> {
+        let mut values = std::mem::take(&mut self.values);
+        let rules = self.rules(|kind| kind == "field");
+        let job = MaskJob { form, rules: &rules, left_out, bytes_max: INCIDENT_MEMBER_BYTES_MAX, tagger: None };
+        let outcome = secrets_in_request(request, &job, &mut |value| values.add(value));
+        self.values = values;
+        outcome
     }
 
     /// Masks the remembered values in every text from now on.
     pub(super) fn follow_values(&mut self) -> Result<(), ApiError> {
         // In reverse order a value comes before its prefixes, so the longest one matches.
-        let (short, others): (Vec<_>, Vec<_>) = self.values.iter().rev().partition(|value| is_short_number(value));
+        let (short, others): (Vec<_>, Vec<_>) =
+            self.values.texts.iter().rev().partition(|value| is_short_number(value));
         // A form in a URL writes a space as `+`.
         let any_of = |some: &[&String]| {
-            some.iter().map(|value| regex::escape(value).replace(' ', "[ +]")).collect::<Vec<_>>().join("|")
+            let spellings = some.iter().map(|value| regex::escape(&value.replace('+', " ")).replace(' ', "[ +]"));
+            spellings.collect::<Vec<_>>().join("|")
         };
         // A short number counts only as a word. A match uses up the `_` that ends it, so it includes the numbers that follow.
         let as_word = |some| format!(r"(?-u:\b|_)(?<secret>(?:{})(?:_[0-9]+)*)(?-u:\b|_)", any_of(some));
@@ -184,12 +154,12 @@ impl Masker {
 
     /// Turns the remembered numbers in OTLP's JSON into strings, because patterns only search text.
     pub(super) fn spell_numbers(&self, otlp: &mut Json) {
-        if self.values.is_empty() {
+        if self.values.texts.is_empty() || self.is_collecting() {
             return;
         }
         let integer = otlp["intValue"].as_str().map(str::to_owned);
         let number = integer.or_else(|| Some(otlp["doubleValue"].as_f64()?.to_string()));
-        if let Some(number) = number.filter(|number| !is_short_number(number) && self.values.contains(number)) {
+        if let Some(number) = number.filter(|number| !is_short_number(number) && self.values.texts.contains(number)) {
             *otlp = json!({ "stringValue": number });
         } else if let Json::Array(items) = otlp {
             items.iter_mut().for_each(|item| self.spell_numbers(item));
@@ -233,16 +203,6 @@ fn as_text(secret: &[u8]) -> Cow<'_, [u8]> {
 
 fn is_short_number(value: &str) -> bool {
     value.len() < INCIDENT_LONG_NUMBER_DIGITS && value.bytes().all(|byte| byte.is_ascii_digit())
-}
-
-fn value_of(json: Json) -> Value {
-    match json {
-        Json::Object(entries) => Value::Map(entries.into_iter().map(|(key, it)| (key.into(), value_of(it))).collect()),
-        Json::Array(items) => Value::Array(items.into_iter().map(value_of).collect()),
-        Json::String(text) => Value::Str(text.into()),
-        Json::Number(number) => Value::Str(number.to_string().into()),
-        Json::Null | Json::Bool(_) => Value::Empty,
-    }
 }
 
 fn masks_key(rules: &[&MaskRule], key: &str) -> bool {

@@ -15,22 +15,6 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-pub(super) fn note_values(question: &Question<'_>, range: TimeRange, masker: &mut Masker) -> Result<(), ApiError> {
-    for signal in [Signal::Logs, Signal::Spans] {
-        let mut stream = None;
-        each_of_incident(question, signal, range, &mut |record| {
-            if stream.replace(record.stream.clone()).is_none_or(|last| !Arc::ptr_eq(&last, &record.stream)) {
-                let Stream { resource, scope, .. } = &*record.stream;
-                resource.iter().chain(scope).for_each(|(key, value)| masker.note(key, value));
-            }
-            record.attributes.iter().for_each(|(key, value)| masker.note(key, value));
-            masker.note("", &record.body);
-            Ok(())
-        })?;
-    }
-    Ok(())
-}
-
 /// Returns the number of records.
 pub(super) fn write(
     question: &Question<'_>,

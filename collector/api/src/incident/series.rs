@@ -1,7 +1,6 @@
 //! Writes the metrics of an incident as requests of Prometheus remote write 1.0. The field numbers are those of its `types.proto`.
 
 use super::archive::Member;
-use super::masking::Masker;
 use super::{FiredAlert, Output, too_large};
 use crate::error::ApiError;
 use crate::limits::{INCIDENT_ALERTS_MAX, INCIDENT_METRICS_LEAD, INCIDENT_REQUEST_BYTES};
@@ -31,15 +30,6 @@ fn refused(question: &Question<'_>, error: &SeriesError) -> ApiError {
         SeriesError::Stopped(_) => "memory",
         SeriesError::Damaged(_) => "damaged",
     })
-}
-
-pub(super) fn note_values(question: &Question<'_>, range: TimeRange, masker: &mut Masker) -> Result<(), ApiError> {
-    let Some((store, tenant)) = question.state.series.as_ref().zip(question.tenant) else { return Ok(()) };
-    let found = store.snapshot(tenant).find(&selection(range), &question.guard.for_series());
-    for series in found.map_err(|error| refused(question, &error))? {
-        series.labels.iter().for_each(|(name, value)| masker.note_text(name, value));
-    }
-    Ok(())
 }
 
 /// Returns the numbers of series and samples.

@@ -57,7 +57,7 @@ impl NamedSeries<'_> {
         if &*matcher.name != NAME_LABEL || is_plain {
             return None;
         }
-        Some(LabelMatcher { test: LabelTest::Pattern(pattern_of(name, &(self.families)())?), ..matcher.clone() })
+        Some(LabelMatcher { test: LabelTest::Pattern(pattern_of(name, &(self.families)())?.into()), ..matcher.clone() })
     }
 }
 

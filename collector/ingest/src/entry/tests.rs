@@ -18,6 +18,7 @@ fn sample() -> IngestEntry {
         is_doubtful: true,
         written: WrittenCounts::default(),
         left_out: None,
+        series: None,
     }
 }
 
@@ -49,6 +50,23 @@ fn an_entry_of_remote_write_has_the_counts_that_its_sender_was_told() {
     assert_eq!((&bytes[..4], &bytes[49..]), (&[2, 4, 2, 6][..], &[5, 0, 0, 0, 6, 0, 0, 0][..]));
     assert_eq!(IngestEntry::decode(&bytes), Ok((entry, &[][..])));
     assert_eq!(IngestEntry::decode(&bytes[..56]), Err(EntryError::Malformed("cut short")));
+}
+
+#[test]
+fn entries_of_metrics_hold_their_budget_or_a_verdict() {
+    let unwritten = WrittenCounts { histograms: 1, exemplars: 2 };
+    let verdict = SeriesNote::Verdict(SeriesVerdict { position: 7, ordinals: vec![4], unwritten });
+    let verdict_bytes = [7, 0, 0, 0, 0, 0, 0, 0, 1, 0, 0, 0, 2, 0, 0, 0, 1, 0, 0, 0, 4, 0, 0, 0];
+    for (note, flags, tail) in [
+        (SeriesNote::Request { budget_bytes: 9, awaits_verdict: true }, 26, &9u64.to_le_bytes()[..]),
+        (verdict, 34, &verdict_bytes[..]),
+    ] {
+        let entry = IngestEntry { series: Some(note), ..sample() };
+        let bytes = entry.encode_header();
+        assert_eq!((bytes[3], &bytes[49..]), (flags, tail));
+        assert_eq!(IngestEntry::decode(&bytes), Ok((entry, &[][..])));
+        assert_eq!(IngestEntry::decode(&bytes[..bytes.len() - 1]), Err(EntryError::Malformed("cut short")));
+    }
 }
 
 #[test]

@@ -33,6 +33,7 @@ fn header(records: u32) -> IngestEntry {
         is_doubtful: false,
         written: Default::default(),
         left_out: None,
+        series: None,
     }
 }
 

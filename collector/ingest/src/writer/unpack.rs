@@ -96,6 +96,7 @@ pub(super) fn pending_of(header: &IngestEntry, (signal, position): (Telemetry, u
         head_bytes: header.head_bytes,
         reservation: None,
         doubt: None,
+        claim: None,
         answer: None,
     }
 }

@@ -4,22 +4,32 @@
 
 use crate::entry::Entry;
 use crate::tokens::string;
+use model::Spend;
 use model::json::{self, elements, members, unescaped};
 use model::limits::{BODY_PATH_NAMES_MAX, STRUCTURED_BODY_BYTES_MAX};
 use std::borrow::Cow;
 
-pub(super) fn extract(line: &str, chosen: &[(Box<str>, Vec<Box<str>>)], entry: &mut Entry<'_>) {
+/// Each step of a path may read nearly the whole line, which is reported to `spend`.
+pub(super) fn extract<E>(
+    line: &str,
+    chosen: &[(Box<str>, Vec<Box<str>>)],
+    entry: &mut Entry<'_>,
+    spend: Spend<'_, E>,
+) -> Result<(), E> {
     if line.len() > STRUCTURED_BODY_BYTES_MAX || members(line, &mut |_, _| {}).is_none() {
-        return entry.fail("JSONParserErr", "the line is not a JSON object of at most 256 KiB");
+        entry.fail("JSONParserErr", "the line is not a JSON object of at most 256 KiB");
+        return Ok(());
     }
     if chosen.is_empty() {
         flatten(line, &mut String::new(), entry);
     }
     for (name, path) in chosen {
+        spend(line.len() * path.len())?;
         if let Some(value) = path.iter().try_fold(line, |value, key| inside(value, key)) {
             entry.extract(name, &text_of(value));
         }
     }
+    Ok(())
 }
 
 /// Recurses as deep as a valid object is nested, which its reader limits.

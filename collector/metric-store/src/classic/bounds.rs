@@ -127,6 +127,7 @@ impl Bound {
 /// The numbers that are written out in a pattern, in its spelling.
 fn numbers_in(matcher: &LabelMatcher) -> Vec<Bound> {
     let LabelTest::Pattern(pattern) = &matcher.test else { return Vec::new() };
+    let pattern = pattern.plain();
     let text = pattern.as_str().replace("[.]", ".").replace('\\', "");
     let words = text.split(|letter: char| !letter.is_ascii_digit() && !".e+-".contains(letter));
     words.filter_map(Bound::parse).filter(|bound| pattern.is_match(&bound.text)).collect()

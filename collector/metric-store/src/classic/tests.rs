@@ -39,7 +39,9 @@ fn store_of(pods: &[(&str, &[NativeHistogram])]) -> MetricStore {
 fn selection(matchers: &str) -> SeriesSelection {
     let matcher = |text: &str| {
         let (name, test) = match text.split_once('~') {
-            Some((name, pattern)) => (name, LabelTest::Pattern(Regex::new(&format!("^(?:{pattern})$")).unwrap())),
+            Some((name, pattern)) => {
+                (name, LabelTest::Pattern(Regex::new(&format!("^(?:{pattern})$")).unwrap().into()))
+            }
             None => text.split_once('=').map(|(name, value)| (name, LabelTest::Equal(value.into()))).unwrap(),
         };
         LabelMatcher { name: name.into(), test, is_negated: false }

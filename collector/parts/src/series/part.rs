@@ -270,7 +270,7 @@ impl GroupFinder<'_> {
 
     /// The rows of a row group that match and may have samples in the range.
     ///
-    /// `worked` gets the length of each label before it is matched. Its error ends the search, and is the inner result.
+    /// `worked` gets the length of each label, and the work of matching it. Its error ends the search, and is the inner result.
     pub fn find(
         &mut self,
         group: usize,
@@ -312,11 +312,12 @@ impl GroupFinder<'_> {
                 let known = &mut known[value as usize];
                 if *known == TextVerdict::Nothing {
                     let text = contents.texts.text(value);
-                    if let Err(stopped) = worked(text.len()) {
-                        return Ok(Err(stopped));
-                    }
-                    let fits = matchers[*matcher].matches(text);
-                    *known = if fits { TextVerdict::Fits } else { TextVerdict::FitsNot };
+                    *known = match worked(text.len()).and_then(|()| matchers[*matcher].matches_reporting(text, worked))
+                    {
+                        Ok(true) => TextVerdict::Fits,
+                        Ok(false) => TextVerdict::FitsNot,
+                        Err(stopped) => return Ok(Err(stopped)),
+                    };
                 }
                 if *known == TextVerdict::FitsNot {
                     continue 'rows;

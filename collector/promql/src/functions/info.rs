@@ -56,7 +56,8 @@ fn info_names(mut names: Vec<LabelMatcher>) -> Result<Vec<LabelMatcher>, PromqlE
         return Ok(vec![LabelMatcher { name: NAME_LABEL.into(), test, is_negated: false }]);
     }
     if names.iter().all(|matcher| matcher.is_negated) {
-        let test = LabelTest::Pattern(compile_pattern(".+_info", PATTERN_BYTES_MAX).map_err(PromqlError::Evaluation)?);
+        let test =
+            LabelTest::Pattern(compile_pattern(".+_info", PATTERN_BYTES_MAX).map_err(PromqlError::Evaluation)?.into());
         names.push(LabelMatcher { name: NAME_LABEL.into(), test, is_negated: false });
     }
     Ok(names)

@@ -7,7 +7,8 @@ use crate::limits::{CAPTURE_BYTES_MAX, LABEL_BYTES_MAX};
 use crate::parse::compile_pattern;
 use crate::plan::{Kind, Node};
 use crate::rows::{Grid, Row, size_of_labels, with_label};
-use model::{LabelSet, NAME_LABEL};
+use model::limits::REGEX_STEPS_MAX;
+use model::{InterruptibleRegex, LabelSet, NAME_LABEL};
 use std::sync::Arc;
 
 /// Sets a label to what an expression finds in another one; where it does not match, nothing changes.
@@ -20,12 +21,20 @@ pub(crate) fn replace(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid)
     let rows = evaluator.rows(&arguments[0], grid)?;
     evaluator.meter.worked(0)?;
     let pattern = compile_pattern(pattern, CAPTURE_BYTES_MAX)
+        .map(InterruptibleRegex::new)
         .map_err(|problem| PromqlError::Evaluation(format!("{problem} in label_replace()")))?;
     changed(evaluator, rows, target, |labels| {
         let from = labels.get(source);
         // An expression may read a text once for each of its states, so its time is unpredictable.
         evaluator.meter.worked(0)?;
-        let Some(found) = pattern.captures(from) else { return Ok(None) };
+        // Neither the search nor the copies of its groups can be interrupted, and remote write allows labels of a megabyte.
+        if pattern.steps_with_groups(from).max(from.len() * replacement.len() / 2) > REGEX_STEPS_MAX {
+            return Err(PromqlError::Stopped(format!(
+                "label {source:?} is {} bytes long, which is too long for this label_replace(); use a simpler expression",
+                from.len()
+            )));
+        }
+        let Some(found) = pattern.plain().captures(from) else { return Ok(None) };
         let mut value = String::new();
         found.expand(replacement, &mut value);
         Ok(Some(value))

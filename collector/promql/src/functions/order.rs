@@ -15,15 +15,19 @@ pub(crate) fn by_value(
     grid: Grid,
     is_descending: bool,
 ) -> Result<Vec<Row>, PromqlError> {
-    let (rows, _) = evaluator.float_rows(&arguments[0], grid)?;
-    Ok(sorted(evaluator, rows, place, |one, other| {
+    let (mut rows, _) = evaluator.float_rows(&arguments[0], grid)?;
+    if !has_order(evaluator, place) {
+        return Ok(rows);
+    }
+    rows.sort_by(|one, other| {
         let (one, other) = (one.values[0], other.values[0]);
         match (one.is_nan(), other.is_nan()) {
             (false, false) if is_descending => other.partial_cmp(&one).unwrap_or(Ordering::Equal),
             (false, false) => one.partial_cmp(&other).unwrap_or(Ordering::Equal),
             (one, other) => one.cmp(&other),
         }
-    }))
+    });
+    Ok(rows)
 }
 
 /// By the labels that are named, then by all of them; `node9` comes before `node10`.
@@ -35,26 +39,27 @@ pub(crate) fn by_label(
     is_descending: bool,
 ) -> Result<Vec<Row>, PromqlError> {
     let names: Vec<&str> = (1..arguments.len()).map(|index| text(arguments, index)).collect::<Result<_, _>>()?;
-    Ok(sorted(evaluator, evaluator.rows(&arguments[0], grid)?, place, |one, other| {
-        let (one, other) = if is_descending { (other, one) } else { (one, other) };
-        let by_names = names.iter().map(|name| natural(one.labels.get(name), other.labels.get(name)));
-        by_names.fold(Ordering::Equal, Ordering::then).then_with(|| one.labels.cmp(&other.labels))
-    }))
+    let mut rows = evaluator.rows(&arguments[0], grid)?;
+    if !has_order(evaluator, place) {
+        return Ok(rows);
+    }
+    let directed = |order: Ordering| if is_descending { order.reverse() } else { order };
+    rows.sort_by(|one, other| directed(one.labels.cmp(&other.labels)));
+    // One stable pass for each name, the last first, so that the query can end between two: it may name thousands.
+    for name in names.iter().rev() {
+        evaluator.meter.worked(0)?;
+        rows.sort_by(|one, other| directed(natural(one.labels.get(name), other.labels.get(name))));
+    }
+    Ok(rows)
 }
 
-fn sorted(
-    evaluator: &Evaluator<'_>,
-    mut rows: Vec<Row>,
-    place: usize,
-    order: impl Fn(&Row, &Row) -> Ordering,
-) -> Vec<Row> {
-    if evaluator.whole.count == 1 {
-        rows.sort_by(order);
-    } else {
+/// False, with a warning, in a range query.
+fn has_order(evaluator: &Evaluator<'_>, place: usize) -> bool {
+    if evaluator.whole.count != 1 {
         let text = "sort is ineffective for range queries since results are always ordered by labels";
         evaluator.notes.warn(place, text);
     }
-    rows
+    evaluator.whole.count == 1
 }
 
 /// Numbers inside of texts count as numbers.

@@ -71,7 +71,7 @@ impl Parser<'_, '_> {
             LabelTest::Equal(text.into())
         } else {
             match self.patterns.compile(&value) {
-                Ok(regex) => LabelTest::Pattern(regex),
+                Ok(regex) => LabelTest::Pattern(regex.into()),
                 Err(PatternError::Text(message)) => return self.fail(place, message),
                 Err(PatternError::Stopped(error)) => return Err(error.into()),
             }

@@ -108,6 +108,44 @@ fn histogram_dataset() -> Memory {
     memory
 }
 
+/// Counts how often work is reported.
+#[derive(Default)]
+struct Reports(AtomicIsize);
+
+impl QuestionWatch for Reports {
+    fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Ok(())
+    }
+
+    fn holds(&self, _bytes: isize) -> Result<(), SeriesError> {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_sort_by_many_labels_can_end_after_each() {
+    let (mut memory, watch, settings) = (Memory::default(), Reports::default(), Settings::default());
+    ["1", "2"].into_iter().for_each(|pod| memory.add(&[(NAME_LABEL, "a"), ("pod", pod)], 1, &[1.0]));
+    let query = Query::parse(&format!("sort_by_label(a{})", ", 'pod'".repeat(1_000))).unwrap();
+    Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings }.instant(&query, 0).unwrap();
+    assert!(watch.0.into_inner() >= 1_000);
+}
+
+#[test]
+fn label_replace_refuses_work_that_it_could_not_interrupt() {
+    let mut memory = Memory::default();
+    memory.add(&[(NAME_LABEL, "a"), ("long", &"x".repeat(100_000))], 1, &[1.0]);
+    let replace = |replacement: &str, pattern: &str| {
+        let text = format!("label_replace(a, 'new', '{replacement}', 'long', '{pattern}')");
+        memory.instant(&text, 0, &Settings::default()).map(drop).map_err(|error| error.to_string())
+    };
+    assert_eq!(replace("$1", "(x).*"), Ok(()));
+    for refused in [replace("$1", "(y[xy]{900})"), replace(&"$1".repeat(500), "(y.*)")] {
+        assert!(refused.unwrap_err().contains("too long for this label_replace()"));
+    }
+}
+
 #[test]
 fn classes_groups_and_matchers_have_ceilings() {
     let memory = dataset();

@@ -7,7 +7,7 @@
 
 use super::cell::Cell;
 use super::view::View;
-use crate::limits::PARSED_FIELDS_MAX;
+use crate::limits::{PARSED_FIELDS_MAX, PARSED_NAME_BYTES_MAX};
 use evaluate::{QueryError, QueryGuard, Stop, compile_regex, json_fields, logfmt_fields};
 use model::{Attributes, Field, InterruptibleRegex, ParseSyntax, Value};
 use std::sync::Arc;
@@ -114,7 +114,8 @@ fn flatten(entries: Attributes, before: &str, out: &mut Vec<(String, Value)>) {
     let mut seen: Vec<Box<str>> = Vec::new();
     for (key, value) in entries {
         // No more could be used anyway.
-        if out.len() + nested.len() >= PARSED_FIELDS_MAX * 2 || seen.contains(&key) {
+        let is_full = out.len() + nested.len() >= PARSED_FIELDS_MAX * 2;
+        if is_full || before.len() + key.len() > PARSED_NAME_BYTES_MAX || seen.contains(&key) {
             continue;
         }
         seen.push(key.clone());

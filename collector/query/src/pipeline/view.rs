@@ -190,7 +190,19 @@ impl<'a> View<'a> {
         }
     }
 
+    /// Reports a pass over the body, which a path or the message takes however short its value is.
+    fn spend_body(&self, guard: &QueryGuard) -> Result<(), Stop> {
+        guard.spend(match self.base {
+            Base::Nothing => 0,
+            Base::Stored(columns, row) => columns.body().value(row).len(),
+            Base::Record(record) => usize::try_from(answer::behind(&record.body)).unwrap_or(usize::MAX),
+        })
+    }
+
     fn values_of_base(&self, field: &Field, guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
+        if matches!(field, Field::BodyPath(_) | Field::Record(RecordField::Message)) {
+            self.spend_body(guard)?;
+        }
         Ok(match self.base {
             Base::Nothing => Vec::new(),
             Base::Stored(columns, row) => match field {

@@ -1,6 +1,6 @@
 //! Valid questions that want too much of long and varied records: each keeps to its memory, and looks often whether others wait.
 
-use super::fixture::{NOW, record_with, sealed_snapshot_of, snapshot_of, text};
+use super::fixture::{NOW, guard_of, record, record_with, sealed_snapshot_of, snapshot_of, text};
 use crate::{ExportRequest, FieldsRequest, PipelineRequest, QueryGuard, export, fields, pipeline};
 use basics::{Clock, MemoryBudget, Timestamp};
 use model::{Filter, Record, TimeRange};
@@ -74,6 +74,19 @@ fn ask_pipes(snapshot: &Snapshot, query: &str) {
     let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
     let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10_000, now: NOW };
     ask(query, |guard| drop(pipeline(snapshot, &request, guard)));
+}
+
+#[test]
+fn pipes_report_the_work_of_reading_values_that_they_do_not_find() {
+    let blob = [("blob", model::Value::Bytes(vec![0; 70_000].into()))];
+    let body = format!("{{\"a\":\"{}\"}}", "x".repeat(70_000));
+    let any_of = |prefix: &str| (0..200).map(|number| format!("{prefix}{number}")).collect::<Vec<_>>().join(" OR ");
+    for (record, condition) in [(record(&body), any_of("body.b:x")), (record_with(&blob), any_of("w"))] {
+        let (filter, pipes) = search_lang::parse_pipeline(&format!("* | limit 5 | where {condition}"), NOW).unwrap();
+        let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10, now: NOW };
+        let answer = pipeline(&snapshot_of(&[record]), &request, &guard_of(100, 64 * MIB)).unwrap();
+        assert_eq!(answer.cut_short, Some(evaluate::CutShort::Deadline), "{condition:.20}");
+    }
 }
 
 mod suite_limits {

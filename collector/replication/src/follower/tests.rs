@@ -242,6 +242,7 @@ fn entry_of(body: &str) -> Bytes {
         is_doubtful: false,
         written: wire::remote_write::WrittenCounts::default(),
         left_out: None,
+        series: None,
     };
     [header.encode_header(), request_of(body)].concat().into()
 }

@@ -3,6 +3,7 @@
 use super::forms::{Form, Holds, METRIC, NATIVE_HISTOGRAM, RequestForm};
 use super::pairs::{holds_name, holds_value, key_of_item};
 use super::rule::MaskRule;
+use super::secrets::{report_marked, report_text};
 use super::text::{Searcher, Tagger, render, write_marker};
 use crate::limits::VALUE_DEPTH_MAX;
 use crate::otlp::records::points_of;
@@ -49,12 +50,23 @@ pub enum MaskError {
 
 /// Rewrites a request that a survey has accepted. A resource, scope, metric or series that loses all its records is left out too.
 pub fn mask_request(body: &[u8], job: &MaskJob<'_>) -> Result<MaskedRequest, MaskError> {
+    rewrite(body, job, None)
+}
+
+/// Reports the values that [`mask_request`] would mask by key or by pattern, as they would be spelled in other texts: without escapes,
+/// and one by one if a secret is a list or a map. A value may be reported several times.
+pub fn secrets_in_request(body: &[u8], job: &MaskJob<'_>, report: &mut dyn FnMut(&str)) -> Result<(), MaskError> {
+    rewrite(body, job, Some(report)).map(drop)
+}
+
+fn rewrite(body: &[u8], job: &MaskJob<'_>, report: Option<&mut dyn FnMut(&str)>) -> Result<MaskedRequest, MaskError> {
     let mut message = Vec::with_capacity(job.bytes_max);
     let mut rewriter = Rewriter {
         out: MessageWriter::new(&mut message),
         bytes_max: job.bytes_max.saturating_sub(SLACK_BYTES),
         searcher: Searcher::new(job.rules),
         tagger: job.tagger,
+        report,
         marks: Vec::new(),
         left_out: job.left_out,
         ordinal: 0,
@@ -66,11 +78,12 @@ pub fn mask_request(body: &[u8], job: &MaskJob<'_>) -> Result<MaskedRequest, Mas
     Ok(MaskedRequest { message, counts })
 }
 
-struct Rewriter<'a, 'o> {
+struct Rewriter<'a, 'o, 'r> {
     out: MessageWriter<'o>,
     bytes_max: usize,
     searcher: Searcher<'a>,
     tagger: Option<Tagger<'a>>,
+    report: Option<&'r mut dyn FnMut(&str)>,
     marks: Vec<u8>,
     /// The ordinals that are still to be left out.
     left_out: &'a [u32],
@@ -84,7 +97,7 @@ struct Rewriter<'a, 'o> {
 
 type Outcome = Result<(), MaskError>;
 
-impl<'a> Rewriter<'a, '_> {
+impl<'a> Rewriter<'a, '_, '_> {
     fn fields(&mut self, message: &'a [u8], form: Form) -> Outcome {
         let (mut fields, mut histograms) = (Fields::new(message), None);
         while let Some(field) = fields.next()? {
@@ -196,7 +209,12 @@ impl<'a> Rewriter<'a, '_> {
         }
         self.text(label::NAME, name)?;
         self.under_key(name, |this, rule| match rule.filter(|_| !value.is_empty()) {
-            Some(rule) => this.marker(rule, label::VALUE, value),
+            Some(rule) => {
+                if let Some(report) = &mut this.report {
+                    report_text(value, report);
+                }
+                this.marker(rule, label::VALUE, value)
+            }
             None => this.text(label::VALUE, value),
         })
     }
@@ -213,7 +231,12 @@ impl<'a> Rewriter<'a, '_> {
     fn value_or_marker(&mut self, rule: Option<usize>, value: &'a [u8], depth: u32) -> Outcome {
         const EMPTY_STRING: &[u8] = &[10, 0];
         match rule.filter(|_| !value.is_empty() && value != EMPTY_STRING) {
-            Some(rule) => self.marker(rule, any_value::STRING, value),
+            Some(rule) => {
+                if let Some(report) = &mut self.report {
+                    report_value(value, depth, report)?;
+                }
+                self.marker(rule, any_value::STRING, value)
+            }
             None => self.value(value, depth),
         }
     }
@@ -275,6 +298,9 @@ impl<'a> Rewriter<'a, '_> {
         if !self.searcher.mark(text, &mut self.marks) {
             return self.copy(number, text);
         }
+        if let Some(report) = &mut self.report {
+            report_marked(text, &self.marks, report);
+        }
         let mut length = 0;
         render(text, &self.marks, self.tagger, &mut |piece| length += piece.len());
         self.check_space(length)?;
@@ -310,6 +336,30 @@ impl<'a> Rewriter<'a, '_> {
     fn check_space(&self, bytes: usize) -> Outcome {
         if self.out.len() + bytes > self.bytes_max { Err(MaskError::TooLong) } else { Ok(()) }
     }
+}
+
+/// Reports each text and number in an `AnyValue`.
+fn report_value(message: &[u8], depth: u32, report: &mut dyn FnMut(&str)) -> Result<(), Malformed> {
+    let mut fields = Fields::new(message);
+    while let Some(field) = fields.next()? {
+        match field.number {
+            any_value::STRING | any_value::BYTES => report_text(field.bytes()?, report),
+            any_value::INT => report(&field.varint()?.cast_signed().to_string()),
+            any_value::DOUBLE => report(&f64::from_bits(field.fixed64()?).to_string()),
+            any_value::ARRAY | any_value::KVLIST if depth < VALUE_DEPTH_MAX => {
+                let mut items = Fields::new(field.bytes()?);
+                while let Some(item) = items.next_numbered(value_list::VALUES)? {
+                    let value = match field.number {
+                        any_value::ARRAY => item.bytes()?,
+                        _ => last_bytes(item.bytes()?, key_value::VALUE)?.unwrap_or_default(),
+                    };
+                    report_value(value, depth + 1, report)?;
+                }
+            }
+            _ => {}
+        }
+    }
+    Ok(())
 }
 
 /// The last field of a message that has this number.

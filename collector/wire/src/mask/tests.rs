@@ -24,6 +24,46 @@ fn check(texts: &[&str]) {
 }
 
 #[test]
+fn a_secret_is_reported_as_the_values_that_it_holds() {
+    let rule = MaskRule::new(&[], &["to"], &[]).unwrap();
+    let check = |text: &str, wanted: &[&str], unwanted: &[&str]| {
+        let mut found = Vec::new();
+        secrets_in_text(&[&rule], text, &mut |value| found.push(value.to_owned()));
+        let has = |value: &&str| found.iter().any(|one| one == value);
+        assert!(wanted.iter().all(has) && !unwanted.iter().any(has), "{text}: {found:?}");
+    };
+    for text in [
+        r#"INFO signup {"to":"kim@a.kr"}"#,
+        "signup to=kim@a.kr, plan=pro",
+        "GET /signup?plan=a&to=kim%40a.kr#top 200",
+        "GET /login?next=%2F%3Fto%3Dkim%2540a.kr 200",
+        r#"msg="body {\"to\":[\"kim\\u0040a.kr\"]}""#,
+        "(sent to=<kim@a.kr>).",
+        "sent to=kim@a.kr.",
+        "to=kim@a.kr|plan=pro",
+        "To: kim@a.kr signed up today",
+        "To: Kim Minsu <kim@a.kr>",
+        "map[to:[lee@a.kr kim@a.kr]]",
+        "mail --to kim@a.kr",
+        r#"{"name": "to", "value": "kim@a.kr"}"#,
+    ] {
+        check(text, &["kim@a.kr"], &["plan", "signed", "today"]);
+    }
+    for text in [
+        r#"got {"to": {"name": "Park Jisoo", "phone": 1012345678}}"#,
+        "got {'to': {'name': 'Park Jisoo', 'phone': 1012345678}}",
+        "Mail(to=User(name=Park Jisoo, phone=1012345678))",
+        "<to><name>Park Jisoo</name><phone>1012345678</phone></to>",
+        "to:\n  name: Park Jisoo\n  phone: 1012345678\nplan: pro",
+    ] {
+        check(text, &["Park Jisoo", "1012345678"], &["name", "/name", "phone", "User", "pro"]);
+    }
+    check("sent to=10.0.0.7:25", &["10.0.0.7"], &[]);
+    check("To: kimminsu (new)", &["kimminsu"], &[]);
+    check(r#"to="Park, Jisoo." to=null to=<nil>"#, &["Park, Jisoo."], &["Park", "null", "nil", "<nil>"]);
+}
+
+#[test]
 fn a_field_is_found_in_every_way_of_writing_pairs() {
     check(&[
         "level=info password=«hunter2» user=kim",

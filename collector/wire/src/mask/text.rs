@@ -16,7 +16,7 @@ use crate::limits::{MASK_LEVELS_MAX, MASK_MATCHES_MAX, MASK_PATH_BYTES_MAX, MASK
 use std::ops::Range;
 
 /// The mark of a byte that stays.
-const KEPT: u8 = 0;
+pub(super) const KEPT: u8 = 0;
 /// The mark of a secret.
 const SECRET: u8 = 1;
 /// The mark of a secret whose marker needs quotes. The levels of escapes around it are added.

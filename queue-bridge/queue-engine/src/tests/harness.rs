@@ -6,7 +6,7 @@ use crate::{
 };
 use basics::{Clock, Disk, GIB, MIB, MemoryBudget, TenantName, Timestamp};
 use bytes::Bytes;
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
@@ -51,6 +51,9 @@ pub(super) struct Queue {
     pub(super) ready: Arc<Mutex<Vec<u32>>>,
     writer: Option<JoinHandle<()>>,
 }
+
+/// Starts of all queues, so that each has an id of its own.
+static RUN_COUNT: AtomicU64 = AtomicU64::new(0);
 
 pub(super) const SECOND: Duration = Duration::from_secs(1);
 
@@ -111,6 +114,7 @@ impl Queue {
             clock: clock.clone(),
             budget: MemoryBudget::new(GIB),
             salt_seed: 7,
+            run_id: RUN_COUNT.fetch_add(1, Ordering::Relaxed) + 1,
             on_ready: Box::new(move |subscription| heard.lock().unwrap().push(subscription)),
         };
         let opened = crate::open(settings, environment)?;

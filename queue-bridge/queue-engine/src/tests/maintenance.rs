@@ -1,7 +1,8 @@
 //! Parts are freed, shrunk and merged singly, and damage is named and passed over.
 
 use super::harness::{Queue, SECOND, message, name, settings, tenant};
-use crate::{Action, DeadReason, EngineSettings, NewMessage, Overflow, TopicSettings};
+use crate::compaction::CompactionInput;
+use crate::{Action, DeadReason, EngineSettings, NewMessage, Overflow, TopicSettings, When};
 use std::path::PathBuf;
 use std::time::Duration;
 use testkit::faulty_disk::{Fault, FaultyDisk};
@@ -276,4 +277,41 @@ fn idempotency_keys_are_forgotten_after_their_time_also_in_an_idle_topic() {
     queue.clock.pass(601 * SECOND);
     queue.engine.maintain().unwrap();
     assert_eq!(count(), 0);
+}
+
+#[test]
+fn expired_messages_make_room_in_a_full_topic_without_a_pull() {
+    // In memory or in a part; all of them, or among messages that do not expire.
+    for (is_in_part, expiring_count) in [(false, 10), (false, 2), (true, 10), (true, 2)] {
+        let queue = Queue::new();
+        let settings = TopicSettings { bytes_max: Some(11_500), ..TopicSettings::default() };
+        queue.wait(|done| queue.engine.set_topic(&tenant(), &name("orders"), settings, done)).unwrap();
+        queue.subscribe("idle");
+        let expires_at = |number: u64| (number < expiring_count).then_some(When::In(SECOND));
+        let messages = (0..10).map(|number| NewMessage { expires_at: expires_at(number), ..large("a") });
+        queue.publish("orders", &messages.collect::<Vec<_>>()).unwrap();
+        if is_in_part {
+            queue.engine.checkpoint().unwrap();
+        }
+        assert!(queue.publish("orders", &[large("b")]).is_err());
+        queue.clock.pass(2 * SECOND);
+        queue.engine.maintain().unwrap();
+        queue.publish("orders", &[large("b")]).unwrap();
+        let idle = queue.with("idle", |of| queue.engine.subscription(of)).unwrap();
+        assert_eq!((idle.counts.expired, idle.depth), (expiring_count, 11 - expiring_count));
+        assert_eq!(queue.pull("idle", 20).len() as u64, idle.depth);
+    }
+}
+
+#[test]
+fn a_checkpoint_leaves_messages_alone_that_came_after_its_mark() {
+    let queue = Queue::new();
+    queue.publish_ids(&["a"]);
+    assert_eq!(queue.pull_ids("billing", 1), ["a"]);
+    let state = queue.engine.shared.lock();
+    let (topic, subscriptions) = (&state.topics[&1], state.subscriptions.values().collect());
+    let now = queue.engine.shared.now();
+    let (jobs, messages) =
+        CompactionInput { topic, subscriptions, now, sealed_to: 0, is_short_of_space: false }.decide();
+    assert!(jobs.is_empty() && messages.is_empty());
 }

@@ -46,8 +46,8 @@ fn delayed_messages_of_one_tenant_take_bounded_memory_and_hold_up_no_other() {
     let delayed = NewMessage { not_before: Some(When::In(SECOND)), ..message("a") };
     queue.publish("orders", &vec![delayed; 1_000]).unwrap();
     assert!(queue.pull("billing", 1).is_empty());
-    let cursor = queue.with("billing", |of| queue.engine.subscription(of)).unwrap().next_sequence;
-    assert_eq!(cursor - 1, TABLE_BYTES / OPEN_MESSAGE_BYTES);
+    let entry_count = queue.engine.shared.lock().subscriptions[&1].entry_count();
+    assert!(entry_count as u64 <= TABLE_BYTES / OPEN_MESSAGE_BYTES / 2, "{entry_count}");
     publish_as_other(&queue, &vec![message("b"); 100]);
     let request = PullRequest { messages_max: 100, bytes_max: u64::MAX, lease: None };
     let pulled = queue.engine.pull(subscribe_as_other(&queue), request, Box::new(|_| ())).unwrap();

@@ -164,3 +164,17 @@ fn the_length_of_a_frame_of_headers_is_known_before_it_is_sent() {
     let nul = Outgoing { id: "a\0b", content_type: "", headers: Vec::new(), sequence: 7, expires_in: None };
     assert!(header_frame_bytes(&properties_of(nul)).is_err(), "AMQP has no NUL in short texts");
 }
+
+#[test]
+fn the_ordering_key_is_read_from_its_header_or_from_an_event() {
+    let check = |header: &[u8], key: Option<&str>, header_count: usize| {
+        let mut headers = headers_of(&with_header(header), "");
+        assert_eq!((take_ordering_key(&mut headers).as_deref(), headers.len()), (key, header_count));
+    };
+    check(b"\x16outrigger-ordering-keyS\x00\x00\x00\x01k", Some("k"), 0);
+    check(b"\x16outrigger-ordering-keyI\x00\x00\x00\x07", Some("7"), 0);
+    check(b"\x18cloudEvents:partitionkeyS\x00\x00\x00\x01k", Some("k"), 1);
+    check(b"\x03keyS\x00\x00\x00\x01k", None, 1);
+    let long = [&b"\x16outrigger-ordering-keyS\x00\x00\x08\x00"[..], &[b'k'; 2_048]].concat();
+    check(&long, Some(&"k".repeat(FIELD_BYTES_MAX)), 0);
+}

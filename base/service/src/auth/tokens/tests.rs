@@ -127,6 +127,16 @@ fn a_broken_or_missing_file_keeps_the_old_tokens_and_says_so_once() {
 }
 
 #[test]
+fn removing_the_last_entry_revokes_its_token() {
+    let token = made("gateway");
+    let file = File::new(&format!("tokens:\n{}", token.entry));
+    let tokens = TokenFile::open(&file.path()).unwrap();
+    file.write("# A comment.\n\ntokens:\n\n# Another.\ntokens:\n  # - name: gateway\n");
+    assert!(tokens.reload_if_changed().unwrap());
+    assert!(!is_known(&tokens, &token));
+}
+
+#[test]
 fn a_file_that_takes_the_place_of_another_of_the_same_time_and_length_is_noticed() {
     let (old, new) = (made("gateway"), made("gateway"));
     let file = File::new(&format!("tokens:\n{}", old.entry));
@@ -168,7 +178,7 @@ fn a_file_that_everybody_may_write_is_refused() {
         set_mode(mode);
         let mistakes = TokenFile::open(&file.path()).unwrap_err().to_string();
         assert!(
-            mistakes.contains(&format!("(mode {mode:03o}); allowed: a file that only its owner may write: chmod 600")),
+            mistakes.contains(&format!("(mode {mode:03o}); allowed: a file that only its owner may write: chmod go-w")),
             "{mistakes}"
         );
     }

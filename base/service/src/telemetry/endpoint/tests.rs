@@ -20,6 +20,19 @@ async fn our_token_stands_above_one_that_the_environment_lends() {
 }
 
 #[tokio::test]
+async fn a_replaced_token_is_sent_without_a_restart() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("token");
+    std::fs::write(&file, "otr_old\n").unwrap();
+    let (endpoint, token_file) = ("http://127.0.0.1:4317".to_owned(), Some(file.clone()));
+    let configured = Endpoint::configured(&OtlpExportConfig { endpoint, token_file, ..Default::default() }).unwrap();
+    for (text, sent) in [("", "Bearer otr_old"), ("otr_new\n", "Bearer otr_new")] {
+        std::fs::write(&file, text).unwrap();
+        assert_eq!(authorization(&configured.bearer, None).unwrap(), sent);
+    }
+}
+
+#[tokio::test]
 async fn a_token_is_not_shown_and_one_that_cannot_be_sent_is_refused() {
     let own = Endpoint::local("http://127.0.0.1:4317", &Secret::new("otr_canary".to_owned())).unwrap();
     assert!(!format!("{own:?}").contains("canary"));

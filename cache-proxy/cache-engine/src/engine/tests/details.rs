@@ -147,3 +147,27 @@ fn a_blocked_move_is_refused_when_its_target_is_no_list() {
     assert!(messages(&mut table)[0].starts_with("-WRONGTYPE"));
     assert_eq!(table.say(2, "llen from"), ":1");
 }
+
+#[test]
+fn a_scan_honours_its_count_unless_redis_would_pack_the_collection() {
+    let long = "x".repeat(65);
+    for (add, entry, count, scan, returned) in [
+        ("hset", "f# v".to_owned(), 72, "hscan", 144),
+        ("hset", "f# v".to_owned(), 129, "hscan", 100),
+        ("hset", format!("{long}# v"), 72, "hscan", 100),
+        ("hset", format!("f# {long}"), 72, "hscan", 100),
+        ("sadd", "m#".to_owned(), 72, "sscan", 72),
+        ("sadd", format!("{long}#"), 72, "sscan", 50),
+        ("sadd", "#".to_owned(), 512, "sscan", 512),
+        ("sadd", "#".to_owned(), 513, "sscan", 50),
+        ("zadd", "1 m#".to_owned(), 72, "zscan", 144),
+        ("zadd", format!("1 {long}#"), 72, "zscan", 100),
+    ] {
+        let mut table = Table::new(1 << 30);
+        for number in 0..count {
+            table.say(1, &format!("{add} k {}", entry.replace('#', &number.to_string())));
+        }
+        let reply = table.say(1, &format!("{scan} k 0 count 50"));
+        assert_eq!(reply.split(' ').nth(3), Some(&*format!("*{returned}")), "{count} times {add} {entry}");
+    }
+}

@@ -25,7 +25,7 @@ const text = texts<Record<string, Remedy>>({
     tenant: ['The token may not act for that tenant', 'Set another tenant in X-Scope-OrgID, or leave the header out.'],
     unmapped_certificate: ['A client certificate without a mapping', 'Map its subject to scopes in the configuration.'],
     path: ['Sent to a malformed path', 'It has a double slash, a dot segment or an encoded slash. Correct OTEL_EXPORTER_OTLP_ENDPOINT.'],
-    host: ['Sent to an unknown host name', 'Add the name to allowed_hosts, or send a token.'],
+    host: ['Sent to an unknown host name', 'Add the name to security.allowed_hosts.'],
     origin: ['Sent by a web page of another origin', 'Add its origin to allowed_origins.'],
     header_too_large: ['The headers were too large', 'Send fewer or shorter headers.'],
     new_tenant: ['Too many new tenants at once', 'Senders retry automatically.'],
@@ -38,6 +38,7 @@ const text = texts<Record<string, Remedy>>({
     too_old: ['Records older than the retention period', 'Keep records for more days, or correct the sender’s clock.'],
     clock_ahead: ['Records from the future', 'Correct the sender’s clock.'],
     unreadable: ['Records that could not be read', 'The sender produces malformed messages; update its exporter.'],
+    series_limit: ['Points of new series beyond the limit', 'Send fewer series, or raise collector.metrics.series and memory.budget.'],
     undecodable: ['Records that were accepted and cannot be read back', 'They were written by a newer version. Run that version again.'],
   },
   ko: {
@@ -61,7 +62,7 @@ const text = texts<Record<string, Remedy>>({
     tenant: ['이 테넌트에 쓸 수 없는 토큰', 'X-Scope-OrgID에 다른 테넌트를 쓰거나 헤더를 빼세요.'],
     unmapped_certificate: ['권한이 매핑되지 않은 클라이언트 인증서', '설정에서 인증서의 subject를 권한에 매핑하세요.'],
     path: ['형식이 잘못된 경로로 보냄', '슬래시가 겹치거나 인코딩된 슬래시가 있습니다. OTEL_EXPORTER_OTLP_ENDPOINT를 고치세요.'],
-    host: ['알 수 없는 호스트 이름으로 보냄', 'allowed_hosts에 이름을 추가하거나 토큰을 보내세요.'],
+    host: ['알 수 없는 호스트 이름으로 보냄', 'security.allowed_hosts에 이름을 추가하세요.'],
     origin: ['다른 출처의 웹 페이지가 보냄', 'allowed_origins에 출처를 추가하세요.'],
     header_too_large: ['헤더가 너무 큼', '헤더를 줄이세요.'],
     new_tenant: ['새 테넌트가 한꺼번에 너무 많음', '보내는 쪽이 다시 시도합니다.'],
@@ -74,6 +75,7 @@ const text = texts<Record<string, Remedy>>({
     too_old: ['보관 기간보다 오래된 레코드', '보관 일수를 늘리거나 보내는 쪽의 시계를 맞추세요.'],
     clock_ahead: ['미래 시각의 레코드', '보내는 쪽의 시계를 맞추세요.'],
     unreadable: ['읽을 수 없는 레코드', '보내는 쪽의 메시지가 잘못되었습니다. 익스포터를 업데이트하세요.'],
+    series_limit: ['한도를 넘은 새 시계열의 데이터 포인트', '시계열 수를 줄이거나 collector.metrics.series와 memory.budget을 늘리세요.'],
     undecodable: ['받았지만 다시 읽을 수 없는 레코드', '상위 버전에서 기록한 레코드입니다. 해당 버전으로 다시 실행하세요.'],
   },
 });

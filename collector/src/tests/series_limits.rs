@@ -1,0 +1,137 @@
+//! The limits of series: what a sender is told, and what a restart with other limits keeps.
+
+use super::harness::{Harness, JSON, Setup, post};
+use super::prometheus::{ask, now_ms, series, write};
+use basics::{GIB, MIB};
+use fleet_metrics::FleetSettings;
+use ingest::{AccountView, Telemetry};
+use serde_json::{Value, json};
+use std::ops::Range;
+
+/// It holds about 2,000 series.
+const SMALL_BYTES: u64 = 4 * MIB;
+
+/// How series are sent.
+#[derive(Debug, Clone, Copy)]
+enum Form {
+    Gauge,
+    Delta,
+    Histogram,
+    RemoteWrite,
+}
+
+impl Form {
+    const ALL: [Form; 4] = [Form::Gauge, Form::Delta, Form::Histogram, Form::RemoteWrite];
+
+    /// Sends a point of value 1 for each id. Returns how many the response calls dropped.
+    async fn send(self, collector: &Harness, ids: Range<u32>, time_ms: i64) -> u64 {
+        let points = |fields: Value| -> Vec<Value> {
+            let point = |id: u32| {
+                let mut point = fields.clone();
+                point["timeUnixNano"] = format!("{time_ms}000000").into();
+                point["attributes"] = json!([{ "key": "id", "value": { "intValue": id } }]);
+                point
+            };
+            ids.clone().map(point).collect()
+        };
+        let metric = match self {
+            Form::Gauge => json!({ "name": "g", "gauge": { "dataPoints": points(json!({ "asInt": 1 })) } }),
+            Form::Delta => {
+                json!({ "name": "g", "sum": { "aggregationTemporality": 1, "dataPoints": points(json!({ "asInt": 1 })) } })
+            }
+            Form::Histogram => {
+                let points = points(json!({ "count": 1, "bucketCounts": [1] }));
+                json!({ "name": "g", "histogram": { "aggregationTemporality": 2, "dataPoints": points } })
+            }
+            Form::RemoteWrite => {
+                let one = |id: u32| series(&[("__name__", "g"), ("id", &id.to_string())], &[(time_ms, 1.0)]);
+                let (status, message) = write(collector, &ids.flat_map(one).collect::<Vec<u8>>()).await;
+                assert_eq!(status, if message.is_empty() { 204 } else { 400 }, "{message}");
+                return message.split(' ').next().unwrap().parse().unwrap_or(0);
+            }
+        };
+        let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": [metric] }] }] }).to_string();
+        let answer = collector.otlp(post("/v1/metrics", &[("content-type", JSON)], body)).await;
+        assert_eq!(answer.status, 200, "{:?}", answer.body);
+        answer.json()["partialSuccess"]["rejectedDataPoints"].as_str().map_or(0, |count| count.parse().unwrap())
+    }
+
+    /// The sum of the newest values in the history.
+    async fn total(self, collector: &Harness) -> u64 {
+        let name = if matches!(self, Form::Histogram) { "g_count" } else { "g" };
+        ask(collector, &format!("sum({name})")).await[0]["value"][1].as_str().unwrap().parse().unwrap()
+    }
+}
+
+/// The points that the ledger counts as stored, and as dropped at a limit.
+async fn stored_and_dropped(collector: &Harness) -> (u64, u64) {
+    collector.wait_until_stored().await;
+    let view = collector.components.metrics.ingest.ledger().view();
+    let accounts = || view.iter().filter(|((_, signal), _)| *signal == Telemetry::Metrics).map(|(_, account)| account);
+    let dropped = |account: &AccountView| account.dropped.get("series_limit").copied().unwrap_or(0);
+    (accounts().map(|account| account.stored).sum(), accounts().map(dropped).sum())
+}
+
+fn with_series_max(series_max: u32, setup: Setup) -> Setup {
+    Setup { metrics: FleetSettings { series_max, ..FleetSettings::default() }, ..setup }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restart_with_less_memory_keeps_every_acknowledged_point() {
+    for form in Form::ALL {
+        let (collector, time_ms) = (Harness::start(), now_ms() - 10_000);
+        for (ids, later_ms) in [(0..1_000, 0), (1_000..5_000, 0), (0..1_000, 1_000)] {
+            assert_eq!(form.send(&collector, ids, time_ms + later_ms).await, 0);
+        }
+        let small = Harness::open(Setup { memory_bytes: SMALL_BYTES, ..collector.stop() });
+        assert_eq!(stored_and_dropped(&small).await, (6_000, 0), "{form:?}");
+        assert!(small.components.metrics.history.head_stats().bytes < SMALL_BYTES / 2, "{form:?}");
+        if !matches!(form, Form::Delta) {
+            assert!(small.components.metrics.fleet.stats().memory_bytes < SMALL_BYTES / 2, "{form:?}");
+        }
+        small.save_metrics();
+        let large = Harness::open(Setup { memory_bytes: GIB, ..small.stop() });
+        assert_eq!(form.total(&large).await, if matches!(form, Form::Delta) { 6_000 } else { 5_000 }, "{form:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_restart_with_a_lower_limit_of_series_keeps_points_and_the_totals_of_deltas() {
+    for (form, total, series) in [(Form::Gauge, 100, 10), (Form::Delta, 150, 100)] {
+        let (collector, time_ms) = (Harness::start(), now_ms() - 10_000);
+        form.send(&collector, 0..50, time_ms).await;
+        collector.wait_until_stored().await;
+        collector.save_metrics();
+        form.send(&collector, 0..100, time_ms + 1_000).await;
+        let collector = Harness::open(with_series_max(10, collector.stop()));
+        assert_eq!((form.total(&collector).await, collector.components.metrics.fleet.stats().series), (total, series));
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn points_beyond_the_memory_for_series_are_counted_and_their_sender_is_told() {
+    for form in Form::ALL {
+        let (collector, time_ms) = (Harness::with_memory(SMALL_BYTES), now_ms());
+        let mut told = 0;
+        for first in (0..4_000).step_by(200) {
+            told += form.send(&collector, first..first + 200, time_ms).await;
+        }
+        assert!(told > 0, "{form:?}");
+        assert_eq!(stored_and_dropped(&collector).await, (4_000 - told, told), "{form:?}");
+        let collector = Harness::open(Setup { memory_bytes: GIB, ..collector.stop() });
+        assert_eq!(stored_and_dropped(&collector).await, (4_000 - told, told), "{form:?}");
+        assert_eq!(form.total(&collector).await, 4_000 - told, "{form:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_retry_and_a_replay_reach_the_verdict_that_the_sender_heard() {
+    let (mut collector, time_ms) = (Harness::open(with_series_max(150, Setup::default())), now_ms());
+    for _ in 0..2 {
+        for (ids, dropped) in [(0..100, 0), (50..250, 100), (50..250, 100), (0..150, 0), (149..151, 1)] {
+            assert_eq!(Form::Gauge.send(&collector, ids, time_ms).await, dropped);
+        }
+        assert_eq!((stored_and_dropped(&collector).await, Form::Gauge.total(&collector).await), ((351, 101), 150));
+        collector = Harness::open(with_series_max(1_000, collector.stop()));
+    }
+}

@@ -1,0 +1,127 @@
+//! The files of one service, which do not change while a backup reads them.
+//!
+//! A stopped service is locked, and its own files are read. The files of a running one are first copied within its directory,
+//! where hard links make that quick: the collector does so itself on request, and a bridge pauses its maintenance for us.
+//!
+//! Start at [`Snapshot::of_collector`] and [`Snapshot::of_bridge`].
+
+use crate::connection::ConnectionArgs;
+use crate::data_command::files::{self, Entry};
+use crate::failure::Failure;
+use crate::logs_command::client::ApiClient;
+use basics::{Disk, OsDisk, error_chain};
+use serde_json::json;
+use service::{DataLock, DataLockError, MaintenanceLock};
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The write-ahead log of a bridge, and the file that each checkpoint of the queue replaces.
+const WAL: &str = "wal";
+const STATE: &str = "state";
+
+/// The files of one service. Dropping it releases the service's lock, or removes the temporary copy.
+pub(super) struct Snapshot {
+    dir: PathBuf,
+    /// The service's folder in a data directory; empty for the collector.
+    folder: &'static str,
+    is_temporary: bool,
+    _lock: Option<DataLock>,
+}
+
+impl Snapshot {
+    pub(super) async fn of_collector(data_dir: &Path, connection: &ConnectionArgs) -> Result<Snapshot, Failure> {
+        // Only an explicit `--url` rules out a stopped collector; the variable may be meant for other calls.
+        if connection.url.is_none()
+            && let Some(stopped) = Snapshot::of_stopped(data_dir.to_owned(), "")?
+        {
+            return Ok(stopped);
+        }
+        let connection = connection.resolve();
+        let url = &connection.url;
+        let answer = ApiClient::of(&connection, "/api/v1/backup")?.ask(&json!({}), "").await?;
+        let made =
+            answer["directory"].as_str().map(Path::new).filter(|path| files::is_inside(path)).ok_or_else(|| {
+                Failure::unavailable(format!("{url} answered without saying where the backup is; is it a collector?"))
+            })?;
+        let dir = data_dir.join(made);
+        if !dir.is_dir() {
+            return Err(Failure::usage(format!(
+                "the process at {url} made a backup in its own data directory, which is not {}; name the right one with --data-dir \
+                 or the right process with --url",
+                data_dir.display()
+            )));
+        }
+        let copied = crate::data_version::copy(&OsDisk, data_dir, &dir);
+        basics::carry_on(copied, "a backup without the file is complete, and each of its files has its own version");
+        Ok(Snapshot { dir, folder: "", is_temporary: true, _lock: None })
+    }
+
+    pub(super) fn of_bridge(data_dir: &Path, folder: &'static str) -> Result<Snapshot, Failure> {
+        let live = data_dir.join(folder);
+        if let Some(stopped) = Snapshot::of_stopped(live.clone(), folder)? {
+            return Ok(stopped);
+        }
+        let dir = live.join(files::BACKUPS);
+        let lock = DataLock::take(&dir).map_err(|error| match error {
+            DataLockError::InUse { owner, .. } => {
+                Failure::unavailable(format!("{owner} is making a backup; try again when it is done"))
+            }
+            error => Failure::of(error.class(), &error),
+        })?;
+        let snapshot = Snapshot { dir, folder, is_temporary: true, _lock: Some(lock) };
+        let maintenance = MaintenanceLock::open(&live).map_err(|error| Failure::of(error.class(), &error))?;
+        let _paused = maintenance.hold();
+        copy_running(&live, folder, &snapshot.dir)
+            .map_err(|error| Failure::unavailable(format!("cannot make the backup of {}: {error}", live.display())))?;
+        Ok(snapshot)
+    }
+
+    /// `None` if the service is running.
+    fn of_stopped(dir: PathBuf, folder: &'static str) -> Result<Option<Snapshot>, Failure> {
+        match DataLock::take(&dir) {
+            Ok(lock) => Ok(Some(Snapshot { dir, folder, is_temporary: false, _lock: Some(lock) })),
+            Err(DataLockError::InUse { .. }) => Ok(None),
+            Err(error) => Err(Failure::of(error.class(), &error)),
+        }
+    }
+
+    pub(super) fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Its folders and files, named as in a data directory.
+    pub(super) fn entries(&self) -> io::Result<Vec<Entry>> {
+        let mut entries = files::list(&self.dir, Path::new(self.folder), &files::BRIDGE_FOLDERS)?;
+        entries.iter_mut().for_each(|entry| entry.may_link |= self.is_temporary);
+        Ok(entries)
+    }
+}
+
+impl Drop for Snapshot {
+    fn drop(&mut self) {
+        if self.is_temporary {
+            basics::carry_on(fs::remove_dir_all(&self.dir), "it only takes space, and no backup includes it");
+        }
+    }
+}
+
+/// Copies the files of a bridge whose maintenance is paused. The log comes last, because the other files may rely on its end.
+fn copy_running(live: &Path, folder: &str, to: &Path) -> io::Result<()> {
+    files::remove_all_but_lock(to)?;
+    // While it is open, its inode is not reused.
+    let state = File::open(live.join(STATE)).ok();
+    files::copy_all(&files::list(live, Path::new(""), &[WAL])?, to)?;
+    if live.join(WAL).is_dir() {
+        let disk: Arc<dyn Disk> = Arc::new(OsDisk);
+        let copy_wal = if folder == "queue" { queue_bridge::copy_wal } else { cache_proxy::copy_wal };
+        copy_wal(&disk, &live.join(WAL), &to.join(WAL)).map_err(|error| io::Error::other(error_chain(&error)))?;
+    }
+    let inode = |metadata: io::Result<fs::Metadata>| metadata.ok().map(|metadata| metadata.ino());
+    if state.and_then(|state| inode(state.metadata())) != inode(fs::metadata(live.join(STATE))) {
+        return Err(io::Error::other("a checkpoint ran meanwhile, although it was asked to wait; try again"));
+    }
+    Ok(())
+}

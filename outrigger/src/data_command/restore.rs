@@ -1,0 +1,110 @@
+//! `outrigger data restore`: puts the data of an archive into a data directory.
+//!
+//! Always true:
+//! - the whole archive is unpacked and verified before anything in the data directory changes;
+//! - existing data is never deleted. With `--replace`, it moves into `backups`.
+//!
+//! Start at [`restore`].
+
+use super::archive;
+use super::files::{self, BACKUPS, BRIDGE_FOLDERS, data_names};
+use crate::command_line::ConfigArgs;
+use crate::config;
+use crate::failure::Failure;
+use basics::Clock;
+use clap::Args;
+use service::{DataLock, SystemClock};
+use std::fs::{self, File};
+use std::io::{self, BufReader, Read};
+use std::path::{Path, PathBuf};
+
+/// The source and the target of a restore.
+#[derive(Debug, Args)]
+pub(crate) struct RestoreArgs {
+    /// The archive that `outrigger data backup -` wrote; `-` reads it from standard input
+    from: PathBuf,
+    /// The data directory; by default the configured one
+    #[arg(long, value_name = "DIR")]
+    data_dir: Option<PathBuf>,
+    /// Restore into a directory that has data. The data of the archive's services moves into its folder `backups`
+    #[arg(long)]
+    replace: bool,
+    #[command(flatten)]
+    config: ConfigArgs,
+}
+
+/// Restores an archive, and says what it held.
+pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
+    let dir = match &args.data_dir {
+        Some(dir) => dir.clone(),
+        None => config::load(&args.config)?.config.data_dir,
+    };
+    let mut input = open(&args.from)?;
+    let bridges = BRIDGE_FOLDERS.map(|folder| dir.join(folder));
+    let locks =
+        [&dir].into_iter().chain(bridges.iter().filter(|bridge| bridge.is_dir())).map(|dir| DataLock::take(dir));
+    let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| Failure::of(error.class(), &error))?;
+    let failed = |error: io::Error| match error.kind() {
+        io::ErrorKind::InvalidData => {
+            Failure::corrupt(format!("the archive is not a whole backup: {error}; nothing was restored"))
+        }
+        _ => Failure::unavailable(format!("cannot restore into {}: {error}", dir.display())),
+    };
+    if !args.replace && !data_names(&dir).map_err(failed)?.is_empty() {
+        let message = format!(
+            "{} has data; add --replace to move it aside, or name another directory with --data-dir",
+            dir.display()
+        );
+        return Err(Failure::usage(message));
+    }
+    let unpacked = dir.join(BACKUPS).join("restoring");
+    let restored = unpack(&mut *input, &unpacked).and_then(|contents| Ok((contents, install(&unpacked, &dir)?)));
+    basics::carry_on(fs::remove_dir_all(&unpacked), "the next restore empties it");
+    let (contents, replaced) = restored.map_err(failed)?;
+    let replaced = replaced.map(|path| format!("; the earlier data is in {}", path.display())).unwrap_or_default();
+    crate::print(&format!("restored into {}: {contents}{replaced}\n", dir.display()))
+}
+
+fn open(from: &Path) -> Result<Box<dyn Read>, Failure> {
+    if from == Path::new("-") {
+        return Ok(Box::new(io::stdin().lock()));
+    }
+    if from.is_dir() {
+        return Err(Failure::usage(format!(
+            "{} is a directory; start on it with --data-dir, or copy it with `cp -a`",
+            from.display()
+        )));
+    }
+    let file = File::open(from).map_err(|error| Failure::usage(format!("cannot open {}: {error}", from.display())))?;
+    Ok(Box::new(BufReader::new(file)))
+}
+
+/// Returns what the archive holds, in words.
+fn unpack(input: &mut dyn Read, to: &Path) -> io::Result<String> {
+    files::create_dir(to)?;
+    files::remove_all_but_lock(to)?;
+    archive::read(input, to)?;
+    // The writer of a pipe fails if its last bytes are not read.
+    io::copy(input, &mut io::sink())?;
+    Ok(files::describe(&files::list(to, Path::new(""), &[])?))
+}
+
+/// Moves unpacked data into the data directory. Returns where the earlier data of the same services went, if there was any.
+fn install(unpacked: &Path, dir: &Path) -> io::Result<Option<PathBuf>> {
+    let service_of = |name: &String| BRIDGE_FOLDERS.iter().position(|folder| folder == name);
+    let new = data_names(unpacked)?;
+    let mut old = data_names(dir)?;
+    old.retain(|old| new.iter().any(|new| service_of(new) == service_of(old)));
+    let replaced = dir.join(BACKUPS).join(format!("replaced-{}", SystemClock::new().now().0 / 1_000_000));
+    files::while_unfinished(dir, || {
+        if !old.is_empty() {
+            files::create_dir(&replaced)?;
+            old.iter().try_for_each(|name| fs::rename(dir.join(name), replaced.join(name)))?;
+            files::sync(&replaced)?;
+            files::sync(&dir.join(BACKUPS))?;
+        }
+        new.iter().try_for_each(|name| fs::rename(unpacked.join(name), dir.join(name)))?;
+        files::sync(dir)
+    })?;
+    Ok((!old.is_empty()).then_some(replaced))
+}
