@@ -30,7 +30,8 @@ fn send(cache: &CacheProcess, commands: &[String], value: &[u8]) {
 
 /// In the commands, `#` stands for a name that differs from value to value. `read` must then return a value that was not removed.
 fn check(sizes: [usize; 8], [write, remove, read]: [&str; 3]) {
-    let cache = CacheProcess::start(&format!("memory: 64MiB\n  when_full: refuse\n{BUDGET}"));
+    let dir = tempfile::tempdir().unwrap();
+    let cache = CacheProcess::start_in(dir.path(), "memory: 64MiB\n  when_full: refuse", BUDGET);
     for size in sizes {
         let named = |command: &str, number: usize| command.replace('#', &format!("{size}:{number}"));
         let numbers = 0..ROUND_BYTES / (size + size / 8 + 300);

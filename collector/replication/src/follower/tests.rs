@@ -367,13 +367,16 @@ async fn a_damaged_part_is_fetched_once_more() {
     let key = owner.seal(&["a"]).remove(0);
     let whole = bucket.object(&key).unwrap();
     bucket.put(&key, &whole.iter().map(|byte| byte ^ 1).collect::<Vec<_>>());
+    // The follower fetches damaged parts again at the end of the log. It must not get there before the bucket is whole.
+    bucket.lie_to(Requests::all().about(owner.folder.log(owner.number).as_str()), Lie::Refuse(503, "SlowDown"));
     let reader = Reader::start(&bucket);
-    // The damaged bytes get into the cache, and the follower hears of it only after the bucket is whole again.
     let [(_, store), _] = &reader.follower.resources.records;
     eventually_async("the replica is there", async || !store.replicas().all().is_empty()).await;
     let snapshot = store.replicas().all()[0].1.parts().snapshot(THEIRS);
     assert!(tokio::task::block_in_place(|| snapshot.parts()[0].part().verify()).is_err());
     bucket.put(&key, &whole);
+    owner.publish(&[]);
+    bucket.stop_lying();
     reader.shows("a", Some(PeerState::Live)).await;
 }
 
