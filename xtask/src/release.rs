@@ -85,7 +85,18 @@ pub(crate) fn check_macos() -> Result<(), Failure> {
     let zig = Tools::new()?.zig()?;
     stage::run(&mut stage::program("rustup", &["target", "add", TARGET]))?;
     let mut check = files::program(&zig.join("bin/cargo-zigbuild"));
-    check.args(["clippy", "--locked", "--workspace", "--all-targets", "--target", TARGET, "--", "--deny", "warnings"]);
+    check.args([
+        "clippy",
+        "--locked",
+        "--workspace",
+        "--all-targets",
+        "--keep-going",
+        "--target",
+        TARGET,
+        "--",
+        "--deny",
+        "warnings",
+    ]);
     stage::run(check.env("CARGO_ZIGBUILD_PYTHON_PATH", "false").env("CARGO_ZIGBUILD_ZIG_PATH", zig.join("ziglang/zig")))
 }
 

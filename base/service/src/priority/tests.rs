@@ -1,10 +1,12 @@
+// Only Linux gives a thread a priority of its own.
+#![cfg(target_os = "linux")]
+
 use super::*;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
 /// The kernel keeps a priority for each thread; that of the one that asks is the only one to change.
 #[test]
-#[cfg(target_os = "linux")]
 fn a_thread_stands_back_and_no_other() {
     let nice = || rustix::process::getpriority_process(None).unwrap();
     let before = nice();
@@ -19,7 +21,6 @@ fn a_thread_stands_back_and_no_other() {
 
 /// What a runtime's own blocking threads would do: one that has run a query takes a worker's place.
 #[test]
-#[cfg(target_os = "linux")]
 fn workers_of_the_runtime_stay_in_front_when_work_stands_back() {
     let nice = || rustix::process::getpriority_process(None).unwrap();
     let before = nice();
