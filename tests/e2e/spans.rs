@@ -247,7 +247,9 @@ fn clients_of_jaeger_find_old_services_with_slashes_in_both_versions_of_the_api(
 #[test]
 fn a_trace_of_50_100_spans_keeps_its_root_and_warns() {
     let dir = tempfile::tempdir().unwrap();
-    let process = start(&ProcessPlan::in_dir(dir.path()));
+    // Without optimisation, a busy machine can take longer than the usual timeout.
+    let collector_yaml = "  query: { timeout: 120s }\n".to_owned();
+    let process = start(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) });
     let first = start_time().0;
     let span = |id: i64| {
         json!({

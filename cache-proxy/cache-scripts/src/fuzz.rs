@@ -96,7 +96,7 @@ pub(crate) fn run(
 
 /// Advances by ten microseconds whenever it is read, so a script stops at the same place on every machine.
 #[derive(Debug, Default)]
-struct TickingClock(AtomicU64);
+pub(crate) struct TickingClock(AtomicU64);
 
 impl Clock for TickingClock {
     fn now(&self) -> Timestamp {

@@ -199,7 +199,11 @@ mod suite_limits {
     }
 
     fn check_overflows() {
-        let scripts = tenant();
+        // Time passes with each look at the clock, and a script with a deep stack has much memory and looks often.
+        let timeout = std::time::Duration::from_secs(5);
+        let settings = crate::ScriptSettings { timeout, busy_after: timeout, bytes_max: 16 << 20 };
+        let clock = std::sync::Arc::new(crate::fuzz::TickingClock::default());
+        let scripts = Scripts::new(settings, &MemoryBudget::new(1 << 28), clock, 7);
         let deep = "local t = {} for i = 1, 999 do t = {a = t} end local json = cjson.encode(t)";
         let nested =
             "local function f(n) if n == 0 then cjson.encode(t) cjson.decode(json) cmsgpack.unpack(('\\145'):rep(1001)) end

@@ -52,12 +52,6 @@ impl Cell {
     /// Bools, then numbers (including numeric strings), durations, sizes, times, strings, everything else, and missing
     /// values.
     pub(crate) fn compare(&self, other: &Cell) -> Ordering {
-        // A sort cannot be interrupted, so the common cases must not write keys.
-        match (self, other) {
-            (Cell::Value(Value::Str(left)), Cell::Value(Value::Str(right))) if left == right => return Ordering::Equal,
-            (Cell::Value(Value::Bytes(left)), Cell::Value(Value::Bytes(right))) => return left.cmp(right),
-            _ => {}
-        }
         let (left, right) = (self.rank(), other.rank());
         let by_rank = match (&left, &right) {
             (Rank::Bool(left), Rank::Bool(right)) => left.cmp(right),

@@ -93,18 +93,13 @@ pub(crate) fn by_key(key: &SortKey, left: &Cell, right: &Cell) -> Ordering {
     }
 }
 
-/// A level sorts by its severity, and a structured value by its text form, which is written once and not for each comparison.
+/// A level sorts by its severity.
 pub(crate) fn ranked(field: &Field, cell: Cell) -> Cell {
     match (field, &cell) {
         (Field::Level, Cell::Value(Value::Str(name))) => match Level::parse(name) {
             Some(level) => Cell::Value(Value::Int(i64::from(level.lowest().0))),
             None => cell,
         },
-        (_, Cell::Value(value @ (Value::Array(_) | Value::Map(_) | Value::Bytes(_)))) => {
-            let mut text = String::new();
-            value.write_text_form(&mut text);
-            Cell::Value(Value::Bytes(text.into_bytes().into()))
-        }
         _ => cell,
     }
 }
