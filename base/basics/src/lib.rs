@@ -18,6 +18,7 @@ mod state_file;
 mod tenant;
 mod text_hash;
 mod time;
+mod try_sort;
 
 pub use budget::{MemoryBudget, Reservation, SharedBytes};
 pub use byte_reader::ByteReader;
@@ -30,3 +31,4 @@ pub use state_file::{StateError, StateFile, StateFormat, StateLayout, sync_ances
 pub use tenant::{TenantId, TenantName, TenantNameError};
 pub use text_hash::{TextHash, TextHasher};
 pub use time::{Clock, Timestamp};
+pub use try_sort::{try_sort_by, try_sort_unstable_by};

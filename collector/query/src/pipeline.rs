@@ -300,9 +300,9 @@ impl Run<'_> {
         let Run { sources, plan, .. } = *self;
         match target {
             Target::Groups(groups) => state.become_table(groups.finish(guard, held)?),
-            Target::Sort(sorter) => state.rows = sorter.finish(),
+            Target::Sort(sorter) => state.rows = sorter.finish(guard)?,
             Target::First(first) => {
-                state.rows = make_sorted_rows(sources, &plan.steps, first.into_sorted(held), held, guard)?
+                state.rows = make_sorted_rows(sources, &plan.steps, first.into_sorted(guard, held)?, held, guard)?
             }
             Target::Newest(newest) => {
                 let has_left_out = newest.has_left_out();

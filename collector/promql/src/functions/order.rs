@@ -45,10 +45,12 @@ pub(crate) fn by_label(
     }
     let directed = |order: Ordering| if is_descending { order.reverse() } else { order };
     rows.sort_by(|one, other| directed(one.labels.cmp(&other.labels)));
-    // One stable pass for each name, the last first, so that the query can end between two: it may name thousands.
+    // One stable pass for each name, the last first.
     for name in names.iter().rev() {
-        evaluator.meter.worked(0)?;
-        rows.sort_by(|one, other| directed(natural(one.labels.get(name), other.labels.get(name))));
+        basics::try_sort_by(&mut rows, |one, other| {
+            let (one, other) = (one.labels.get(name), other.labels.get(name));
+            evaluator.meter.worked(1 + (one.len() + other.len()) / 8).map(|()| directed(natural(one, other)))
+        })?;
     }
     Ok(rows)
 }

@@ -5,7 +5,7 @@
 
 use crate::answer;
 use basics::Timestamp;
-use evaluate::Number;
+use evaluate::{Number, QueryGuard, Stop};
 use model::{Amount, AmountKind, Value};
 use std::cmp::Ordering;
 
@@ -60,7 +60,7 @@ impl Cell {
                 left.quantity.total_cmp(&right.quantity)
             }
             (Rank::Time(left), Rank::Time(right)) => left.cmp(right),
-            (Rank::Text(left), Rank::Text(right)) => left.cmp(right),
+            (Rank::Text(left), Rank::Text(right)) => return left.cmp(right),
             _ => left.class().cmp(&right.class()),
         };
         // Different values must not compare as equal.
@@ -138,6 +138,12 @@ impl Cell {
             Cell::Value(value) => number_of(value),
         }
     }
+}
+
+/// Reports the work of comparing two rows, so that a sort ends at the deadline and lets other queries run.
+pub(crate) fn report_comparison(left: &[Cell], right: &[Cell], guard: &QueryGuard) -> Result<(), Stop> {
+    let bytes: u64 = left.iter().chain(right).map(Cell::bytes).sum();
+    guard.spend(size_of_val(left).saturating_add(usize::try_from(bytes).unwrap_or(usize::MAX)))
 }
 
 fn number_of(value: &Value) -> Option<Number> {

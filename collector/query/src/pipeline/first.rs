@@ -3,12 +3,12 @@
 //! Only a record's sort keys are read; its other fields are read once it is known to be among the first. Workers pool
 //! their candidates after each slice, so that each rules out as many records as a single worker would.
 
-use super::cell::Cell;
+use super::cell::{Cell, report_comparison};
 use super::sort::{by_key, by_keys, bytes_of, ranked};
 use super::view::View;
 use crate::newest::FoundRecord;
 use crate::scan::Held;
-use basics::Reservation;
+use basics::{Reservation, try_sort_unstable_by};
 use evaluate::{Mask, QueryGuard, Stop};
 use model::{Field, RecordField, SortKey};
 use signals::RecordColumns;
@@ -76,7 +76,7 @@ impl First {
         held: &mut Held<'_>,
     ) -> Result<bool, Stop> {
         if self.found.len() >= self.found_max() {
-            self.settle(held);
+            self.settle(guard, held)?;
         }
         let Some((key, others)) = self.keys.split_first() else { return Ok(false) };
         let cell = ranked(&key.field, view.value(&key.field, guard)?);
@@ -103,13 +103,21 @@ impl First {
         self.found.pop();
     }
 
+    /// Discards the overtaken candidates of all workers when there are many, and then hands its own over.
+    pub(crate) fn exchange(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+        let pooled_count = self.pool.lock().unwrap_or_else(PoisonError::into_inner).found.len();
+        if pooled_count + self.found.len() >= self.found_max() {
+            self.take_pooled(held);
+            self.settle(guard, held)?;
+        }
+        self.hand_over(held);
+        Ok(())
+    }
+
     /// Moves this worker's candidates to the pool, and learns from it which records are ruled out.
-    pub(crate) fn exchange(&mut self, held: &mut Held<'_>) {
+    pub(crate) fn hand_over(&mut self, held: &mut Held<'_>) {
         let pool = self.pool.clone();
         let mut pool = pool.lock().unwrap_or_else(PoisonError::into_inner);
-        if pool.found.len() + self.found.len() >= self.found_max() {
-            self.settle_with(&mut pool, held);
-        }
         self.last =
             self.last.take().into_iter().chain(pool.last.take()).min_by(|left, right| compare(&self.keys, left, right));
         pool.last.clone_from(&self.last);
@@ -128,27 +136,30 @@ impl First {
         self.wanted.saturating_add(self.wanted / 2).saturating_add(SLACK)
     }
 
-    /// Takes the candidates out of the pool, and keeps the first of them and of its own.
-    fn settle_with(&mut self, pool: &mut CandidatePool, held: &mut Held<'_>) {
+    /// Takes the candidates out of the pool. They are sorted without its lock, because a sort can pause for other queries.
+    fn take_pooled(&mut self, held: &mut Held<'_>) {
+        let mut pool = self.pool.lock().unwrap_or_else(PoisonError::into_inner);
         self.found.append(&mut pool.found);
         if let Some(memory) = pool.memory.take() {
             held.absorb(memory);
         }
-        self.settle(held);
     }
 
-    fn settle(&mut self, held: &mut Held<'_>) {
-        self.found.sort_unstable_by(|left, right| compare(&self.keys, left, right));
+    fn settle(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
+        try_sort_unstable_by(&mut self.found, |left, right| {
+            report_comparison(&left.0, &right.0, guard).map(|()| compare(&self.keys, left, right))
+        })?;
         let behind = self.found.drain(self.wanted.min(self.found.len())..);
         held.give_back(behind.map(|(cells, _)| bytes_of::<FoundRecord>(&cells)).sum());
         self.last = self.found.last().filter(|_| self.found.len() == self.wanted).cloned();
+        Ok(())
     }
 
     /// The first records of all workers, in their order.
-    pub(crate) fn into_sorted(mut self, held: &mut Held<'_>) -> Vec<FoundRecord> {
-        let mut pool = std::mem::take(&mut *self.pool.lock().unwrap_or_else(PoisonError::into_inner));
-        self.settle_with(&mut pool, held);
-        self.found.into_iter().map(|(_, found)| found).collect()
+    pub(crate) fn into_sorted(mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<Vec<FoundRecord>, Stop> {
+        self.take_pooled(held);
+        self.settle(guard, held)?;
+        Ok(self.found.into_iter().map(|(_, found)| found).collect())
     }
 }
 

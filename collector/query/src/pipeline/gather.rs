@@ -248,7 +248,7 @@ impl Accumulator for Feed {
                 }
             }
             Target::First(first) => {
-                first.exchange(held);
+                first.exchange(guard, held)?;
                 if self.steps.is_empty() {
                     left = first.sift(columns, start, left);
                 }
@@ -273,7 +273,7 @@ impl Accumulator for Feed {
         match &mut self.target {
             // Records read in time are counted, even if another worker has stopped this one.
             Target::Groups(groups) => groups.settle(&guard.later(PIPES_GRACE), held)?,
-            Target::First(first) => first.exchange(held),
+            Target::First(first) => first.hand_over(held),
             Target::Sort(_) | Target::Newest(_) => {}
         }
         Ok(())

@@ -175,7 +175,7 @@ impl Groups {
 
     pub(crate) fn finish(self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
         match self {
-            Groups::Stats(stats) => stats.finish(held),
+            Groups::Stats(stats) => stats.finish(guard, held),
             Groups::Top(top) => top.finish(guard, held),
             Groups::Patterns(patterns) => patterns.finish(held),
         }

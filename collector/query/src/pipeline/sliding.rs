@@ -60,7 +60,10 @@ pub fn sliding(
         return Ok(Some(cut_short));
     }
     let Some((Target::Groups(Groups::Stats(stats)), _held)) = merged else { return Ok(Some(CutShort::Memory)) };
-    let buckets = Buckets::of(*stats);
+    let buckets = match Buckets::of(*stats, guard) {
+        Ok(buckets) => buckets,
+        Err(stop) => return stop.cut_short().map(Some),
+    };
     // Mostly a `where` follows and leaves no rows. It is compiled once instead of once per window.
     let steps: Vec<RowStep> = behind[1..].iter().map_while(|pipe| RowStep::new(pipe).ok().flatten()).collect();
     let sources = &scan.sources;

@@ -3,9 +3,10 @@
 //! Bools, then numbers (including numeric strings), times, strings by code point; levels by their severity. Missing
 //! values come last in either direction. Equal rows keep their order; records come newest first.
 
-use super::cell::Cell;
+use super::cell::{Cell, report_comparison};
 use super::view::{Row, View};
 use crate::scan::Held;
+use basics::try_sort_by;
 use evaluate::{QueryGuard, Stop};
 use model::{Field, Level, SortKey, Value};
 use std::cmp::{Ordering, Reverse};
@@ -47,12 +48,13 @@ impl Sorter {
     }
 
     /// Records arrive in no order; equal ones sort newest first.
-    pub(crate) fn finish(mut self) -> Vec<Row> {
+    pub(crate) fn finish(mut self, guard: &QueryGuard) -> Result<Vec<Row>, Stop> {
         let keys = &self.keys;
-        self.rows.sort_by(|(left, left_row), (right, right_row)| {
-            by_keys(keys, left, right).then_with(|| Reverse(left_row.position).cmp(&Reverse(right_row.position)))
-        });
-        self.rows.into_iter().map(|(_, row)| row).collect()
+        try_sort_by(&mut self.rows, |(left, left_row), (right, right_row)| {
+            report_comparison(left, right, guard)?;
+            Ok(by_keys(keys, left, right).then_with(|| Reverse(left_row.position).cmp(&Reverse(right_row.position))))
+        })?;
+        Ok(self.rows.into_iter().map(|(_, row)| row).collect())
     }
 }
 
@@ -75,7 +77,9 @@ pub(crate) fn sort(
         held.take(bytes_of::<Row>(&cells))?;
         ranked_rows.push((cells, row));
     }
-    ranked_rows.sort_by(|(left, _), (right, _)| by_keys(keys, left, right));
+    try_sort_by(&mut ranked_rows, |(left, _), (right, _)| {
+        report_comparison(left, right, guard).map(|()| by_keys(keys, left, right))
+    })?;
     Ok(ranked_rows.into_iter().map(|(_, row)| row).collect())
 }
 

@@ -10,7 +10,7 @@ mod figure;
 mod measured;
 
 use super::alike::{Alike, place_in};
-use super::cell::Cell;
+use super::cell::{Cell, report_comparison};
 use super::view::View;
 use crate::limits::ENTRY_BYTES;
 use crate::scan::Held;
@@ -249,18 +249,20 @@ impl Stats {
     }
 
     /// Orders the groups. No more can be added afterwards.
-    fn sort(&mut self) {
+    fn sort(&mut self, guard: &QueryGuard) -> Result<(), Stop> {
         self.places = HashMap::new();
-        self.found.sort_unstable_by(|left, right| order_of(&left.cells, &right.cells));
+        basics::try_sort_unstable_by(&mut self.found, |left, right| {
+            report_comparison(&left.cells, &right.cells, guard).map(|()| order_of(&left.cells, &right.cells))
+        })
     }
 
     /// The columns, and a row for each group.
-    pub(crate) fn finish(mut self, held: &mut Held<'_>) -> Result<super::Made, Stop> {
+    pub(crate) fn finish(mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<super::Made, Stop> {
         if self.groups.is_empty() && self.found.is_empty() {
             self.key.clear();
             self.begin(Vec::new(), held)?;
         }
-        self.sort();
+        self.sort(guard)?;
         let step = self.steps().next();
         let rows = self.found.into_iter().map(|group| {
             let bucket = group.cells.iter().zip(&self.groups).find_map(|(cell, group)| match (cell, group) {
@@ -288,8 +290,8 @@ pub(super) struct Buckets {
 
 impl Buckets {
     /// Takes apart stats whose last group is a bucket of time. That column is removed.
-    pub(super) fn of(mut stats: Stats) -> Buckets {
-        stats.sort();
+    pub(super) fn of(mut stats: Stats, guard: &QueryGuard) -> Result<Buckets, Stop> {
+        stats.sort(guard)?;
         stats.columns.remove(stats.groups.len() - 1);
         let (mut groups, mut counted) = (Vec::<Vec<Cell>>::new(), Vec::with_capacity(stats.found.len()));
         for Group { mut cells, figures } in stats.found {
@@ -300,7 +302,7 @@ impl Buckets {
             counted.push((start, groups.len() - 1, figures));
         }
         counted.sort_by_key(|(start, ..)| *start);
-        Buckets { columns: stats.columns, functions: stats.functions, groups, counted }
+        Ok(Buckets { columns: stats.columns, functions: stats.functions, groups, counted })
     }
 
     /// The places of the buckets that start in a range.

@@ -4,7 +4,7 @@
 //! Most values are strings, which have their own table ([`Tally`]). If a column holds distinct strings, they are
 //! counted by number first, so each is looked up in the table once per row group.
 
-use super::cell::Cell;
+use super::cell::{Cell, report_comparison};
 use super::tally::{Tables, Tally, TextBuffer};
 use super::view::{Made as MadeField, Row, View};
 use crate::limits::ENTRY_BYTES;
@@ -16,6 +16,7 @@ use parts::{AttributeColumn, Strings};
 use signals::RecordColumns;
 use std::cmp::Ordering;
 use std::collections::HashMap;
+use std::slice;
 use std::sync::Arc;
 
 /// Values and how often they were seen.
@@ -226,17 +227,17 @@ impl Top {
         self.places = HashMap::new();
         held.give_back(self.places_bytes);
         let mut best = Best { count: self.count, found: std::mem::take(&mut self.others), least: None };
-        best.cut();
+        best.cut(guard)?;
         self.strings.show_all(|stored, count| {
             // Most are too rare to be looked at.
             if best.may_take(count) {
                 held.take(2 * (size_of::<(Cell, u64)>() + stored.len()) as u64)?;
                 let text = stored.text(&mut TextBuffer::default()).into();
-                best.take(Cell::Value(Value::Str(text)), count);
+                best.take(Cell::Value(Value::Str(text)), count, guard)?;
             }
             Ok(best.least())
         })?;
-        best.cut();
+        best.cut(guard)?;
         held.take((best.found.len() * (size_of::<Row>() + 2 * size_of::<MadeField>())) as u64)?;
         let rows = best.found.into_iter().map(|(cell, count)| {
             let count = i64::try_from(count).unwrap_or(i64::MAX);
@@ -267,17 +268,21 @@ impl Best {
         self.least.unwrap_or(0)
     }
 
-    fn take(&mut self, cell: Cell, count: u64) {
+    fn take(&mut self, cell: Cell, count: u64, guard: &QueryGuard) -> Result<(), Stop> {
         self.found.push((cell, count));
         if self.found.len() >= self.count.saturating_add(UNCUT_MAX) {
-            self.cut();
+            self.cut(guard)?;
         }
+        Ok(())
     }
 
-    fn cut(&mut self) {
-        self.found.sort_unstable_by(order);
+    fn cut(&mut self, guard: &QueryGuard) -> Result<(), Stop> {
+        basics::try_sort_unstable_by(&mut self.found, |left, right| {
+            report_comparison(slice::from_ref(&left.0), slice::from_ref(&right.0), guard).map(|()| order(left, right))
+        })?;
         self.found.truncate(self.count);
         self.least = self.found.last().map(|(_, count)| *count).filter(|_| self.found.len() == self.count);
+        Ok(())
     }
 }
 

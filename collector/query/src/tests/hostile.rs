@@ -89,6 +89,21 @@ fn pipes_report_the_work_of_reading_values_that_they_do_not_find() {
     }
 }
 
+#[test]
+fn the_sort_of_every_pipe_ends_at_the_deadline() {
+    let value = |number: usize| text(&format!("{}{}", "x".repeat(1_000), number * 389 % 1_000));
+    let snapshot = snapshot_of(&(0..1_000).map(|number| record_with(&[("v", value(number))])).collect::<Vec<_>>());
+    let cut_short = |pipes: &str| {
+        let (filter, pipes) = search_lang::parse_pipeline(&format!("* | {pipes}"), NOW).unwrap();
+        let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 1_000, now: NOW };
+        pipeline(&snapshot, &request, &guard_of(150, 64 * MIB)).unwrap().cut_short
+    };
+    assert_eq!(cut_short("stats count_distinct(v)"), None, "there is time to read the values");
+    for pipes in ["sort by v", "sort by v | where *", "limit 1000 | sort by v", "stats count() by v", "top 1000 by v"] {
+        assert_eq!(cut_short(pipes), Some(evaluate::CutShort::Deadline), "{pipes}");
+    }
+}
+
 mod suite_limits {
     use super::*;
 
