@@ -1,29 +1,36 @@
 //! Tells a failing webhook from failing messages, so that an outage costs no attempts and a bad message still becomes a
 //! dead letter.
 //!
-//! An outage begins when several messages fail for the first time with no success since they were sent, and ends with
-//! the next success. Repeated failures prove nothing: bad messages are retried together once the good ones are done.
+//! An outage begins when several different messages fail with no success since they were sent, and ends with the next
+//! success. Bad messages do not count, because they are retried together once the good ones are done. A message is taken
+//! for bad when several others have succeeded since it first failed, all at their first try.
 
 use crate::limits::{FAILING_MESSAGES_MAX, OUTAGE_DELAY_MAX, OUTAGE_DELAY_MIN, OUTAGE_MESSAGES, THROTTLE_MESSAGES};
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
 /// What one webhook has answered recently.
 #[derive(Debug, Default)]
 pub(crate) struct OutageDetector {
-    /// The sequences of messages that have failed and are tried again.
-    failing: HashSet<u64>,
+    /// The sequences of messages that have failed and are tried again, with `success_count` at their first failure.
+    failing: HashMap<u64, usize>,
+    success_count: usize,
     last_success: Option<Instant>,
-    /// Messages that have failed for the first time since then.
-    first_failure_count: usize,
+    /// Messages that have failed since then and are not taken for bad, up to [`THROTTLE_MESSAGES`].
+    failed_in_a_row: HashSet<u64>,
     outage_since: Option<Instant>,
 }
 
 impl OutageDetector {
     pub(crate) fn succeeded(&mut self, sequence: u64, now: Instant) {
-        self.forget(sequence);
-        (self.last_success, self.first_failure_count, self.outage_since) = (Some(now), 0, None);
+        // The webhook was to blame for this message, and so perhaps for the others.
+        if self.failing.contains_key(&sequence) {
+            self.failing.clear();
+        }
+        self.failed_in_a_row.clear();
+        self.success_count += 1;
+        (self.last_success, self.outage_since) = (Some(now), None);
     }
 
     /// Notes the failure of a request that was sent at `sent`. Returns whether an outage begins with it.
@@ -31,10 +38,12 @@ impl OutageDetector {
         if self.failing.len() >= FAILING_MESSAGES_MAX {
             self.failing.clear();
         }
-        if self.failing.insert(sequence) && self.last_success.is_none_or(|success| success <= sent) {
-            self.first_failure_count += 1;
+        let successes_since = self.success_count - *self.failing.entry(sequence).or_insert(self.success_count);
+        let is_bad = successes_since >= OUTAGE_MESSAGES;
+        if !is_bad && !self.is_throttled() && self.last_success.is_none_or(|success| success <= sent) {
+            self.failed_in_a_row.insert(sequence);
         }
-        let begins = self.outage_since.is_none() && self.first_failure_count >= OUTAGE_MESSAGES;
+        let begins = self.outage_since.is_none() && self.failed_in_a_row.len() >= OUTAGE_MESSAGES;
         if begins {
             self.outage_since = Some(sent);
         }
@@ -54,6 +63,9 @@ impl OutageDetector {
 
     /// Tells whether so many messages have failed that the webhook should get only a few at a time.
     pub(crate) fn is_throttled(&self) -> bool {
-        self.first_failure_count >= THROTTLE_MESSAGES
+        self.failed_in_a_row.len() >= THROTTLE_MESSAGES
     }
 }
+
+#[cfg(test)]
+mod tests;

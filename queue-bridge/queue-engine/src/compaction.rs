@@ -96,9 +96,16 @@ impl CompactionInput<'_> {
         let mut jobs = Vec::new();
         let bytes = self.topic.stored_bytes + self.topic.recent_bytes + self.topic.wanted_bytes;
         let mut excess = self.topic.settings.bytes_max.map_or(0, |most| bytes.saturating_sub(most));
+        let drops = excess > 0 && self.topic.settings.overflow == Overflow::DropOldest;
+        // Live messages are dropped only for the excess that expired ones do not cover.
+        let mut live_excess = if drops { excess.saturating_sub(self.reclaimable_bytes()) } else { 0 };
         let mut small: Vec<Arc<Part>> = Vec::new();
         for part in self.topic.parts.values() {
-            let Some(job) = self.job_of(part, excess > 0) else {
+            let job = self
+                .without_passed(part, excess > 0)
+                .or_else(|| (live_excess > 0).then(|| Job::Drop(part.clone())))
+                .or_else(|| self.without_expired(part, excess > 0));
+            let Some(job) = job else {
                 if part.bytes() < SMALL_PART_BYTES && !part.has_damage() {
                     small.push(part.clone());
                 } else {
@@ -109,6 +116,7 @@ impl CompactionInput<'_> {
             merge(&mut small, &mut jobs);
             if matches!(job, Job::Free(_) | Job::Drop(_)) {
                 excess = excess.saturating_sub(part.bytes());
+                live_excess = live_excess.saturating_sub(part.bytes().saturating_sub(self.expired_bytes(part, true)));
             }
             jobs.push(job);
         }
@@ -116,7 +124,8 @@ impl CompactionInput<'_> {
         (jobs, excess)
     }
 
-    fn job_of(&self, part: &Arc<Part>, is_over: bool) -> Option<Job> {
+    /// Frees or shrinks a part of which only the open messages are needed.
+    fn without_passed(&self, part: &Arc<Part>, is_over: bool) -> Option<Job> {
         let is_passed = part.last() < self.cursor() && (is_over || !self.is_replayable(part.ends_at));
         if is_passed || part.run().unseen(0, self.now).waiting == 0 {
             let open = self.open_within(part.first()..=part.last());
@@ -127,32 +136,46 @@ impl CompactionInput<'_> {
                 return Some(Job::Rewrite { parts: vec![part.clone()], kept: Some(Kept { open, unexpired_at: None }) });
             }
         }
-        if is_over && self.topic.settings.overflow == Overflow::DropOldest {
-            return Some(Job::Drop(part.clone()));
+        None
+    }
+
+    /// Rewrites a part without its expired messages, if that is worthwhile.
+    fn without_expired(&self, part: &Arc<Part>, is_over: bool) -> Option<Job> {
+        (self.expired_bytes(part, is_over) > 0).then(|| {
+            let kept = Kept { open: self.open_within(part.first()..=part.last()), unexpired_at: Some(self.now) };
+            Job::Rewrite { parts: vec![part.clone()], kept: Some(kept) }
+        })
+    }
+
+    /// Estimates the bytes of expired messages that a topic over its limit frees.
+    fn reclaimable_bytes(&self) -> u64 {
+        let recent = self.topic.recent.iter().filter(|message| message.is_expired(self.now));
+        let stored = self.topic.parts.values().map(|part| self.expired_bytes(part, true));
+        recent.map(|message| message.bytes().len() as u64).chain(stored).sum()
+    }
+
+    /// Estimates the bytes that a rewrite without expired messages frees; 0 if they are too few for one.
+    fn expired_bytes(&self, part: &Part, is_over: bool) -> u64 {
+        let expired_count = part.run().unseen(0, self.now).expired;
+        if expired_count == 0 || part.has_damage() {
+            return 0;
         }
+        let of_group =
+            |group: &Group| u64::from(group.bytes) * group.expiries.past(self.now) / u64::from(group.count.max(1));
+        // Leased, dead and redriven messages stay although they have expired, and must not cause one rewrite after the other.
+        let open = self.subscriptions.iter().flat_map(|of| of.open_within(part.first()..=part.last()));
+        let staying: BTreeSet<u64> = open
+            .filter(|(_, open)| open.expires.map_or(open.deliveries > 0, |until| until.is_past(self.now)))
+            .map(|(sequence, _)| sequence)
+            .collect();
+        let freed_count = expired_count.saturating_sub(staying.len() as u64);
+        let bytes = part.groups.iter().map(of_group).sum::<u64>().saturating_mul(freed_count) / expired_count;
         let worthwhile_bytes = match (is_over || self.is_short_of_space, part.bytes() < SMALL_PART_BYTES) {
             (true, true) => 0,
             (true, false) => part.bytes() / EXPIRED_SHARE,
             (false, _) => part.bytes() / 2,
         };
-        self.without_expired(part, worthwhile_bytes)
-    }
-
-    /// Rewrites a part without its expired messages, if they take about `bytes_min` or more.
-    fn without_expired(&self, part: &Arc<Part>, bytes_min: u64) -> Option<Job> {
-        let expired_count = part.run().unseen(0, self.now).expired;
-        if expired_count == 0 || part.has_damage() {
-            return None;
-        }
-        let expired_bytes =
-            |group: &Group| u64::from(group.bytes) * group.expiries.past(self.now) / u64::from(group.count.max(1));
-        let bytes: u64 = part.groups.iter().map(expired_bytes).sum();
-        // Open messages stay although they have expired, and must not cause one rewrite after the other.
-        let open = self.open_within(part.first()..=part.last());
-        let freed_count = expired_count.saturating_sub(open.len() as u64);
-        let kept = Some(Kept { open, unexpired_at: Some(self.now) });
-        (freed_count > 0 && bytes.saturating_mul(freed_count) / expired_count >= bytes_min)
-            .then(|| Job::Rewrite { parts: vec![part.clone()], kept })
+        if bytes >= worthwhile_bytes { bytes } else { 0 }
     }
 }
 

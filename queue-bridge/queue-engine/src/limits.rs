@@ -66,6 +66,10 @@ pub const PULL_MESSAGES_MAX: usize = 1_000;
 /// Steps of one pull before it releases the lock. Each skipped message (filtered, expired, delayed) is a step, and so
 /// is each header compared with a filter condition.
 pub const SCAN_STEPS_MAX: usize = 4_096;
+/// Due messages in a row after which new messages get every second turn.
+pub const DUE_STREAK_MAX: usize = 1_024;
+/// The review of a chunk of delayed messages counts as this many of them.
+pub const DUE_STREAK_PER_REVIEW: usize = 64;
 /// Starts of the queue whose ids are remembered. A stale receipt of an earlier start counts as one of another queue.
 pub const RUNS_MAX: usize = 1_000;
 /// Longest lease.

@@ -3,6 +3,8 @@
 //! Messages that are due come first, then those whose ordering key is free again, then new ones from the cursor on. A
 //! message that cannot be handed out yet, since it is delayed or another one with its key is in flight, is noted as open,
 //! or deferred when many are open ([`deferring`]). Either way the cursor moves on.
+//!
+//! Messages may become due as fast as they are taken, so after a long run of them new messages get every second turn.
 
 mod deferring;
 
@@ -12,8 +14,8 @@ use crate::deferred::{Cause, past};
 use crate::edit::Edit;
 use crate::engine::{Changes, Engine, SubscriptionRef, UnreadGroup, WhenDurable};
 use crate::limits::{
-    LEASE_MAX, OPEN_MESSAGE_BYTES, OPEN_PER_SUBSCRIPTION_MAX, OPEN_SHARE, PULL_MESSAGES_MAX, SCAN_STEPS_MAX,
-    SUBSCRIPTIONS_PER_TOPIC_MAX, WAITING_SHARE,
+    DUE_STREAK_MAX, DUE_STREAK_PER_REVIEW, LEASE_MAX, OPEN_MESSAGE_BYTES, OPEN_PER_SUBSCRIPTION_MAX, OPEN_SHARE,
+    PULL_MESSAGES_MAX, SCAN_STEPS_MAX, SUBSCRIPTIONS_PER_TOPIC_MAX, WAITING_SHARE,
 };
 use crate::message::Message;
 use crate::open_message::{DeadReason, OpenMessage, OpenState};
@@ -213,7 +215,11 @@ impl Selection<'_> {
 
     /// Examines what comes next. Returns the steps it cost beyond those of a plain message.
     fn step(&mut self) -> Result<usize, Stop> {
+        if self.view()?.due_streak >= DUE_STREAK_MAX {
+            return self.step_ahead_of_due();
+        }
         let subscription = self.view()?;
+        let due_streak = subscription.due_streak;
         let due = subscription.first_due(self.now);
         let delayed = subscription.deferred(Cause::Delayed);
         let first_delayed = past(delayed.due(), self.now).next();
@@ -222,7 +228,7 @@ impl Selection<'_> {
             && self.may_open_deferred()
         {
             let chunk = delayed.chunk_of(first);
-            return self.review_delayed(chunk);
+            return self.review_delayed(chunk).inspect(|_| self.set_due_streak(due_streak + DUE_STREAK_PER_REVIEW));
         }
         if let Some((_, sequence)) = due {
             let key = subscription.get(sequence).map_or(0, |open| open.key);
@@ -230,6 +236,11 @@ impl Selection<'_> {
                 Some(message) => self.hand_out_again(message),
                 None => self.settle(sequence, key),
             }
+            self.set_due_streak(due_streak + 1);
+            return Ok(0);
+        }
+        if due_streak > 0 {
+            self.set_due_streak(0);
             return Ok(0);
         }
         // In order while there is room, which needs no search.
@@ -250,6 +261,27 @@ impl Selection<'_> {
         let cursor = subscription.next;
         let message = self.message_from(cursor)?.ok_or(Stop::End)?;
         Ok(self.hand_out_new(message))
+    }
+
+    /// Examines the message after the cursor although others are due. Their turn returns once one is handed out, or none can be.
+    fn step_ahead_of_due(&mut self) -> Result<usize, Stop> {
+        let (subscription, delivery_count) = (self.view()?, self.deliveries.len());
+        let next =
+            if self.is_full(subscription.entry_count(), 1) { None } else { self.message_from(subscription.next)? };
+        // A delayed message must not overtake those with its key that became due earlier.
+        let is_past = |message: &Message| message.not_before().is_some_and(|time| time.is_past(self.now));
+        let next = next.filter(|message| message.ordering_key().is_none() || !is_past(message));
+        let steps = next.map(|message| self.hand_out_new(message));
+        if steps.is_none() || self.deliveries.len() > delivery_count {
+            self.set_due_streak(DUE_STREAK_MAX - 1);
+        }
+        Ok(steps.unwrap_or(0))
+    }
+
+    fn set_due_streak(&mut self, due_streak: usize) {
+        if let Some(subscription) = self.subscription() {
+            subscription.due_streak = due_streak;
+        }
     }
 
     fn view(&self) -> Result<&Subscription, Stop> {

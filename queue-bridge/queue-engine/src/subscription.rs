@@ -60,6 +60,8 @@ pub(crate) struct Subscription {
     pub(crate) counts: SubscriptionCounts,
     /// The highest expired count reported so far, so that the count never decreases.
     pub(crate) expired_told: u64,
+    /// Due messages that pulls have examined since none was due. It is not stored.
+    pub(crate) due_streak: usize,
     alive: Alive,
     dead: Dead,
 }
@@ -111,6 +113,7 @@ impl Subscription {
             epoch: 0,
             counts: SubscriptionCounts::default(),
             expired_told: 0,
+            due_streak: 0,
             alive: Alive::default(),
             dead: Dead::default(),
         }

@@ -199,3 +199,18 @@ fn deferred_messages_are_forgotten_when_they_are_dropped_or_the_subscription_is_
     moved.wait(|done| moved.with("billing", |of| moved.engine.seek(of, COUNT as u64 + 1, done))).unwrap();
     assert_eq!([view(&dropping).depth, view(&moved).depth], [0, 0]);
 }
+
+#[test]
+fn a_new_message_arrives_although_others_are_always_due() {
+    let queue = Queue::new();
+    queue.publish("orders", &(0..101).map(|number| message(&number.to_string())).collect::<Vec<_>>()).unwrap();
+    let has_arrived = (0..15).any(|_| {
+        let deliveries = queue.pull("billing", 100);
+        let postpone = || Action::Postpone { delay: SECOND, error: String::new() };
+        let actions = deliveries.iter().map(|delivery| (delivery.receipt, postpone())).collect();
+        queue.wait(|done| queue.with("billing", |of| queue.engine.settle(of, actions, done))).unwrap();
+        queue.clock.pass(SECOND);
+        deliveries.iter().any(|delivery| number_of(delivery) == 100)
+    });
+    assert!(has_arrived);
+}

@@ -315,3 +315,38 @@ fn a_checkpoint_leaves_messages_alone_that_came_after_its_mark() {
         CompactionInput { topic, subscriptions, now, sealed_to: 0, is_short_of_space: false }.decide();
     assert!(jobs.is_empty() && messages.is_empty());
 }
+
+#[test]
+fn expired_messages_make_room_among_delayed_ones() {
+    let queue = Queue::new();
+    let settings = TopicSettings { bytes_max: Some(11_500), ..TopicSettings::default() };
+    queue.wait(|done| queue.engine.set_topic(&tenant(), &name("orders"), settings, done)).unwrap();
+    queue.publish("orders", &vec![NewMessage { not_before: Some(When::In(3_600 * SECOND)), ..large("a") }; 7]).unwrap();
+    assert!(queue.pull("billing", 10).is_empty());
+    queue.publish("orders", &vec![NewMessage { expires_at: Some(When::In(SECOND)), ..large("b") }; 3]).unwrap();
+    queue.engine.checkpoint().unwrap();
+    assert!(queue.publish("orders", &[large("c")]).is_err());
+    queue.clock.pass(2 * SECOND);
+    queue.engine.maintain().unwrap();
+    queue.publish("orders", &[large("c")]).unwrap();
+}
+
+#[test]
+fn a_full_topic_drops_no_live_message_while_expired_ones_take_the_space() {
+    for is_in_part in [false, true] {
+        let queue = Queue::new();
+        let settings =
+            TopicSettings { bytes_max: Some(7_000), overflow: Overflow::DropOldest, ..TopicSettings::default() };
+        queue.wait(|done| queue.engine.set_topic(&tenant(), &name("orders"), settings, done)).unwrap();
+        queue.publish("orders", &[large("old")]).unwrap();
+        queue.engine.checkpoint().unwrap();
+        queue.publish("orders", &vec![NewMessage { expires_at: Some(When::In(SECOND)), ..large("x") }; 5]).unwrap();
+        if is_in_part {
+            queue.engine.checkpoint().unwrap();
+        }
+        queue.clock.pass(2 * SECOND);
+        queue.publish("orders", &[large("new"), large("newer")]).unwrap();
+        queue.engine.checkpoint().unwrap();
+        assert_eq!([0; 3].map(|_| queue.pull_ids("billing", 1)).concat(), ["old", "new", "newer"]);
+    }
+}
