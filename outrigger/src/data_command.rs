@@ -55,16 +55,22 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
         return Err(Failure::usage(format!("there is no directory {}", dir.display())));
     }
     refuse_unfinished(&dir)?;
-    let has_data = ["logs", "wal", "queue", "cache"].iter().any(|folder| dir.join(folder).is_dir());
-    let has_other_files = OsDisk.list(&dir).is_ok_and(|entries| entries.iter().any(|entry| entry.name != "lock"));
-    if has_other_files && !has_data {
-        return Err(Failure::usage(format!("{} is neither a data directory nor a backup", dir.display())));
-    }
+    refuse_foreign(&dir)?;
     // A patch release changes no format, and these commands start no service.
     let directories = data_version::directories(&dir, ServiceSelection::ALL);
     data_version::refuse_newer(&OsDisk, &directories, crate::VERSION, Downgrade::Allowed)?;
     collector::refuse_earlier_build(&OsDisk, &dir).map_err(|error| Failure::of(error.class(), &error))?;
     Ok(dir)
+}
+
+/// Fails for a directory that has files, but no service's data.
+fn refuse_foreign(dir: &Path) -> Result<(), Failure> {
+    let has_data = ["logs", "wal", "queue", "cache"].iter().any(|folder| dir.join(folder).is_dir());
+    let has_other_files = OsDisk.list(dir).is_ok_and(|entries| entries.iter().any(|entry| entry.name != "lock"));
+    if has_other_files && !has_data {
+        return Err(Failure::usage(format!("{} is neither a data directory nor a backup", dir.display())));
+    }
+    Ok(())
 }
 
 /// Prints the findings; fails with exit code 65 when something is damaged.

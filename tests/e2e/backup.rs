@@ -4,6 +4,7 @@ use crate::cache::Typist;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs::{self, File};
+use std::io::Read;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -30,8 +31,8 @@ const VALUE_BYTES: usize = 30_000;
 #[derive(Default)]
 struct Load {
     published: AtomicU64,
-    /// The consumer has asked for the messages below this one, so they may be leased or settled.
-    pulled: AtomicU64,
+    /// The consumer leaves the messages from this one on in the queue.
+    kept_from: AtomicU64,
     settled: AtomicU64,
     written: AtomicU64,
     is_over: AtomicBool,
@@ -76,8 +77,8 @@ fn load_queue(address: SocketAddr, load: &Load) {
         let answer = queue.request("POST", &format!("{TOPIC}/messages"), &headers, &[b'x'; MESSAGE_BYTES]).unwrap();
         assert!([201, 503].contains(&answer.status), "{}", answer.text());
         load.published.fetch_add(u64::from(answer.status == 201), Ordering::SeqCst);
-        if get(&load.published) >= get(&load.settled) + BACKLOG + 10 {
-            load.pulled.store(get(&load.settled) + 10, Ordering::SeqCst);
+        if get(&load.published) >= get(&load.settled) + BACKLOG + 10 && get(&load.settled) + 10 <= get(&load.kept_from)
+        {
             load.settled.fetch_add(consume(&mut queue, 10).len() as u64, Ordering::SeqCst);
         }
     }
@@ -132,13 +133,15 @@ fn check_backups(count: usize, data_dir: &Path, [queue, cache]: [SocketAddr; 2],
         let _end = EndOf(&load);
         scope.spawn(|| load_queue(queue, &load));
         scope.spawn(|| load_cache(cache, &load));
-        eventually("the load has begun", || get(&load.settled) > 0 && get(&load.written) > KEYS);
+        eventually("the load has begun", || get(&load.published) > BACKLOG + 10 && get(&load.written) > KEYS);
         for round in 0..count {
             let dir = tempfile::tempdir().unwrap();
+            let kept_from = get(&load.published) - BACKLOG;
+            load.kept_from.store(kept_from, Ordering::SeqCst);
+            eventually("the consumer is at work", || get(&load.settled) > 0);
             let ([published, settled, written], sent) =
                 ([&load.published, &load.settled, &load.written].map(get), history.so_far());
             copy(data_dir, &dir.path().join("data"), url.as_deref().as_slice(), round % 2 == 0);
-            let pulled = get(&load.pulled);
 
             let mut restored = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
             restored.wait_replayed(DEADLINE).unwrap();
@@ -147,7 +150,7 @@ fn check_backups(count: usize, data_dir: &Path, [queue, cache]: [SocketAddr; 2],
             let mut queue = HttpConnection::connect(restored.queue_http(), DEADLINE).unwrap();
             let batches = std::iter::from_fn(|| Some(consume(&mut queue, 100)).filter(|batch| !batch.is_empty()));
             let messages: BTreeSet<u64> = batches.flatten().collect();
-            assert_eq!((pulled..published).find(|number| !messages.contains(number)), None, "a message is lost");
+            assert_eq!((kept_from..published).find(|number| !messages.contains(number)), None, "a message is lost");
             assert_eq!(messages.range(..settled).next(), None, "a settled message is back");
             let mut cache = Typist::to(restored.cache_resp());
             for number in written - KEYS..written {
@@ -196,6 +199,12 @@ fn a_restore_changes_nothing_unless_the_archive_is_whole_and_keeps_the_earlier_d
     let restore = |archive: &Path, options: &[&str]| {
         data_command(&["restore", "-"], &data).args(options).stdin(File::open(archive).unwrap()).output().unwrap()
     };
+    fs::create_dir_all(data.join("photos")).unwrap();
+    assert_eq!(restore(&sample, &["--replace"]).status.code(), Some(64), "it is no data directory");
+    fs::remove_dir(data.join("photos")).unwrap();
+    let compressed = restore(&repository().join("tests/formats/backup-1/queue.tar.gz"), &[]);
+    let said = String::from_utf8_lossy(&compressed.stderr);
+    assert!(said.is_ascii() && said.contains("compressed"), "{said}");
     let process = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
     assert_eq!(Typist::to(process.cache_resp()).say("set kept 1"), "OK");
     assert_eq!(restore(&sample, &["--replace"]).status.code(), Some(69), "the directory is in use");
@@ -210,6 +219,23 @@ fn a_restore_changes_nothing_unless_the_archive_is_whole_and_keeps_the_earlier_d
     let process = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
     assert_eq!(consume(&mut HttpConnection::connect(process.queue_http(), DEADLINE).unwrap(), 10), [7]);
     assert_eq!(Typist::to(process.cache_resp()).say("get kept"), "1", "the archive has no cache");
+}
+
+#[test]
+fn a_backup_removes_what_an_interrupted_one_has_left() {
+    let dir = tempfile::tempdir().unwrap();
+    let process = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
+    let (data, url) = (dir.path().join("data"), format!("--url=http://{}", process.web));
+    // More than a pipe holds, so that the archive is never finished.
+    assert_eq!(Typist::to(process.cache_resp()).say_words("set large", ["x".repeat(2_000_000)].into_iter()), "OK");
+    let mut backup = data_command(&["backup", "-", &url], &data).stdout(Stdio::piped()).spawn().unwrap();
+    backup.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    backup.kill().unwrap();
+    backup.wait().unwrap();
+    let left_count = || fs::read_dir(data.join("backups")).unwrap().count();
+    assert_eq!(left_count(), 1);
+    copy(&data, &dir.path().join("backup"), &[&url], false);
+    assert_eq!(left_count(), 0);
 }
 
 mod suite_proofs {

@@ -37,8 +37,8 @@ pub(super) fn write(entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
 /// [`io::ErrorKind::InvalidData`] when it is not the whole archive that [`write`] wrote. The caller removes the directory.
 pub(super) fn read(input: &mut dyn Read, to: &Path) -> io::Result<()> {
     let invalid = |reason: String| io::Error::new(io::ErrorKind::InvalidData, reason);
-    let unreadable =
-        |error: io::Error| invalid(format!("it is cut short, or is no uncompressed tar archive ({error})"));
+    // The library's message would quote the raw bytes of the header.
+    let unreadable = |_| invalid("it is cut short, damaged or compressed (unpack a compressed one first)".to_owned());
     let (mut archive, mut manifest, mut folders) = (Archive::new(input), FORMAT.to_owned(), vec![to.to_owned()]);
     for entry in archive.entries()? {
         let mut entry = entry.map_err(unreadable)?;

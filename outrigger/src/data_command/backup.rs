@@ -59,7 +59,7 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
     if is_archive {
         let write =
             || archive::write(&entries, &mut BufWriter::new(File::from(io::stdout().as_fd().try_clone_to_owned()?)));
-        write().map_err(|error| cannot(Path::new("the archive"), &error))?;
+        write().map_err(|error| Failure::unavailable(format!("cannot write the archive: {error}")))?;
         warn_of_evicted(snapshots[0].dir(), "on a restored copy");
         eprintln!("backup of {}: {contents}; `outrigger data restore -` reads it", data_dir.display());
         return Ok(());

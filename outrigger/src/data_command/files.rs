@@ -63,7 +63,8 @@ fn add(source: PathBuf, name: PathBuf, entries: &mut Vec<Entry>) -> io::Result<(
 
 /// The names in a service's directory that hold data. A YAML file there is the operator's: a configuration or tokens.
 pub(super) fn data_names(dir: &Path) -> io::Result<Vec<String>> {
-    Ok(names(dir)?.into_iter().filter(|name| !NOT_DATA.contains(&name.as_str()) && !name.ends_with(".yaml")).collect())
+    let is_yaml = |name: &str| name.ends_with(".yaml") || name.ends_with(".yml");
+    Ok(names(dir)?.into_iter().filter(|name| !NOT_DATA.contains(&name.as_str()) && !is_yaml(name)).collect())
 }
 
 /// The names in a directory, sorted.

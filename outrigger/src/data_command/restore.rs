@@ -6,8 +6,8 @@
 //!
 //! Start at [`restore`].
 
-use super::archive;
 use super::files::{self, BACKUPS, BRIDGE_FOLDERS, data_names};
+use super::{archive, refuse_foreign, refuse_unfinished};
 use crate::command_line::ConfigArgs;
 use crate::config;
 use crate::failure::Failure;
@@ -15,7 +15,7 @@ use basics::Clock;
 use clap::Args;
 use service::{DataLock, SystemClock};
 use std::fs::{self, File};
-use std::io::{self, BufReader, Read};
+use std::io::{self, BufReader, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 /// The source and the target of a restore.
@@ -40,6 +40,10 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
         None => config::load(&args.config)?.config.data_dir,
     };
     let mut input = open(&args.from)?;
+    // A mistyped path must not have its files moved aside. An interrupted restore may have left any part of the data.
+    if data_names(&dir).is_ok_and(|names| !names.is_empty()) && refuse_unfinished(&dir).is_ok() {
+        refuse_foreign(&dir)?;
+    }
     let bridges = BRIDGE_FOLDERS.map(|folder| dir.join(folder));
     let locks =
         [&dir].into_iter().chain(bridges.iter().filter(|bridge| bridge.is_dir())).map(|dir| DataLock::take(dir));
@@ -67,6 +71,9 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
 
 fn open(from: &Path) -> Result<Box<dyn Read>, Failure> {
     if from == Path::new("-") {
+        if io::stdin().is_terminal() {
+            return Err(Failure::usage("an archive is not read from a terminal; add `< backup.tar`".to_owned()));
+        }
         return Ok(Box::new(io::stdin().lock()));
     }
     if from.is_dir() {
@@ -94,7 +101,10 @@ fn install(unpacked: &Path, dir: &Path) -> io::Result<Option<PathBuf>> {
     let service_of = |name: &String| BRIDGE_FOLDERS.iter().position(|folder| folder == name);
     let new = data_names(unpacked)?;
     let mut old = data_names(dir)?;
-    old.retain(|old| new.iter().any(|new| service_of(new) == service_of(old)));
+    // After an interrupted restore, the data of any service may be incomplete.
+    if refuse_unfinished(dir).is_ok() {
+        old.retain(|old| new.iter().any(|new| service_of(new) == service_of(old)));
+    }
     let replaced = dir.join(BACKUPS).join(format!("replaced-{}", SystemClock::new().now().0 / 1_000_000));
     files::while_unfinished(dir, || {
         if !old.is_empty() {

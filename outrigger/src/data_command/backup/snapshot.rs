@@ -28,7 +28,7 @@ pub(super) struct Snapshot {
     /// The service's folder in a data directory; empty for the collector.
     folder: &'static str,
     is_temporary: bool,
-    _lock: Option<DataLock>,
+    _lock: DataLock,
 }
 
 impl Snapshot {
@@ -39,6 +39,7 @@ impl Snapshot {
         {
             return Ok(stopped);
         }
+        let snapshot = Snapshot::temporary(data_dir.join(files::BACKUPS).join("copying"), "")?;
         let connection = connection.resolve();
         let url = &connection.url;
         let answer = ApiClient::of(&connection, "/api/v1/backup")?.ask(&json!({}), "").await?;
@@ -54,9 +55,10 @@ impl Snapshot {
                 data_dir.display()
             )));
         }
-        let copied = crate::data_version::copy(&OsDisk, data_dir, &dir);
+        move_contents(&dir, &snapshot.dir).map_err(|error| cannot_back_up(data_dir, &error))?;
+        let copied = crate::data_version::copy(&OsDisk, data_dir, &snapshot.dir);
         basics::carry_on(copied, "a backup without the file is complete, and each of its files has its own version");
-        Ok(Snapshot { dir, folder: "", is_temporary: true, _lock: None })
+        Ok(snapshot)
     }
 
     pub(super) fn of_bridge(data_dir: &Path, folder: &'static str) -> Result<Snapshot, Failure> {
@@ -64,25 +66,30 @@ impl Snapshot {
         if let Some(stopped) = Snapshot::of_stopped(live.clone(), folder)? {
             return Ok(stopped);
         }
-        let dir = live.join(files::BACKUPS);
+        let snapshot = Snapshot::temporary(live.join(files::BACKUPS), folder)?;
+        let maintenance = MaintenanceLock::open(&live).map_err(|error| Failure::of(error.class(), &error))?;
+        let _paused = maintenance.hold();
+        copy_running(&live, folder, &snapshot.dir).map_err(|error| cannot_back_up(&live, &error))?;
+        Ok(snapshot)
+    }
+
+    /// Locks the folder for a temporary copy, and removes what an interrupted backup has left there.
+    fn temporary(dir: PathBuf, folder: &'static str) -> Result<Snapshot, Failure> {
         let lock = DataLock::take(&dir).map_err(|error| match error {
             DataLockError::InUse { owner, .. } => {
                 Failure::unavailable(format!("{owner} is making a backup; try again when it is done"))
             }
             error => Failure::of(error.class(), &error),
         })?;
-        let snapshot = Snapshot { dir, folder, is_temporary: true, _lock: Some(lock) };
-        let maintenance = MaintenanceLock::open(&live).map_err(|error| Failure::of(error.class(), &error))?;
-        let _paused = maintenance.hold();
-        copy_running(&live, folder, &snapshot.dir)
-            .map_err(|error| Failure::unavailable(format!("cannot make the backup of {}: {error}", live.display())))?;
-        Ok(snapshot)
+        files::remove_all_but_lock(&dir)
+            .map_err(|error| Failure::unavailable(format!("cannot empty {}: {error}", dir.display())))?;
+        Ok(Snapshot { dir, folder, is_temporary: true, _lock: lock })
     }
 
     /// `None` if the service is running.
     fn of_stopped(dir: PathBuf, folder: &'static str) -> Result<Option<Snapshot>, Failure> {
         match DataLock::take(&dir) {
-            Ok(lock) => Ok(Some(Snapshot { dir, folder, is_temporary: false, _lock: Some(lock) })),
+            Ok(lock) => Ok(Some(Snapshot { dir, folder, is_temporary: false, _lock: lock })),
             Err(DataLockError::InUse { .. }) => Ok(None),
             Err(error) => Err(Failure::of(error.class(), &error)),
         }
@@ -108,9 +115,17 @@ impl Drop for Snapshot {
     }
 }
 
+fn cannot_back_up(dir: &Path, error: &io::Error) -> Failure {
+    Failure::unavailable(format!("cannot make the backup of {}: {error}", dir.display()))
+}
+
+fn move_contents(from: &Path, to: &Path) -> io::Result<()> {
+    files::names(from)?.iter().try_for_each(|name| fs::rename(from.join(name), to.join(name)))?;
+    fs::remove_dir(from)
+}
+
 /// Copies the files of a bridge whose maintenance is paused. The log comes last, because the other files may rely on its end.
 fn copy_running(live: &Path, folder: &str, to: &Path) -> io::Result<()> {
-    files::remove_all_but_lock(to)?;
     // While it is open, its inode is not reused.
     let state = File::open(live.join(STATE)).ok();
     files::copy_all(&files::list(live, Path::new(""), &[WAL])?, to)?;
