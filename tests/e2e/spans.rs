@@ -244,36 +244,36 @@ fn clients_of_jaeger_find_old_services_with_slashes_in_both_versions_of_the_api(
     stopped_cleanly(process);
 }
 
-#[test]
-fn a_trace_of_50_100_spans_keeps_its_root_and_warns() {
-    let dir = tempfile::tempdir().unwrap();
-    // Without optimisation, a busy machine can take longer than the usual timeout.
-    let collector_yaml = "  query: { timeout: 120s }\n".to_owned();
-    let process = start(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) });
-    let first = start_time().0;
-    let span = |id: i64| {
-        json!({
-            "traceId": format!("{:032x}", 7), "spanId": format!("{id:016x}"), "name": "step",
-            "parentSpanId": if id == 1 { "" } else { "0000000000000001" },
-            "startTimeUnixNano": (first + id).to_string(), "endTimeUnixNano": (first + 2 * id).to_string(),
-        })
-    };
-    for request in 0..10 {
-        let spans: Vec<Value> = (1..=5_010).map(|id| span(request * 5_010 + id)).collect();
-        let body = json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": spans }] }] }).to_string();
-        assert_eq!(post(&process, process.otlp_http, "/v1/traces", body.as_bytes()).status, 200);
-    }
-    balanced_spans(&process);
-    let answer = get(process.web, "/api/traces/7", DEADLINE).unwrap().json().unwrap();
-    let trace = &answer["data"][0];
-    assert_eq!(trace["spans"].as_array().map(Vec::len), Some(50_000), "{}", answer["errors"]);
-    assert_eq!(trace["spans"][0]["spanID"], "0000000000000001");
-    assert!(trace["warnings"][0].as_str().unwrap().contains("only 50000 spans"), "{}", trace["warnings"]);
-    stopped_cleanly(process);
-}
-
 mod suite_proofs {
     use super::*;
+
+    #[test]
+    fn a_trace_of_50_100_spans_keeps_its_root_and_warns() {
+        let dir = tempfile::tempdir().unwrap();
+        // Without optimisation, a busy machine can take longer than the usual timeout.
+        let collector_yaml = "  query: { timeout: 120s }\n".to_owned();
+        let process = start(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) });
+        let first = start_time().0;
+        let span = |id: i64| {
+            json!({
+                "traceId": format!("{:032x}", 7), "spanId": format!("{id:016x}"), "name": "step",
+                "parentSpanId": if id == 1 { "" } else { "0000000000000001" },
+                "startTimeUnixNano": (first + id).to_string(), "endTimeUnixNano": (first + 2 * id).to_string(),
+            })
+        };
+        for request in 0..10 {
+            let spans: Vec<Value> = (1..=5_010).map(|id| span(request * 5_010 + id)).collect();
+            let body = json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": spans }] }] }).to_string();
+            assert_eq!(post(&process, process.otlp_http, "/v1/traces", body.as_bytes()).status, 200);
+        }
+        balanced_spans(&process);
+        let answer = get(process.web, "/api/traces/7", DEADLINE).unwrap().json().unwrap();
+        let trace = &answer["data"][0];
+        assert_eq!(trace["spans"].as_array().map(Vec::len), Some(50_000), "{}", answer["errors"]);
+        assert_eq!(trace["spans"][0]["spanID"], "0000000000000001");
+        assert!(trace["warnings"][0].as_str().unwrap().contains("only 50000 spans"), "{}", trace["warnings"]);
+        stopped_cleanly(process);
+    }
 
     #[test]
     fn no_acknowledged_span_is_lost_by_a_kill_under_load() {

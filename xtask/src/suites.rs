@@ -153,6 +153,7 @@ pub(crate) const SUITES: &[Suite] = &[
         folders: &[
             "collector/receivers/",
             "collector/wire/",
+            "collector/mcp/",
             "collector/api/src/mcp",
             "examples/",
             "tests/real-input/",

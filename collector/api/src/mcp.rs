@@ -1,4 +1,4 @@
-//! `POST /api/mcp`: the Model Context Protocol over streamable HTTP, for agents and editors.
+//! `POST /api/mcp`: the tools for agents and editors. The crate `mcp` speaks the protocol.
 //!
 //! A tool asks the routes of this API as its caller, and shortens their answers on a query thread.
 //!
@@ -31,18 +31,10 @@ use axum::response::{IntoResponse, Response};
 use axum::{Extension, Router};
 use basics::ErrorClass;
 use http::request::Parts;
-use http::{HeaderValue, StatusCode, header};
-use http_body_util::Full;
+use http::{StatusCode, header};
+use mcp::{BoxFuture, ToolDefinition, Tools};
 use model::QuestionWatch;
-use rmcp::model::{
-    CallToolRequestParams, CallToolResponse, CallToolResult, ContentBlock, Implementation, ListToolsResult,
-    PaginatedRequestParams, ServerCapabilities, ServerConfig,
-};
-use rmcp::service::RequestContext;
-use rmcp::transport::streamable_http_server::session::never::NeverSessionManager;
-use rmcp::transport::streamable_http_server::{StreamableHttpServerConfig, StreamableHttpService};
-use rmcp::{ErrorData, RoleServer, ServerHandler};
-use serde_json::Value;
+use serde_json::{Map, Value};
 use service::openapi::Operation;
 use service::{Caller, ConnectionInfo, Scope};
 use std::fmt;
@@ -62,7 +54,6 @@ const INSTRUCTIONS: &str = "Outrigger stores the logs, traces and metrics of a f
 pub(crate) struct OwnRoutes(pub(crate) Router);
 
 /// Serves one request of one caller.
-#[derive(Clone)]
 struct Server {
     state: ApiState,
     routes: OwnRoutes,
@@ -107,18 +98,11 @@ async fn serve(
     request: Request,
 ) -> Result<Response, ApiError> {
     access.require(Scope::Query)?;
-    let (mut head, body) = request.into_parts();
+    let (head, body) = request.into_parts();
     let body = state.read_body(&access, body, BODY_BYTES_MAX).await?;
-    // The SDK refuses clients that do not accept a stream, although every answer here is JSON.
-    head.headers.insert(header::ACCEPT, HeaderValue::from_static("application/json, text/event-stream"));
     let server = Server { origin: origin(&state.external_url, &head), caller: access.caller().clone(), state, routes };
     // The listener has checked `Host` and `Origin`, as for every route.
-    let config = StreamableHttpServerConfig::default()
-        .disable_allowed_hosts()
-        .with_legacy_session_mode(false)
-        .with_json_response(true);
-    let service = StreamableHttpService::new(move || Ok(server.clone()), Arc::<NeverSessionManager>::default(), config);
-    Ok(service.handle(Request::from_parts(head, Full::new(body))).await.map(Body::new))
+    Ok(mcp::serve(Arc::new(server), Request::from_parts(head, body)).await.map(Body::new))
 }
 
 /// The configured address of the page, or else the one that the caller used.
@@ -133,41 +117,20 @@ fn origin(configured: &str, request: &Parts) -> String {
     format!("{}://{host}", if is_https { "https" } else { "http" })
 }
 
-impl ServerHandler for Server {
-    fn get_info(&self) -> ServerConfig {
-        ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
-            .with_server_info(Implementation::new("outrigger", env!("CARGO_PKG_VERSION")))
-            .with_instructions(INSTRUCTIONS)
+impl Tools for Server {
+    fn instructions(&self) -> &'static str {
+        INSTRUCTIONS
     }
 
-    async fn list_tools(
-        &self,
-        _: Option<PaginatedRequestParams>,
-        _: RequestContext<RoleServer>,
-    ) -> Result<ListToolsResult, ErrorData> {
-        Ok(ListToolsResult::with_all_items(TOOLS.iter().map(Tool::described).collect()))
+    fn definitions(&self) -> Vec<ToolDefinition> {
+        TOOLS.iter().map(Tool::definition).collect()
     }
 
-    async fn call_tool(
-        &self,
-        request: CallToolRequestParams,
-        context: RequestContext<RoleServer>,
-    ) -> Result<CallToolResponse, ErrorData> {
-        let Some(tool) = Tool::named(&request.name) else {
-            let names: Vec<&str> = TOOLS.iter().map(|tool| tool.name).collect();
-            return Err(ErrorData::invalid_params(format!("there is no such tool; use {}", names.join(", ")), None));
-        };
-        // Dropping the call ends its queries when the client has gone.
-        let Some(outcome) = context.ct.run_until_cancelled(self.call(tool, request)).await else {
-            return Err(ErrorData::internal_error("the call was cancelled", None));
-        };
-        // A model can correct a mistake that comes as a result; a protocol error may never reach it.
-        Ok(match outcome {
-            Ok(text) => CallToolResult::success(vec![ContentBlock::text(text)]).into(),
-            Err(Mistake(error)) => {
-                CallToolResult::error(vec![ContentBlock::text(report::mistake(tool, &error))]).into()
-            }
-        })
+    fn call(&self, name: &str, arguments: Map<String, Value>) -> Option<BoxFuture<'_, Result<String, String>>> {
+        let tool = Tool::named(name)?;
+        Some(Box::pin(async move {
+            self.run(tool, arguments).await.map_err(|Mistake(error)| report::mistake(tool, &error))
+        }))
     }
 }
 
@@ -181,9 +144,9 @@ impl From<ApiError> for Mistake {
 }
 
 impl Server {
-    async fn call(&self, tool: &'static Tool, request: CallToolRequestParams) -> Result<String, Mistake> {
+    async fn run(&self, tool: &'static Tool, arguments: Map<String, Value>) -> Result<String, Mistake> {
         let access = Access::of(self.caller.clone());
-        let call = Call::read(tool, request.arguments.unwrap_or_default(), self)?;
+        let call = Call::read(tool, arguments, self)?;
         let mut bodies = Vec::new();
         for target in (tool.targets)(&call)? {
             bodies.push(self.get(&access, &target).await?);

@@ -18,7 +18,7 @@ enum AllowedIn {
 /// Outside crates by the prefix of their name, and where each is allowed.
 const CONFINED: &[(&str, AllowedIn)] = &[
     ("tantivy", AllowedIn::Crates(&["text-index"])),
-    ("rmcp", AllowedIn::Crates(&["api"])),
+    ("rmcp", AllowedIn::Crates(&["mcp"])),
     ("parquet", AllowedIn::Crates(&["parts"])),
     ("arrow", AllowedIn::Crates(&["parts", "signals", "evaluate", "query", "insights"])),
     ("mlua", AllowedIn::Crates(&["cache-scripts"])),

@@ -64,6 +64,7 @@ pub(super) const CRATES: &[Placement] = &[
     placed("receivers", 5, Owner::Collector),
     placed("forwarder", 5, Owner::Collector),
     placed("sign-in", 5, Owner::Collector),
+    placed("mcp", 5, Owner::Collector),
     placed("api", 5, Owner::Collector),
     placed("ui", 5, Owner::Collector),
     placed("allocator", 6, Owner::Process),
@@ -77,10 +78,10 @@ pub(super) const CRATES: &[Placement] = &[
     placed("xtask", TOOLING, Owner::Tooling),
 ];
 
-/// The only dependencies within a layer: the query engine is a chain of three crates, drop rules use its filters, and
-/// replication uses the bucket's client.
+/// The only dependencies within a layer: the query engine is a chain of three crates, drop rules use its filters,
+/// replication uses the bucket's client, and the API serves its tools by MCP.
 const WITHIN_A_LAYER: &[(&str, &str)] =
-    &[("query", "evaluate"), ("insights", "query"), ("ingest", "evaluate"), ("replication", "bucket")];
+    &[("query", "evaluate"), ("insights", "query"), ("ingest", "evaluate"), ("replication", "bucket"), ("api", "mcp")];
 
 /// Crates, the crates that they must never depend on, and why.
 type Absence = (&'static [&'static str], &'static [&'static str], &'static str);
@@ -141,6 +142,7 @@ const ABSENCES: &[Absence] = &[
             "receivers",
             "forwarder",
             "sign-in",
+            "mcp",
             "api",
             "ui",
         ],

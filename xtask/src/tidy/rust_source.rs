@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 /// One Rust file.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct RustFile {
     /// Its path in the repository.
     pub(crate) path: String,
@@ -38,6 +38,9 @@ impl RustFile {
 
     /// Lines where `phrase` stands as whole words, `::` and all.
     pub(crate) fn lines_with(&self, phrase: &str) -> Vec<usize> {
+        if !self.code.contains(phrase) {
+            return Vec::new();
+        }
         self.lines().filter(|(_, line)| has_phrase(line, phrase)).map(|(number, _)| number).collect()
     }
 }

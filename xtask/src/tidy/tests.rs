@@ -480,7 +480,7 @@ fn no_rule_is_left_unproven() {
 fn a_long_file_is_a_warning() {
     let tree = plant(&File("base/wal/src/long.rs", "//! Long.\n"));
     assert_eq!(files::long(&tree), []);
-    let mut tree = tree;
+    let mut tree = sound();
     tree.files.insert("base/wal/src/long.rs".to_string(), "//! Long.\n".repeat(601));
     assert_eq!(files::long(&tree).len(), 1);
 }

@@ -2,6 +2,7 @@
 //!
 //! Rules never touch the disk. That is what lets a test plant a violation by inserting one text.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
@@ -22,6 +23,8 @@ pub(crate) struct Tree {
     pub(crate) files: BTreeMap<String, String>,
     /// Paths of pictures and other files that are no text.
     pub(crate) others: BTreeSet<String>,
+    /// Many rules need them, and blanking takes seconds.
+    rust_files: OnceCell<Vec<RustFile>>,
 }
 
 /// A crate of the workspace.
@@ -100,6 +103,10 @@ impl Tree {
 
     /// Rust files of the workspace, each with its code laid bare.
     pub(crate) fn rust_files(&self) -> Vec<RustFile> {
+        self.rust_files.get_or_init(|| self.blank_rust_files()).clone()
+    }
+
+    fn blank_rust_files(&self) -> Vec<RustFile> {
         let members = self.members();
         let texts: Vec<(&String, &String)> = self.files.iter().filter(|(path, _)| path.ends_with(".rs")).collect();
         let mut files: Vec<RustFile> = texts

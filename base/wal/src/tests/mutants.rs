@@ -19,12 +19,16 @@ fn check<T>(protection: Protection, proof: fn() -> Verdict<T>) {
 /// Names the protections and the tests in one list, and makes the tests.
 macro_rules! mutants {
     ($($protection:ident, $name:ident, $proof:expr;)*) => {
-        $(
-            #[test]
-            fn $name() {
-                check(Protection::$protection, $proof);
-            }
-        )*
+        mod suite_proofs {
+            use super::*;
+
+            $(
+                #[test]
+                fn $name() {
+                    check(Protection::$protection, $proof);
+                }
+            )*
+        }
 
         const MUTANTS: &[(Protection, &str, &str)] =
             &[$((Protection::$protection, stringify!($protection), stringify!($name))),*];

@@ -4,7 +4,7 @@ use super::arguments::Call;
 use super::report::Report;
 use super::{docs, findings, metrics, records, services, traces};
 use crate::error::ApiError;
-use rmcp::model::ToolAnnotations;
+use mcp::ToolDefinition;
 use serde_json::{Map, Value, json};
 
 pub(super) struct Tool {
@@ -205,13 +205,12 @@ impl Tool {
     }
 
     /// The tool as `tools/list` shows it. The schema is flat, without references or unions, which some models refuse.
-    pub(super) fn described(&self) -> rmcp::model::Tool {
+    pub(super) fn definition(&self) -> ToolDefinition {
         let properties: Map<String, Value> = self.parameters().map(|one| (one.name.to_owned(), one.schema())).collect();
         let required: Vec<&str> = self.parameters().filter(|one| one.is_required).map(|one| one.name).collect();
         let schema = [("type", "object".into()), ("properties", properties.into()), ("required", required.into())];
-        let schema: Map<String, Value> = schema.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
-        let annotations = ToolAnnotations::new().read_only(true).open_world(false);
-        rmcp::model::Tool::new(self.name, self.description, schema).with_annotations(annotations)
+        let input_schema = schema.into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        ToolDefinition { name: self.name, description: self.description, input_schema }
     }
 }
 
