@@ -129,8 +129,8 @@ impl Task<'_> {
             let text = not_carried_out(error);
             return unanswered.iter().for_each(|request| request.in_flight.fail(backend, &text));
         }
-        // A healthy server may hold back writes and scripts.
-        if matches!(closed, Closed::TimedOut) && self.handle.class <= Class::Read {
+        // A healthy server may hold back writes and scripts, and may be flooded by clients that have left.
+        if matches!(closed, Closed::TimedOut) && matches!(self.handle.class, Class::FirstRead | Class::Read) {
             self.handle.node.note_timeout();
         }
         if let Some(near) = backend.near.as_ref().filter(|_| self.handle.settings.is_tracking) {
