@@ -46,7 +46,11 @@ impl Workers {
         let mut ways = Vec::new();
         for _ in 0..count {
             let (way, arrivals) = channel(ARRIVALS_MAX);
-            let runtime = Builder::new_current_thread().enable_all().build().map_err(CacheProxyError::Thread)?;
+            let runtime = Builder::new_current_thread()
+                .enable_all()
+                .on_thread_park(service::note_thread_idle)
+                .build()
+                .map_err(CacheProxyError::Thread)?;
             let (cache, registry) = (Arc::clone(cache), registry.clone());
             let work = move || runtime.block_on(serve(arrivals, cache, registry));
             tasks.thread("cache worker", ThreadKind::Worker, work).map_err(CacheProxyError::Thread)?;

@@ -200,7 +200,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let Resources { disk, clock, budget, salt_seed } = resources;
     // Searches have their own memory, so data stays searchable when it fills the rest of the budget.
     let query_memory_bytes = settings.api.query_memory_bytes.min(budget.limit_bytes() / QUERY_SHARE_OF_BUDGET);
-    let intake = budget.share(budget.limit_bytes() - query_memory_bytes);
+    let intake = budget.share(budget.limit_bytes() - query_memory_bytes).with_headroom();
     let tenants = Arc::new(TenantDirectory::open(disk.clone(), &settings.data_dir)?);
     let wal::Opened { wal, writer, preparer, recovery } = open_log(&disk, &settings, salt_seed)?;
     let log = Arc::new(TelemetryLog::new(wal, clock.clone()).remembering_retries(disk.clone(), &settings.data_dir));

@@ -65,7 +65,11 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
         // The memory of this process holds keys, so a crash must not write it to a file.
         service::platform::forbid_core_dumps();
     }
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().thread_name("outrigger").build();
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .thread_name("outrigger")
+        .on_thread_park(service::note_thread_idle)
+        .build();
     let runtime = runtime.map_err(|error| Failure::unavailable(format!("cannot start threads: {error}")))?;
     let outcome = runtime.block_on(live(&loaded, chosen, credentials));
     runtime.shutdown_timeout(RUNTIME_DEADLINE);
@@ -134,7 +138,7 @@ async fn serve(
 
 /// What the services of a process share.
 pub(crate) fn environment(config: &OutriggerConfig, credentials: &Credentials, budget_bytes: u64) -> Environment {
-    let (budget, registry) = (MemoryBudget::new(budget_bytes), Registry::new());
+    let (budget, registry) = (MemoryBudget::new(budget_bytes).with_headroom(), Registry::new());
     let plan = connection_plan(config);
     Environment {
         disk: Arc::new(OsDisk),

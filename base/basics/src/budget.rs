@@ -6,12 +6,16 @@
 //!
 //! Always true: the sum of all reservations never exceeds the limit.
 
+use crate::size::{KIB, MIB};
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// The part of a budget that large holders leave to small ones.
 const SPARED_SHARE: u64 = 8;
+/// The headroom of a budget is this fraction of it, up to [`HEADROOM_BYTES_MAX`].
+const HEADROOM_SHARE: u64 = 64;
+const HEADROOM_BYTES_MAX: u64 = 16 * MIB;
 
 /// The rule of [`MemoryBudget::fair_share`] for memory that is counted and not reserved by each holder.
 #[derive(Debug, Clone, Copy)]
@@ -43,7 +47,35 @@ struct BudgetState {
     parent: Option<MemoryBudget>,
     /// This much of every parent budget is left to holders that have less.
     leaves_bytes: u64,
+    /// The last bytes of the limit, which only small reservations may take.
+    headroom_bytes: u64,
     on_release: Box<dyn Fn() + Send + Sync>,
+}
+
+impl BudgetState {
+    fn new(limit_bytes: u64, parent: Option<MemoryBudget>) -> BudgetState {
+        BudgetState {
+            limit_bytes,
+            used_bytes: AtomicU64::new(0),
+            refused_bytes: AtomicU64::new(0),
+            parent,
+            leaves_bytes: 0,
+            headroom_bytes: 0,
+            on_release: Box::new(|| ()),
+        }
+    }
+}
+
+/// A request for `bytes`, on its way up through the parents of a budget.
+#[derive(Clone, Copy)]
+struct Claim {
+    bytes: u64,
+    /// The size of the reservation afterwards.
+    to_bytes: u64,
+    /// What the fair share that asks holds afterwards.
+    held: u64,
+    /// What that share leaves to shares that hold less.
+    leaves: u64,
 }
 
 /// Reserved bytes; released on drop.
@@ -61,47 +93,40 @@ impl MemoryBudget {
 
     /// A budget that calls `on_release` after bytes came back, so that waiters can be woken.
     pub fn with_release_hook(limit_bytes: u64, on_release: impl Fn() + Send + Sync + 'static) -> MemoryBudget {
-        let shared = BudgetState {
-            limit_bytes,
-            used_bytes: AtomicU64::new(0),
-            refused_bytes: AtomicU64::new(0),
-            parent: None,
-            leaves_bytes: 0,
-            on_release: Box::new(on_release),
-        };
+        let shared = BudgetState { on_release: Box::new(on_release), ..BudgetState::new(limit_bytes, None) };
         MemoryBudget { shared: Arc::new(shared) }
     }
 
     /// A share of this budget with a ceiling of its own: a reservation counts against both.
     pub fn share(&self, limit_bytes: u64) -> MemoryBudget {
-        let shared = BudgetState {
-            limit_bytes: limit_bytes.min(self.shared.limit_bytes),
-            used_bytes: AtomicU64::new(0),
-            refused_bytes: AtomicU64::new(0),
-            parent: Some(self.clone()),
-            leaves_bytes: 0,
-            on_release: Box::new(|| ()),
-        };
+        let shared = BudgetState::new(limit_bytes.min(self.limit_bytes()), Some(self.clone()));
         MemoryBudget { shared: Arc::new(shared) }
     }
 
     /// A share for one of many users of this budget: of its last eighth each may take only as much as it leaves. So a
     /// holder that has nothing can always get a small amount, here and in the parent budgets.
     pub fn fair_share(&self) -> MemoryBudget {
-        let shared = BudgetState {
-            limit_bytes: self.shared.limit_bytes,
-            used_bytes: AtomicU64::new(0),
-            refused_bytes: AtomicU64::new(0),
-            parent: Some(self.clone()),
-            leaves_bytes: self.shared.limit_bytes / SPARED_SHARE,
-            on_release: Box::new(|| ()),
-        };
+        let leaves_bytes = self.limit_bytes() / SPARED_SHARE;
+        let shared = BudgetState { leaves_bytes, ..BudgetState::new(self.limit_bytes(), Some(self.clone())) };
         MemoryBudget { shared: Arc::new(shared) }
+    }
+
+    /// Keeps the last 64th of a new budget, at most 16 MiB, for reservations of up to [`Reservation::SMALL_BYTES`]. Caches and
+    /// stores grow until they are refused, and would otherwise leave nothing for a small request.
+    ///
+    /// # Panics
+    ///
+    /// When the budget has been cloned or used.
+    #[must_use]
+    pub fn with_headroom(mut self) -> MemoryBudget {
+        let state = Arc::get_mut(&mut self.shared).expect("headroom is set before the budget is shared");
+        state.headroom_bytes = (state.limit_bytes / HEADROOM_SHARE).min(HEADROOM_BYTES_MAX);
+        self
     }
 
     /// Reserves `bytes`, or nothing when they do not fit.
     pub fn try_reserve(&self, bytes: u64) -> Option<Reservation> {
-        self.take(bytes).then(|| Reservation { budget: self.clone(), bytes })
+        self.take(0, bytes).then(|| Reservation { budget: self.clone(), bytes })
     }
 
     /// The ceiling in bytes.
@@ -117,7 +142,8 @@ impl MemoryBudget {
     /// Bytes that can be reserved at the moment without touching the part that is left to small holders.
     pub fn free_bytes(&self) -> u64 {
         let above = self.shared.parent.as_ref().map_or(u64::MAX, MemoryBudget::free_bytes);
-        self.limit_bytes().saturating_sub(self.used_bytes()).min(above.saturating_sub(self.shared.leaves_bytes))
+        let own = (self.limit_bytes() - self.shared.headroom_bytes).saturating_sub(self.used_bytes());
+        own.min(above.saturating_sub(self.shared.leaves_bytes))
     }
 
     /// The most that this budget would have held had a refused reservation been granted; 0 when none was refused.
@@ -125,28 +151,30 @@ impl MemoryBudget {
         self.shared.refused_bytes.load(Ordering::Relaxed)
     }
 
-    fn take(&self, bytes: u64) -> bool {
-        let is_taken = bytes == 0 || self.take_for(bytes, 0, 0);
+    /// Takes what a reservation needs to grow from one size to another.
+    fn take(&self, from_bytes: u64, to_bytes: u64) -> bool {
+        let bytes = to_bytes - from_bytes;
+        let is_taken = bytes == 0 || self.take_for(Claim { bytes, to_bytes, held: 0, leaves: 0 });
         if !is_taken {
             self.shared.refused_bytes.fetch_max(self.used_bytes().saturating_add(bytes), Ordering::Relaxed);
         }
         is_taken
     }
 
-    /// Takes bytes for a share that then holds `held` of this budget, and leaves the last `leaves` bytes to shares that
-    /// hold less.
-    fn take_for(&self, bytes: u64, held: u64, leaves: u64) -> bool {
+    fn take_for(&self, claim: Claim) -> bool {
+        let Claim { bytes, to_bytes, held, leaves } = claim;
+        let headroom = if to_bytes > Reservation::SMALL_BYTES { self.shared.headroom_bytes } else { 0 };
         let limit = self.shared.limit_bytes;
         let taken = self.shared.used_bytes.fetch_update(Ordering::AcqRel, Ordering::Acquire, |used| {
             let sum = used.checked_add(bytes).filter(|sum| *sum <= limit)?;
-            (limit - sum >= leaves.min(held)).then_some(sum)
+            (limit - sum >= leaves.min(held).max(headroom)).then_some(sum)
         });
         let Ok(before) = taken else { return false };
-        let (held, leaves) = match self.shared.leaves_bytes {
-            0 => (held, leaves),
-            own => (before + bytes, own),
+        let claim = match self.shared.leaves_bytes {
+            0 => claim,
+            leaves => Claim { held: before + bytes, leaves, ..claim },
         };
-        let fits_above = self.shared.parent.as_ref().is_none_or(|parent| parent.take_for(bytes, held, leaves));
+        let fits_above = self.shared.parent.as_ref().is_none_or(|parent| parent.take_for(claim));
         if !fits_above {
             self.shared.used_bytes.fetch_sub(bytes, Ordering::AcqRel);
         }
@@ -173,6 +201,9 @@ impl fmt::Debug for MemoryBudget {
 }
 
 impl Reservation {
+    /// A reservation of up to this size may use the [headroom](MemoryBudget::with_headroom) of a budget.
+    pub const SMALL_BYTES: u64 = 256 * KIB;
+
     /// Bytes held.
     pub fn bytes(&self) -> u64 {
         self.bytes
@@ -184,7 +215,7 @@ impl Reservation {
         if bytes <= self.bytes {
             return true;
         }
-        let is_taken = self.budget.take(bytes - self.bytes);
+        let is_taken = self.budget.take(self.bytes, bytes);
         if is_taken {
             self.bytes = bytes;
         }

@@ -57,7 +57,11 @@ impl BackgroundThreads {
     /// Runs `work` on one of the threads. It continues if the handle is dropped; a panic is returned through the
     /// handle.
     pub fn spawn<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> JoinHandle<T> {
-        self.runtime.as_ref().expect("it is there until this is gone").spawn_blocking(work)
+        self.runtime.as_ref().expect("it is there until this is gone").spawn_blocking(|| {
+            let result = work();
+            crate::idle::note_thread_idle();
+            result
+        })
     }
 }
 

@@ -284,6 +284,9 @@ impl Table {
             };
             let Some(series) = self.series.get_mut(place) else { continue };
             let before = series.bytes();
+            // A delta that the history refuses is reported as dropped, so it must not stay in the total.
+            let is_added = temporality_of(kind) == Temporality::Delta && !matches!(value, PointValue::Exponential(_));
+            let mut total_before = is_added.then(|| series.value.clone());
             let taken = match value {
                 PointValue::Exponential(sent) => {
                     Taken::Native(series.take_native(temporality_of(kind), Some(*sent), times, growth))
@@ -302,6 +305,9 @@ impl Table {
                 with_label(collector.filter(|_| is_total), sink, &mut |sink| {
                     if !record_point(series, (&family.name, source), (&taken, times), &own_exemplars, sink) {
                         dropped.push(row);
+                        if let Some(total) = total_before.take() {
+                            series.value = total;
+                        }
                     }
                 });
             }

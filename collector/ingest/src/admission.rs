@@ -7,7 +7,7 @@ use crate::error::IngestError;
 use crate::ledger::{Ledger, RequestSums, RuleCounts};
 use crate::limits::{
     ATTRIBUTES_MAX, DEPTH_MAX, HOLD_BACK_SHARE_OF_BUDGET, IngestSettings, QUEUE_BYTES, QUEUE_SHARE_OF_BUDGET,
-    RECORD_BYTES_MAX, RECORDS_MAX, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
+    RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
 };
 use crate::log_consumer::LogConsumer;
 use crate::mask::{Applied, SurveyedRequest};
@@ -468,7 +468,9 @@ impl Ingest {
             None => Some(sums),
         };
         // Without a store, or during a replay, the request would not be stored soon.
-        let is_fed = self.is_fed && !self.log.retries.is_replaying();
+        let is_replaying = self.log.retries.is_replaying();
+        let is_fed = self.is_fed && !is_replaying;
+        pending.claim.iter_mut().for_each(|claim| claim.is_behind_replay = is_replaying);
         let in_flight = InFlightRequest {
             signal: self.signal,
             ledger: self.ledger.clone(),
@@ -560,7 +562,8 @@ impl Ingest {
             return Err(IngestError::Memory { limit_bytes });
         }
         let spared = to_bytes.min((limit_bytes - to_bytes) / SPARED_SHARE_OF_BUDGET);
-        let leaves_room = to_bytes.saturating_sub(reservation.bytes()) + spared <= self.budget.free_bytes();
+        let is_small = to_bytes <= Reservation::SMALL_BYTES.min(limit_bytes / SMALL_SHARE_OF_BUDGET);
+        let leaves_room = is_small || to_bytes.saturating_sub(reservation.bytes()) + spared <= self.budget.free_bytes();
         if leaves_room && reservation.try_grow_to(to_bytes) { Ok(()) } else { Err(IngestError::Memory { limit_bytes }) }
     }
 }

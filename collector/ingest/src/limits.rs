@@ -13,6 +13,8 @@ pub const REQUEST_SHARE_OF_BUDGET: u64 = 4;
 /// Of this last share of the memory budget a request may take only as much as it leaves free, so large requests leave
 /// space for small ones.
 pub const SPARED_SHARE_OF_BUDGET: u64 = 8;
+/// A request of up to this fraction of the budget leaves nothing free, and may use the headroom.
+pub const SMALL_SHARE_OF_BUDGET: u64 = 256;
 /// Most records of one request. A record's ordinal must fit the lower 20 bits of its sequence.
 pub const RECORDS_MAX: u32 = 262_144;
 /// Largest single record; it is kept whole up to here and rejected beyond.

@@ -77,6 +77,8 @@ pub(crate) struct SeriesClaim {
     bytes: u64,
     /// The request and those before it may not all fit.
     pub(crate) may_reach_limit: bool,
+    /// The request came during a replay. Its sender cannot wait for a verdict, so it is stored like a replayed one.
+    pub(crate) is_behind_replay: bool,
 }
 
 impl SeriesRoom {
@@ -96,7 +98,7 @@ impl SeriesRoom {
         let may_fill_fleet =
             series > 0 && (all_series > self.fleet.room_series() || all_bytes > self.fleet.room_bytes());
         let may_reach_limit = may_fill_fleet || (points > 0 && all_bytes > self.history.room_bytes());
-        SeriesClaim { room: self.clone(), series, bytes, may_reach_limit }
+        SeriesClaim { room: self.clone(), series, bytes, may_reach_limit, is_behind_replay: false }
     }
 }
 

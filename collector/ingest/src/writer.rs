@@ -202,7 +202,13 @@ impl StoreWriter {
     pub(crate) fn store_queued(&self, mut requests: Vec<Pending>) {
         let answer_of = |pending: &mut Pending| Some((pending.position, pending.answer.take()?));
         let answers: Vec<_> = requests.iter_mut().filter_map(answer_of).collect();
-        let (_, mut verdicts) = self.store_step(WriteStep { requests, handled: Vec::new() }, Origin::Sender, None);
+        let is_behind_replay = requests.iter().flat_map(|pending| &pending.claim).any(|claim| claim.is_behind_replay);
+        let mut spill = if is_behind_replay { self.routes.iter().find_map(SignalRoute::spill) } else { None };
+        let step = WriteStep { requests, handled: Vec::new() };
+        let (_, mut verdicts) = self.store_step(step, Origin::Sender, spill.as_mut());
+        if let Some(spill) = spill {
+            spill.finish(&self.log.queue);
+        }
         self.log.queue.note_stored();
         let metrics = self.routes.iter().find(|route| route.ingest.signal() == Telemetry::Metrics);
         for (position, answer) in answers {

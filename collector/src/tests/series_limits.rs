@@ -135,3 +135,28 @@ async fn a_retry_and_a_replay_reach_the_verdict_that_the_sender_heard() {
         collector = Harness::open(with_series_max(1_000, collector.stop()));
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn points_that_are_acknowledged_during_a_replay_are_kept_whatever_the_limit() {
+    let (collector, time_ms) = (Harness::start(), now_ms());
+    Form::Gauge.send(&collector, 0..50, time_ms).await;
+    let collector = Harness::open_held(with_series_max(10, collector.stop()));
+    assert_eq!(Form::Gauge.send(&collector, 50..100, time_ms).await, 0);
+    collector.begin_replay();
+    assert_eq!((stored_and_dropped(&collector).await, Form::Gauge.total(&collector).await), ((100, 0), 100));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_delta_that_is_reported_as_dropped_is_in_no_total() {
+    let (collector, time_ms) = (Harness::with_memory(SMALL_BYTES), now_ms() - 600_000);
+    // Remote write fills the history, and leaves the table of newest values empty.
+    for first in (1_000..5_000).step_by(200) {
+        Form::RemoteWrite.send(&collector, first..first + 200, time_ms).await;
+    }
+    assert_eq!(Form::Delta.send(&collector, 0..10, now_ms() - 1_000).await, 10);
+    collector.save_metrics();
+    let collector = Harness::open(Setup { memory_bytes: GIB, ..collector.stop() });
+    assert_eq!(Form::Delta.send(&collector, 0..10, now_ms()).await, 0);
+    collector.wait_until_stored().await;
+    assert_eq!(Form::Delta.total(&collector).await, 10);
+}

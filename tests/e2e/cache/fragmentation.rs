@@ -65,5 +65,7 @@ mod suite_limits {
     fn removed_elements_and_collections_leave_no_memory_behind() {
         check(SMALL, ["hset all # VALUE", "hdel all #", "hget all #"]);
         check(SMALL, ["rpush # VALUE", "del #", "lindex # 0"]);
+        check(SMALL, ["sadd # VALUE", "del #", "srandmember #"]);
+        check(SMALL, ["zadd # 1 VALUE", "del #", "zrandmember #"]);
     }
 }

@@ -101,3 +101,13 @@ fn optional_memory_stays_out_of_the_spared_part_and_its_lack_is_no_refusal() {
     assert!(!held.grow_if_free_to(701) && held.grow_if_free_to(700));
     assert_eq!(share.refused_bytes(), 0);
 }
+
+#[test]
+fn a_holder_that_grows_until_it_is_refused_leaves_room_for_small_requests() {
+    let budget = MemoryBudget::new(64 * MIB).with_headroom();
+    let mut keys = budget.share(64 * MIB).try_reserve(0).unwrap();
+    while keys.try_grow_to(keys.bytes() + KIB) {}
+    assert_eq!((keys.bytes(), budget.free_bytes()), (63 * MIB, 0));
+    assert!(budget.fair_share().try_reserve(Reservation::SMALL_BYTES).is_some());
+    assert!(budget.fair_share().try_reserve(Reservation::SMALL_BYTES + 1).is_none());
+}
