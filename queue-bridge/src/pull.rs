@@ -18,6 +18,7 @@ use serde::ser::SerializeSeq;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::{Map, Value};
 use service::BodyLimits;
+use service::{Caller, Scope};
 use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -107,7 +108,8 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 /// `POST …/pull`.
-async fn pull(State(state): State<ApiState>, target: Target, request: Request) -> Result<Response, ApiError> {
+async fn pull(State(state): State<ApiState>, target: Target, mut request: Request) -> Result<Response, ApiError> {
+    let caller = request.extensions_mut().remove::<Caller>();
     let whole = body::read(request.into_body(), &state.budget).await?;
     let asked: Asked = body::json(&whole.bytes)?;
     drop(whole);
@@ -125,7 +127,11 @@ async fn pull(State(state): State<ApiState>, target: Target, request: Request) -
     let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
     state.traces.pulled(target.subscription(), &deliveries);
     let shown = Shown { deliveries, format: asked.format, topic: target.topic.to_string() };
-    let answer = answers::json(&share.answers, bytes, Deliveries { messages: shown }).await;
+    let answer = if caller.is_some_and(|caller| caller.may_still(Scope::Queue)) {
+        answers::json(&share.answers, bytes, Deliveries { messages: shown }).await
+    } else {
+        Err(ApiError::new(ErrorClass::Forbidden, "forbidden", "the token was revoked while this pull waited"))
+    };
     if answer.is_err() {
         // They were never delivered, so the next pull gets them and no attempt is counted.
         let released = state.engine.settle(target.subscription(), receipts, Box::new(|_| ()));

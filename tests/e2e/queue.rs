@@ -2,6 +2,7 @@
 
 mod trace;
 
+use crate::tokens::{new_token, write_tokens};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -94,6 +95,29 @@ fn publish_until_killed(address: SocketAddr, name: &str, stop: &AtomicBool, answ
             return;
         }
     }
+}
+
+#[test]
+fn a_waiting_pull_gets_no_message_after_its_token_is_revoked() {
+    let dir = tempfile::tempdir().unwrap();
+    let [old, new] = ["old", "new"].map(|name| new_token(name, "queue", &["default"]));
+    let file = dir.path().join("tokens.yaml");
+    write_tokens(&file, &[&old, &new]);
+    let queue = QueueProcess::start_with(dir.path(), &format!("security: {{ token_file: {file:?} }}\n"));
+    let call = |secret: &str, method: &str, path: &str, body: &str| {
+        let mut connection = HttpConnection::connect(queue.address, DEADLINE).unwrap();
+        connection.request(method, path, &[("authorization", &format!("Bearer {secret}"))], body.as_bytes()).unwrap()
+    };
+    let pull = |secret: &str| call(secret, "POST", &format!("{BILLING}/pull"), r#"{"wait_ms": 30000}"#);
+    std::thread::scope(|scope| {
+        let waiting = scope.spawn(|| pull(&old.secret));
+        eventually("the pull has subscribed", || call(&new.secret, "GET", BILLING, "").status == 200);
+        write_tokens(&file, &[&new]);
+        eventually("the token is revoked", || call(&old.secret, "GET", BILLING, "").status == 401);
+        assert_eq!(call(&new.secret, "POST", MESSAGES, "private").status, 201);
+        assert_eq!(waiting.join().unwrap().status, 403);
+    });
+    assert_eq!(pull(&new.secret).json().unwrap()["messages"][0]["attempt"], 1);
 }
 
 #[test]
