@@ -236,6 +236,8 @@ fn a_backup_removes_what_an_interrupted_one_has_left() {
     assert_eq!(left_count(), 1);
     copy(&data, &dir.path().join("backup"), &[&url], false);
     assert_eq!(left_count(), 0);
+    let inside = data_command(&["backup", &url], &data).arg(data.join("queue/in")).output().unwrap();
+    assert_eq!(inside.status.code(), Some(64), "{inside:?}");
 }
 
 mod suite_proofs {

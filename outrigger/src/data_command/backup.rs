@@ -42,12 +42,13 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
     let is_archive = args.to == Path::new("-");
     if !is_archive {
         refuse_used(&args.to)?;
+        refuse_among_data(&args.to, &data_dir)?;
     } else if io::stdout().is_terminal() {
         return Err(Failure::usage(
             "an archive is not written to a terminal; add `> backup.tar`, and leave out `-t` after `exec`".to_owned(),
         ));
     }
-    let mut snapshots = vec![Snapshot::of_collector(&data_dir, &args.connection).await?];
+    let mut snapshots = vec![Snapshot::of_collector(&data_dir, &args).await?];
     for folder in files::BRIDGE_FOLDERS.into_iter().filter(|folder| data_dir.join(folder).is_dir()) {
         snapshots.push(Snapshot::of_bridge(&data_dir, folder)?);
     }
@@ -90,6 +91,20 @@ fn warn_of_evicted(collector_dir: &Path, place: &str) {
              `outrigger data fetch` {place} now to add them to the backup"
         );
     }
+}
+
+/// Later backups would include such a backup.
+fn refuse_among_data(to: &Path, data_dir: &Path) -> Result<(), Failure> {
+    let absolute = |path| std::path::absolute(path).map_err(|error| cannot(to, &error));
+    let (target, data_dir) = (absolute(to)?, absolute(data_dir)?);
+    if target.strip_prefix(&data_dir).is_ok_and(|inner| files::is_inside(inner) && !inner.starts_with(files::BACKUPS)) {
+        return Err(Failure::usage(format!(
+            "{} is among the live data; choose a place outside the data directory, or in {}",
+            to.display(),
+            data_dir.join(files::BACKUPS).display()
+        )));
+    }
+    Ok(())
 }
 
 fn refuse_used(to: &Path) -> Result<(), Failure> {

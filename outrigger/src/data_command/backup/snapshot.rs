@@ -5,7 +5,7 @@
 //!
 //! Start at [`Snapshot::of_collector`] and [`Snapshot::of_bridge`].
 
-use crate::connection::ConnectionArgs;
+use super::BackupArgs;
 use crate::data_command::files::{self, Entry};
 use crate::failure::Failure;
 use crate::logs_command::client::ApiClient;
@@ -32,15 +32,18 @@ pub(super) struct Snapshot {
 }
 
 impl Snapshot {
-    pub(super) async fn of_collector(data_dir: &Path, connection: &ConnectionArgs) -> Result<Snapshot, Failure> {
+    pub(super) async fn of_collector(data_dir: &Path, args: &BackupArgs) -> Result<Snapshot, Failure> {
         // Only an explicit `--url` rules out a stopped collector; the variable may be meant for other calls.
-        if connection.url.is_none()
+        if args.connection.url.is_none()
             && let Some(stopped) = Snapshot::of_stopped(data_dir.to_owned(), "")?
         {
             return Ok(stopped);
         }
         let snapshot = Snapshot::temporary(data_dir.join(files::BACKUPS).join("copying"), "")?;
-        let connection = connection.resolve();
+        let connection = match args.data_dir {
+            Some(_) if args.config.config.is_none() => args.connection.resolve(),
+            _ => args.connection.resolve_for(&crate::config::load(&args.config)?.config),
+        };
         let url = &connection.url;
         let answer = ApiClient::of(&connection, "/api/v1/backup")?.ask(&json!({}), "").await?;
         let made =
@@ -51,8 +54,9 @@ impl Snapshot {
         if !dir.is_dir() {
             return Err(Failure::usage(format!(
                 "the process at {url} made a backup in its own data directory, which is not {}; name the right one with --data-dir \
-                 or the right process with --url",
-                data_dir.display()
+                 or the right process with --url, and delete {} there",
+                data_dir.display(),
+                made.display()
             )));
         }
         move_contents(&dir, &snapshot.dir).map_err(|error| cannot_back_up(data_dir, &error))?;
