@@ -6,7 +6,8 @@ mod page;
 use super::{Cell, PipelineAnswer, PipelineRequest, PipelineRows};
 use crate::limits::CONTEXT_HITS_MAX;
 use crate::tests::fixture::{
-    Dataset, NOW, dataset, exact, guard_of, patient_guard, record, record_with, sealed_snapshot_of, snapshot_of, text,
+    Dataset, NOW, dataset, exact, guard_of, guard_with_grace, patient_guard, record, record_with, sealed_snapshot_of,
+    snapshot_of, text,
 };
 use crate::{CutShort, QueryError, QueryGuard, pipeline};
 use evaluate::limits::SLICE_RECORDS;
@@ -561,14 +562,10 @@ mod suite_proofs {
             let got = by_id(&answer);
             // Rows take memory as well; without any left there are none.
             assert!(got.is_empty() || got == of_newest(read), "{query}");
-            let (answer, read) = ask(query, &guard_of(100, 1 << 30));
+            let (answer, read) = ask(query, &guard_with_grace(100, 1 << 30));
             assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
             let got = by_id(&answer);
-            assert!(got.is_empty() || got == of_newest(read), "{query}");
-            assert!(
-                !got.is_empty() || query.contains("sort"),
-                "{query}: counting is done when the time is up, and sorting is not"
-            );
+            assert!(got == of_newest(read), "{query}: the groups are sorted within the grace period");
         }
         // What waits to be counted may be lost where the memory ends, and the last slice is counted in part.
         let (answer, read) = ask("| top 10000 by id", &guard_of(1 << 30, MEMORY));

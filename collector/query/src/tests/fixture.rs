@@ -44,6 +44,23 @@ pub(crate) fn guard_of(looks: u64, memory_bytes: u64) -> QueryGuard {
     QueryGuard::new(Arc::new(clock), Duration::from_secs(looks), Arc::new(AtomicBool::new(false)), memory)
 }
 
+/// Like [`guard_of`], but a look takes a microsecond, so the grace period after the deadline is long enough for a sort.
+pub(crate) fn guard_with_grace(looks: u64, memory_bytes: u64) -> QueryGuard {
+    struct MicrosecondClock(AtomicU64);
+
+    impl Clock for MicrosecondClock {
+        fn now(&self) -> Timestamp {
+            NOW
+        }
+
+        fn monotonic(&self) -> Duration {
+            Duration::from_micros(self.0.fetch_add(1, Ordering::Relaxed) + 1)
+        }
+    }
+    let clock = Arc::new(MicrosecondClock(AtomicU64::new(0)));
+    QueryGuard::new(clock, Duration::from_micros(looks), Arc::default(), MemoryBudget::new(memory_bytes))
+}
+
 /// A guard that stops nothing, and whose query is shared among three workers wherever it can be.
 pub(crate) fn patient_guard() -> QueryGuard {
     guard_of(u64::from(u32::MAX), 1 << 40).with_worker_pool(Arc::new(ThreeWorkers)).with_worker_per_group()
