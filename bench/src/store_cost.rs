@@ -10,8 +10,8 @@ use crate::report::{Report, scratch_dir};
 use crate::{logs, spans};
 use basics::{MIB, OsDisk, TenantId, Timestamp};
 use model::Signal;
-use parts::MergeOutcome;
-use signals::{NewRecords, RecordStore};
+use engine::MergeOutcome;
+use record_store::{NewRecords, RecordStore};
 use std::fs;
 use std::io;
 use std::path::Path;
@@ -81,7 +81,7 @@ pub(crate) fn run_day<D: Day>(name: &'static str, day: &D, dir: Option<&Path>) -
         loop {
             match store.parts().merge(START.saturating_add(2 * SPAN), &|| false)? {
                 MergeOutcome::Merged(merge) => merged += merge.records,
-                MergeOutcome::Idle => return Ok::<(), signals::StoreError>(()),
+                MergeOutcome::Idle => return Ok::<(), record_store::StoreError>(()),
                 other => tell(&other),
             }
         }
@@ -104,7 +104,7 @@ pub(crate) fn run_day<D: Day>(name: &'static str, day: &D, dir: Option<&Path>) -
 }
 
 fn decoded(signal: Signal, position: u64, body: &[u8]) -> io::Result<NewRecords> {
-    let batch = wire::otlp::records::decode(signal, body, &[]).map_err(io::Error::other)?;
+    let batch = codecs::otlp::records::decode(signal, body, &[]).map_err(io::Error::other)?;
     Ok(NewRecords { tenant: TenantId(0), position, received: START, batch, ordinals: None, reservation: None })
 }
 

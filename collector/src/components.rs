@@ -8,18 +8,18 @@ use crate::maintenance::{Maintenance, Merger, Sealing, StorePlan};
 use crate::rules_runner::{RulesResources, RulesRunner, RulesSettings, SavedRulesRunner};
 use api::{AlertReceivers, AlertSender, Api, ApiSettings, ApiState, RuleBook, SignalStore, ViewStore};
 use basics::{Clock, Disk, MemoryBudget};
-use fleet_metrics::FleetSettings;
+use live_series::FleetSettings;
 use forwarder::{ForwardResources, ForwardRoute, Forwarder};
-use ingest::{
+use pipeline::{
     DataBackup, Ingest, IngestSettings, Ledger, MetricBackupSource, RecordBackupSource, Signal, StoreWriter, Telemetry,
     TelemetryLog, TenantDirectory, WAL_DIR, open_collector_id,
 };
 use metric_store::MetricStore;
 use metrics::MetricsSettings;
 use model::CollectorId;
-use parts::retention::{RetentionRule, RetentionRules, RetentionSettings};
+use engine::retention::{RetentionRule, RetentionRules, RetentionSettings};
 use receivers::OtlpReceiver;
-use signals::{PartSettings, RebuildReport, RecordStore, StoreCheck};
+use record_store::{PartSettings, RebuildReport, RecordStore, StoreCheck};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -108,7 +108,7 @@ pub(crate) struct Components {
     pub(crate) book: Arc<RuleBook>,
     pub(crate) views: Arc<ViewStore>,
     /// What answers lack of other collectors.
-    pub(crate) missing: Arc<parts::MissingData>,
+    pub(crate) missing: Arc<engine::MissingData>,
     /// Only with a bucket.
     pub(crate) publisher: Option<replication::Publisher>,
 }
@@ -263,7 +263,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         ingest: metrics.ingest.clone(),
         logs: logs.store.clone(),
         spans: spans.store.clone(),
-        first_sequence: signals::first_sequence_of(recovery.next.0),
+        first_sequence: record_store::first_sequence_of(recovery.next.0),
         tenants,
         clock: clock.clone(),
         budget: budget.clone(),
@@ -271,7 +271,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let external_url = settings.rules.external.url.clone();
     let rules = RulesRunner::new(settings.rules, places, book.clone());
     let alert_receivers = rules.1.receivers();
-    let missing = Arc::new(parts::MissingData::default());
+    let missing = Arc::new(engine::MissingData::default());
     let state = ApiState::new(logs.for_api(), spans.for_api(), clock, &budget, query_settings);
     let api = Api::new(
         state

@@ -1,7 +1,7 @@
 //! Why the collector does not start, or had to stop.
 
 use basics::ErrorClass;
-use ingest::Telemetry;
+use pipeline::Telemetry;
 
 /// Why the collector does not start, or had to stop.
 #[derive(Debug, thiserror::Error)]
@@ -29,14 +29,14 @@ pub enum CollectorError {
     Incident(#[from] api::IncidentError),
     /// The tenant directory cannot be read.
     #[error("cannot open the tenant directory")]
-    Tenants(#[from] ingest::TenantDirectoryError),
+    Tenants(#[from] pipeline::TenantDirectoryError),
     /// The store of a signal cannot be opened.
     #[error("cannot open the store of {}", signal.name())]
     Store {
         /// The signal of the store.
         signal: Telemetry,
         /// The cause.
-        source: signals::StoreError,
+        source: record_store::StoreError,
     },
     /// The history of metrics cannot be opened.
     #[error("cannot open the store of metrics")]

@@ -15,7 +15,7 @@ use basics::{Clock, TenantId, Timestamp};
 use http::HeaderValue;
 use service::config::{ConfigDuration, ListenAddress};
 use service::{AccessControl, BindRequest, Environment, ListenerGroup, bind};
-use signals::NewRecords;
+use record_store::NewRecords;
 use std::io::Read;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};

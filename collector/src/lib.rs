@@ -39,7 +39,7 @@ pub use config::{
 };
 pub use error::CollectorError;
 pub use incident::OpenIncident;
-pub use ingest::{Signal, Telemetry};
+pub use pipeline::{Signal, Telemetry};
 pub use lifecycle::{Collector, Prepared};
 pub use listeners::Addresses;
 pub use metrics::Metric;
@@ -48,7 +48,7 @@ pub use read_only::{BucketReader, PreparedReader};
 pub use replication::{Adopted, Fetched};
 pub use rules_file::{RulesReport, check_rules};
 pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInConfig, probe as probe_provider};
-pub use signals::{PartId, RebuildReport, StoreCheck};
+pub use record_store::{PartId, RebuildReport, StoreCheck};
 
 #[cfg(test)]
 mod tests;

@@ -83,7 +83,7 @@ impl Prepared {
     pub fn storage_left_days(&self) -> Option<f64> {
         let now = self.environment.clock.now();
         let stores = self.components.signals().into_iter().map(|of| (&*of.store, of.retention));
-        let left = signals::days_left(stores, now).into_iter().flatten();
+        let left = record_store::days_left(stores, now).into_iter().flatten();
         left.filter_map(|left| left.days).min_by(f64::total_cmp)
     }
 

@@ -4,7 +4,7 @@
 //! decides what to report, and [`run`] logs it.
 
 use basics::MemoryBudget;
-use ingest::{LogView, TelemetryLog};
+use pipeline::{LogView, TelemetryLog};
 use service::Shutdown;
 use std::sync::Arc;
 use std::time::Duration;

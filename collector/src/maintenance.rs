@@ -19,9 +19,9 @@ pub(crate) use stop_flag::StopFlag;
 pub(crate) use stores::{MaintainedMetrics, MaintainedStore};
 
 use basics::{Clock, error_chain};
-use ingest::LogConsumer;
-use parts::retention::RetentionSettings;
-use parts::{ExpiryReport, PartId, SealReport, StoreError};
+use pipeline::LogConsumer;
+use engine::retention::RetentionSettings;
+use engine::{ExpiryReport, PartId, SealReport, StoreError};
 use sealing::HeadHistory;
 use std::collections::BTreeSet;
 use std::sync::Arc;

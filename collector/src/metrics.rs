@@ -9,11 +9,11 @@ use api::AlertReceivers;
 use basics::Clock;
 use bucket::Operation;
 use forwarder::ForwardRoute;
-use ingest::{AccountView, Ingest, Telemetry, TelemetryLog};
+use pipeline::{AccountView, Ingest, Telemetry, TelemetryLog};
 use replication::{Follower, PeerState, Publisher};
 use service::metrics::Samples;
 use service::{MetricDef, Registry};
-use signals::RecordStore;
+use record_store::RecordStore;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -669,7 +669,7 @@ fn read_bucket(samples: &mut Samples, open: &OpenBucket) {
 }
 
 fn read_storage_left(samples: &mut Samples, MetricSources { signals, clock, .. }: &MetricSources) {
-    let left = signals::days_left(signals.iter().map(|of| (&*of.store, of.retention)), clock.now());
+    let left = record_store::days_left(signals.iter().map(|of| (&*of.store, of.retention)), clock.now());
     for (of, left) in signals.iter().zip(left) {
         if let Some(days) = left.and_then(|left| left.days) {
             samples.set(&Metric::StorageLeftDays.def(), &[of.signal().name()], days);

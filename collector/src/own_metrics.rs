@@ -2,8 +2,8 @@
 
 use basics::{Clock, TenantId, carry_on};
 use bytes::Bytes;
-use fleet_metrics::FleetMetrics;
-use ingest::{Format, Ingest, IngestRequest};
+use live_series::FleetMetrics;
+use pipeline::{Format, Ingest, IngestRequest};
 use metric_store::MetricStore;
 use model::{LabelSet, NAME_LABEL, SeriesNumber};
 use serde_json::json;
@@ -11,7 +11,7 @@ use service::{Registry, Shutdown};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
-use wire::inflate::Coding;
+use codecs::inflate::Coding;
 
 /// How often they are sampled: a typical Prometheus scrape interval.
 const INTERVAL: Duration = Duration::from_secs(15);

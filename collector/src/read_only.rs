@@ -16,7 +16,7 @@ use crate::threads::Threads;
 use basics::{Disk, ErrorClass};
 use http::header::CACHE_CONTROL;
 use http::{HeaderName, HeaderValue, Method, Request, Response, StatusCode};
-use ingest::WAL_DIR;
+use pipeline::WAL_DIR;
 use replication::Follower;
 use service::{Access, Body, BoxFuture, Environment, Listener, ListenerGroup, ResponseBody, Scope, Shutdown, Tasks};
 use sign_in::{SESSION_PATH, SignIn};

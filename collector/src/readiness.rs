@@ -12,7 +12,7 @@
 use basics::{Disk, MIB, carry_on};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
-use ingest::{LogView, ReplayProgress, TelemetryLog};
+use pipeline::{LogView, ReplayProgress, TelemetryLog};
 use replication::Publisher;
 use serde_json::{Map, Value, json};
 use service::{Environment, Health, ResponseBody, full};

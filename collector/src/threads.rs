@@ -9,7 +9,7 @@ use crate::components::{Components, Workers};
 use crate::error::CollectorError;
 use crate::maintenance::{Maintenance, Merger, StopFlag};
 use crate::rules_runner::{RulesRunner, SavedRulesRunner};
-use ingest::{ReplayProgress, ReplayReport, StoreWriter, TelemetryLog};
+use pipeline::{ReplayProgress, ReplayReport, StoreWriter, TelemetryLog};
 use replication::Publisher;
 use service::{Shutdown, Tasks, ThreadKind};
 use std::sync::Arc;

@@ -345,7 +345,7 @@ mod suite_compose {
         assert!(needed.len() > 500, "{needed:?}");
         needed.extend(["Cargo.toml", "Cargo.lock", "xtask/Cargo.toml", "docker/outrigger.yaml"].map(str::to_owned));
         let folders =
-            ["", "docker/", "docs/", "kubernetes/", "packaging/chart/", "collector/ui/web/", "outrigger/src/"];
+            ["", "docker/", "docs/", "kubernetes/", "packaging/chart/", "collector/web/ui/web/", "outrigger/src/"];
         let names = ["token", "fleet.token", "tokens.yaml", "a.key", ".env", "secrets/any", "outrigger-data/tenants"];
         let secrets = folders.iter().flat_map(|folder| names.map(|name| format!("{folder}{name}")));
 

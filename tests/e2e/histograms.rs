@@ -12,9 +12,9 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually};
 use tests::environment::{real_input_dir, repository};
 use tests::prometheus::Prometheus;
-use wire::MessageWriter;
-use wire::deflate::deflate;
-use wire::inflate::Coding;
+use codecs::MessageWriter;
+use codecs::deflate::deflate;
+use codecs::inflate::Coding;
 
 fn start(dir: &Path, collector_yaml: &str) -> OutriggerProcess {
     let mut plan = ProcessPlan::in_dir(dir);

@@ -11,9 +11,9 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, get, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
-use wire::MessageWriter;
-use wire::deflate::deflate;
-use wire::inflate::Coding;
+use codecs::MessageWriter;
+use codecs::deflate::deflate;
+use codecs::inflate::Coding;
 
 const SECOND: i64 = 1_000_000_000;
 /// Each is planted in a way of its own.

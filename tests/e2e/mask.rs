@@ -16,9 +16,9 @@ use testkit::api_client::search_all;
 use testkit::http_client::{HttpConnection, get};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use tests::environment::require_program;
-use wire::deflate::deflate;
-use wire::inflate::{Coding, unsnap};
-use wire::otlp::records::RecordLimits;
+use codecs::deflate::deflate;
+use codecs::inflate::{Coding, unsnap};
+use codecs::otlp::records::RecordLimits;
 
 const RULES: &str = r#"  mask:
     presets: [tokens, passwords, card_numbers, korean_resident_numbers]
@@ -94,7 +94,7 @@ fn protobuf(signal: Telemetry, json: &[u8]) -> Vec<u8> {
         newest,
     };
     let mut message = Vec::new();
-    wire::otlp_json::to_protobuf(json, &limits, &mut message).unwrap();
+    codecs::otlp_json::to_protobuf(json, &limits, &mut message).unwrap();
     message
 }
 

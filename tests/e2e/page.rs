@@ -1,4 +1,4 @@
-//! The page, in a real Chromium against the real server. What is looked at stands in `collector/ui/web/tests`.
+//! The page, in a real Chromium against the real server. What is looked at stands in `collector/web/ui/web/tests`.
 
 mod bridges;
 mod pictures;
@@ -16,7 +16,7 @@ const KEPT_PICTURES: &str = "OUTRIGGER_PICTURES";
 /// Runs the browser tests of one file against a server, with more variables for them.
 #[track_caller]
 fn look(process: &OutriggerProcess, file: &str, variables: &[(&str, &str)]) {
-    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/ui/web");
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/web/ui/web");
     let is_ready = sources.join("node_modules/vitest").is_dir();
     assert!(is_ready, "the page's packages are not installed; run `cargo xtask test browser`");
     // A browser takes all cores that it gets; the server and the tests beside this one need some too.
@@ -106,7 +106,7 @@ mod suite_browser {
     #[test]
     fn an_operator_opens_and_silences_an_alert_and_makes_one_from_a_search() {
         let dir = tempfile::tempdir().unwrap();
-        let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/ui/web/tests/alerts.yml");
+        let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/web/ui/web/tests/alerts.yml");
         // The page shows the path, and docs/page.md has pictures of it.
         std::fs::copy(rules, dir.path().join("alerts.yml")).unwrap();
         // Nothing listens on the port of the webhook.

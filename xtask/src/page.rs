@@ -12,9 +12,9 @@ use crate::runner::Profile;
 use crate::{ready, stage, suites};
 
 /// The sources, from the repository's folder.
-const SOURCES: &str = "collector/ui/web";
+const SOURCES: &str = "collector/web/ui/web";
 /// What is committed, and goes into the program.
-const BUILT: &str = "collector/ui/dist";
+const BUILT: &str = "collector/web/ui/dist";
 /// Where the README finds its pictures.
 const PICTURES: &str = "docs/pictures";
 

@@ -12,7 +12,7 @@ use std::f64::consts::TAU;
 use std::io;
 use std::path::Path;
 use testkit::http_client::{self, HttpConnection, percent_encoded};
-use wire::MessageWriter;
+use codecs::MessageWriter;
 
 /// Buckets grow by 2.2 %.
 const SCALE: i8 = 5;

@@ -10,7 +10,7 @@ import { createRequire } from 'node:module';
 import { existsSync } from 'node:fs';
 
 const { binary, web, otlp, start, end, words, trace, spans } = JSON.parse(process.env.MEASURED ?? '{}');
-const { chromium } = createRequire(new URL('../../../collector/ui/web/package.json', import.meta.url))('playwright-core');
+const { chromium } = createRequire(new URL('../../../collector/web/ui/web/package.json', import.meta.url))('playwright-core');
 
 const PATHS = [process.env.CHROMIUM, '/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 const RANGE = `start=${start}&end=${end}`;

@@ -4,7 +4,7 @@ use crate::components::Components;
 use api::{PeerDelete, PeerDeleteResult, Peers};
 use basics::{Clock, ErrorClass, TenantName, error_chain};
 use bucket::Bucket;
-use parts::Peer;
+use engine::Peer;
 use replication::format::{DeleteRequest, Deleted};
 use replication::{DeleteSeries, Folder, Follower, InboxError, Inboxes, PeerState};
 use service::Shutdown;

@@ -8,10 +8,10 @@ use crate::components::check_log_covers;
 use crate::error::CollectorError;
 use crate::maintenance::{MaintainedMetrics, Sealing, StorePlan};
 use basics::{Clock, Disk, TenantId};
-use fleet_metrics::{FamilyView, FleetMetrics, FleetSettings, PeerFamilies};
-use ingest::{Ingest, Telemetry};
+use live_series::{FamilyView, FleetMetrics, FleetSettings, PeerFamilies};
+use pipeline::{Ingest, Telemetry};
 use metric_store::{MetricStore, MetricStoreSettings};
-use parts::retention::{RetentionRules, RetentionSettings};
+use engine::retention::{RetentionRules, RetentionSettings};
 use std::path::Path;
 use std::sync::Arc;
 

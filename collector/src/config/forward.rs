@@ -2,7 +2,7 @@
 
 use basics::TenantName;
 use forwarder::{Destination, DestinationError};
-use ingest::Telemetry;
+use pipeline::Telemetry;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::Check;

@@ -1,8 +1,8 @@
 //! The section `collector.quotas`: how much each tenant may send.
 
 use basics::TenantName;
-use ingest::limits::QUOTA_BURST_SECONDS;
-use ingest::{Allowance, Quota, QuotaSettings};
+use pipeline::limits::QUOTA_BURST_SECONDS;
+use pipeline::{Allowance, Quota, QuotaSettings};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigSize};

@@ -2,7 +2,7 @@
 
 use super::{check_tenants, tenants_of};
 use model::Level;
-use parts::retention::RetentionRule;
+use engine::retention::RetentionRule;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigDuration};

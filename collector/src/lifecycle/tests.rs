@@ -266,7 +266,7 @@ mod suite_proofs {
             let collector = started(dir.path()).await;
             let (log, store) = (collector.components.log.clone(), collector.components.logs.store.clone());
             stopped_whole(collector).await;
-            let ingest::ReplayProgress { replayed_entries: position, entries: end, .. } = log.replay_progress();
+            let pipeline::ReplayProgress { replayed_entries: position, entries: end, .. } = log.replay_progress();
             interrupted += usize::from(position < end);
             let is_replaying = store.snapshot(basics::TenantId::DEFAULT).is_replaying();
             assert_eq!(is_replaying, position < end, "a search says that it is not whole exactly as long as it is not");

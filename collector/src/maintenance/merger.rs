@@ -3,7 +3,7 @@
 
 use super::{RETRY_INTERVAL, StopFlag, StorePlan, millis_since};
 use basics::Clock;
-use parts::{MergeOutcome, MergeReport, PartId};
+use engine::{MergeOutcome, MergeReport, PartId};
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,12 +1,12 @@
 //! What maintenance needs to know about a store besides the life cycle of its parts, for records and for metrics.
 
 use basics::Clock;
-use fleet_metrics::limits::RECORD_EVERY;
-use fleet_metrics::{FamilyView, FleetMetrics, LateService, LimitReached, Overflow, TwoWriters};
-use ingest::{LogConsumer, Telemetry};
+use live_series::limits::RECORD_EVERY;
+use live_series::{FamilyView, FleetMetrics, LateService, LimitReached, Overflow, TwoWriters};
+use pipeline::{LogConsumer, Telemetry};
 use metric_store::{MetricDescription, MetricStore};
-use parts::Lifecycle;
-use signals::RecordStore;
+use engine::Lifecycle;
+use record_store::RecordStore;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 

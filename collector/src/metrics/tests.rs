@@ -47,12 +47,12 @@ fn an_account_is_shown_with_its_reasons() {
             stored: 6,
             rejected: [("too_old", 3)].into(),
             in_flight: 1,
-            refused: [("memory", ingest::Refused { requests: 2, bytes: 900 })].into(),
+            refused: [("memory", pipeline::Refused { requests: 2, bytes: 900 })].into(),
             retries: 4,
             ..AccountView::default()
         };
         assert!(account.is_balanced());
-        show_account(samples, "shop", ingest::Telemetry::Logs, &account);
+        show_account(samples, "shop", pipeline::Telemetry::Logs, &account);
     });
     let text = registry.exposition();
     for line in [

@@ -4,7 +4,7 @@ use api::{EvaluatedBy, RuleBook, RuleSource};
 use basics::Clock;
 use bytes::Bytes;
 use model::TimeRange;
-use parts::MissingData;
+use engine::MissingData;
 use replication::shared::{Lease, Need, Role};
 use rules::{Alert, AlertState, MissingCollectors, RuleSet};
 use std::sync::Arc;

@@ -5,9 +5,9 @@
 use super::harness::{Harness, Setup};
 use super::prometheus::now_ms;
 use basics::{TenantId, Timestamp};
-use fleet_metrics::{Arrival, FleetMetrics, Format};
+use live_series::{Arrival, FleetMetrics, Format};
 use model::{DecodedRecords, Stream, Value};
-use parts::MergeOutcome;
+use engine::MergeOutcome;
 use std::ops::Range;
 use testkit::http_client::percent_encoded;
 
@@ -103,7 +103,7 @@ impl Past {
     fn seal(&self) {
         let metrics = &self.collector.components.metrics;
         metrics.fleet.advance(metrics.fleet.next(), || {});
-        ingest::seal_metrics(&metrics.fleet, &metrics.history).unwrap();
+        pipeline::seal_metrics(&metrics.fleet, &metrics.history).unwrap();
     }
 
     async fn ask(&self, query: &str, parameters: &str) -> serde_json::Value {

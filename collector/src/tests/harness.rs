@@ -10,12 +10,12 @@ use flate2::Compression;
 use flate2::write::GzEncoder;
 use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Full};
-use ingest::IngestSettings;
+use pipeline::IngestSettings;
 use opentelemetry_proto::tonic::collector::logs::v1::{ExportLogsServiceRequest, ExportLogsServiceResponse};
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, any_value::Value};
 use opentelemetry_proto::tonic::logs::v1::{LogRecord, ResourceLogs, ScopeLogs};
 use opentelemetry_proto::tonic::resource::v1::Resource;
-use parts::retention::RetentionSettings;
+use engine::retention::RetentionSettings;
 use prost::Message;
 use service::auth::{Auth, TokenFile, TokenRequest, new_token};
 use service::{Body, Caller, ConnectionInfo, Registry, ResponseBody, Scope, SystemClock};
@@ -47,7 +47,7 @@ pub(super) struct Setup {
     pub(super) place: Place,
     pub(super) memory_bytes: u64,
     pub(super) wal_budget_bytes: u64,
-    pub(super) metrics: fleet_metrics::FleetSettings,
+    pub(super) metrics: live_series::FleetSettings,
     pub(super) ingest: IngestSettings,
     pub(super) api: ApiSettings,
     /// Nothing is sealed but by [`Harness::seal`].
@@ -68,7 +68,7 @@ impl Default for Setup {
             place: Place::Directory(Arc::new(tempfile::tempdir().unwrap())),
             memory_bytes: GIB,
             wal_budget_bytes: 64 * MIB,
-            metrics: fleet_metrics::FleetSettings::default(),
+            metrics: live_series::FleetSettings::default(),
             ingest: IngestSettings::default(),
             api: api_settings(),
             sealing: Sealing::default(),
@@ -299,7 +299,7 @@ impl Harness {
         crate::access::refuse_and_note(&self.components.otlp, refusal, request);
     }
 
-    pub(super) fn store(&self) -> &signals::RecordStore {
+    pub(super) fn store(&self) -> &record_store::RecordStore {
         &self.components.logs.store
     }
 
@@ -460,7 +460,7 @@ impl Drop for Harness {
         }
         if !std::thread::panicking() {
             let view = self.components.logs.ingest.ledger().view();
-            assert!(view.values().all(ingest::AccountView::is_balanced), "{view:?}");
+            assert!(view.values().all(pipeline::AccountView::is_balanced), "{view:?}");
         }
     }
 }

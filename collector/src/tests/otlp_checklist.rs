@@ -166,7 +166,7 @@ async fn point_12_every_error_carries_a_status_in_the_format_of_the_request() {
         assert!(answer.json()["message"].as_str().is_some_and(|message| !message.is_empty()), "{:?}", answer.json());
     }
     let bad = collector.post(&[("content-type", PROTOBUF)], vec![0xFF; 20]).await;
-    let status = wire::otlp::response::Status::from_protobuf(&bad.body).unwrap();
+    let status = codecs::otlp::response::Status::from_protobuf(&bad.body).unwrap();
     assert!(status.code == 3 && !status.message.is_empty(), "{status:?}");
 }
 

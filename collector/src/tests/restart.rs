@@ -2,7 +2,7 @@
 
 use super::harness::{Harness, JSON, PROTOBUF, Setup, caller, encoded, encoded_request, gzip, post, record, request};
 use basics::Clock;
-use ingest::IngestSettings;
+use pipeline::IngestSettings;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use prost::Message;
 use serde_json::Value;

@@ -3,8 +3,8 @@
 use super::harness::{Harness, JSON, Setup, post};
 use super::prometheus::{ask, now_ms, series, write};
 use basics::{GIB, MIB};
-use fleet_metrics::FleetSettings;
-use ingest::{AccountView, Telemetry};
+use live_series::FleetSettings;
+use pipeline::{AccountView, Telemetry};
 use serde_json::{Value, json};
 use std::ops::Range;
 

@@ -1,4 +1,4 @@
 //! A line as the body of a log record: what is read from it stays within the bounds of time and memory.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|input: &[u8]| wire::fuzz::log_line(input));
+libfuzzer_sys::fuzz_target!(|input: &[u8]| codecs::fuzz::log_line(input));

@@ -4,4 +4,4 @@
 use std::sync::Arc;
 use testkit::faulty_disk::FaultyDisk;
 
-libfuzzer_sys::fuzz_target!(|input: &[u8]| parts::manifest::fuzz::manifest(Arc::new(FaultyDisk::new(0)), input));
+libfuzzer_sys::fuzz_target!(|input: &[u8]| engine::manifest::fuzz::manifest(Arc::new(FaultyDisk::new(0)), input));

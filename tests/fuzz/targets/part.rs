@@ -7,5 +7,5 @@ use testkit::fuzz_corpus::pass_over_contained_panics;
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     pass_over_contained_panics();
-    query::fuzz::part(Arc::new(FaultyDisk::new(0)), input);
+    executor::fuzz::part(Arc::new(FaultyDisk::new(0)), input);
 });

@@ -8,12 +8,12 @@ use testkit::faulty_disk::FaultyDisk;
 use testkit::naive;
 
 thread_local! {
-    static DATASET: OnceCell<query::fuzz::Dataset> = const { OnceCell::new() };
+    static DATASET: OnceCell<executor::fuzz::Dataset> = const { OnceCell::new() };
 }
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     DATASET.with(|dataset| {
-        let make = || query::fuzz::Dataset::new(Arc::new(FaultyDisk::new(0)), &log_batch_of);
+        let make = || executor::fuzz::Dataset::new(Arc::new(FaultyDisk::new(0)), &log_batch_of);
         dataset.get_or_init(make).ask(&naive::matches, input);
     });
 });

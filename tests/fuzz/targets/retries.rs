@@ -1,4 +1,4 @@
 //! The list of recent requests as stored on disk.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|input: &[u8]| ingest::fuzz::fuzz_retries(input));
+libfuzzer_sys::fuzz_target!(|input: &[u8]| pipeline::fuzz::fuzz_retries(input));

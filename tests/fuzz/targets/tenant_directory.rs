@@ -1,4 +1,4 @@
 //! The tenant directory as stored on disk.
 #![no_main]
 
-libfuzzer_sys::fuzz_target!(|input: &[u8]| ingest::fuzz::fuzz_tenant_directory(input));
+libfuzzer_sys::fuzz_target!(|input: &[u8]| pipeline::fuzz::fuzz_tenant_directory(input));

@@ -12,7 +12,7 @@ use crate::failure::Failure;
 /// Cargo treats these as tools of the build, but their C code is linked. Each comes with the crate that builds it.
 const BUILT_IN: &[(&str, &str)] = &[("lua-src", "mlua-sys")];
 /// The page's bundler writes the licences of its packages here.
-pub(super) const PAGE_LICENCES: &str = "collector/ui/dist/licences.md";
+pub(super) const PAGE_LICENCES: &str = "collector/web/ui/dist/licences.md";
 
 /// An outside package.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -26,7 +26,7 @@ const WORLD: &[(&str, &str)] = &[
     ("RandomState::new", "chance is an argument"),
 ];
 /// Crates whose input comes from strangers.
-const STRANGERS: &[&str] = &["wire", "resp"];
+const STRANGERS: &[&str] = &["codecs", "resp"];
 
 fn with_word(files: &[RustFile], word: &str, message: &str) -> Vec<Finding> {
     let mut findings = Vec::new();

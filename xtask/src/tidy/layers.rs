@@ -43,20 +43,20 @@ pub(super) const CRATES: &[Placement] = &[
     placed("wal", 1, Owner::Base),
     placed("resp", 1, Owner::CacheProxy),
     placed("service", 1, Owner::Base),
-    placed("parts", 2, Owner::Collector),
-    placed("wire", 2, Owner::Collector),
+    placed("engine", 2, Owner::Collector),
+    placed("codecs", 2, Owner::Collector),
     placed("search-lang", 2, Owner::Collector),
     placed("promql", 2, Owner::Collector),
     placed("logql", 2, Owner::Collector),
     placed("cache-engine", 2, Owner::CacheProxy),
     placed("cache-scripts", 2, Owner::CacheProxy),
     placed("queue-engine", 2, Owner::QueueBridge),
-    placed("signals", 3, Owner::Collector),
+    placed("record-store", 3, Owner::Collector),
     placed("metric-store", 3, Owner::Collector),
-    placed("fleet-metrics", 3, Owner::Collector),
-    placed("ingest", 4, Owner::Collector),
-    placed("evaluate", 4, Owner::Collector),
-    placed("query", 4, Owner::Collector),
+    placed("live-series", 3, Owner::Collector),
+    placed("pipeline", 4, Owner::Collector),
+    placed("filter", 4, Owner::Collector),
+    placed("executor", 4, Owner::Collector),
     placed("insights", 4, Owner::Collector),
     placed("rules", 4, Owner::Collector),
     placed("bucket", 5, Owner::Collector),
@@ -81,7 +81,7 @@ pub(super) const CRATES: &[Placement] = &[
 /// The only dependencies within a layer: the query engine is a chain of three crates, drop rules use its filters,
 /// replication uses the bucket's client, and the API serves its tools by MCP.
 const WITHIN_A_LAYER: &[(&str, &str)] =
-    &[("query", "evaluate"), ("insights", "query"), ("ingest", "evaluate"), ("replication", "bucket"), ("api", "mcp")];
+    &[("executor", "filter"), ("insights", "executor"), ("pipeline", "filter"), ("replication", "bucket"), ("api", "mcp")];
 
 /// Crates, the crates that they must never depend on, and why.
 type Absence = (&'static [&'static str], &'static [&'static str], &'static str);
@@ -94,17 +94,17 @@ const ABSENCES: &[Absence] = &[
     (LANGUAGES, STORES, "languages know no store: both know `model::Filter`"),
     (
         &[
-            "parts",
-            "wire",
+            "engine",
+            "codecs",
             "search-lang",
             "promql",
             "logql",
-            "signals",
+            "record-store",
             "metric-store",
-            "fleet-metrics",
-            "ingest",
-            "evaluate",
-            "query",
+            "live-series",
+            "pipeline",
+            "filter",
+            "executor",
             "insights",
             "rules",
         ],
@@ -123,20 +123,20 @@ const ABSENCES: &[Absence] = &[
             "text-index",
             "wal",
             "resp",
-            "parts",
-            "wire",
+            "engine",
+            "codecs",
             "search-lang",
             "promql",
             "logql",
             "cache-engine",
             "cache-scripts",
             "queue-engine",
-            "signals",
+            "record-store",
             "metric-store",
-            "fleet-metrics",
-            "ingest",
-            "evaluate",
-            "query",
+            "live-series",
+            "pipeline",
+            "filter",
+            "executor",
             "insights",
             "rules",
             "receivers",
@@ -149,7 +149,7 @@ const ABSENCES: &[Absence] = &[
         "the binary uses the three services, not the crates inside them",
     ),
 ];
-const STORES: &[&str] = &["parts", "signals", "metric-store", "fleet-metrics"];
+const STORES: &[&str] = &["engine", "record-store", "metric-store", "live-series"];
 const LANGUAGES: &[&str] = &["search-lang", "promql", "logql"];
 
 /// Crates that wait on a network, open sockets, or bring time or chance of their own.

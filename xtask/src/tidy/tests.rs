@@ -26,13 +26,13 @@ members = [
     "base/wal",
     "base/service",
     "cache-proxy/resp",
-    "collector/parts",
-    "collector/wire",
-    "collector/search-lang",
-    "collector/signals",
-    "collector/ingest",
-    "collector/receivers",
-    "collector/api",
+    "collector/storage/engine",
+    "collector/codecs",
+    "collector/query/search-lang",
+    "collector/storage/record-store",
+    "collector/ingest/pipeline",
+    "collector/ingest/receivers",
+    "collector/web/api",
     "collector",
     "outrigger",
     "base/testkit",
@@ -74,17 +74,17 @@ fn sound() -> Tree {
         ("base/wal", "wal", "basics.workspace = true\n[dev-dependencies]\ntestkit.workspace = true\n"),
         ("base/service", "service", "basics.workspace = true\ntokio.workspace = true\n"),
         ("cache-proxy/resp", "resp", "basics.workspace = true\n"),
-        ("collector/parts", "parts", "model.workspace = true\narrow-array.workspace = true\n"),
-        ("collector/wire", "wire", "model.workspace = true\n"),
-        ("collector/search-lang", "search-lang", "model.workspace = true\n"),
-        ("collector/signals", "signals", "parts.workspace = true\n"),
-        ("collector/ingest", "ingest", "wal.workspace = true\nwire.workspace = true\nsignals.workspace = true\n"),
+        ("collector/storage/engine", "engine", "model.workspace = true\narrow-array.workspace = true\n"),
+        ("collector/codecs", "codecs", "model.workspace = true\n"),
+        ("collector/query/search-lang", "search-lang", "model.workspace = true\n"),
+        ("collector/storage/record-store", "record-store", "engine.workspace = true\n"),
+        ("collector/ingest/pipeline", "pipeline", "wal.workspace = true\ncodecs.workspace = true\nrecord-store.workspace = true\n"),
         (
-            "collector/receivers",
+            "collector/ingest/receivers",
             "receivers",
-            "ingest.workspace = true\nservice.workspace = true\ntokio.workspace = true\n",
+            "pipeline.workspace = true\nservice.workspace = true\ntokio.workspace = true\n",
         ),
-        ("collector/api", "api", "signals.workspace = true\naxum.workspace = true\n"),
+        ("collector/web/api", "api", "record-store.workspace = true\naxum.workspace = true\n"),
         ("collector", "collector", "receivers.workspace = true\napi.workspace = true\nwal.workspace = true\n"),
         ("outrigger", "outrigger", "collector.workspace = true\nservice.workspace = true\n"),
         ("base/testkit", "testkit", "basics.workspace = true\nmodel.workspace = true\n"),
@@ -94,10 +94,10 @@ fn sound() -> Tree {
         put(&format!("{folder}/Cargo.toml"), &format!("[package]\nname = \"{name}\"\n{PACKAGE}{dependencies}"));
         put(&format!("{folder}/src/lib.rs"), "//! A crate.\n");
     }
-    put("collector/wire/src/lib.rs", WIRE);
+    put("collector/codecs/src/lib.rs", WIRE);
     put("cache-proxy/resp/src/lib.rs", WIRE);
     put(
-        "collector/wire/src/properties.rs",
+        "collector/codecs/src/properties.rs",
         "use std::env;\n#[test]\nfn seeds_are_read() { env::var(\"SEED\").ok(); }\n",
     );
     put("base/wal/src/log/tests.rs", "#[test]\nfn a() { std::thread::sleep(WAIT); }\n");
@@ -150,8 +150,8 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     (
         "dependencies go down",
-        Append("collector/wire/Cargo.toml", "search-lang.workspace = true"),
-        "collector/wire/Cargo.toml",
+        Append("collector/codecs/Cargo.toml", "search-lang.workspace = true"),
+        "collector/codecs/Cargo.toml",
     ),
     ("dependencies go down", Append("base/basics/Cargo.toml", "wal.workspace = true"), "base/basics/Cargo.toml"),
     (
@@ -166,23 +166,23 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     (
         "dependencies go down",
-        Append("collector/model/Cargo.toml", "[dev-dependencies]\nwire.workspace = true"),
+        Append("collector/model/Cargo.toml", "[dev-dependencies]\ncodecs.workspace = true"),
         "collector/model/Cargo.toml",
     ),
     (
         "dependencies go down",
-        Append("collector/api/Cargo.toml", "testkit.workspace = true"),
-        "collector/api/Cargo.toml",
+        Append("collector/web/api/Cargo.toml", "testkit.workspace = true"),
+        "collector/web/api/Cargo.toml",
     ),
     (
         "dependencies go down",
-        Append("collector/api/Cargo.toml", "receivers.workspace = true"),
-        "collector/api/Cargo.toml",
+        Append("collector/web/api/Cargo.toml", "receivers.workspace = true"),
+        "collector/web/api/Cargo.toml",
     ),
     (
         "services never import each other",
-        Append("collector/wire/Cargo.toml", "resp.workspace = true"),
-        "collector/wire/Cargo.toml",
+        Append("collector/codecs/Cargo.toml", "resp.workspace = true"),
+        "collector/codecs/Cargo.toml",
     ),
     (
         "services never import each other",
@@ -191,38 +191,38 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     (
         "forbidden dependencies are absent",
-        Append("collector/receivers/Cargo.toml", "signals.workspace = true"),
-        "collector/receivers/Cargo.toml",
+        Append("collector/ingest/receivers/Cargo.toml", "record-store.workspace = true"),
+        "collector/ingest/receivers/Cargo.toml",
     ),
     (
         "forbidden dependencies are absent",
-        Append("collector/receivers/Cargo.toml", "parts.workspace = true"),
-        "collector/receivers/Cargo.toml",
+        Append("collector/ingest/receivers/Cargo.toml", "engine.workspace = true"),
+        "collector/ingest/receivers/Cargo.toml",
     ),
     (
         "forbidden dependencies are absent",
-        Append("collector/api/Cargo.toml", "wal.workspace = true"),
-        "collector/api/Cargo.toml",
+        Append("collector/web/api/Cargo.toml", "wal.workspace = true"),
+        "collector/web/api/Cargo.toml",
     ),
     (
         "forbidden dependencies are absent",
-        Append("collector/signals/Cargo.toml", "search-lang.workspace = true"),
-        "collector/signals/Cargo.toml",
+        Append("collector/storage/record-store/Cargo.toml", "search-lang.workspace = true"),
+        "collector/storage/record-store/Cargo.toml",
     ),
     (
         "forbidden dependencies are absent",
-        Append("collector/ingest/Cargo.toml", "service.workspace = true"),
-        "collector/ingest/Cargo.toml",
+        Append("collector/ingest/pipeline/Cargo.toml", "service.workspace = true"),
+        "collector/ingest/pipeline/Cargo.toml",
     ),
     (
         "forbidden dependencies are absent",
-        Append("outrigger/Cargo.toml", "ingest.workspace = true"),
+        Append("outrigger/Cargo.toml", "pipeline.workspace = true"),
         "outrigger/Cargo.toml",
     ),
     (
         "layers 0 to 4 are plain synchronous Rust",
-        Append("collector/ingest/Cargo.toml", "tokio.workspace = true"),
-        "collector/ingest/Cargo.toml",
+        Append("collector/ingest/pipeline/Cargo.toml", "tokio.workspace = true"),
+        "collector/ingest/pipeline/Cargo.toml",
     ),
     (
         "layers 0 to 4 are plain synchronous Rust",
@@ -236,18 +236,18 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     (
         "large outside crates stay in their places",
-        Append("collector/signals/Cargo.toml", "parquet.workspace = true"),
-        "collector/signals/Cargo.toml",
+        Append("collector/storage/record-store/Cargo.toml", "parquet.workspace = true"),
+        "collector/storage/record-store/Cargo.toml",
     ),
     (
         "large outside crates stay in their places",
-        Append("collector/search-lang/Cargo.toml", "tantivy.workspace = true"),
-        "collector/search-lang/Cargo.toml",
+        Append("collector/query/search-lang/Cargo.toml", "tantivy.workspace = true"),
+        "collector/query/search-lang/Cargo.toml",
     ),
     (
         "large outside crates stay in their places",
-        Append("collector/signals/Cargo.toml", "serde_json.workspace = true"),
-        "collector/signals/Cargo.toml",
+        Append("collector/storage/record-store/Cargo.toml", "serde_json.workspace = true"),
+        "collector/storage/record-store/Cargo.toml",
     ),
     (
         "large outside crates stay in their places",
@@ -256,8 +256,8 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     (
         "large outside crates stay in their places",
-        Append("collector/api/Cargo.toml", "redis.workspace = true"),
-        "collector/api/Cargo.toml",
+        Append("collector/web/api/Cargo.toml", "redis.workspace = true"),
+        "collector/web/api/Cargo.toml",
     ),
     (
         "large outside crates stay in their places",
@@ -399,8 +399,8 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     (
         "outside bytes are never indexed",
-        Swap("collector/wire/src/lib.rs", "#![deny(clippy::indexing_slicing)]\n", ""),
-        "collector/wire/src/lib.rs",
+        Swap("collector/codecs/src/lib.rs", "#![deny(clippy::indexing_slicing)]\n", ""),
+        "collector/codecs/src/lib.rs",
     ),
     ("no path of one machine", Append("docs/HOW.md", concat!("Look at /wo", "rk/data for more.")), "docs/HOW.md"),
     (
@@ -435,8 +435,8 @@ fn plant(plant: &Plant) -> Tree {
 
 #[test]
 fn a_dependency_of_tests_alone_is_no_dependency_of_the_product() {
-    let mut tree = plant(&Append("collector/wire/Cargo.toml", "unused.workspace = true"));
-    tree.files.insert("collector/wire/src/properties.rs".to_string(), "use unused::Item;\n".to_string());
+    let mut tree = plant(&Append("collector/codecs/Cargo.toml", "unused.workspace = true"));
+    tree.files.insert("collector/codecs/src/properties.rs".to_string(), "use unused::Item;\n".to_string());
     let messages: Vec<_> = manifests::used(&tree).into_iter().map(|finding| finding.message).collect();
     assert_eq!(messages, ["only tests use `unused`; move it to `[dev-dependencies]`"]);
 }

@@ -32,7 +32,7 @@ fn a_request_holds_its_lines_in_order_and_is_the_same_whenever_it_is_made() {
     let lines = lines(&[4_000], 2_000);
     let request = lines.request(1);
     assert_eq!(request, lines.request(1));
-    let batch = wire::otlp::records::decode(Signal::Logs, &request, &[]).unwrap();
+    let batch = codecs::otlp::records::decode(Signal::Logs, &request, &[]).unwrap();
     assert_eq!(batch.body.len(), 1_000);
     assert_eq!((batch.body.get(0), batch.body.get(999)), ("line 1000 of 0", "line 1999 of 0"));
 }

@@ -12,7 +12,7 @@ use service::Scope;
 use service::auth::{NewToken, TokenFile, TokenRequest, new_token};
 use service::config::ConfigSize;
 use std::sync::atomic::{AtomicU64, Ordering};
-use wire::otlp::response::{Detail, Status};
+use codecs::otlp::response::{Detail, Status};
 
 /// Time passes when a test says so; records are of the real day.
 struct HeldClock {

@@ -1,0 +1,310 @@
+use super::*;
+use crate::{Alert, Asker, External, RuleFile, RuleSet};
+use promql::{Answer, PromqlError, Query};
+use std::cell::{Cell, RefCell};
+
+const MINUTE: i64 = 60_000;
+
+/// A table from lines with cells between commas. The first line has the columns.
+pub(crate) fn table(text: &str) -> Table {
+    let cell = |text: &str| TableCell { text: text.to_owned(), number: text.parse().ok() };
+    let mut lines = text.lines().map(|line| line.split(','));
+    let columns = lines.next().into_iter().flatten().map(Into::into).collect();
+    Table { columns, rows: lines.map(|cells| cells.map(cell).collect()).collect() }
+}
+
+/// Counts its records, unless it has another answer.
+#[derive(Default)]
+struct Store {
+    /// The times of the records, in the order of their arrival.
+    times_ms: RefCell<Vec<i64>>,
+    answer: RefCell<Option<Result<Table, String>>>,
+    takes: Cell<Duration>,
+    clock: Cell<Duration>,
+    searches: Cell<usize>,
+    is_receiver_behind: Cell<bool>,
+}
+
+const OWN: model::CollectorId = model::CollectorId(7);
+
+impl Records for Store {
+    fn newest_sequences(&self, signal: Signal) -> Option<Sequences> {
+        Some([(OWN, if signal == Signal::Logs { self.times_ms.borrow().len() as u64 } else { 0 })].into())
+    }
+
+    fn search(&self, request: &SearchRequest) -> Result<Table, String> {
+        self.searches.set(self.searches.get() + 1);
+        self.clock.set(self.clock.get() + self.takes.get());
+        let times = self.times_ms.borrow();
+        let times = (1..).zip(times.iter().map(|time_ms| Timestamp::from_millis(*time_ms)));
+        let is_late = |sequence, time| {
+            time < request.range.start && request.late_after.as_ref().is_some_and(|after| sequence > after[&OWN])
+        };
+        let counted = times.filter(|(sequence, time)| request.range.contains(*time) || is_late(*sequence, *time));
+        let counted = counted.map(|(_, time)| time);
+        self.answer.borrow().clone().unwrap_or_else(|| match request.pipes.last() {
+            Some(Pipe::Limit(1)) => Ok(table(&format!("time\n{}", counted.min().unwrap()))),
+            _ => Ok(table(&format!("count\n{}", counted.count()))),
+        })
+    }
+}
+
+impl Asker for Store {
+    fn ask(&self, _: &Query, _: i64) -> Result<Answer, PromqlError> {
+        panic!("these rules are searches")
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.clock.get()
+    }
+
+    fn records(&self) -> Option<&dyn Records> {
+        Some(self)
+    }
+
+    fn is_receiver_behind(&self) -> bool {
+        self.is_receiver_behind.get()
+    }
+}
+
+fn file(rule: &str) -> RuleFile {
+    RuleFile::parse("r.yml", &format!("groups: [{{ name: g, rules: [{{ {rule} }}] }}]"), Duration::from_secs(60))
+}
+
+#[derive(Default)]
+struct Collector {
+    rule: String,
+    rules: RuleSet,
+    store: Store,
+    saved: Vec<u8>,
+}
+
+impl Collector {
+    fn with(rule: &str) -> Collector {
+        let mut collector = Collector { rule: format!("alert: Errors, {rule}"), ..Collector::default() };
+        collector.restart();
+        collector
+    }
+
+    fn restart(&mut self) {
+        self.rules = RuleSet::decode(&self.saved).unwrap();
+        self.rules.replace(vec![file(&self.rule)], &External::default());
+    }
+
+    fn told(&mut self, minute: i64) -> Vec<Alert> {
+        let evaluated = self.rules.evaluate(0, minute * MINUTE, &self.store, &mut |_| ());
+        if evaluated.is_changed {
+            self.saved = self.rules.encode();
+        }
+        evaluated.told
+    }
+
+    /// The value of the active alert at each of these minutes; 0 for none.
+    fn values(&mut self, minutes: std::ops::RangeInclusive<i64>) -> Vec<f64> {
+        let value = |minute| {
+            self.told(minute);
+            self.rules.views()[0].rules[0].alerts.first().map_or(0.0, |alert| alert.value)
+        };
+        minutes.map(value).collect()
+    }
+
+    fn arrives(&self, time_ms: i64) {
+        self.store.times_ms.borrow_mut().push(time_ms);
+    }
+}
+
+#[test]
+fn each_row_is_an_alert_with_its_groups_as_labels_and_its_first_figure_as_value() {
+    let summary = r#"'{{ $labels.order_type }}/{{ index $labels "order.type" }}: {{ $value }}'"#;
+    let search = "'level>=error service:cart time>=-1h | stats count() as n, max(took) by order.type | where n > 10'";
+    let mut collector = Collector::with(&format!("search: {search}, annotations: {{ summary: {summary} }}"));
+    let answer = table("order.type,n,max(took)\ngift,12,3\n404,11,3\n404,20,3\nnone,0,3");
+    collector.store.answer.replace(Some(Ok(answer)));
+    let told = collector.told(100);
+    let summaries: Vec<&str> = told.iter().map(|alert| &*alert.annotations[0].1).collect();
+    assert_eq!(summaries, ["404/404: 31", "gift/gift: 12"]);
+    assert_eq!(format!("{:?}", told[1].labels), r#"{"alertname": "Errors", "order_type": "gift"}"#);
+    let link = told[1].url("https://o.example");
+    let page = format!("https://o.example/ui/alerts?open={:016x}&rule=Errors", told[1].fingerprint());
+    assert!(link.starts_with(&format!("{page}&in=logs&q=level%3E%3Derror+service%3Acart+order")), "{link}");
+    assert!(link.ends_with("+order.type%3Dgift&start=1970-01-01T01:35:00Z&end=1970-01-01T01:45:00Z"), "{link}");
+}
+
+#[test]
+fn only_a_count_is_silent_at_zero() {
+    for (search, answer, values) in [
+        ("'| stats min(stock) as low, count()'", "low,count()\n0,4", vec![0.0]),
+        ("'| stats avg(took)'", "avg(took)\n ", vec![]),
+        ("'| stats rate() as r | fields r as speed'", "speed\n0", vec![]),
+        ("'| top 3 route'", "route,count\n/a,7", vec![7.0]),
+        ("'| stats count() by route | fields route'", "route\n/a", vec![1.0]),
+    ] {
+        let mut collector = Collector::with(&format!("search: {search}"));
+        collector.store.answer.replace(Some(Ok(table(answer))));
+        assert_eq!(collector.told(1).iter().map(|alert| alert.value).collect::<Vec<_>>(), values, "{search}");
+    }
+}
+
+#[test]
+fn a_record_counts_for_one_window_whether_it_is_on_time_or_late() {
+    for time_ms in [100 * MINUTE + 1, 20 * MINUTE] {
+        let mut collector = Collector::with("search: error, window: 3m");
+        assert_eq!(collector.values(99..=100), [0.0; 2]);
+        collector.arrives(time_ms);
+        assert_eq!(collector.values(101..=105), [1.0, 1.0, 1.0, 0.0, 0.0]);
+    }
+}
+
+#[test]
+fn a_new_rule_does_not_take_old_records_for_late_ones() {
+    let mut collector = Collector::with("search: error");
+    collector.arrives(MINUTE);
+    assert_eq!(collector.values(100..=101), [0.0; 2]);
+}
+
+#[test]
+fn a_late_record_fires_once_across_restarts_and_its_link_shows_it() {
+    let mut collector = Collector::with("search: error, window: 2m");
+    collector.told(100);
+    collector.arrives(20 * MINUTE);
+    collector.restart();
+    let link = collector.told(160).remove(0).link.unwrap();
+    assert!(link.contains("&start=1970-01-01T00:20:00Z&"), "{link}");
+    assert_eq!(collector.values(161..=163), [1.0, 0.0, 0.0]);
+    collector.restart();
+    assert_eq!(collector.values(164..=165), [0.0; 2]);
+}
+
+#[test]
+fn what_arrives_while_a_rule_is_invalid_is_not_counted_as_one_window() {
+    let mut collector = Collector::with("search: error");
+    collector.told(1);
+    collector.rules.replace(vec![file("alert: Errors, search: '('")], &External::default());
+    collector.told(2);
+    collector.arrives(3 * MINUTE);
+    collector.restart();
+    assert_eq!(collector.values(100..=100), [0.0]);
+}
+
+#[test]
+fn the_notes_of_arrivals_stay_few() {
+    let (mut arrivals, day) = (Arrivals::default(), Duration::from_secs(86_400));
+    let afters = (0..200_000)
+        .map(|second: u32| arrivals.note(i64::from(second) * 1_000, [(OWN, second.into())].into(), day, day / 86_400));
+    let counted = 199_999 - afters.last().flatten().unwrap()[&OWN];
+    assert!((85_000..=86_400).contains(&counted) && arrivals.0.len() < 70, "{counted} {}", arrivals.0.len());
+}
+
+#[test]
+fn a_search_that_fails_or_has_too_many_rows_resolves_nothing() {
+    let mut collector = Collector::with("search: error");
+    collector.arrives(0);
+    assert_eq!(collector.values(1..=1), [1.0]);
+    for (answer, error) in [(Err("cut short".to_owned()), "cut"), (Ok(table(&"1\n".repeat(10_002))), "10000 rows")] {
+        collector.store.answer.replace(Some(answer));
+        assert_eq!(collector.values(20..=21), [1.0; 2]);
+        assert!(collector.rules.views()[0].rules[0].error.as_ref().unwrap().contains(error));
+    }
+}
+
+#[test]
+fn a_slow_search_leaves_most_of_the_time_to_other_rules() {
+    for answer in [Err("deadline".to_owned()), Ok(table("count\n1"))] {
+        let mut collector = Collector::with("search: error");
+        collector.store.answer.replace(Some(answer.clone()));
+        collector.store.takes.set(Duration::from_secs(10));
+        for round in 0..70 {
+            collector.told(round);
+            collector.store.clock.set(collector.store.clock.get() + Duration::from_secs(1));
+        }
+        let rule = collector.rules.views().remove(0).rules.remove(0);
+        assert_eq!((collector.store.searches.get(), rule.alerts.len()), (2, usize::from(answer.is_ok())));
+        assert_eq!(rule.error, answer.err());
+    }
+}
+
+#[test]
+fn a_slow_search_counts_one_window_and_misses_none() {
+    for (window, expected) in [(1, 1.0), (3, 3.0)] {
+        let mut collector = Collector::with(&format!("search: error, window: {window}m"));
+        collector.store.takes.set(Duration::from_secs(9));
+        let values = (1..=12).flat_map(|minute: u32| {
+            collector.store.clock.set(Duration::from_secs(60) * minute);
+            collector.arrives(i64::from(minute) * MINUTE - 1);
+            collector.values(minute.into()..=minute.into())
+        });
+        assert_eq!(values.collect::<Vec<_>>()[4..], [expected; 8]);
+        assert_eq!(collector.store.searches.get(), if window == 1 { 12 } else { 6 });
+    }
+}
+
+#[test]
+fn a_rule_that_changes_its_signal_does_not_take_old_records_for_late_ones() {
+    let mut collector = Collector::with("search: error, signal: spans");
+    collector.told(1);
+    collector.arrives(2 * MINUTE);
+    collector.rules.replace(vec![file("alert: Errors, search: error")], &External::default());
+    assert_eq!(collector.values(100..=100), [0.0]);
+}
+
+#[test]
+fn the_ends_of_ever_new_groups_are_all_sent_and_do_not_pile_up() {
+    let mut collector = Collector::with("search: '| stats count() as n by user'");
+    collector.store.is_receiver_behind.set(true);
+    for minute in 1..=6 {
+        let rows: String = (0..4_000).map(|user| format!("\n{minute}-{user},1")).collect();
+        collector.store.answer.replace(Some(Ok(table(&format!("user,n{rows}")))));
+        let ended_now = crate::AlertState::Resolved { at_ms: minute * MINUTE };
+        let ends = collector.told(minute).iter().filter(|alert| alert.state == ended_now).count();
+        assert_eq!(ends, if minute == 1 { 0 } else { 4_000 });
+    }
+    assert_eq!(collector.rules.groups()[0].alerts().filter(|alert| !alert.is_active()).count(), 12_000);
+}
+
+#[test]
+fn the_end_of_an_alert_is_saved_until_the_receivers_are_back() {
+    for (is_behind, expected) in [(true, vec!["inactive"]), (false, vec![])] {
+        let mut collector = Collector::with("search: error");
+        collector.store.is_receiver_behind.set(is_behind);
+        collector.arrives(0);
+        collector.values(1..=30);
+        assert_eq!(collector.told(31), []);
+        collector.restart();
+        assert_eq!(collector.told(32).iter().map(|alert| alert.state.name()).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[test]
+fn mistakes_in_a_search_rule_say_what_to_do() {
+    for (rule, expected) in [
+        ("search: 'level:eror'", "did you mean"),
+        ("search: x, expr: up", "either `expr` or `search`"),
+        ("expr: up, window: 1m", "belong to a `search`"),
+        ("expr: 'up[5m]'", "not a range"),
+        ("search: x, signal: metrics", "neither logs nor spans"),
+        ("search: x, window: 0", "more than 0"),
+        ("search: '| stats count() by 1m'", "set `window`"),
+        ("search: '| stats count() by a.b, a_b'", "rename it with `as`"),
+        ("search: '| stats count() as n | where n < 5'", "warning: alert \"A\": a count of 0 raises no alert"),
+    ] {
+        let problems: Vec<String> =
+            file(&format!("alert: A, {rule}")).problems.iter().map(ToString::to_string).collect();
+        assert!(problems.len() == 1 && problems[0].contains(expected), "{rule}: {problems:?}");
+    }
+}
+
+/// Written by the version in its name, and never changed: it must open in every later one.
+#[test]
+fn the_sample_of_the_saved_state_opens() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../tests/formats/alerts-3/state");
+    let mut collector =
+        Collector::with("search: error, for: 1m, labels: { team: cart }, annotations: { summary: late }");
+    collector.told(100);
+    collector.arrives(20 * MINUTE);
+    let told = (101..=102).flat_map(|minute| collector.told(minute)).collect::<Vec<_>>();
+    collector.saved = std::fs::read(path).unwrap();
+    collector.restart();
+    let restored = collector.told(103).remove(0);
+    assert_eq!((restored.active_ms, restored.fired_ms, restored.value), (101 * MINUTE, Some(102 * MINUTE), 1.0));
+    assert_eq!((&restored.labels, restored.earliest_ms), (&told[0].labels, 20 * MINUTE));
+}

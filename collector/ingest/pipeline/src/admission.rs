@@ -1,0 +1,652 @@
+//! Turns a request into a durable entry: survey it, reserve memory, check the quota, mask, append, answer.
+
+mod message;
+
+use crate::entry::{IngestEntry, SeriesNote, entry_kind};
+use crate::error::IngestError;
+use crate::ledger::{Ledger, RequestSums, RuleCounts};
+use crate::limits::{
+    ATTRIBUTES_MAX, DEPTH_MAX, HOLD_BACK_SHARE_OF_BUDGET, IngestSettings, QUEUE_BYTES, QUEUE_SHARE_OF_BUDGET,
+    RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
+};
+use crate::log_consumer::LogConsumer;
+use crate::mask::{Applied, SurveyedRequest};
+use crate::outbox::BLANK_REQUEST;
+use crate::pace::{Pacer, StoreState};
+use crate::quota::{Cost, Quotas};
+use crate::retries::{Done, KnownRequest, RequestKey, RetryStatus, Waiter};
+use crate::series_limit::{SeriesRoom, SeriesVerdict};
+use crate::store_queue::{Answer, Doubt, Pending};
+use crate::telemetry_log::TelemetryLog;
+use crate::tenant_directory::TenantDirectory;
+use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
+use bytes::Bytes;
+use live_series::FleetMetrics;
+use message::{json_remarks, message_for_sender};
+use metric_store::MetricStore;
+use model::{DecodedRecords, Telemetry};
+use record_store::{RecordStore, RetentionRules};
+use std::sync::Arc;
+use std::time::Duration;
+use wal::NewEntry;
+use codecs::inflate::Coding;
+use codecs::log_line::{self, Bounds};
+use codecs::otlp::records::RecordLimits;
+use codecs::remote_write::{WrittenCounts, v2};
+
+/// The encoding of a body.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Format {
+    /// The OTLP message in protobuf.
+    Protobuf,
+    /// The OTLP message in its JSON mapping.
+    Json,
+    /// Prometheus remote write 1.0. Only metrics use it.
+    RemoteWrite,
+    /// Prometheus remote write 2.0.
+    RemoteWrite2,
+}
+
+impl Format {
+    /// True for either version.
+    pub fn is_remote_write(self) -> bool {
+        matches!(self, Format::RemoteWrite | Format::RemoteWrite2)
+    }
+}
+
+/// A request as a receiver submits it: read, decompressed, and with its memory reserved.
+pub struct IngestRequest {
+    /// The tenant it belongs to.
+    pub tenant: TenantId,
+    /// The body's format.
+    pub format: Format,
+    /// The compression of `raw`.
+    pub coding: Coding,
+    /// The body as received, in pieces.
+    pub raw: Vec<Bytes>,
+    /// The body decompressed. Without compression the same memory as the single piece of `raw`.
+    pub plain: Bytes,
+    /// Memory reserved for `raw` and `plain`.
+    pub reservation: Reservation,
+}
+
+/// The answer for the sender.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Receipt {
+    /// Records counted in the request.
+    pub received: u32,
+    /// Records that are rejected; the sender must not send them again.
+    pub rejected: u32,
+    /// Why records were rejected, or what else the sender should know; empty when there is nothing to say.
+    pub message: String,
+    /// What was accepted of a remote write request besides floats.
+    pub written: WrittenCounts,
+}
+
+/// How far admission may run ahead of the store.
+struct Pace {
+    store: Arc<RecordStore>,
+    /// Bytes of records in memory, not counting those that are being written to disk.
+    head_bytes: u64,
+    pacer: Pacer,
+}
+
+/// Admits the requests of one signal. Shared by all receivers.
+pub struct Ingest {
+    signal: Telemetry,
+    log: Arc<TelemetryLog>,
+    ledger: Arc<Ledger>,
+    tenants: Arc<TenantDirectory>,
+    budget: MemoryBudget,
+    quotas: Arc<Quotas>,
+    pub(crate) settings: IngestSettings,
+    retention: RetentionRules,
+    pace: Option<Pace>,
+    series_room: Option<Arc<SeriesRoom>>,
+    /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
+    is_fed: bool,
+}
+
+impl Ingest {
+    /// Connects the log, the ledger and the memory budget. Nothing runs yet.
+    pub fn new(
+        signal: impl Into<Telemetry>,
+        log: Arc<TelemetryLog>,
+        ledger: Arc<Ledger>,
+        tenants: Arc<TenantDirectory>,
+        budget: MemoryBudget,
+        settings: IngestSettings,
+    ) -> Ingest {
+        let quotas = Arc::new(Quotas::new(settings.quotas.clone(), tenants.clone()));
+        Ingest {
+            signal: signal.into(),
+            log,
+            ledger,
+            tenants,
+            budget,
+            quotas,
+            retention: RetentionRules::uniform(settings.retention),
+            settings,
+            pace: None,
+            series_room: None,
+            is_fed: false,
+        }
+    }
+
+    /// The admission of another signal, with its own retention. Log, ledger, tenants, memory and quotas are shared.
+    pub fn sibling(&self, signal: impl Into<Telemetry>, retention: RetentionRules) -> Ingest {
+        Ingest {
+            signal: signal.into(),
+            log: self.log.clone(),
+            ledger: self.ledger.clone(),
+            tenants: self.tenants.clone(),
+            budget: self.budget.clone(),
+            quotas: self.quotas.clone(),
+            settings: self.settings.clone(),
+            retention,
+            pace: None,
+            series_room: None,
+            is_fed: false,
+        }
+    }
+
+    /// The signal that is admitted here.
+    pub fn signal(&self) -> Telemetry {
+        self.signal
+    }
+
+    /// Paces admission to a store: while records are written to disk, at most `head_bytes` of new ones are admitted.
+    pub fn paced_by(mut self, store: Arc<RecordStore>, head_bytes: u64) -> Ingest {
+        self.pace = Some(Pace { store, head_bytes, pacer: Pacer::default() });
+        self.feeding()
+    }
+
+    /// Tells senders of metrics when these stores drop points at a limit of series.
+    pub fn limited_by(mut self, fleet: Arc<FleetMetrics>, history: Arc<MetricStore>) -> Ingest {
+        self.series_room = Some(Arc::new(SeriesRoom::new(fleet, history)));
+        self.feeding()
+    }
+
+    /// Declares that a store writer takes this signal's requests from the queue.
+    pub fn feeding(mut self) -> Ingest {
+        self.is_fed = true;
+        self
+    }
+
+    /// The write-ahead log, which all signals share.
+    pub fn log(&self) -> &Arc<TelemetryLog> {
+        &self.log
+    }
+
+    /// The handle of this signal's store on the log.
+    pub fn consumer(&self) -> LogConsumer {
+        LogConsumer::new(self.log.clone(), self.signal)
+    }
+
+    /// True until the entries of the previous run are stored again.
+    pub fn is_replaying(&self) -> bool {
+        self.log.is_replaying()
+    }
+
+    /// True while the store lags behind what was acknowledged. A receiver then waits a little before it submits a
+    /// request, so that senders are slowed rather than refused; after that wait the answer is
+    /// [`IngestError::StoreBusy`].
+    ///
+    /// A store that cannot write to disk at all does not slow senders: acknowledged data is safe in the log, and the
+    /// memory budget decides when to refuse.
+    pub fn is_store_behind(&self) -> bool {
+        // During a replay requests wait behind it, up to their share of the memory budget.
+        let queued_bytes = if self.is_replaying() { 0 } else { self.log.queue.bytes(self.signal) };
+        let limit_bytes = self.budget.limit_bytes();
+        let is_queue_long = queued_bytes >= QUEUE_BYTES.min(limit_bytes / QUEUE_SHARE_OF_BUDGET);
+        // A seal that is under way frees memory soon, so senders wait for it instead of being refused.
+        let is_sealing = self.pace.as_ref().is_some_and(|pace| pace.store.parts().is_sealing());
+        let is_memory_short = self.budget.free_bytes() < limit_bytes / HOLD_BACK_SHARE_OF_BUDGET;
+        is_queue_long || (is_sealing && is_memory_short) || self.is_sealing_behind()
+    }
+
+    pub(crate) fn is_sealing_behind(&self) -> bool {
+        self.pace.as_ref().is_some_and(|pace| pace.store.is_sealing_behind(pace.head_bytes))
+    }
+
+    /// How long a request of `bytes` waits before it is submitted, so that all senders share the wait for the disk.
+    /// `None` for a small request of a low-volume tenant, which does not wait even while the store is behind.
+    pub fn turn_of(&self, tenant: TenantId, bytes: u64) -> Option<Duration> {
+        let Some(Pace { store, head_bytes, pacer }) = &self.pace else { return Some(Duration::ZERO) };
+        // Head sizes are far below 2^53, so the conversion is exact.
+        let counted = |bytes: u64| bytes as f64;
+        let state = StoreState {
+            is_sealing: store.parts().is_sealing(),
+            sealed: store.sealed(),
+            head_bytes: counted(store.parts().active_stats().memory_bytes),
+            head_bytes_max: counted(*head_bytes),
+        };
+        let now = self.log.clock.monotonic();
+        let wait = pacer.wait(bytes, state, now);
+        (!pacer.exempts((tenant, bytes), *head_bytes, now)).then_some(wait)
+    }
+
+    /// Counts a request whose wait for the store timed out.
+    pub fn refuse_store_busy(&self, tenant: TenantId, bytes: u64) -> IngestError {
+        refused(&self.ledger, (tenant, self.signal), bytes, IngestError::StoreBusy)
+    }
+
+    /// Admits a request. `done` is called exactly once: immediately with an error or the answer to a retry, or from the
+    /// log's writer thread when the request is durable or the write has failed. It must be quick.
+    pub fn admit(&self, request: IngestRequest, done: impl FnOnce(Result<Receipt, IngestError>) + Send + 'static) {
+        let tenant = request.tenant;
+        let bytes = request.plain.len() as u64;
+        let received_at = self.log.clock.now();
+        let key = RequestKey::of(tenant, self.signal, &request.plain);
+        let status = self.log.retries.look_up(key, received_at, Waiter { done: Box::new(done), bytes });
+        let Some((done, _)) = self.first(tenant, bytes, status) else { return };
+        let mut prepared = match self.prepare(request, received_at) {
+            Ok(prepared) => prepared,
+            Err(error) => return done(Err(refused(&self.ledger, (tenant, self.signal), bytes, error))),
+        };
+        if prepared.is_empty {
+            // Nothing is left to store, so nothing has to be durable.
+            self.ledger.acknowledge(tenant, self.signal, prepared.receipt.received, &prepared.sums);
+            return done(Ok(prepared.receipt));
+        }
+        if prepared.entry.has_untimed {
+            // Such a request cannot be recognised as a retry: sent twice, it means two records.
+            return self.append(prepared, None, done);
+        }
+        let earlier = match prepared.masked_key {
+            Some(masked_key) => self.log.retries.look_up(masked_key, received_at, Waiter { done, bytes }),
+            None => RetryStatus::First { done, is_doubtful: false },
+        };
+        let status = match earlier {
+            RetryStatus::First { done, is_doubtful } => {
+                // The replay may find the masked form and end between the two look-ups.
+                prepared.entry.is_doubtful = is_doubtful;
+                self.log.retries.begin(key, received_at, Waiter { done, bytes })
+            }
+            // The previous run took it, and only its masked form is known.
+            known => known,
+        };
+        match self.first(tenant, bytes, status) {
+            Some((done, is_doubtful)) => {
+                prepared.entry.is_doubtful |= is_doubtful;
+                self.append(prepared, Some(key), done);
+            }
+            // An identical request overtook this one.
+            None => self.quotas.give_back(tenant, prepared.cost),
+        }
+    }
+
+    /// Returns `done`, and whether it is in doubt, if the request is not a retry. Otherwise arranges for the retry to
+    /// be answered.
+    fn first(&self, tenant: TenantId, bytes: u64, status: RetryStatus) -> Option<(Done, bool)> {
+        match status {
+            RetryStatus::First { done, is_doubtful } => return Some((done, is_doubtful)),
+            RetryStatus::Answered { done, receipt, position } => {
+                self.ledger.retry(tenant, self.signal);
+                self.log.when_safe(tenant, position, move |is_safe| done(answer_of(&receipt, is_safe)));
+            }
+            RetryStatus::Waits => {}
+            RetryStatus::Crowded { done } => {
+                done(Err(refused(&self.ledger, (tenant, self.signal), bytes, IngestError::RetriesWait)));
+            }
+        }
+        None
+    }
+
+    /// Appends a request of metrics that holds none, so that the next seal of metrics has a new position.
+    pub fn append_blank(&self) {
+        if let Some(prepared) = self.prepare_blank() {
+            self.append(prepared, None, Box::new(drop));
+        }
+    }
+
+    /// Makes a verdict durable, and then answers its sender. If the log refuses the verdict, the sender is answered anyway, and a
+    /// replay stores the dropped points too.
+    pub(crate) fn append_verdict(&self, verdict: SeriesVerdict, answer: Answer) {
+        let Some(mut prepared) = self.prepare_blank() else { return answer(Some(&verdict)) };
+        prepared.entry.series = Some(SeriesNote::Verdict(verdict.clone()));
+        self.append(prepared, None, Box::new(move |_| answer(Some(&verdict))));
+    }
+
+    fn prepare_blank(&self) -> Option<PreparedRequest> {
+        let reservation = self.budget.try_reserve(0).filter(|_| self.signal == Telemetry::Metrics)?;
+        let (tenant, plain) = (TenantId::SELF, Bytes::from_static(BLANK_REQUEST));
+        let (format, coding, raw) = (Format::Protobuf, Coding::Identity, vec![plain.clone()]);
+        let request = IngestRequest { tenant, format, coding, raw, plain, reservation };
+        let mut prepared = self.prepare(request, self.log.clock.now()).ok()?;
+        prepared.entry.has_untimed = true;
+        Some(prepared)
+    }
+
+    /// The largest request body that can be admitted, in bytes.
+    pub fn request_bytes_max(&self) -> u64 {
+        self.settings.effective_request_bytes_max(self.budget.limit_bytes())
+    }
+
+    /// The memory budget that requests are charged to.
+    pub fn budget(&self) -> &MemoryBudget {
+        &self.budget
+    }
+
+    /// The loss ledger.
+    pub fn ledger(&self) -> &Arc<Ledger> {
+        &self.ledger
+    }
+
+    /// How long the records of this signal are kept.
+    pub fn retention(&self) -> &RetentionRules {
+        &self.retention
+    }
+
+    /// The names and ids of the tenants.
+    pub fn tenants(&self) -> &Arc<TenantDirectory> {
+        &self.tenants
+    }
+
+    fn prepare(&self, request: IngestRequest, received_at: Timestamp) -> Result<PreparedRequest, IngestError> {
+        if self.log.is_stopping() {
+            return Err(IngestError::Stopping);
+        }
+        if self.log.outbox.get().is_some_and(|outbox| outbox.refuses(request.tenant)) {
+            return Err(IngestError::Unpublished);
+        }
+        self.log.check_share(self.signal)?;
+        let IngestRequest { tenant, format, coding, raw, plain, mut reservation } = request;
+        let mut plain_bytes = plain.len() as u64;
+        let limits = self.limits(tenant, received_at);
+        let (message, survey, json_remarks) = match format {
+            Format::Protobuf => {
+                let survey = codecs::otlp::records::survey(&plain, &limits, received_at)?;
+                (plain, survey, Vec::new())
+            }
+            Format::RemoteWrite => {
+                let survey = codecs::remote_write::survey(&plain, &limits)?;
+                (plain, survey, Vec::new())
+            }
+            Format::RemoteWrite2 => {
+                let (held, growth) = (reservation.bytes(), v2::expanded_bytes(&plain)?);
+                self.grow(&mut reservation, held + growth)?;
+                let mut message = Vec::with_capacity(usize::try_from(growth).unwrap_or(0));
+                v2::expand(&plain, &mut message)?;
+                // A quota costs the same in both versions, and so limits the work that symbols can cause.
+                plain_bytes = plain_bytes.max(message.len() as u64);
+                let survey = codecs::remote_write::survey(&message, &limits)?;
+                (Bytes::from(message), survey, Vec::new())
+            }
+            Format::Json => {
+                let held = reservation.bytes();
+                self.grow(&mut reservation, held + json_growth_bytes(self.signal, &plain))?;
+                let mut message = Vec::new();
+                let notes = codecs::otlp_json::to_protobuf(&plain, &limits, &mut message);
+                let notes = notes.map_err(|error| self.mask_error(error))?;
+                drop(plain);
+                let mut survey = codecs::otlp::records::survey(&message, &limits, received_at)?;
+                survey.notes.invalid_trace_ids += notes.invalid_trace_ids;
+                survey.notes.invalid_span_ids += notes.invalid_span_ids;
+                let warnings = notes.warnings.into_iter().map(|warning| self.mask_text(warning)).collect();
+                (Bytes::from(message), survey, json_remarks(notes.replaced_texts, warnings))
+            }
+        };
+        let rules = self.rules_of(tenant);
+        if rules.is_none() {
+            let held = reservation.bytes();
+            self.grow(&mut reservation, held + survey.head_bytes)?;
+        }
+        // Only requests about to be stored are charged. Masking comes later, so that a tenant over its quota costs little.
+        let cost = Cost { bytes: plain_bytes, records: u64::from(survey.received) };
+        self.quotas.take(tenant, cost, self.log.clock.monotonic())?;
+
+        let told = message_for_sender(self.signal, &survey, &json_remarks);
+        let request = SurveyedRequest { format, coding, raw, message, survey };
+        let (SurveyedRequest { format, coding, raw, message, survey }, left_out, by_rule) = match rules {
+            None => (request, None, RuleCounts::default()),
+            Some(rules) => {
+                let applied = rules.apply(request, received_at, &mut reservation);
+                let (masked, Applied { left_out, counts }) =
+                    applied.inspect_err(|_| self.quotas.give_back(tenant, cost))?;
+                (masked, Some(left_out), counts)
+            }
+        };
+        let masked_key = left_out.is_some().then(|| RequestKey::of_masked(tenant, self.signal, &message));
+        let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+        let mut entry = IngestEntry {
+            tenant,
+            format,
+            coding,
+            received_at,
+            received: survey.received,
+            head_bytes: survey.head_bytes,
+            rejections: survey.rejected,
+            message: told,
+            has_untimed: survey.has_untimed,
+            is_doubtful: false,
+            written: survey.written,
+            left_out,
+            series: None,
+        };
+        let (receipt, sums) = (entry.receipt(), RequestSums { by_rule, ..entry.sums() });
+        let mut pending = Pending {
+            signal: self.signal,
+            position: 0,
+            entry_bytes: 0,
+            tenant,
+            received_at,
+            is_remote_write: format.is_remote_write(),
+            message,
+            records: entry.records(),
+            rejected,
+            head_bytes: survey.head_bytes,
+            reservation: Some(reservation),
+            doubt: None,
+            claim: None,
+            answer: None,
+        };
+        pending.claim = self.series_room.as_ref().map(|room| room.claim(&pending));
+        entry.series = pending.claim.as_ref().map(|claim| SeriesNote::Request {
+            budget_bytes: self.budget.limit_bytes(),
+            awaits_verdict: claim.may_reach_limit,
+        });
+        // Prometheus sends metadata, and at times exemplars, in requests without samples.
+        let is_empty = pending.records == 0 && survey.written.exemplars == 0 && !survey.has_metadata;
+        Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, cost, receipt })
+    }
+
+    /// Appends a request to the log. `key` is the one given to [`Retries::begin`](crate::retries::Retries::begin), if
+    /// that was called.
+    fn append(&self, prepared: PreparedRequest, key: Option<RequestKey>, done: Done) {
+        let PreparedRequest { sums, masked_key, entry, raw, mut pending, cost, receipt, .. } = prepared;
+        let mut slices = Vec::with_capacity(raw.len() + 1);
+        slices.push(Bytes::from(entry.encode_header()));
+        slices.extend(raw);
+        pending.entry_bytes = slices.iter().map(|slice| slice.len() as u64).sum();
+        let (tenant, bytes) = (pending.tenant, pending.message.len() as u64);
+        let booking = match key.filter(|_| entry.is_doubtful) {
+            Some(key) => {
+                pending.doubt = Some(Doubt { key: masked_key.unwrap_or(key), received: receipt.received, sums });
+                None
+            }
+            None => Some(sums),
+        };
+        // Without a store, or during a replay, the request would not be stored soon.
+        let is_replaying = self.log.retries.is_replaying();
+        let is_fed = self.is_fed && !is_replaying;
+        pending.claim.iter_mut().for_each(|claim| claim.is_behind_replay = is_replaying);
+        let in_flight = InFlightRequest {
+            signal: self.signal,
+            ledger: self.ledger.clone(),
+            log: self.log.clone(),
+            tenant,
+            bytes,
+            key,
+            masked_key,
+        };
+        let quotas = self.quotas.clone();
+        // The answer can be given in two ways, which share it: later by the log, or immediately when the log refuses
+        // the entry (it then drops its callback without calling it).
+        let answer = Arc::new(std::sync::Mutex::new(Some((in_flight, done))));
+        let later = answer.clone();
+        let new_entry = NewEntry { kind: entry_kind(self.signal), slices };
+        let for_bucket = self.log.outbox.get().map(|outbox| (outbox.clone(), new_entry.clone()));
+        let on_durable = move |result: Result<wal::Position, wal::WalError>| {
+            let Some((in_flight, done)) = take(&later) else { return };
+            match result {
+                Ok(position) => {
+                    if let Some((outbox, entry)) = for_bucket {
+                        outbox.note_durable(position.0, tenant, entry);
+                    }
+                    match &booking {
+                        Some(sums) => in_flight.ledger.acknowledge(tenant, in_flight.signal, receipt.received, sums),
+                        None => in_flight.ledger.doubt(tenant, in_flight.signal, receipt.received),
+                    }
+                    let received_at = pending.received_at;
+                    // The request is remembered before it can be sealed, because a seal saves the remembered requests.
+                    let waiters = in_flight.end(position.0, received_at, &receipt);
+                    let log = in_flight.log.clone();
+                    let answer = move |verdict: Option<&SeriesVerdict>| {
+                        let receipt = in_flight.amend(receipt, verdict);
+                        in_flight.log.clone().when_safe(tenant, position.0, move |is_safe| {
+                            done(answer_of(&receipt, is_safe));
+                            in_flight.answer(waiters, &receipt, is_safe);
+                        });
+                    };
+                    let pending = Pending { position: position.0, ..pending };
+                    let may_reach_limit = pending.claim.as_ref().is_some_and(|claim| claim.may_reach_limit);
+                    if is_fed && (may_reach_limit || log.queue.stores_at_once(&pending)) {
+                        log.queue.push(Pending { answer: Some(Box::new(answer)), ..pending });
+                    } else {
+                        log.queue.push(pending);
+                        answer(None);
+                    }
+                }
+                Err(error) => {
+                    quotas.give_back(tenant, cost);
+                    in_flight.refuse(done, error.into());
+                }
+            }
+        };
+        let taken = self.log.wal.append(new_entry, Box::new(on_durable));
+        if let Err(error) = taken
+            && let Some((in_flight, done)) = take(&answer)
+        {
+            self.quotas.give_back(tenant, cost);
+            in_flight.refuse(done, error.into());
+        }
+    }
+
+    /// Adds to decoded log records what their lines say. The store and drop rules must see the same records.
+    pub(crate) fn complete(&self, batch: &mut DecodedRecords, tenant: TenantId, received: Timestamp, head_bytes: u64) {
+        if self.signal == Telemetry::Logs {
+            log_line::fill(batch, &Bounds { received, oldest: self.limits(tenant, received).oldest, head_bytes });
+        }
+    }
+
+    pub(crate) fn limits(&self, tenant: TenantId, received_at: Timestamp) -> RecordLimits {
+        RecordLimits {
+            signal: self.signal,
+            records_max: RECORDS_MAX,
+            record_bytes_max: RECORD_BYTES_MAX,
+            attributes_max: ATTRIBUTES_MAX,
+            depth_max: DEPTH_MAX,
+            // Service and level are not known before a record is decoded.
+            oldest: received_at.saturating_sub(self.retention.of_tenant(tenant).longest()),
+            newest: received_at.saturating_add(self.settings.ahead_max),
+        }
+    }
+
+    pub(crate) fn grow(&self, reservation: &mut Reservation, to_bytes: u64) -> Result<(), IngestError> {
+        let limit_bytes = self.budget.limit_bytes();
+        if to_bytes > limit_bytes {
+            return Err(IngestError::TooLargeForBudget { needed_bytes: to_bytes, limit_bytes });
+        }
+        if self.is_replaying() && self.log.queue.reserved_bytes() >= limit_bytes / WAITING_SHARE_OF_BUDGET {
+            return Err(IngestError::Memory { limit_bytes });
+        }
+        let spared = to_bytes.min((limit_bytes - to_bytes) / SPARED_SHARE_OF_BUDGET);
+        let is_small = to_bytes <= Reservation::SMALL_BYTES.min(limit_bytes / SMALL_SHARE_OF_BUDGET);
+        let leaves_room = is_small || to_bytes.saturating_sub(reservation.bytes()) + spared <= self.budget.free_bytes();
+        if leaves_room && reservation.try_grow_to(to_bytes) { Ok(()) } else { Err(IngestError::Memory { limit_bytes }) }
+    }
+}
+
+struct PreparedRequest {
+    is_empty: bool,
+    sums: RequestSums,
+    /// Identifies the request after a restart, if it was masked.
+    masked_key: Option<RequestKey>,
+    entry: IngestEntry,
+    /// The body of the entry.
+    raw: Vec<Bytes>,
+    pending: Pending,
+    /// What it was charged for.
+    cost: Cost,
+    receipt: Receipt,
+}
+
+/// A request that was submitted to the log, and whose answer its retries may be waiting for.
+struct InFlightRequest {
+    signal: Telemetry,
+    ledger: Arc<Ledger>,
+    log: Arc<TelemetryLog>,
+    tenant: TenantId,
+    bytes: u64,
+    key: Option<RequestKey>,
+    masked_key: Option<RequestKey>,
+}
+
+impl InFlightRequest {
+    /// Remembers the answer, and returns the retries that wait for it.
+    fn end(&self, position: u64, received_at: Timestamp, receipt: &Receipt) -> Vec<Waiter> {
+        let Some(key) = self.key else { return Vec::new() };
+        let masked_key = self.masked_key.map(Box::new);
+        self.log.retries.end(key, Some(KnownRequest { position, received_at, receipt: receipt.clone(), masked_key }))
+    }
+
+    /// Adds dropped points to the answer, also for later retries.
+    fn amend(&self, mut receipt: Receipt, verdict: Option<&SeriesVerdict>) -> Receipt {
+        if let Some(verdict) = verdict {
+            verdict.amend(&mut receipt);
+            self.key.into_iter().for_each(|key| self.log.retries.amend(key, &receipt));
+        }
+        receipt
+    }
+
+    fn answer(&self, waiters: Vec<Waiter>, receipt: &Receipt, is_safe: bool) {
+        for waiter in waiters {
+            self.ledger.retry(self.tenant, self.signal);
+            (waiter.done)(answer_of(receipt, is_safe));
+        }
+    }
+
+    /// Refuses the request and the retries that wait for its answer.
+    fn refuse(&self, done: Done, error: IngestError) {
+        let reason = error.refuse_reason();
+        let waiters = self.key.map_or_else(Vec::new, |key| self.log.retries.end(key, None));
+        done(Err(refused(&self.ledger, (self.tenant, self.signal), self.bytes, error)));
+        for Waiter { done, bytes } in waiters {
+            done(Err(refused(&self.ledger, (self.tenant, self.signal), bytes, IngestError::FirstRefused(reason))));
+        }
+    }
+}
+
+/// The answer to a request that is durable on this disk. See [`TelemetryLog::when_safe`].
+fn answer_of(receipt: &Receipt, is_safe: bool) -> Result<Receipt, IngestError> {
+    if is_safe { Ok(receipt.clone()) } else { Err(IngestError::Unpublished) }
+}
+
+fn take<T>(shared: &std::sync::Mutex<Option<T>>) -> Option<T> {
+    shared.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take()
+}
+
+fn refused(ledger: &Ledger, account: (TenantId, Telemetry), bytes: u64, error: IngestError) -> IngestError {
+    let (tenant, signal) = account;
+    ledger.refuse(tenant, signal, bytes, error.refuse_reason());
+    error
+}
+
+/// An upper bound for the protobuf form of a JSON body; the translation enforces the same limit.
+pub(crate) fn json_growth_bytes(signal: Telemetry, json: &[u8]) -> u64 {
+    (codecs::otlp_json::growth_max(signal) * json.len()) as u64
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,82 @@
+//! Words what a sender is told about a request that was accepted.
+
+use crate::limits::MESSAGE_BYTES_MAX;
+use model::Telemetry;
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use codecs::otlp::records::{Rejection, Survey, SurveyNotes};
+
+/// Warnings for the sender that come from the JSON parser.
+pub(super) fn json_remarks(replaced_texts: u32, warnings: Vec<String>) -> Vec<String> {
+    let halves = "texts held half a surrogate pair, which is not a character; it is replaced by U+FFFD";
+    let replaced = (replaced_texts > 0).then(|| format!("{replaced_texts} {halves}"));
+    replaced.into_iter().chain(warnings).collect()
+}
+
+/// Says why records were rejected and what else is odd; empty when there is nothing to say.
+pub(super) fn message_for_sender(signal: Telemetry, survey: &Survey, more_remarks: &[String]) -> String {
+    let mut message = rejection_text(signal, survey);
+    for remark in remarks(&survey.notes).iter().chain(more_remarks) {
+        if !message.is_empty() {
+            message.push_str("; ");
+        }
+        message.push_str(remark);
+    }
+    let end = (0..=message.len().min(MESSAGE_BYTES_MAX)).rev().find(|at| message.is_char_boundary(*at));
+    message.truncate(end.unwrap_or(0));
+    message
+}
+
+/// Warnings for the sender about records that are accepted anyway.
+fn remarks(notes: &SurveyNotes) -> Vec<String> {
+    let counted = [
+        (notes.replaced_texts, "texts were not UTF-8; the bad bytes are replaced by U+FFFD"),
+        (
+            notes.string_indexes,
+            "string indexes are used outside of profiles, where they mean nothing; they are left out",
+        ),
+        (
+            notes.unknown_severities,
+            "severity numbers are not between 0 and 24; the severity text counts, else the nearest number",
+        ),
+        (
+            notes.invalid_trace_ids,
+            "trace ids do not have 16 bytes (32 hexadecimal digits); their records are kept without them",
+        ),
+        (
+            notes.invalid_span_ids,
+            "span ids do not have 8 bytes (16 hexadecimal digits); their records are kept without them",
+        ),
+    ];
+    counted.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect()
+}
+
+/// One sentence per reason, with the first few ordinals to help find the records.
+fn rejection_text(signal: Telemetry, survey: &Survey) -> String {
+    const ORDINALS_SHOWN: usize = 5;
+    let mut by_reason: BTreeMap<&'static str, (Rejection, Vec<u32>, u64)> = BTreeMap::new();
+    for rejection in &survey.rejected {
+        let (_, ordinals, count) =
+            by_reason.entry(rejection.reason.name()).or_insert_with(|| (*rejection, Vec::new(), 0));
+        *count += 1;
+        if ordinals.len() < ORDINALS_SHOWN {
+            ordinals.push(rejection.ordinal);
+        }
+    }
+    let mut text = String::new();
+    for (index, (first, ordinals, count)) in by_reason.values().enumerate() {
+        let separator = if index > 0 { "; " } else { "" };
+        let places: Vec<String> = ordinals.iter().map(u32::to_string).collect();
+        let more = if *count > ordinals.len() as u64 { ", ..." } else { "" };
+        let written = write!(
+            text,
+            "{separator}{count} of {} {} rejected: {} (record {}{more})",
+            survey.received,
+            signal.records(),
+            first.reason.message(),
+            places.join(", ")
+        );
+        written.expect("writing to a String does not fail");
+    }
+    text
+}

@@ -1,0 +1,318 @@
+//! Applies the operator's rules to a request before it becomes an entry: drops records, and masks secrets in the others.
+//!
+//! Always true:
+//! - for a tenant with rules, nothing of the request as it came is written, not even its hash;
+//! - rejected and dropped records are left out of the masked request, and the entry only counts them;
+//! - a request that cannot be masked is refused;
+//! - a drop rule sees a record as a search does, except that its secrets are not masked yet.
+//!
+//! Start at [`TenantRules::apply`].
+
+use crate::admission::{Format, Ingest};
+use crate::entry::LeftOut;
+use crate::error::IngestError;
+use crate::ledger::{AccountView, RuleCounts};
+use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
+use basics::{Reservation, TenantId, TenantName, Timestamp};
+use bytes::Bytes;
+use filter::limits::SLICE_RECORDS;
+use filter::{Mask, QueryError, QueryGuard, Question, Slice};
+use model::{Filter, Present, Signal, Telemetry};
+use record_store::RecordColumns;
+use std::collections::BTreeMap;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+use codecs::WireError;
+use codecs::deflate::{deflate, deflate_bytes};
+use codecs::inflate::Coding;
+use codecs::mask::{MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, mask_request, mask_text, scratch_bytes};
+use codecs::otlp::records::{RecordLimits, Survey};
+
+/// The rules of all tenants.
+#[derive(Debug, Clone)]
+pub struct MaskSettings {
+    /// What is masked.
+    pub masks: Vec<NamedRule<MaskRule>>,
+    /// What is dropped. A record that several rules match counts for the first.
+    pub drops: Vec<NamedRule<DropRule>>,
+    /// The random key of the tags in masked labels. It is never written, so a tag tells nothing about its secret.
+    pub tag_key: RandomState,
+}
+
+/// A rule, with the name under which it is counted.
+#[derive(Debug, Clone)]
+pub struct NamedRule<R> {
+    /// Its name.
+    pub name: Arc<str>,
+    /// The tenants that it applies to; all when empty.
+    pub tenants: Vec<TenantName>,
+    /// The rule.
+    pub rule: R,
+}
+
+/// Drops the records that a query finds.
+#[derive(Debug, Clone)]
+pub struct DropRule {
+    signal: Signal,
+    filter: Filter,
+}
+
+/// Why a query cannot be a drop rule.
+#[derive(Debug, thiserror::Error)]
+pub enum DropRuleError {
+    /// It has a mistake.
+    #[error(transparent)]
+    Syntax(#[from] search_lang::SearchLangError),
+    /// It is too large.
+    #[error(transparent)]
+    Query(#[from] QueryError),
+    /// It has a time such as `-1h`.
+    #[error("a time relative to now would be fixed when the process starts")]
+    RelativeTime,
+    /// It is empty, or a query such as `*`.
+    #[error("the query would drop every record")]
+    MatchesAll,
+}
+
+impl DropRule {
+    /// Compiles a query without pipes.
+    pub fn new(signal: Signal, query: &str) -> Result<DropRule, DropRuleError> {
+        let parse = |seconds| search_lang::parse(query, Present { signal, ..Timestamp::from_seconds(seconds).into() });
+        let filter = parse(1_700_000_000)?;
+        if filter != parse(1_800_000_000)? {
+            return Err(DropRuleError::RelativeTime);
+        }
+        if constant_result(&filter) == Some(true) {
+            return Err(DropRuleError::MatchesAll);
+        }
+        Question::compile(&filter)?;
+        Ok(DropRule { signal, filter })
+    }
+}
+
+/// The rules of one tenant and signal, of which there is at least one.
+pub(crate) struct TenantRules<'a> {
+    ingest: &'a Ingest,
+    tenant: TenantId,
+    masks: Vec<&'a NamedRule<MaskRule>>,
+    drops: Vec<&'a NamedRule<DropRule>>,
+    tag_key: &'a RandomState,
+}
+
+/// A request in protobuf with its survey.
+pub(crate) struct SurveyedRequest {
+    /// The format in which it came.
+    pub(crate) format: Format,
+    pub(crate) coding: Coding,
+    /// The body as it goes into the entry.
+    pub(crate) raw: Vec<Bytes>,
+    pub(crate) message: Bytes,
+    pub(crate) survey: Survey,
+}
+
+/// What the rules did to a request.
+pub(crate) struct Applied {
+    pub(crate) left_out: LeftOut,
+    pub(crate) counts: RuleCounts,
+}
+
+impl Ingest {
+    /// The rules that apply to a tenant's requests, if any do.
+    pub(crate) fn rules_of(&self, tenant: TenantId) -> Option<TenantRules<'_>> {
+        let MaskSettings { masks, drops, tag_key } = self.settings.mask.as_deref()?;
+        let name = self.tenants().name_of(tenant);
+        let is_meant =
+            |tenants: &[TenantName]| tenants.is_empty() || name.as_ref().is_some_and(|name| tenants.contains(name));
+        let masks: Vec<_> = masks.iter().filter(|mask| is_meant(&mask.tenants)).collect();
+        let drops =
+            drops.iter().filter(|drop| is_meant(&drop.tenants) && Telemetry::from(drop.rule.signal) == self.signal());
+        let drops: Vec<_> = drops.collect();
+        (!masks.is_empty() || !drops.is_empty()).then_some(TenantRules { ingest: self, tenant, masks, drops, tag_key })
+    }
+
+    /// Adds a count of 0 for each rule that applies to a tenant and has matched nothing yet.
+    pub fn list_idle_rules(&self, tenant: TenantId, account: &mut AccountView) {
+        let Some(rules) = self.rules_of(tenant) else { return };
+        for mask in rules.masks {
+            account.by_rule.masked.entry(mask.name.clone()).or_default();
+        }
+        for drop in rules.drops {
+            account.by_rule.dropped.entry(drop.name.clone()).or_default();
+        }
+    }
+
+    /// True when rules make the admission of this request too slow for the event loop. Drop rules are compiled for each request.
+    pub fn has_slow_rules(&self, tenant: TenantId, bytes: u64) -> bool {
+        self.rules_of(tenant)
+            .is_some_and(|rules| !rules.drops.is_empty() || bytes > crate::limits::MASK_INLINE_BYTES_MAX)
+    }
+
+    /// Masks a text that a sender chose, by the rules of all tenants.
+    pub(crate) fn mask_text(&self, text: String) -> String {
+        let rules: Vec<&MaskRule> =
+            self.settings.mask.iter().flat_map(|all| &all.masks).map(|mask| &mask.rule).collect();
+        if rules.is_empty() { text } else { mask_text(&rules, &text) }
+    }
+
+    /// An error of JSON quotes the name of a field.
+    pub(crate) fn mask_error(&self, error: WireError) -> WireError {
+        match error {
+            WireError::Json { at, field, problem } => WireError::Json { at, field: self.mask_text(field), problem },
+            other => other,
+        }
+    }
+}
+
+impl TenantRules<'_> {
+    /// Replaces a request by its masked form. `reservation` covers the request before, and the masked one with its decoded records
+    /// afterwards.
+    pub(crate) fn apply(
+        &self,
+        request: SurveyedRequest,
+        received_at: Timestamp,
+        reservation: &mut Reservation,
+    ) -> Result<(SurveyedRequest, Applied), IngestError> {
+        let SurveyedRequest { format, coding, raw, message, survey } = request;
+        let mut ordinals: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+        let dropped = self.find_dropped(&message, &survey, received_at, &mut ordinals, reservation)?;
+        let (format, form) = match format {
+            Format::Protobuf | Format::Json => (Format::Protobuf, RequestForm::Otlp(self.ingest.signal())),
+            Format::RemoteWrite | Format::RemoteWrite2 => (Format::RemoteWrite, RequestForm::RemoteWrite),
+        };
+        let MaskedRequest { message: mut masked, counts } = self.rewrite(form, &message, &ordinals, reservation)?;
+        drop((raw, message));
+        masked.shrink_to_fit();
+        let message = Bytes::from(masked);
+        let masked_bytes = message.len() as u64;
+        reservation.shrink_to(masked_bytes);
+
+        // The verdict is that on the request as it came, although markers may make a record longer.
+        let limits = RecordLimits { record_bytes_max: u64::MAX, ..crate::writer::replay_limits(self.ingest.signal()) };
+        let masked_survey = match form {
+            RequestForm::Otlp(_) => codecs::otlp::records::survey(&message, &limits, received_at)?,
+            RequestForm::RemoteWrite => codecs::remote_write::survey(&message, &limits)?,
+        };
+        assert_eq!(
+            masked_survey.received as usize + ordinals.len(),
+            survey.received as usize,
+            "masking keeps each other record"
+        );
+        if coding != Coding::Identity {
+            self.ingest.grow(reservation, masked_bytes + deflate_bytes(message.len()))?;
+        }
+        let packed = deflate(coding, &message).map(Bytes::from);
+        let held = masked_bytes + packed.as_ref().map_or(0, |packed| packed.len() as u64);
+        reservation.shrink_to(held);
+        self.ingest.grow(reservation, held + masked_survey.head_bytes)?;
+
+        let mut rejected = BTreeMap::new();
+        survey.rejected.iter().for_each(|rejection| *rejected.entry(rejection.reason).or_default() += 1);
+        let left_out = LeftOut { rejected, dropped: dropped.iter().sum() };
+        let dropped = dropped.into_iter().map(u64::from);
+        let counts = RuleCounts { masked: by_name(&self.masks, counts), dropped: by_name(&self.drops, dropped) };
+        let raw = vec![packed.unwrap_or_else(|| message.clone())];
+        Ok((SurveyedRequest { format, coding, raw, message, survey: masked_survey }, Applied { left_out, counts }))
+    }
+
+    /// Adds the ordinals of dropped records to those of the rejected ones. Returns how many each rule dropped.
+    fn find_dropped(
+        &self,
+        message: &[u8],
+        survey: &Survey,
+        received_at: Timestamp,
+        ordinals: &mut Vec<u32>,
+        reservation: &mut Reservation,
+    ) -> Result<Vec<u32>, IngestError> {
+        let Some(first) = self.drops.first() else { return Ok(Vec::new()) };
+        let (signal, budget, held) = (first.rule.signal, self.ingest.budget(), reservation.bytes());
+        // The decoded columns and their batches exist side by side for a moment.
+        self.ingest.grow(reservation, held + 2 * survey.head_bytes)?;
+        let mut decoded = codecs::otlp::records::decode(signal, message, ordinals)?;
+        self.ingest.complete(&mut decoded, self.tenant, received_at, survey.head_bytes);
+        let kept = crate::writer::kept_ordinals(survey.received - rejected_count(survey), ordinals);
+        let batches = record_store::batches_of(signal, decoded, received_at);
+        let guard = QueryGuard::new(self.ingest.log().clock.clone(), Duration::MAX, Arc::default(), budget.clone());
+        let compile =
+            |drop: &&NamedRule<DropRule>| Question::compile(&drop.rule.filter).expect("it was compiled before");
+        let questions: Vec<Question> = self.drops.iter().map(compile).collect();
+        let mut counts = vec![0; questions.len()];
+        for batch in &batches {
+            for start in (0..batch.len()).step_by(SLICE_RECORDS) {
+                let rows = start..batch.len().min(start + SLICE_RECORDS);
+                let (sequences, mut open) = (&batch.sequences()[rows.clone()], Mask::first(rows.len()));
+                let slice = Slice::new(RecordColumns::of(batch), rows);
+                for (question, count) in questions.iter().zip(&mut counts) {
+                    let found = question.matches(slice, open, &guard);
+                    let found = found.map_err(|_| IngestError::Memory { limit_bytes: budget.limit_bytes() })?;
+                    open = open.retain(|row| !found.has(row));
+                    for row in found.rows() {
+                        ordinals
+                            .push(kept[usize::try_from(sequences[row]).expect("it counts the records of a request")]);
+                        *count += 1;
+                    }
+                }
+            }
+        }
+        drop(batches);
+        reservation.shrink_to(held);
+        ordinals.sort_unstable();
+        Ok(counts)
+    }
+
+    /// Reserves a little more than the request for the output, and tries again with twice as much while that is too little.
+    fn rewrite(
+        &self,
+        form: RequestForm,
+        message: &[u8],
+        left_out: &[u32],
+        reservation: &mut Reservation,
+    ) -> Result<MaskedRequest, IngestError> {
+        let rules: Vec<&MaskRule> = self.masks.iter().map(|mask| &mask.rule).collect();
+        let tagger = |secret: &[u8]| self.tag_key.hash_one((self.tenant.0, secret));
+        let tagger = (self.ingest.signal() == Telemetry::Metrics).then_some(&tagger as &dyn Fn(&[u8]) -> u64);
+        let (held, plain_bytes) = (reservation.bytes() + scratch_bytes(message.len()), message.len() as u64);
+        let limit_bytes = REQUEST_BYTES_MAX.min(plain_bytes * MASK_GROWTH_MAX + MASK_SPARE_BYTES);
+        let mut bytes = limit_bytes.min(plain_bytes + plain_bytes / 8 + MASK_SPARE_BYTES);
+        loop {
+            self.ingest.grow(reservation, held + bytes)?;
+            let bytes_max = usize::try_from(bytes).expect("requests are limited");
+            match mask_request(message, &MaskJob { form, rules: &rules, left_out, bytes_max, tagger }) {
+                Ok(masked) => return Ok(masked),
+                Err(MaskError::Malformed(malformed)) => return Err(WireError::from(malformed).into()),
+                Err(MaskError::TooLong) if bytes == limit_bytes => {
+                    return Err(IngestError::TooLargeMasked { limit_bytes });
+                }
+                Err(MaskError::TooLong) => bytes = limit_bytes.min(2 * bytes),
+            }
+        }
+    }
+}
+
+/// The result of a filter, if its operators alone make it the same for every record.
+fn constant_result(filter: &Filter) -> Option<bool> {
+    let combine = |filters: &[Filter], decisive: bool| {
+        let results: Vec<_> = filters.iter().map(constant_result).collect();
+        if results.contains(&Some(decisive)) { Some(decisive) } else { (!results.contains(&None)).then_some(!decisive) }
+    };
+    if let Filter::And(filters) = filter {
+        combine(filters, false)
+    } else if let Filter::Or(filters) = filter {
+        combine(filters, true)
+    } else if let Filter::Not(inner) = filter {
+        constant_result(inner).map(|result| !result)
+    } else {
+        (*filter == Filter::All).then_some(true)
+    }
+}
+
+fn rejected_count(survey: &Survey) -> u32 {
+    u32::try_from(survey.rejected.len()).unwrap_or(u32::MAX)
+}
+
+fn by_name<R>(rules: &[&NamedRule<R>], counts: impl IntoIterator<Item = u64>) -> BTreeMap<Arc<str>, u64> {
+    rules.iter().zip(counts).filter(|(_, count)| *count > 0).map(|(rule, count)| (rule.name.clone(), count)).collect()
+}
+
+#[cfg(test)]
+mod tests;

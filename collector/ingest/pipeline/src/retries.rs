@@ -1,0 +1,340 @@
+//! Remembers recent requests by their bytes. A sender that retries because an answer was lost gets the original answer,
+//! and nothing is stored twice.
+//!
+//! Always true:
+//! - a request is known here from the moment it is submitted to the write-ahead log; until the log has answered, its
+//!   retries wait for that answer;
+//! - a request with a record that has no time of its own never gets here: sent twice, it means two records;
+//! - the hash of a request that was masked stays in memory, because a guess of its secrets could be checked against it. After a
+//!   restart it is known by the hash of its masked form;
+//! - everything a start needs is in the log, or in the [file](file) that is written before the log is trimmed.
+//!
+//! Requests are accepted before the replay has finished. These requests are *doubtful*: they are made durable and
+//! answered, and the store writer, which reaches them after the replay, asks [`Retries::is_repeat`] whether they are
+//! retries. The entry is marked as doubtful, so the next replay asks too.
+//!
+//! With a bucket, the requests of the other collectors are known too ([`peers`]).
+//!
+//! Start at [`Retries::begin`].
+
+mod file;
+mod peers;
+
+pub(crate) use file::RetriesFile;
+pub use file::fuzz_retries;
+pub(crate) use peers::PeerOrder;
+
+use crate::admission::Receipt;
+use crate::entry::{IngestEntry, entry_kind};
+use crate::error::IngestError;
+use crate::limits::{RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX, RETRY_WAITERS_MAX, RETRY_WINDOW};
+use basics::{TenantId, Timestamp};
+use model::Telemetry;
+use peers::PeerRequests;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use xxhash_rust::xxh3::{Xxh3, xxh3_128_with_seed};
+
+/// Requests forgotten per call: few enough to keep the call short, and more than arrive between calls.
+const FORGOTTEN_AT_ONCE: usize = 8;
+
+/// The callback for the answer to a request.
+pub(crate) type Done = Box<dyn FnOnce(Result<Receipt, IngestError>) + Send>;
+
+/// Identifies a request by its tenant, its signal and its bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct RequestKey {
+    hash: u128,
+    tenant: TenantId,
+}
+
+impl RequestKey {
+    /// Hashes the decompressed body. The compressed bytes of a retry may differ, because gzip includes a timestamp.
+    pub(crate) fn of(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
+        RequestKey { hash: xxh3_128_with_seed(plain, entry_kind(signal).into()), tenant }
+    }
+
+    /// Hashes a masked request. The tags of its markers are skipped, since they change with each start.
+    pub(crate) fn of_masked(tenant: TenantId, signal: Telemetry, plain: &[u8]) -> RequestKey {
+        let mut hasher = Xxh3::with_seed(entry_kind(signal).into());
+        codecs::mask::without_tags(plain, |piece| hasher.update(piece));
+        RequestKey { hash: hasher.digest128(), tenant }
+    }
+
+    /// The key of an entry's request, which is given decompressed.
+    pub(crate) fn of_entry(header: &IngestEntry, signal: Telemetry, plain: &[u8]) -> RequestKey {
+        match header.left_out {
+            Some(_) => RequestKey::of_masked(header.tenant, signal, plain),
+            None => RequestKey::of(header.tenant, signal, plain),
+        }
+    }
+
+    pub(crate) fn hash(self) -> u128 {
+        self.hash
+    }
+}
+
+/// An acknowledged request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct KnownRequest {
+    /// The position of its entry in the log.
+    pub(crate) position: u64,
+    pub(crate) received_at: Timestamp,
+    pub(crate) receipt: Receipt,
+    /// For a request that this process masked: the key that is saved in place of its own.
+    pub(crate) masked_key: Option<Box<RequestKey>>,
+}
+
+impl KnownRequest {
+    /// The request of an entry.
+    pub(crate) fn of_entry(header: &IngestEntry, position: u64) -> KnownRequest {
+        KnownRequest { position, received_at: header.received_at, receipt: header.receipt(), masked_key: None }
+    }
+
+    fn is_within_reach(&self, time: Timestamp) -> bool {
+        self.received_at.0.abs_diff(time.0) <= u64::try_from(RETRY_WINDOW.as_nanos()).unwrap_or(u64::MAX)
+    }
+}
+
+/// A retry that arrived while the original request was still being written.
+pub(crate) struct Waiter {
+    pub(crate) done: Done,
+    pub(crate) bytes: u64,
+}
+
+/// Whether a request is new or a retry.
+pub(crate) enum RetryStatus {
+    /// It is new. If `is_doubtful` is set, the replay may still find an earlier copy.
+    First { done: Done, is_doubtful: bool },
+    /// It is a retry, and this was the original answer. `position` is that of the original, or 0 if a peer has published it.
+    Answered { done: Done, receipt: Receipt, position: u64 },
+    /// The original is being written; `done` will be called with its answer.
+    Waits,
+    /// The original is being written, and too many retries are already waiting.
+    Crowded { done: Done },
+}
+
+#[derive(Default)]
+struct RetryState {
+    /// Requests that are being written, with the retries that wait for them.
+    begun: BTreeMap<RequestKey, Vec<Waiter>>,
+    own: RecentRequests,
+    peers: PeerRequests,
+    /// Positions of entries that repeat another one. The next replay skips them.
+    repeats: BTreeSet<u64>,
+    /// The entries of the previous run are not all replayed yet.
+    is_replaying: bool,
+}
+
+/// The requests that one collector has acknowledged.
+#[derive(Default)]
+struct RecentRequests {
+    known: BTreeMap<RequestKey, KnownRequest>,
+    /// The same, ordered by age.
+    by_time: BTreeSet<(Timestamp, RequestKey)>,
+    /// The keys of the requests that this process has masked, by the keys of their masked forms.
+    by_masked_key: BTreeMap<RequestKey, RequestKey>,
+    message_bytes: usize,
+}
+
+/// The requests of the last minutes.
+#[derive(Default)]
+pub(crate) struct Retries {
+    state: Mutex<RetryState>,
+}
+
+impl Retries {
+    /// Looks up a request before it is parsed, so that a retry costs almost nothing.
+    pub(crate) fn look_up(&self, key: RequestKey, now: Timestamp, waiter: Waiter) -> RetryStatus {
+        self.lock().stand(key, now, waiter)
+    }
+
+    /// Like [`Retries::look_up`], for a request that is about to be appended. If it is new, [`Retries::end`] must
+    /// follow.
+    pub(crate) fn begin(&self, key: RequestKey, now: Timestamp, waiter: Waiter) -> RetryStatus {
+        let mut state = self.lock();
+        let status = state.stand(key, now, waiter);
+        if matches!(status, RetryStatus::First { .. }) {
+            state.begun.insert(key, Vec::new());
+        }
+        state.forget(now);
+        status
+    }
+
+    /// Completes [`Retries::begin`] with the acknowledged request, or with `None` if it was refused. Returns the
+    /// waiting retries.
+    pub(crate) fn end(&self, key: RequestKey, known: Option<KnownRequest>) -> Vec<Waiter> {
+        let mut state = self.lock();
+        if let Some(known) = known {
+            state.remember(key, known);
+        }
+        state.begun.remove(&key).unwrap_or_default()
+    }
+
+    /// Replaces the answer to a request that is remembered.
+    pub(crate) fn amend(&self, key: RequestKey, receipt: &Receipt) {
+        let own = &mut self.lock().own;
+        let Some(known) = own.known.get(&key).cloned() else { return };
+        own.remove(key);
+        own.remember(key, KnownRequest { receipt: receipt.clone(), ..known });
+    }
+
+    /// Remembers a request of the previous run.
+    pub(crate) fn remember(&self, key: RequestKey, known: KnownRequest) {
+        let mut state = self.lock();
+        let now = known.received_at;
+        state.remember(key, known);
+        // Uses the entry's time, so that later entries still find the ones shortly before them.
+        state.forget(now);
+    }
+
+    /// Tells whether a doubtful request repeats one before it in the log, and remembers that.
+    pub(crate) fn is_repeat(&self, key: RequestKey, position: u64, received_at: Timestamp) -> bool {
+        let mut state = self.lock();
+        let is_repeat = state.repeats.contains(&position) || state.own.has_earlier(key, position, received_at);
+        if is_repeat && state.repeats.len() < RETRIES_MAX {
+            state.repeats.insert(position);
+        }
+        is_repeat
+    }
+
+    /// The positions in this range whose entries repeat an earlier one, ascending.
+    pub(crate) fn repeats_within(&self, positions: &std::ops::Range<u64>) -> Vec<u64> {
+        self.lock().repeats.range(positions.clone()).copied().collect()
+    }
+
+    /// Sets whether entries of the previous run remain to be remembered.
+    pub(crate) fn set_replaying(&self, is_replaying: bool) {
+        self.lock().is_replaying = is_replaying;
+    }
+
+    /// True while the entries of the previous run are replayed.
+    pub(crate) fn is_replaying(&self) -> bool {
+        self.lock().is_replaying
+    }
+
+    /// The state that a start needs once the log is trimmed to `trimmed`: the requests by age, and the repeats after
+    /// that position.
+    fn kept(&self, trimmed: u64, now: Timestamp) -> (Vec<(RequestKey, KnownRequest)>, Vec<u64>) {
+        const STEP: usize = 1_024;
+        let mut requests = Vec::new();
+        let mut last: Option<(Timestamp, RequestKey)> = None;
+        loop {
+            // In steps, since every sender needs the lock.
+            let state = self.lock();
+            let from = last.map_or(Bound::Unbounded, Bound::Excluded);
+            let step: Vec<_> = state.own.by_time.range((from, Bound::Unbounded)).take(STEP).copied().collect();
+            let known = step.iter().filter_map(|(_, key)| state.own.known.get(key).map(|known| (*key, known.clone())));
+            requests.extend(known.filter(|(_, known)| known.position < trimmed && known.is_within_reach(now)));
+            drop(state);
+            match step.last() {
+                Some(end) if step.len() == STEP => last = Some(*end),
+                _ => break,
+            }
+        }
+        let mut state = self.lock();
+        state.repeats = state.repeats.split_off(&trimmed);
+        (requests, state.repeats.iter().copied().collect())
+    }
+
+    fn restore(&self, requests: Vec<(RequestKey, KnownRequest)>, repeats: Vec<u64>) {
+        let mut state = self.lock();
+        requests.into_iter().for_each(|(key, known)| state.remember(key, known));
+        state.repeats.extend(repeats);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, RetryState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl RetryState {
+    fn stand(&mut self, key: RequestKey, now: Timestamp, waiter: Waiter) -> RetryStatus {
+        if let Some(waiters) = self.begun.get_mut(&key) {
+            if waiters.len() >= RETRY_WAITERS_MAX {
+                return RetryStatus::Crowded { done: waiter.done };
+            }
+            waiters.push(waiter);
+            return RetryStatus::Waits;
+        }
+        let position = self.own.known.get(&key).map_or(0, |known| known.position);
+        match self.own.receipt(key, now).or_else(|| self.peers.receipt(key, now)) {
+            Some(receipt) => RetryStatus::Answered { done: waiter.done, receipt: receipt.clone(), position },
+            None => RetryStatus::First { done: waiter.done, is_doubtful: self.is_replaying },
+        }
+    }
+
+    fn remember(&mut self, key: RequestKey, new: KnownRequest) {
+        // A peer's entry may have arrived while this one was written or replayed.
+        self.peers.compare(new.masked_key.as_deref().copied().unwrap_or(key), &new);
+        self.own.remember(key, new);
+    }
+
+    fn forget(&mut self, now: Timestamp) {
+        self.own.forget(Some(now).filter(|_| !self.is_replaying), RETRIES_MAX);
+    }
+}
+
+impl RecentRequests {
+    fn receipt(&self, key: RequestKey, now: Timestamp) -> Option<&Receipt> {
+        self.known.get(&key).filter(|known| known.is_within_reach(now)).map(|known| &known.receipt)
+    }
+
+    /// Finds a request by the key of its entry, which is that of its masked form if it has one.
+    fn by_logged_key(&self, key: RequestKey) -> Option<&KnownRequest> {
+        self.known.get(self.by_masked_key.get(&key).unwrap_or(&key))
+    }
+
+    fn has_earlier(&self, key: RequestKey, position: u64, received_at: Timestamp) -> bool {
+        self.known.get(&key).is_some_and(|first| first.position < position && first.is_within_reach(received_at))
+    }
+
+    /// Of two identical requests within the retry window the first is kept, otherwise the later one. A request whose
+    /// message does not fit is not remembered.
+    fn remember(&mut self, key: RequestKey, new: KnownRequest) {
+        let message_bytes = new.receipt.message.len();
+        if message_bytes > 0 && self.message_bytes + message_bytes > RETRY_MESSAGE_BYTES_MAX {
+            return;
+        }
+        if let Some(old) = self.known.get(&key) {
+            let is_better = if old.is_within_reach(new.received_at) {
+                new.position < old.position
+            } else {
+                new.received_at > old.received_at
+            };
+            if !is_better {
+                return;
+            }
+            self.remove(key);
+        }
+        self.by_time.insert((new.received_at, key));
+        self.by_masked_key.extend(new.masked_key.as_deref().map(|masked_key| (*masked_key, key)));
+        self.message_bytes += message_bytes;
+        self.known.insert(key, new);
+    }
+
+    /// Forgets a few of the oldest requests that are over the limit, or outside the retry window at `now`.
+    fn forget(&mut self, now: Option<Timestamp>, count_max: usize) {
+        for _ in 0..FORGOTTEN_AT_ONCE {
+            let Some((received_at, key)) = self.by_time.first().copied() else { return };
+            let is_old = now.is_some_and(|now| received_at.saturating_add(RETRY_WINDOW) < now);
+            if self.known.len() <= count_max && !is_old {
+                return;
+            }
+            self.remove(key);
+        }
+    }
+
+    fn remove(&mut self, key: RequestKey) {
+        let Some(known) = self.known.remove(&key) else { return };
+        self.by_time.remove(&(known.received_at, key));
+        self.message_bytes -= known.receipt.message.len();
+        if let Some(masked_key) = known.masked_key {
+            self.by_masked_key.remove(&masked_key);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

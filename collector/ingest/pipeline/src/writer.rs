@@ -1,0 +1,686 @@
+//! Turns durable entries into searchable records and readable metrics, in log order: first the replay, then new
+//! requests.
+
+mod counter;
+mod peer;
+mod spill;
+mod unpack;
+
+pub use peer::{PeerEntry, PeerEntryError, PeerWriter};
+
+use crate::admission::Ingest;
+use crate::entry::{IngestEntry, SeriesNote, signal_of};
+use crate::ledger::{DropReason, Ledger};
+use crate::limits::{
+    ATTRIBUTES_MAX, DEPTH_MAX, OVERDRAFT_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, REPLAY_READ_PATIENCE,
+    WRITER_STEP_BYTES,
+};
+use crate::retries::{KnownRequest, RequestKey};
+use crate::series_limit::{SeriesVerdict, VerdictReader};
+use crate::store_queue::Pending;
+use crate::telemetry_log::{HandledEntry, TelemetryLog};
+use crate::written_series::{DroppedPoints, WrittenSeriesCache};
+use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, contain_panic, error_chain};
+use counter::RecordCounter;
+use live_series::FleetMetrics;
+use metric_store::MetricStore;
+use model::{DecodedRecords, Telemetry};
+use record_store::{NewRecords, RecordStore};
+use spill::Spill;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use unpack::{message_of, pending_of, plain_of};
+use wal::{Position, ReadEntry, WalError};
+use codecs::otlp::records::RecordLimits;
+
+/// How often a replay that waits for memory tries again. Only searches wait for the replay, and their answers say so.
+const MEMORY_PAUSE: Duration = Duration::from_millis(100);
+/// The pause before a replay retries a failed read.
+const READ_PAUSE: Duration = Duration::from_millis(100);
+/// How often a replay that waits for a seal checks again.
+const SEAL_PAUSE: Duration = Duration::from_millis(5);
+
+/// The thread that feeds all stores.
+pub struct StoreWriter {
+    log: Arc<TelemetryLog>,
+    routes: Vec<SignalRoute>,
+    counter: Option<RecordCounter>,
+}
+
+/// The path of one signal, from its admission to its store.
+struct SignalRoute {
+    ingest: Arc<Ingest>,
+    destination: Destination,
+}
+
+/// Where requests become readable.
+enum Destination {
+    /// Log records or spans.
+    Records(Arc<RecordStore>),
+    /// The newest values, and the history of all that were sent.
+    Metrics { fleet: Arc<FleetMetrics>, history: Arc<MetricStore>, written: WrittenSeriesCache },
+}
+
+/// Whether a request is new or replayed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Sender,
+    Replay,
+}
+
+/// What a replay found.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct ReplayReport {
+    /// Entries read.
+    pub entries: u64,
+    /// Records that are searchable again.
+    pub records: u64,
+    /// Records of entries that could not be decoded.
+    pub dropped: u64,
+    /// Damaged places in the log, each with entries that are lost.
+    pub damages: u64,
+}
+
+impl StoreWriter {
+    /// A writer without stores. Entries of a signal that gets none are left alone.
+    pub fn new(log: Arc<TelemetryLog>) -> StoreWriter {
+        StoreWriter { log, routes: Vec::new(), counter: None }
+    }
+
+    /// Adds the store of logs or spans. It reports that records are missing until [`StoreWriter::replay`] is done.
+    pub fn with_records(mut self, ingest: Arc<Ingest>, store: Arc<RecordStore>) -> StoreWriter {
+        store.set_replaying(self.log.is_replaying());
+        self.routes.push(SignalRoute { ingest, destination: Destination::Records(store) });
+        self
+    }
+
+    /// Adds the newest values and the history of metrics.
+    pub fn with_metrics(
+        mut self,
+        ingest: Arc<Ingest>,
+        fleet: Arc<FleetMetrics>,
+        history: Arc<MetricStore>,
+    ) -> StoreWriter {
+        let destination = Destination::Metrics { fleet, history, written: WrittenSeriesCache::default() };
+        self.routes.push(SignalRoute { ingest, destination });
+        self
+    }
+
+    /// Counts spans and log records as series, in the stores that [`StoreWriter::with_metrics`] got.
+    pub fn with_counts(self, fleet: Arc<FleetMetrics>, history: Arc<MetricStore>) -> StoreWriter {
+        StoreWriter { counter: Some(RecordCounter { fleet, history }), ..self }
+    }
+
+    /// Reads the entries that the log held at the start into the stores, counting into the ledger.
+    ///
+    /// Records acknowledged meanwhile wait in the queue behind it, so the order of the log is the order of the
+    /// stores. Entries that are in parts already are only remembered, so that their retries are recognised. Returns early when
+    /// the queue is closed. The error is one of the log's disk that did not go away.
+    pub fn replay(&self) -> Result<ReplayReport, WalError> {
+        // A panic would end the process at once. It must unwind first, so that the log's reader counts it.
+        contain_panic(|| self.replay_entries()).expect("the replay does not panic")
+    }
+
+    fn replay_entries(&self) -> Result<ReplayReport, WalError> {
+        let (first, next) = (Position(self.log.replay.start), Position(self.log.replay.end));
+        let mut reader = self.log.wal.replay(first);
+        let mut replay = Replay {
+            writer: self,
+            report: ReplayReport::default(),
+            step: WriteStep::default(),
+            step_bytes: 0,
+            step_bytes_max: if reader.follows_panic() { 0 } else { WRITER_STEP_BYTES },
+            is_patient: true,
+            spill: self.routes.iter().find_map(SignalRoute::spill),
+            verdicts: VerdictReader::default(),
+        };
+        let mut failing_since = None;
+        loop {
+            let entry = match reader.next() {
+                Ok(Some(entry)) if entry.position < next => entry,
+                Ok(Some(_) | None) => break,
+                Err(error) if error.class() == ErrorClass::Corrupt => {
+                    // The number of records in them is unknown. The log counts the entries as lost; the ledger, which
+                    // is rebuilt from the entries, counts them neither as received nor as dropped.
+                    tracing::error!(error = %error, "acknowledged entries are lost");
+                    replay.report.damages += 1;
+                    continue;
+                }
+                Err(error) => {
+                    let now = self.log.clock.monotonic();
+                    match failing_since {
+                        None => {
+                            failing_since = Some(now);
+                            tracing::warn!(error = %error_chain(&error), "the log cannot be read; trying again");
+                        }
+                        Some(since) if now - since >= REPLAY_READ_PATIENCE => return Err(error),
+                        Some(_) => {}
+                    }
+                    if self.log.queue.pause(READ_PAUSE) {
+                        return Ok(replay.report);
+                    }
+                    continue;
+                }
+            };
+            failing_since = None;
+            if replay.take(entry).is_err() {
+                return Ok(replay.report);
+            }
+        }
+        replay.store();
+        drop(reader);
+        if let Some(RecordCounter { fleet, history }) = &self.counter {
+            fleet.end_replay(self.log.clock.now(), |tenant, write| history.write(tenant, |sink| write(sink)));
+        }
+        if let Some(spill) = replay.spill.take() {
+            spill.finish(&self.log.queue);
+        }
+        self.log.note_stored(&[], next.0);
+        for route in &self.routes {
+            match &route.destination {
+                Destination::Records(store) => store.set_replaying(false),
+                Destination::Metrics { history, .. } => history.set_replaying(false),
+            }
+        }
+        self.log.retries.set_replaying(false);
+        if let Err(error) = self.log.wal.end_replay().and_then(|()| self.log.trim()) {
+            // Everything is stored. At worst earlier panics still count at the next start.
+            tracing::warn!(error = %error, "the end of the replay could not be noted");
+        }
+        Ok(replay.report)
+    }
+
+    /// Feeds the stores until the queue is closed and empty.
+    pub fn run(&self) {
+        while let Some(requests) = self.log.queue.take() {
+            self.store_queued(requests);
+        }
+    }
+
+    /// Stores requests that were taken from the queue, and answers the senders that wait for that.
+    pub(crate) fn store_queued(&self, mut requests: Vec<Pending>) {
+        let answer_of = |pending: &mut Pending| Some((pending.position, pending.answer.take()?));
+        let answers: Vec<_> = requests.iter_mut().filter_map(answer_of).collect();
+        let is_behind_replay = requests.iter().flat_map(|pending| &pending.claim).any(|claim| claim.is_behind_replay);
+        let mut spill = if is_behind_replay { self.routes.iter().find_map(SignalRoute::spill) } else { None };
+        let step = WriteStep { requests, handled: Vec::new() };
+        let (_, mut verdicts) = self.store_step(step, Origin::Sender, spill.as_mut());
+        if let Some(spill) = spill {
+            spill.finish(&self.log.queue);
+        }
+        self.log.queue.note_stored();
+        let metrics = self.routes.iter().find(|route| route.ingest.signal() == Telemetry::Metrics);
+        for (position, answer) in answers {
+            match verdicts.remove(&position).zip(metrics) {
+                Some((verdict, metrics)) => metrics.ingest.append_verdict(verdict, answer),
+                None => answer(None),
+            }
+        }
+    }
+
+    /// Decodes requests, makes their records readable, and counts them in the ledger. Returns the number of records, and the
+    /// dropped points by the position of their request.
+    fn store_step(
+        &self,
+        step: WriteStep,
+        origin: Origin,
+        mut spill: Option<&mut Spill<'_>>,
+    ) -> (u64, BTreeMap<u64, SeriesVerdict>) {
+        let WriteStep { requests, mut handled } = step;
+        let mut taken: Vec<TakenRequests> = self.routes.iter().map(|_| TakenRequests::default()).collect();
+        // In the order of the log, because the position of the metrics covers all signals.
+        for pending in requests {
+            let number = self.routes.iter().position(|route| route.ingest.signal() == pending.signal);
+            let number = number.expect("every signal that is admitted has a store");
+            handled.push(self.take_request(&self.routes[number], pending, origin, &mut taken[number]));
+            // At once, while the decoded records are in the processor's cache. The next request reuses their memory.
+            if let Destination::Records(store) = &self.routes[number].destination {
+                store.append(std::mem::take(&mut taken[number].new));
+            }
+            if let Some(spill) = &mut spill {
+                spill.make_room(&self.log.queue);
+            }
+        }
+        let (mut stored, mut all_verdicts) = (0, BTreeMap::new());
+        for (route, TakenRequests { booked, verdicts, .. }) in self.routes.iter().zip(taken) {
+            all_verdicts.extend(verdicts.into_iter().map(|verdict| (verdict.position, verdict)));
+            for (tenant, records) in booked {
+                route.ingest.ledger().store(tenant, route.ingest.signal(), records);
+                stored += records;
+            }
+        }
+        handled.sort_unstable_by_key(|entry| entry.position);
+        self.log.note_stored(&handled, handled.last().map_or(0, |last| last.position + 1));
+        (stored, all_verdicts)
+    }
+
+    fn take_request(
+        &self,
+        route: &SignalRoute,
+        mut pending: Pending,
+        origin: Origin,
+        taken: &mut TakenRequests,
+    ) -> HandledEntry {
+        let (ledger, signal) = (route.ingest.ledger(), pending.signal);
+        let (tenant, position, records) = (pending.tenant, pending.position, u64::from(pending.records));
+        #[cfg(test)]
+        tests::panic_at_poison(position);
+        let mut entry =
+            HandledEntry { signal, position, bytes: pending.entry_bytes, is_appended: false, is_counted: false };
+        let counter = self.counter.as_ref().filter(|counter| counter.wants(tenant, signal, position));
+        if let (Destination::Records(store), Some(counter)) = (&route.destination, counter)
+            && origin == Origin::Replay
+            && position < store.sealed()
+        {
+            // Its records are in parts already, but its counts are not.
+            if let Ok(batch) = decode_records(&route.ingest, store, &pending) {
+                counter.count(&pending, origin, &batch);
+                entry.is_counted = true;
+            }
+        } else if self.is_repeat(ledger, &mut pending) {
+            route.destination.pass_over(&pending, &mut taken.new);
+        } else {
+            match route.destination.take(&route.ingest, pending, origin, counter, &mut taken.new) {
+                Err(error) => drop_undecodable(ledger, position, (tenant, signal), records, &error),
+                Ok(verdict) => {
+                    let dropped = verdict.as_ref().map_or(0, |verdict| drop_points(ledger, tenant, verdict));
+                    taken.booked.push((tenant, records.saturating_sub(dropped)));
+                    taken.verdicts.extend(verdict);
+                    (entry.is_appended, entry.is_counted) = (true, counter.is_some());
+                }
+            }
+        }
+        entry
+    }
+
+    /// Decides whether a request admitted during the replay, which has now finished, is a retry.
+    fn is_repeat(&self, ledger: &Ledger, pending: &mut Pending) -> bool {
+        let Some(doubt) = pending.doubt.take() else { return false };
+        let is_repeat = self.log.retries.is_repeat(doubt.key, pending.position, pending.received_at);
+        ledger.decide(pending.tenant, pending.signal, doubt.received, &doubt.sums, is_repeat);
+        is_repeat
+    }
+}
+
+/// Consecutive entries of the log that are stored together.
+#[derive(Default)]
+struct WriteStep {
+    requests: Vec<Pending>,
+    /// The entries among them that add nothing to a store.
+    handled: Vec<HandledEntry>,
+}
+
+/// What the requests of one step have for one store.
+#[derive(Default)]
+struct TakenRequests {
+    new: Vec<NewRecords>,
+    /// The tenant and the number of records of each.
+    booked: Vec<(TenantId, u64)>,
+    verdicts: Vec<SeriesVerdict>,
+}
+
+impl SignalRoute {
+    /// Prepares the stores of metrics for a replay; `None` for records.
+    fn spill(&self) -> Option<Spill<'_>> {
+        let Destination::Metrics { fleet, history, written } = &self.destination else { return None };
+        let mut spill = Spill::new(fleet, history, written);
+        spill.allow(self.ingest.budget().limit_bytes());
+        // The restored newest values may not fit either.
+        fleet.shed_if_overfull();
+        Some(spill)
+    }
+}
+
+impl Destination {
+    /// Entries before this position are sealed, and no longer need the log.
+    fn sealed(&self) -> u64 {
+        match self {
+            Destination::Records(store) => store.sealed(),
+            Destination::Metrics { history, .. } => history.sealed(),
+        }
+    }
+
+    /// Memory in use beyond the budget.
+    fn uncharged_bytes(&self) -> u64 {
+        match self {
+            Destination::Records(store) => store.stats().uncharged_bytes,
+            Destination::Metrics { history, .. } => history.head_stats().uncharged_bytes,
+        }
+    }
+
+    /// Stores nothing of a request, but advances the store's position past it.
+    fn pass_over(&self, pending: &Pending, new: &mut Vec<NewRecords>) {
+        let (tenant, position, received) = (pending.tenant, pending.position, pending.received_at);
+        match self {
+            Destination::Records(_) => {
+                let batch = DecodedRecords::default();
+                new.push(NewRecords { tenant, position, received, batch, ordinals: None, reservation: None });
+            }
+            Destination::Metrics { fleet, .. } => fleet.advance(position, || {}),
+        }
+    }
+
+    /// Decodes a request. Points of metrics can be read at once; records go to `new`. Returns the points that were
+    /// dropped at a limit of series.
+    fn take(
+        &self,
+        ingest: &Ingest,
+        pending: Pending,
+        origin: Origin,
+        counter: Option<&RecordCounter>,
+        new: &mut Vec<NewRecords>,
+    ) -> Result<Option<SeriesVerdict>, DecodeError> {
+        let dropped = match self {
+            Destination::Records(store) => {
+                let batch = decode_records(ingest, store, &pending)?;
+                if let Some(counter) = counter {
+                    counter.count(&pending, origin, &batch);
+                }
+                new.push(new_records(pending, batch));
+                return Ok(None);
+            }
+            Destination::Metrics { fleet, history, written } if pending.is_remote_write => {
+                let (tenant, received_at) = (pending.tenant, pending.received_at);
+                let limits = ingest.limits(tenant, received_at);
+                // A replayed request is validated before anything is stored, so that it is stored entirely or not at
+                // all.
+                if origin != Origin::Sender {
+                    codecs::remote_write::read(&pending.message, &pending.rejected, &limits, |_, _, _| {})?;
+                }
+                fleet.advance(pending.position, || {
+                    let (metadata, dropped) = history.write(tenant, |sink| written.take(&pending, &limits, sink));
+                    fleet.describe(tenant, received_at, &metadata);
+                    dropped
+                })
+            }
+            Destination::Metrics { fleet, history, .. } => {
+                let batch = codecs::otlp::records::decode_metrics(&pending.message, &pending.rejected)?;
+                check_count(batch.len(), &pending)?;
+                let Pending { tenant, position, received_at, .. } = pending;
+                let take = || history.write(tenant, |sink| fleet.take(tenant, received_at, batch, Some(sink)));
+                DroppedPoints { rows: fleet.advance(position, take), ..DroppedPoints::default() }
+            }
+        };
+        Ok((!dropped.rows.is_empty()).then(|| {
+            let kept = kept_ordinals(pending.records, &pending.rejected);
+            let ordinals = dropped.rows.iter().filter_map(|row| kept.get(*row).copied()).collect();
+            SeriesVerdict { position: pending.position, ordinals, unwritten: dropped.unwritten }
+        }))
+    }
+}
+
+/// What a replay carries from entry to entry.
+struct Replay<'a> {
+    writer: &'a StoreWriter,
+    report: ReplayReport,
+    /// Entries that are read but not stored yet.
+    step: WriteStep,
+    /// Bytes of their bodies, decompressed.
+    step_bytes: u64,
+    step_bytes_max: u64,
+    /// No wait for memory has timed out so far.
+    is_patient: bool,
+    /// `None` without a store for metrics.
+    spill: Option<Spill<'a>>,
+    verdicts: VerdictReader,
+}
+
+/// The queue was closed while a replay ran.
+struct Closed;
+
+impl Replay<'_> {
+    /// Adds an entry to the step, and stores the step when it is full.
+    fn take(&mut self, entry: ReadEntry) -> Result<(), Closed> {
+        self.report.entries += 1;
+        let (position, bytes, writer) = (entry.position.0, entry.body.len() as u64, self.writer);
+        let Some(route) = writer.routes.iter().find(|route| signal_of(entry.kind) == Some(route.ingest.signal()))
+        else {
+            tracing::error!(position, kind = entry.kind, "log entry of an unknown kind left alone");
+            return Ok(());
+        };
+        match self.request_of(route, &entry)? {
+            Some(pending) => {
+                self.step_bytes += pending.message.len() as u64;
+                self.step.requests.push(pending);
+            }
+            None => {
+                self.step_bytes += bytes;
+                let signal = route.ingest.signal();
+                self.step.handled.push(HandledEntry { signal, position, bytes, is_appended: false, is_counted: false });
+            }
+        }
+        if self.step_bytes >= self.step_bytes_max {
+            self.store();
+            if writer.log.queue.pause(Duration::ZERO) {
+                return Err(Closed);
+            }
+        }
+        Ok(())
+    }
+
+    /// Turns an entry back into the request that was acknowledged. `None` when it adds nothing to any store.
+    fn request_of(&mut self, route: &SignalRoute, entry: &ReadEntry) -> Result<Option<Pending>, Closed> {
+        let (position, signal) = (entry.position.0, route.ingest.signal());
+        let (header, request) = match IngestEntry::decode(&entry.body) {
+            Ok(parts) => parts,
+            Err(error) => {
+                // Its number of records is unknown; it stays in the log for a program that can read it.
+                let signal = signal.name();
+                tracing::error!(signal, position, error = %error, "log entry cannot be read and is left alone");
+                return Ok(None);
+            }
+        };
+        // A seal during the replay ends before this entry, so only one of the previous run can cover it.
+        let is_stored = position < route.destination.sealed();
+        let counter = self.writer.counter.as_ref();
+        let is_done = is_stored && !counter.is_some_and(|counter| counter.wants(header.tenant, signal, position));
+        if is_done && header.has_untimed {
+            return Ok(None);
+        }
+        let mut memory = ReplayMemory { ingest: &route.ingest, reservation: None, bytes: 0 };
+        self.reserve(&mut memory, entry.body.len() as u64 + if is_done { 0 } else { header.head_bytes })?;
+        let plain = plain_of(&header, request, &mut |more| self.reserve(&mut memory, more))?;
+        let verdict = self.series_verdict(&header, position);
+        if self.is_repeat(&header, (signal, position), plain.as_deref(), verdict.as_ref()) || is_done {
+            return Ok(None);
+        }
+        let ledger = route.ingest.ledger();
+        if !is_stored {
+            ledger.acknowledge(header.tenant, signal, header.receipt().received, &header.sums());
+        }
+        let records = header.records();
+        let message = match plain {
+            Ok(plain) => message_of(&header, signal, plain, &mut |more| self.reserve(&mut memory, more))?,
+            Err(error) => Err(error),
+        };
+        let message = match message {
+            Ok(message) => message,
+            Err(_) if is_stored => return Ok(None),
+            Err(error) => {
+                drop_undecodable(ledger, position, (header.tenant, signal), u64::from(records), &error);
+                self.report.dropped += u64::from(records);
+                return Ok(None);
+            }
+        };
+        let mut pending = pending_of(&header, (signal, position), message.into_owned().into());
+        if let Some(verdict) = &verdict {
+            verdict.apply(&mut pending);
+            drop_points(ledger, header.tenant, verdict);
+        }
+        Ok(Some(Pending { entry_bytes: entry.body.len() as u64, reservation: memory.reservation, ..pending }))
+    }
+
+    /// Allows the series that an entry's run could hold, and returns the points that its sender was told are dropped.
+    fn series_verdict(&mut self, header: &IngestEntry, position: u64) -> Option<SeriesVerdict> {
+        let Some(SeriesNote::Request { budget_bytes, awaits_verdict }) = header.series else { return None };
+        self.spill.as_mut()?.allow(budget_bytes);
+        if awaits_verdict { self.verdicts.find(&self.writer.log.wal, position) } else { None }
+    }
+
+    fn store(&mut self) {
+        self.step_bytes = 0;
+        // Senders are paced at admission; a replay waits for slow seals here.
+        let StoreWriter { log, routes, .. } = self.writer;
+        while routes.iter().any(|route| route.ingest.is_sealing_behind()) && !log.queue.pause(SEAL_PAUSE) {}
+        let step = std::mem::take(&mut self.step);
+        self.report.records += self.writer.store_step(step, Origin::Replay, self.spill.as_mut()).0;
+    }
+
+    /// Remembers an entry so that its retries are recognised. True when it repeats an earlier entry, whose records are
+    /// already stored.
+    fn is_repeat(
+        &self,
+        header: &IngestEntry,
+        (signal, position): (Telemetry, u64),
+        plain: Result<&[u8], &DecodeError>,
+        verdict: Option<&SeriesVerdict>,
+    ) -> bool {
+        let Some(plain) = plain.ok().filter(|_| !header.has_untimed) else { return false };
+        let retries = &self.writer.log.retries;
+        let key = RequestKey::of_entry(header, signal, plain);
+        if header.is_doubtful && retries.is_repeat(key, position, header.received_at) {
+            return true;
+        }
+        let mut known = KnownRequest::of_entry(header, position);
+        verdict.into_iter().for_each(|verdict| verdict.amend(&mut known.receipt));
+        retries.remember(key, known);
+        false
+    }
+
+    /// Reserves `more_bytes` too. When the budget is full, the pending step is stored first, which frees the memory
+    /// of its bodies; then other users of the budget get some time to finish.
+    ///
+    /// Acknowledged data is never refused: the memory may be held by requests that wait for this replay, or the records
+    /// may have fitted before the restart only because their estimate was too low. So after one wait has timed out the
+    /// replay continues, and its memory beyond the budget shows as uncharged. It does so up to a share of the budget;
+    /// beyond that it waits, because a process that is killed for memory would only repeat the replay.
+    fn reserve(&mut self, memory: &mut ReplayMemory<'_>, more_bytes: u64) -> Result<(), Closed> {
+        let budget: &MemoryBudget = memory.ingest.budget();
+        memory.bytes += more_bytes;
+        let mut waited = Duration::ZERO;
+        loop {
+            if memory.try_cover(budget) {
+                return Ok(());
+            }
+            if !self.step.requests.is_empty() {
+                self.store();
+                continue;
+            }
+            let uncharged_bytes: u64 = self.writer.routes.iter().map(|route| route.destination.uncharged_bytes()).sum();
+            let may_overdraw = uncharged_bytes < budget.limit_bytes() / OVERDRAFT_SHARE_OF_BUDGET;
+            if may_overdraw && (!self.is_patient || waited >= memory.ingest.settings.replay_memory_wait) {
+                self.is_patient = false;
+                return Ok(());
+            }
+            if waited.is_zero() {
+                tracing::warn!(
+                    wanted_bytes = memory.bytes,
+                    limit_bytes = budget.limit_bytes(),
+                    "replay waits for memory; raise memory.budget if this persists"
+                );
+            }
+            if self.writer.log.queue.pause(MEMORY_PAUSE) {
+                return Err(Closed);
+            }
+            waited += MEMORY_PAUSE;
+        }
+    }
+}
+
+/// The memory of a replayed request, and the part of it that could be reserved.
+struct ReplayMemory<'a> {
+    ingest: &'a Ingest,
+    reservation: Option<Reservation>,
+    bytes: u64,
+}
+
+impl ReplayMemory<'_> {
+    fn try_cover(&mut self, budget: &MemoryBudget) -> bool {
+        let wanted = self.bytes.min(budget.limit_bytes());
+        match &mut self.reservation {
+            Some(reservation) => reservation.try_grow_to(wanted),
+            None => {
+                self.reservation = budget.try_reserve(wanted);
+                self.reservation.is_some()
+            }
+        }
+    }
+}
+
+/// Why an acknowledged request cannot be stored.
+#[derive(Debug, thiserror::Error)]
+enum DecodeError {
+    #[error(transparent)]
+    Wire(#[from] codecs::WireError),
+    #[error("{found} records are to be stored where {acknowledged} were acknowledged")]
+    Count { found: usize, acknowledged: u32 },
+}
+
+fn decode_records(ingest: &Ingest, store: &RecordStore, pending: &Pending) -> Result<DecodedRecords, DecodeError> {
+    let mut batch = codecs::otlp::records::decode(store.signal(), &pending.message, &pending.rejected)?;
+    check_count(batch.len(), pending)?;
+    ingest.complete(&mut batch, pending.tenant, pending.received_at, pending.head_bytes);
+    Ok(batch)
+}
+
+fn check_count(found: usize, pending: &Pending) -> Result<(), DecodeError> {
+    let acknowledged = pending.records;
+    if found == acknowledged as usize { Ok(()) } else { Err(DecodeError::Count { found, acknowledged }) }
+}
+
+fn new_records(pending: Pending, batch: DecodedRecords) -> NewRecords {
+    let Pending { position, tenant, received_at, rejected, records, head_bytes, mut reservation, message, .. } =
+        pending;
+    // The body is not needed any more; what stays charged is the decoded form.
+    drop(message);
+    if let Some(reservation) = &mut reservation {
+        reservation.shrink_to(head_bytes);
+    }
+    let ordinals = (!rejected.is_empty()).then(|| kept_ordinals(records, &rejected));
+    NewRecords { tenant, position, received: received_at, batch, ordinals, reservation }
+}
+
+/// The ordinals of the records that were not rejected.
+pub(crate) fn kept_ordinals(kept_count: u32, rejected: &[u32]) -> Vec<u32> {
+    let mut rejected = rejected.iter().copied().peekable();
+    let mut kept = Vec::with_capacity(usize::try_from(kept_count).unwrap_or(0));
+    let mut ordinal = 0u32;
+    while kept.len() < kept_count as usize {
+        if rejected.next_if_eq(&ordinal).is_none() {
+            kept.push(ordinal);
+        }
+        ordinal += 1;
+    }
+    kept
+}
+
+fn drop_undecodable(ledger: &Ledger, position: u64, account: (TenantId, Telemetry), records: u64, error: &DecodeError) {
+    let (tenant, signal) = account;
+    let name = signal.name();
+    tracing::error!(signal = name, position, tenant = %tenant, records, error = %error, "acknowledged records cannot be decoded");
+    ledger.drop_records(tenant, signal, records, DropReason::Undecodable);
+}
+
+/// Counts the points of a verdict as dropped, and returns their number.
+fn drop_points(ledger: &Ledger, tenant: TenantId, verdict: &SeriesVerdict) -> u64 {
+    let points = u64::from(verdict.count());
+    ledger.drop_records(tenant, Telemetry::Metrics, points, DropReason::SeriesLimit);
+    points
+}
+
+/// Only structural limits: which records are accepted was decided when they were acknowledged.
+pub(crate) fn replay_limits(signal: Telemetry) -> RecordLimits {
+    RecordLimits {
+        signal,
+        records_max: RECORDS_MAX,
+        record_bytes_max: RECORD_BYTES_MAX,
+        attributes_max: ATTRIBUTES_MAX,
+        depth_max: DEPTH_MAX,
+        oldest: Timestamp::MIN,
+        newest: Timestamp::MAX,
+    }
+}
+
+#[cfg(test)]
+mod tests;

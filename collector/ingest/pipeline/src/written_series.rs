@@ -1,0 +1,98 @@
+//! Caches where the history stores each remote write series, keyed by the bytes of its labels.
+//!
+//! A sender repeats the same labels with each sample, so they are parsed once and then recognised by their hash.
+
+use crate::store_queue::Pending;
+use model::{Exemplar, LabelSet, SeriesNumber, SeriesSink};
+use std::collections::HashMap;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::{Arc, Mutex, PoisonError};
+use codecs::otlp::records::RecordLimits;
+use codecs::remote_write::{WrittenCounts, WrittenMetadata, WrittenSample, WrittenSeries};
+use xxhash_rust::xxh3::xxh3_128_with_seed;
+
+/// The cache is cleared at this many series. Each costs 24 bytes, and is parsed again when it is next needed.
+const CACHED_SERIES_MAX: usize = 4_000_000;
+
+/// The locations of recently written series.
+#[derive(Debug, Default)]
+pub(crate) struct WrittenSeriesCache {
+    /// Gives each tenant an unpredictable seed, so that a sender cannot choose labels that collide with another
+    /// tenant's series.
+    seeds: RandomState,
+    places: Mutex<HashMap<u128, SeriesNumber>>,
+}
+
+/// What a store refused of a request.
+#[derive(Debug, Default)]
+pub(crate) struct DroppedPoints {
+    /// Indexes among the accepted points, ascending.
+    pub(crate) rows: Vec<usize>,
+    pub(crate) unwritten: WrittenCounts,
+}
+
+impl WrittenSeriesCache {
+    /// Frees the memory of the cache, once the history has evicted all series.
+    pub(crate) fn clear(&self) {
+        *self.places.lock().unwrap_or_else(PoisonError::into_inner) = HashMap::new();
+    }
+
+    /// Passes all accepted samples and exemplars of a request to `sink`. Returns its metadata, and what `sink` refused.
+    pub(crate) fn take<'a>(
+        &self,
+        pending: &'a Pending,
+        limits: &RecordLimits,
+        sink: &mut dyn SeriesSink,
+    ) -> (Vec<WrittenMetadata<'a>>, DroppedPoints) {
+        let mut places = self.places.lock().unwrap_or_else(PoisonError::into_inner);
+        if places.len() > CACHED_SERIES_MAX {
+            places.clear();
+        }
+        let seed = self.seeds.hash_one(pending.tenant.0);
+        let (mut dropped, mut row) = (DroppedPoints::default(), 0);
+        let read =
+            codecs::remote_write::read(&pending.message, &pending.rejected, limits, |series, samples, exemplars| {
+                if !take_series(&mut places, seed, series, (samples, exemplars), sink) {
+                    dropped.rows.extend(row..row + samples.len());
+                    samples
+                        .iter()
+                        .for_each(|sample| dropped.unwritten.histograms += u32::from(sample.histogram.is_some()));
+                    dropped.unwritten.exemplars += u32::try_from(exemplars.len()).unwrap_or(0);
+                }
+                row += samples.len();
+            });
+        // The request was read before.
+        (read.unwrap_or_default(), dropped)
+    }
+}
+
+/// Returns false if `sink` refused the series.
+fn take_series(
+    places: &mut HashMap<u128, SeriesNumber>,
+    seed: u64,
+    series: &WrittenSeries<'_>,
+    (mut samples, mut exemplars): (&[WrittenSample], &[Exemplar]),
+    sink: &mut dyn SeriesSink,
+) -> bool {
+    // Stops with false when the store does not know the number any more.
+    let mut append = |number: SeriesNumber, sink: &mut dyn SeriesSink| {
+        while samples.first().is_some_and(|sample| sink.append_sample(number, sample.as_sample())) {
+            samples = &samples[1..];
+        }
+        while samples.is_empty() && exemplars.first().is_some_and(|exemplar| sink.append_exemplar(number, exemplar)) {
+            exemplars = &exemplars[1..];
+        }
+        samples.is_empty() && exemplars.is_empty()
+    };
+    let key = series.key.map(|key| xxh3_128_with_seed(key, seed));
+    if key.and_then(|key| places.get(&key)).is_some_and(|known| append(*known, sink)) {
+        return true;
+    }
+    let labels = series.labels().into_iter().map(|(name, value)| (Arc::from(name), Arc::from(value)));
+    let Some(number) = sink.series(&LabelSet::new(labels.collect())) else { return false };
+    append(number, sink);
+    if let Some(key) = key {
+        places.insert(key, number);
+    }
+    true
+}

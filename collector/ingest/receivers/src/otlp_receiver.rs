@@ -1,0 +1,299 @@
+//! The OTLP receiver. It serves gRPC and HTTP on every port it is given, and tells them apart by content type.
+//!
+//! The three `Export` calls are implemented directly on hyper's HTTP/2 (see `otlp_grpc`), because a general gRPC server
+//! refuses an oversized message before our code runs, with a status that OTLP defines as retryable.
+
+use crate::body::{BodyAllowance, BodyError, ReservedBody};
+use crate::limits::{STORE_POLL_INTERVAL, STORE_WAIT};
+use crate::new_tenants::NewTenants;
+use crate::refused_requests::{Sender, reason_of};
+use crate::retry_hint::{self, RetryHints};
+use crate::{health, marks, otlp_grpc, otlp_http, remote_write};
+use basics::{ErrorClass, TenantId, TenantName};
+use bytes::Bytes;
+use http::{HeaderMap, Request, Response};
+use http_body::Body;
+use http_body_util::BodyExt;
+use http_body_util::combinators::UnsyncBoxBody;
+use pipeline::{
+    Format, Ingest, IngestError, IngestRequest, Receipt, RefuseReason, RefusedRequest, Telemetry, TenantDirectoryError,
+};
+use service::{Caller, Scope};
+use std::collections::HashMap;
+use std::convert::Infallible;
+use std::fmt::Display;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use codecs::inflate::Coding;
+
+/// The body of every reply: entirely in memory, with trailers where gRPC needs them.
+pub type ReplyBody = UnsyncBoxBody<Bytes, Infallible>;
+
+/// Receives OTLP requests. It is cloned for each connection, and the clones share their state.
+#[derive(Clone)]
+pub struct OtlpReceiver {
+    pub(crate) shared: Arc<ReceiverState>,
+}
+
+pub(crate) struct ReceiverState {
+    logs: Arc<Ingest>,
+    spans: Arc<Ingest>,
+    metrics: Arc<Ingest>,
+    allowances: Mutex<HashMap<TenantId, BodyAllowance>>,
+    /// For each signal, the requests that wait for its store. Only the first of them polls it.
+    waiting_lines: [tokio::sync::Mutex<()>; Telemetry::ALL.len()],
+    pub(crate) hints: RetryHints,
+    pub(crate) new_tenants: NewTenants,
+}
+
+impl OtlpReceiver {
+    /// A receiver in front of the admission of logs, spans and metrics.
+    pub fn new(logs: Arc<Ingest>, spans: Arc<Ingest>, metrics: Arc<Ingest>) -> OtlpReceiver {
+        let (allowances, waiting_lines) = (Mutex::default(), Default::default());
+        let (hints, new_tenants) = (RetryHints::default(), NewTenants::new());
+        OtlpReceiver {
+            shared: Arc::new(ReceiverState { logs, spans, metrics, allowances, waiting_lines, hints, new_tenants }),
+        }
+    }
+
+    /// Answers one request. It never fails, since each protocol has a response for every failure.
+    ///
+    /// The request carries a [`Caller`] in its extensions, put there by `service`.
+    pub async fn handle<B>(&self, request: Request<B>) -> Response<ReplyBody>
+    where
+        B: Body<Data = Bytes> + Unpin + Send,
+        B::Error: Display,
+    {
+        let is_grpc = is_grpc(request.headers());
+        let target = (request.method(), request.uri());
+        let sender = Sender::of(target, request.headers(), request.extensions(), is_grpc);
+        let mut reply = match request.uri().path() {
+            marks::PATH if !is_grpc => marks::handle(&self.shared, request).await,
+            remote_write::PATH if !is_grpc => remote_write::handle(&self.shared, request).await,
+            _ if !is_grpc => otlp_http::handle(&self.shared, request).await,
+            health::CHECK_PATH => health::check(request).await,
+            _ => otlp_grpc::handle(&self.shared, request).await,
+        };
+        self.note_refused(sender, &mut reply);
+        reply
+    }
+}
+
+impl OtlpReceiver {
+    /// Like [`OtlpReceiver::handle`], for a request that came to the port of the API.
+    pub async fn handle_on_web<B>(&self, request: Request<B>) -> Response<service::ResponseBody>
+    where
+        B: Body<Data = Bytes> + Unpin + Send,
+        B::Error: Display,
+    {
+        self.handle(request).await.map(|body| body.map_err(|never: Infallible| match never {}).boxed_unsync())
+    }
+}
+
+/// Builds the OTLP response to a request that the server refused before it reached the receiver.
+pub fn refuse(refusal: &service::Refusal, request: &http::request::Parts) -> Response<service::ResponseBody> {
+    let reply = if is_grpc(&request.headers) {
+        otlp_grpc::refused_by_server(refusal)
+    } else {
+        otlp_http::refused_by_server(refusal, &request.headers)
+    };
+    reply.map(|body| body.map_err(|never: Infallible| match never {}).boxed_unsync())
+}
+
+/// Why a request is refused, independent of the protocol.
+#[derive(Debug)]
+pub(crate) enum ReceiveError {
+    Body(BodyError),
+    Ingest(IngestError),
+    /// The caller may not send telemetry.
+    NotAllowed,
+    /// The caller's tenant is new and could not be given an id.
+    Tenant(TenantDirectoryError),
+    /// The caller's tenant is new, and other new tenants are waiting for the disk.
+    NewTenantsWait,
+    /// The caller's credential has reached its hourly limit of new tenants.
+    TooManyNewTenants {
+        wait: Duration,
+    },
+    /// The log's writer ended without answering.
+    NoAnswer,
+}
+
+impl ReceiveError {
+    pub(crate) fn class(&self) -> ErrorClass {
+        match self {
+            ReceiveError::Body(error) => error.class(),
+            ReceiveError::Ingest(error) => error.class(),
+            ReceiveError::NotAllowed => ErrorClass::Forbidden,
+            ReceiveError::Tenant(error) => error.class(),
+            ReceiveError::NewTenantsWait => ErrorClass::Overloaded,
+            ReceiveError::TooManyNewTenants { .. } => ErrorClass::Quota,
+            ReceiveError::NoAnswer => ErrorClass::Internal,
+        }
+    }
+
+    /// The field that the sender has to change; empty when it is the request as a whole.
+    pub(crate) fn field(&self) -> &str {
+        match self {
+            ReceiveError::Body(BodyError::Wire(error)) | ReceiveError::Ingest(IngestError::Wire(error)) => {
+                error.field()
+            }
+            ReceiveError::Body(_)
+            | ReceiveError::Ingest(_)
+            | ReceiveError::NotAllowed
+            | ReceiveError::Tenant(_)
+            | ReceiveError::NewTenantsWait
+            | ReceiveError::TooManyNewTenants { .. }
+            | ReceiveError::NoAnswer => "",
+        }
+    }
+
+    /// When the sender should retry, in whole seconds. Used only for retryable classes.
+    pub(crate) fn retry_seconds(&self, hints: &RetryHints) -> u64 {
+        match self {
+            ReceiveError::Ingest(IngestError::Quota(over)) => retry_hint::seconds_until(over.wait()),
+            ReceiveError::TooManyNewTenants { wait } => retry_hint::seconds_until(*wait),
+            ReceiveError::Body(_)
+            | ReceiveError::Ingest(_)
+            | ReceiveError::NotAllowed
+            | ReceiveError::Tenant(_)
+            | ReceiveError::NewTenantsWait
+            | ReceiveError::NoAnswer => hints.next_seconds(),
+        }
+    }
+
+    /// The message for the sender. It never contains a path or another tenant's data.
+    pub(crate) fn message(&self) -> String {
+        match self {
+            ReceiveError::Body(error) => error.to_string(),
+            ReceiveError::Ingest(error) => error.to_string(),
+            ReceiveError::NotAllowed => "the token may not send telemetry: it lacks the scope ingest".to_owned(),
+            ReceiveError::Tenant(TenantDirectoryError::Disk { .. }) => {
+                "the tenant is new and its id could not be written to the disk; try again".to_owned()
+            }
+            ReceiveError::Tenant(_) => "the tenant is new and the collector has no id for it".to_owned(),
+            ReceiveError::NewTenantsWait => "the tenant is new and other new tenants are waiting; try again".to_owned(),
+            ReceiveError::TooManyNewTenants { .. } => {
+                "this credential has reached its hourly limit of new tenants; try again later".to_owned()
+            }
+            ReceiveError::NoAnswer => "the request was not answered by the log; its outcome is unknown".to_owned(),
+        }
+    }
+}
+
+impl ReceiverState {
+    /// The resources for one tenant's bodies, limited so that its unfinished bodies leave memory for other tenants.
+    pub(crate) fn allowance(&self, tenant: TenantId) -> BodyAllowance {
+        let new = || BodyAllowance::new(self.logs.budget().fair_share(), self.logs.request_bytes_max());
+        self.allowances.lock().unwrap_or_else(PoisonError::into_inner).entry(tenant).or_insert_with(new).clone()
+    }
+
+    /// The admission of a signal.
+    fn ingest(&self, signal: Telemetry) -> &Arc<Ingest> {
+        match signal {
+            Telemetry::Logs => &self.logs,
+            Telemetry::Spans => &self.spans,
+            Telemetry::Metrics => &self.metrics,
+        }
+    }
+
+    /// Counts a request that was refused before its body was read.
+    pub(crate) fn refuse(&self, signal: Telemetry, tenant: TenantId, reason: RefuseReason) {
+        self.logs.ledger().refuse(tenant, signal, 0, reason);
+    }
+
+    /// Records a refused request for operators to see.
+    pub(crate) fn note_refused(&self, tenant: &TenantName, request: RefusedRequest) {
+        self.logs.note_refused(tenant, request);
+    }
+
+    /// The caller, and the tenant it sends for.
+    pub(crate) async fn sender_of(
+        &self,
+        signal: Telemetry,
+        caller: Option<Caller>,
+    ) -> Result<(Caller, TenantId), ReceiveError> {
+        let caller = caller.ok_or(ReceiveError::NotAllowed)?;
+        let tenants = self.logs.tenants();
+        if caller.require(Scope::Ingest).is_err() {
+            // A tenant that never sent anything has no id, and a refused request must not assign one.
+            if let Some(tenant) = tenants.find(&caller.tenant) {
+                self.refuse(signal, tenant, RefuseReason::Forbidden);
+            }
+            return Err(ReceiveError::NotAllowed);
+        }
+        let tenant = match tenants.find(&caller.tenant) {
+            Some(tenant) => tenant,
+            None => self.new_tenants.number_of(tenants, &caller).await?,
+        };
+        Ok((caller, tenant))
+    }
+
+    /// Waits while the store is behind. The body is read and charged first, because an HTTP/1.1 sender that is answered
+    /// while it is still writing sees a broken connection instead of the answer.
+    async fn wait_for_store(&self, signal: Telemetry, tenant: TenantId, bytes: u64) -> Result<(), ReceiveError> {
+        let ingest = self.ingest(signal);
+        let Some(turn) = ingest.turn_of(tenant, bytes) else { return Ok(()) };
+        if !turn.is_zero() {
+            tokio::time::sleep(turn.min(STORE_WAIT)).await;
+        }
+        if !ingest.is_store_behind() {
+            return Ok(());
+        }
+        let caught_up = async {
+            let _first = self.waiting_lines[signal as usize].lock().await;
+            while ingest.is_store_behind() {
+                tokio::time::sleep(STORE_POLL_INTERVAL).await;
+            }
+        };
+        let waited = tokio::time::timeout(STORE_WAIT, caught_up).await;
+        waited.map_err(|_| ReceiveError::Ingest(ingest.refuse_store_busy(tenant, bytes)))
+    }
+
+    /// Submits a body and waits until it is durable.
+    pub(crate) async fn admit(
+        &self,
+        signal: Telemetry,
+        (caller, tenant): (&Caller, TenantId),
+        format: Format,
+        coding: Coding,
+        body: ReservedBody,
+    ) -> Result<Receipt, ReceiveError> {
+        self.wait_for_store(signal, tenant, body.plain.len() as u64).await?;
+        let has_slow_rules = self.ingest(signal).has_slow_rules(tenant, body.plain.len() as u64);
+        let thread = if has_slow_rules { self.allowance(tenant).thread().await } else { None };
+        // The token may have been revoked while the body was being read.
+        if !caller.may_still(Scope::Ingest) {
+            self.logs.ledger().refuse(tenant, signal, body.plain.len() as u64, RefuseReason::Forbidden);
+            return Err(ReceiveError::NotAllowed);
+        }
+        let ReservedBody { raw, plain, reservation } = body;
+        let (done, answer) = tokio::sync::oneshot::channel();
+        let bytes = if has_slow_rules { usize::MAX } else { plain.len() };
+        let request = IngestRequest { tenant, format, coding, raw, plain, reservation: reservation.out_of_share() };
+        crate::body::off_the_loop(bytes, || {
+            self.ingest(signal).admit(request, move |verdict| {
+                basics::carry_on(done.send(verdict).map_err(|_| "gone"), "the sender went away; its records stay");
+            });
+        });
+        drop(thread);
+        match answer.await {
+            Ok(verdict) => verdict.map_err(ReceiveError::Ingest),
+            Err(_) => Err(ReceiveError::NoAnswer),
+        }
+    }
+
+    /// Counts a body that was not read to its end, with the bytes read so far. `pipeline` counts its own refusals.
+    pub(crate) fn count_unread(&self, signal: Telemetry, tenant: TenantId, read_bytes: u64, error: &BodyError) {
+        self.logs.ledger().refuse(tenant, signal, read_bytes, reason_of(error));
+    }
+}
+
+/// `application/grpc` with or without a suffix, in any case.
+pub(crate) fn is_grpc(headers: &HeaderMap) -> bool {
+    let Some(value) = headers.get(http::header::CONTENT_TYPE) else { return false };
+    let value = value.as_bytes();
+    let name = b"application/grpc";
+    value.get(..name.len()).is_some_and(|start| start.eq_ignore_ascii_case(name))
+        && matches!(value.get(name.len()), None | Some(b'+' | b';' | b' '))
+}

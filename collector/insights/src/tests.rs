@@ -1,8 +1,0 @@
-//! Tests that ask every question, those of `query` included.
-
-mod deleted;
-#[path = "../../query/src/tests/fixture.rs"]
-#[expect(dead_code, reason = "each crate uses a part of the shared test fixture")]
-pub(crate) mod fixture;
-mod scans;
-mod summaries;

@@ -1,0 +1,67 @@
+//! Reads the records that were found, in their order.
+//!
+//! They are the newest, so they are in few row groups, some thousands of records apart. Only these records are read
+//! from a row group, all at once.
+
+use crate::newest::FoundRecord;
+use crate::scan::{Picked, Sources};
+use filter::limits::OPEN_GROUPS_MAX;
+use filter::{QueryGuard, Stop};
+use engine::Batch;
+use std::collections::HashMap;
+use std::sync::Arc;
+
+/// Where the found records are.
+#[derive(Debug)]
+pub(crate) struct FoundRows<'s> {
+    sources: &'s Sources,
+    /// For each source, the records found in it, ascending.
+    rows: HashMap<usize, Vec<usize>>,
+    /// The open sources, the most recently used last.
+    picked: Vec<(usize, Picked)>,
+}
+
+impl<'s> FoundRows<'s> {
+    pub(crate) fn new(sources: &'s Sources, found: &[FoundRecord]) -> FoundRows<'s> {
+        let mut rows: HashMap<usize, Vec<usize>> = HashMap::new();
+        for found in found {
+            rows.entry(found.source).or_default().push(found.row);
+        }
+        for rows in rows.values_mut() {
+            rows.sort_unstable();
+            rows.dedup();
+        }
+        FoundRows { sources, rows, picked: Vec::new() }
+    }
+
+    /// The batch with a found record, and the record's number in it.
+    pub(crate) fn open(&mut self, found: &FoundRecord, guard: &QueryGuard) -> Result<(Arc<Batch>, usize), Stop> {
+        let rows = &self.rows[&found.source];
+        let place = self.picked.iter().position(|(source, _)| *source == found.source);
+        match place {
+            Some(place) => {
+                let last = self.picked.remove(place);
+                self.picked.push(last);
+            }
+            None => {
+                if self.picked.len() >= OPEN_GROUPS_MAX {
+                    self.picked.remove(0);
+                }
+                let picked = self.sources.picked(found.source, rows, guard).or_else(|_| {
+                    self.picked.clear();
+                    self.sources.picked(found.source, rows, guard)
+                })?;
+                self.picked.push((found.source, picked));
+            }
+        }
+        let (_, picked) = self.picked.last().expect("one was pushed");
+        let place = rows.binary_search(&found.row).expect("it was noted when it was found");
+        Ok((picked.batch.clone(), picked.row(found.row, place)))
+    }
+
+    /// Closes all sources except the most recently used.
+    pub(crate) fn close_others(&mut self) {
+        let others = self.picked.len().saturating_sub(1);
+        self.picked.drain(..others);
+    }
+}

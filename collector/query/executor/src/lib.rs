@@ -1,0 +1,85 @@
+//! Answers queries about records: which of them match, and how many over time.
+//!
+//! A query runs on a snapshot: immutable batches, read without a lock. Every query reads it through the one loop in
+//! `scan.rs`: newest first, stopping as soon as nothing newer can follow, or in any order on several workers.
+//!
+//! Always true:
+//! - answers are exact: [`model::Filter`] defines what matches, and records come in the order of their positions;
+//! - a search ends soon after its deadline, its memory or its caller is gone: every loop checks [`QueryGuard`];
+//! - an incomplete answer says why ([`CutShort`]), and `next` continues where it stopped;
+//! - no text, number or filter makes it panic; what it holds for an answer is charged to the guard's memory.
+//!
+//! Not done here: the language (`search-lang`), the columns of a record (`record-store`), the operators of filters
+//! (`filter`), services and findings (`insights`), JSON (`api`).
+//!
+//! Start at [`search`], [`histogram`], [`pipeline`] and [`matching`], for spans at [`traces`]. The pipes are listed in
+//! `pipeline.rs`. LogQL starts at [`lines`].
+
+mod answer;
+mod arrivals;
+mod context;
+mod export;
+mod fields;
+mod found_rows;
+pub mod fuzz;
+mod histogram;
+mod limits;
+mod lines;
+mod matching;
+mod newest;
+mod patterns;
+mod pipeline;
+mod rollups;
+mod sample;
+mod scan;
+mod search;
+mod summaries;
+mod tail;
+mod traces;
+mod work;
+
+pub use arrivals::{ArrivalCursor, Sequences};
+pub use context::{ContextAnswer, ContextRequest, context};
+pub use filter::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
+pub use export::{ExportAnswer, ExportEnd, ExportRequest, ExportRow, export};
+pub use fields::{FieldFacts, FieldsAnswer, FieldsRequest, fields};
+pub use histogram::{HistogramAnswer, HistogramBucket, HistogramRequest, histogram};
+pub use limits::SPANSET_SPANS_MAX;
+pub use lines::{CountAnswer, CountRequest, LineSteps, LinesRequest, Windows, count_lines, label_keys, lines};
+pub use matching::{MatchingAnswer, MatchingRequest, matching};
+pub use patterns::{PatternFacts, PatternsAnswer, PatternsRequest, patterns};
+pub use pipeline::{
+    Cell, PipelineAnswer, PipelineRecord, PipelineRequest, PipelineRows, SlidingRequest, pipeline, pipeline_with_late,
+    sliding,
+};
+pub use sample::{SampleAnswer, SampleRequest, sample};
+pub use search::{SearchAnswer, SearchRequest, search};
+pub use tail::{TailAnswer, TailRequest, tail};
+pub use traces::{
+    ClockSkew, RootSpan, ServiceShare, SpansetsAnswer, SpansetsRequest, TraceAnswer, TraceSummary, TracesAnswer,
+    TracesOrder, TracesRequest, spansets, trace, traces,
+};
+pub use work::Work;
+
+/// What another crate needs to implement its own kind of query.
+pub mod engine {
+    pub use crate::context::times_of;
+    pub use crate::fields::{RecordFields, first_value};
+    pub use crate::limits::ENTRY_BYTES;
+    pub use crate::matching::matches_of;
+    pub use crate::newest::Newest;
+    pub use crate::patterns::{CountedPattern, PatternCell, PatternGrouping, count_patterns};
+    pub use crate::sample::scrambled;
+    pub use crate::scan::{
+        Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanAnswer, Window, prefetching, scan_all,
+    };
+    pub use crate::summaries::{SummarizedPiece, SummaryTable, scan_with_summaries};
+    pub use crate::traces::of_id;
+    pub use filter::Stop;
+}
+
+// The test fixture is shared with `filter` and `insights`, so it calls this crate by name.
+#[cfg(test)]
+extern crate self as executor;
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,60 @@
+//! Ceilings of a query, and what happens at them.
+
+use std::time::Duration;
+
+/// Memory for found records is reserved ahead, for this many at a time.
+pub(crate) const FOUND_PER_RESERVATION: usize = 256;
+
+/// Memory for sequences is reserved ahead, for this many at a time.
+pub(crate) const SEQUENCES_PER_RESERVATION: usize = 1_024;
+
+/// How often the bytes of an answer's records are charged: the answer is held as records, then as JSON and as text.
+pub(crate) const ANSWER_COPIES: u64 = 3;
+/// Allowance for a record beyond its texts: numeric attributes, their keys, the record itself. Reserved before it is
+/// built; the actual size is charged afterwards.
+pub(crate) const RECORD_ALLOWANCE_BYTES: u64 = 16 * 1_024;
+
+/// Memory of a row group's record while it is read, without its texts: numbers, ids and text offsets.
+pub(crate) const GROUP_RECORD_BYTES: u64 = 256;
+/// Extra memory for reading some records of a row group: an unpacked page of each column.
+pub(crate) const PICKED_BYTES: u64 = 1 << 20;
+/// The texts of a picked record are estimated at this many times the average, since records differ in length.
+pub(crate) const PICKED_SHARE: u64 = 4;
+/// Most workers of one query.
+pub(crate) const WORKERS_MAX: usize = 8;
+/// The cost of consulting a row group's index, in the units of [`filter::QueryGuard::spend`].
+pub(crate) const WORK_PER_GROUP: usize = 4 * 1_024;
+
+/// A pipeline reserves memory in steps of this size, or exactly what it needs when less is left.
+pub(crate) const HELD_STEP_BYTES: u64 = 16 * 1_024;
+/// Memory of a hash table entry without its key's bytes: its slot, twice since tables grow by doubling, and allocator
+/// overhead.
+pub const ENTRY_BYTES: u64 = 96;
+/// A search for the oldest lines reads the first 32,768th of its range, then the first 4,096th, and so on. Reading each
+/// share again adds a seventh to the work.
+pub(crate) const FORWARD_SHARES: [u32; 6] = [32_768, 4_096, 512, 64, 8, 1];
+/// Patterns returned when the pipe names no number.
+pub(crate) const PATTERNS_DEFAULT: usize = 100;
+/// With up to this many buckets, the trends of all patterns are counted in one pass. With more, they would take too
+/// much memory, and a second pass counts only the patterns that are shown.
+pub(crate) const TREND_BUCKETS_AT_ONCE: usize = 128;
+/// Most fields that `parse json` and `parse logfmt` extract from one text; later ones stay in the text.
+pub(crate) const PARSED_FIELDS_MAX: usize = 256;
+/// Longest name of a field that `parse json` extracts; a field with a longer one stays in the text. A name repeats the keys above it.
+pub(crate) const PARSED_NAME_BYTES_MAX: usize = 1_024;
+/// Most records whose context is read at once: the newest ones.
+pub(crate) const CONTEXT_HITS_MAX: usize = 100;
+/// How long a pipeline, or a list of traces, may take beyond its deadline to make an answer of what was found in time.
+pub(crate) const PIPES_GRACE: Duration = Duration::from_secs(2);
+/// Most spans of a listed trace that a worker keeps, to find copies and wrong clocks. A longer trace is listed as stored.
+pub(crate) const OUTLINES_MAX: usize = 131_072;
+/// Most filters on spans in one condition on traces; more are refused. Each has a bit in a `u64`.
+pub(crate) const SPANSETS_MAX: usize = 64;
+/// Most traces that are checked against such a condition at once.
+pub(crate) const CANDIDATES_MAX: usize = 1_000;
+/// Most matching spans of a trace that can be returned with its summary.
+pub const SPANSET_SPANS_MAX: usize = 100;
+/// While a query opens a part that is only in the bucket, this many of the next ones are being fetched.
+pub(crate) const PREFETCHED_PARTS: usize = 8;
+/// A search first opens this many of the newest parts that are only in the bucket, and then each time four times as many.
+pub(crate) const FIRST_REMOTE_PARTS: usize = 4;

@@ -1,0 +1,262 @@
+//! LogQL over records: the lines of a log query, and the figures of a range aggregation.
+//!
+//! `logql` divides a query into a filter, which the scan applies as it does any other, and steps on the entry of each match.
+//! Records are only built for queries that have such steps.
+//!
+//! Always true: a limit applies to the lines that pass every step, and an answer that is cut short has no gaps.
+//!
+//! Start at [`lines`] and [`count_lines`]; [`label_keys`] prepares their plans.
+
+mod count;
+mod keys;
+mod windows;
+
+pub use count::{CountAnswer, CountRequest, count_lines};
+pub use keys::label_keys;
+pub use windows::Windows;
+
+use crate::answer::bytes_at_most;
+use crate::limits::{ANSWER_COPIES, FORWARD_SHARES};
+use crate::newest::{FoundRecord, Newest};
+use crate::pipeline::touch_position;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::search::{SearchAnswer, materialise};
+use basics::Timestamp;
+use filter::{QueryError, QueryGuard, RowQuestion, RowValues, Stop};
+use logql::{Change, Entry, Plan, Step};
+use model::{Field, Record, RecordPosition, TimeRange, Value};
+use record_store::{RecordColumns, Snapshot};
+use std::collections::BinaryHeap;
+
+/// What is asked.
+#[derive(Debug, Clone)]
+pub struct LinesRequest<'p> {
+    /// The query.
+    pub plan: &'p Plan,
+    /// When it must have been.
+    pub range: TimeRange,
+    /// Most records in the answer; at least one.
+    pub limit: usize,
+    /// The oldest records instead of the newest.
+    pub is_forward: bool,
+}
+
+/// Finds the newest or the oldest records whose entries pass the plan, in that order. `next` and `matched` are not set.
+pub fn lines(snapshot: &Snapshot, request: &LinesRequest<'_>, guard: &QueryGuard) -> Result<SearchAnswer, QueryError> {
+    if request.is_forward {
+        return oldest_lines(snapshot, request, guard);
+    }
+    let scan = Scan::new(snapshot, &request.plan.filter, Window::of(request.range), guard)?;
+    let mut newest = NewestLines { steps: LineSteps::new(request.plan)?, newest: Newest::new(request.limit) };
+    let progress = scan.newest_first(&mut newest, guard);
+    let (found, _memory) = newest.newest.into_sorted(progress.stopped_at());
+    answer_of(&scan, &found, progress.scanned, progress.stop, guard)
+}
+
+/// A scan cannot read oldest first. So growing shares of the range are read in any order, until one holds enough lines.
+fn oldest_lines(
+    snapshot: &Snapshot,
+    request: &LinesRequest<'_>,
+    guard: &QueryGuard,
+) -> Result<SearchAnswer, QueryError> {
+    let TimeRange { start, end } = request.range;
+    let mut scanned = 0;
+    for share in FORWARD_SHARES {
+        let range = TimeRange { start, end: start.saturating_add(end.since(start) / share) };
+        let scan = Scan::new(snapshot, &request.plan.filter, Window::of(range), guard)?;
+        let make =
+            || Ok(OldestLines { steps: LineSteps::new(request.plan)?, limit: request.limit, found: BinaryHeap::new() });
+        let (outputs, progress) = scan.in_any_order(guard, make)?;
+        scanned += progress.scanned;
+        let mut found: Vec<FoundRecord> = outputs.into_iter().flatten().collect();
+        if progress.stop.is_some() || found.len() >= request.limit || share == 1 {
+            found.sort_unstable();
+            // After a stop, an older line may be missing before any of them.
+            found.truncate(if progress.stop.is_some() { 0 } else { request.limit });
+            return answer_of(&scan, &found, scanned, progress.stop, guard);
+        }
+    }
+    unreachable!("the last share is the whole range")
+}
+
+fn answer_of(
+    scan: &Scan,
+    found: &[FoundRecord],
+    scanned: u64,
+    stop: Option<Stop>,
+    guard: &QueryGuard,
+) -> Result<SearchAnswer, QueryError> {
+    let mut answer = SearchAnswer::default();
+    let built = materialise(&scan.sources, found, &mut answer, &guard.later(crate::limits::PIPES_GRACE));
+    answer.cut_short = scan.cut_short(stop.or(built.err()))?;
+    (answer.scanned, answer.work) = (scanned, scan.sources.work());
+    Ok(answer)
+}
+
+/// The steps of a plan, compiled. They have caches, so each worker has its own.
+#[derive(Debug)]
+pub struct LineSteps {
+    steps: Vec<LineStep>,
+    /// What is charged for the one record and entry that exist at a time.
+    scratch_bytes: u64,
+}
+
+#[derive(Debug)]
+enum LineStep {
+    Filter(RowQuestion),
+    Change(Change),
+}
+
+impl LineSteps {
+    /// Fails when a filter is too large.
+    pub fn new(plan: &Plan) -> Result<LineSteps, QueryError> {
+        let steps = plan.steps.iter().map(|step| match step {
+            Step::Filter(filter) => RowQuestion::compile(filter).map(LineStep::Filter),
+            Step::Change(change) => Ok(LineStep::Change(change.clone())),
+        });
+        Ok(LineSteps { steps: steps.collect::<Result<_, _>>()?, scratch_bytes: 0 })
+    }
+
+    /// The entry of a record after all steps; `None` if one of them rejects it.
+    pub fn entry<'r>(&self, record: &'r Record, guard: &QueryGuard) -> Result<Option<Entry<'r>>, Stop> {
+        let mut entry = Entry::of(record);
+        for step in &self.steps {
+            match step {
+                LineStep::Filter(question) if !question.matches(&EntryRow(&entry), guard)? => return Ok(None),
+                LineStep::Filter(_) => {}
+                LineStep::Change(change) => {
+                    change.apply(&mut entry, &|work| guard.spend(work))?;
+                    guard.spend(entry.bytes())?;
+                }
+            }
+        }
+        Ok(Some(entry))
+    }
+
+    /// Builds the record of a match; `None` if its part is damaged.
+    fn record(
+        &mut self,
+        matches: &Matches<'_>,
+        row: usize,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<Option<Record>, Stop> {
+        let bytes = bytes_at_most(&matches.columns(), row);
+        guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX))?;
+        let needed = bytes * ANSWER_COPIES + logql::limits::MADE_BYTES_MAX as u64;
+        held.take(needed.saturating_sub(self.scratch_bytes))?;
+        self.scratch_bytes = self.scratch_bytes.max(needed);
+        Ok(Some(matches.columns().record(row)).filter(|_| !matches.is_damaged()))
+    }
+
+    /// Whether a match passes every step.
+    fn passes(
+        &mut self,
+        matches: &Matches<'_>,
+        row: usize,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<bool, Stop> {
+        if !self.steps.iter().any(|step| matches!(step, LineStep::Filter(_))) {
+            return Ok(true);
+        }
+        let Some(record) = self.record(matches, row, held, guard)? else { return Ok(false) };
+        Ok(self.entry(&record, guard)?.is_some())
+    }
+}
+
+/// An entry as the filter of a step sees it.
+struct EntryRow<'e>(&'e Entry<'e>);
+
+impl RowValues for EntryRow<'_> {
+    fn values(&self, field: &Field, _guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
+        let text = match field {
+            Field::Attribute(name) => Some(self.0.label(name)).filter(|value| !value.is_empty()),
+            _ => (*field == Field::Body).then_some(&*self.0.line),
+        };
+        Ok(text.map(|text| Value::Str(text.into())).into_iter().collect())
+    }
+
+    fn own_values(&self) -> Vec<Value> {
+        Vec::new()
+    }
+
+    fn time(&self) -> Option<Timestamp> {
+        None
+    }
+
+    fn severity(&self) -> Option<u8> {
+        None
+    }
+}
+
+struct NewestLines {
+    steps: LineSteps,
+    newest: Newest,
+}
+
+impl Accumulator for NewestLines {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        if self.steps.steps.is_empty() {
+            return self.newest.add(matches, held, guard);
+        }
+        for row in matches.rows_backwards() {
+            let found = matches.found(row);
+            let is_new_enough = self.floor().is_none_or(|floor| found.position > floor);
+            if is_new_enough && self.steps.passes(matches, row, held, guard)? {
+                self.newest.offer(found, guard)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn floor(&self) -> Option<RecordPosition> {
+        self.newest.floor()
+    }
+}
+
+/// The oldest lines that one worker has found, with the newest of them on top.
+struct OldestLines {
+    steps: LineSteps,
+    limit: usize,
+    found: BinaryHeap<FoundRecord>,
+}
+
+impl Accumulator for OldestLines {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        for row in matches.rows() {
+            let (found, is_full) = (matches.found(row), self.found.len() >= self.limit);
+            let is_too_new = is_full && self.found.peek().is_some_and(|newest| found > *newest);
+            if is_too_new || !self.steps.passes(matches, row, held, guard)? {
+                continue;
+            }
+            if is_full {
+                self.found.pop();
+            } else {
+                // The heap grows by doubling, and is copied when the workers' results are joined.
+                held.take(3 * size_of::<FoundRecord>() as u64)?;
+            }
+            self.found.push(found);
+        }
+        Ok(())
+    }
+}
+
+impl ParallelAccumulator for OldestLines {
+    type Output = BinaryHeap<FoundRecord>;
+
+    fn finish(self) -> Self::Output {
+        self.found
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,375 @@
+//! A range aggregation: for each series and window, a figure over its lines.
+//!
+//! There are three ways, from the fastest: rollups, where they know the filter and the labels; the columns of the labels,
+//! where the plan has no steps; and otherwise the entry of each match.
+
+use super::LineSteps;
+use super::windows::{Cell, Figure, Sample, Windows, slide, slide_samples, statistic_of};
+use crate::limits::{ENTRY_BYTES, PIPES_GRACE};
+use crate::pipeline::{self, View, all_fields_of_filter, place_in, touch_fields};
+use crate::rollups::{self, CountedGroups};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::work::Work;
+use basics::Reservation;
+use filter::{CutShort, QueryError, QueryGuard, Question, Stop};
+use logql::{Grouping, Keys, LabelKind, LabelSource, Plan, RangeFunction, stream_labels};
+use model::{Field, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
+use engine::KeyPlace;
+use record_store::{RecordColumns, Snapshot};
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+/// What is asked.
+#[derive(Debug, Clone)]
+pub struct CountRequest<'a> {
+    /// The lines.
+    pub plan: &'a Plan,
+    /// Which labels tell series apart.
+    pub grouping: &'a Grouping,
+    /// The keys of the labels that it groups by.
+    pub keys: &'a Keys,
+    /// The figure.
+    pub function: RangeFunction,
+    /// When.
+    pub windows: Windows,
+    /// Lines outside of this are not counted, even if a window holds them.
+    pub range: TimeRange,
+}
+
+/// What was counted.
+#[derive(Debug, Default)]
+pub struct CountAnswer {
+    /// The series in the order of their labels, each with the number and the value of every window that has lines.
+    pub series: Vec<(LabelSet, Vec<(u32, f64)>)>,
+    /// How many records were put to the filter.
+    pub scanned: u64,
+    /// Why some lines were not counted.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+    /// Held as long as the series are.
+    _memory: Vec<Reservation>,
+}
+
+/// Computes a range aggregation.
+///
+/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn count_lines(
+    snapshot: &Snapshot,
+    request: &CountRequest<'_>,
+    guard: &QueryGuard,
+) -> Result<CountAnswer, QueryError> {
+    let mut scan =
+        Scan::new(snapshot, &request.plan.filter, Window::of(request.windows.range().intersect(request.range)), guard)?;
+    let mut total = Counter::new(request)?;
+    let counted = total.take_rollups(&mut scan, guard);
+    let (outputs, mut progress) = scan.in_any_order(guard, || Counter::new(request))?;
+    scan.sources.close_all();
+    let mut answer = CountAnswer { scanned: progress.scanned, ..CountAnswer::default() };
+    let late_guard = guard.later(PIPES_GRACE);
+    let finished = Held::new(&scan.sources, guard).and_then(|mut held| {
+        let added = counted.iter().try_for_each(|part| {
+            answer.scanned += total.add_rollup(part, scan.question(), &mut held, &late_guard)?;
+            Ok(())
+        });
+        let tables = outputs.into_iter().chain([total.table]);
+        let finished = added.and_then(|()| finish(tables, request, &mut answer, &mut held, &late_guard));
+        progress.memory.push(held.settle());
+        finished
+    });
+    answer.cut_short = scan.cut_short(Stop::first([progress.stop, finished.err()]))?;
+    Ok(CountAnswer { work: scan.sources.work(), _memory: progress.memory, ..answer })
+}
+
+/// Joins the tables of the workers, and adds up the windows.
+fn finish(
+    tables: impl Iterator<Item = Table>,
+    request: &CountRequest<'_>,
+    answer: &mut CountAnswer,
+    held: &mut Held<'_>,
+    guard: &QueryGuard,
+) -> Result<(), Stop> {
+    let mut joined: BTreeMap<LabelSet, (Vec<_>, Vec<_>)> = BTreeMap::new();
+    for mut table in tables {
+        for (labels, series) in table.series {
+            let Lines { cells, samples } = std::mem::take(&mut table.lines[series]);
+            guard.spend(WORK_PER_LINE * (1 + cells.len() + samples.len()))?;
+            let all = joined.entry(labels).or_default();
+            all.0.extend(cells);
+            all.1.extend(samples);
+        }
+    }
+    for (labels, (mut cells, mut samples)) in joined {
+        let mut values = Vec::new();
+        let mut add = |window, figure: Figure| {
+            guard.spend(WORK_PER_LINE)?;
+            held.take(2 * size_of::<(u32, f64)>() as u64)?;
+            values.push((window, figure.value(request.function, request.windows.length)));
+            Ok(())
+        };
+        if let RangeFunction::OfEach(statistic) = request.function {
+            slide_samples(&mut samples, request.windows, |window, samples| {
+                guard.spend(WORK_PER_LINE * samples.len())?;
+                add(window, Figure::of(statistic_of(statistic, samples)))
+            })?;
+        } else {
+            slide(&mut cells, add)?;
+        }
+        answer.series.push((labels, values));
+    }
+    Ok(())
+}
+
+/// The cost of counting a line, without its labels.
+const WORK_PER_LINE: usize = 32;
+
+/// The series that one worker has seen.
+#[derive(Default)]
+pub(super) struct Table {
+    series: HashMap<LabelSet, usize>,
+    lines: Vec<Lines>,
+}
+
+/// What is kept of the lines of a series: samples for a statistic, and otherwise cells.
+#[derive(Default)]
+struct Lines {
+    cells: HashMap<Cell, Figure>,
+    samples: Vec<Sample>,
+}
+
+impl Table {
+    /// The number of the series with these labels. Of two labels with one name the first counts.
+    fn series<N: AsRef<str>, V: AsRef<str>>(
+        &mut self,
+        labels: impl Iterator<Item = (N, V)>,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<usize, Stop> {
+        let mut pairs: Vec<(Arc<str>, Arc<str>)> =
+            labels.map(|(name, value)| (name.as_ref().into(), value.as_ref().into())).collect();
+        pairs.reverse();
+        let bytes: u64 = pairs.iter().map(|(name, value)| ENTRY_BYTES + (name.len() + value.len()) as u64).sum();
+        guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX))?;
+        let labels = LabelSet::new(pairs);
+        if let Some(series) = self.series.get(&labels) {
+            return Ok(*series);
+        }
+        held.take(4 * ENTRY_BYTES + bytes)?;
+        self.series.insert(labels, self.lines.len());
+        self.lines.push(Lines::default());
+        Ok(self.lines.len() - 1)
+    }
+
+    fn add(&mut self, series: usize, cell: Cell, value: f64, held: &mut Held<'_>) -> Result<(), Stop> {
+        match self.lines[series].cells.get_mut(&cell) {
+            Some(figure) => *figure = figure.and(Figure::of(value)),
+            None => {
+                held.take(2 * ENTRY_BYTES)?;
+                self.lines[series].cells.insert(cell, Figure::of(value));
+            }
+        }
+        Ok(())
+    }
+}
+
+struct Counter<'a> {
+    request: &'a CountRequest<'a>,
+    steps: LineSteps,
+    /// The labels that are grouped by.
+    sources: Vec<(&'a str, LabelSource)>,
+    /// The fields that they are read from.
+    fields: Vec<Field>,
+    table: Table,
+}
+
+impl<'a> Counter<'a> {
+    fn new(request: &'a CountRequest<'a>) -> Result<Counter<'a>, QueryError> {
+        let (sources, mut fields) = match request.grouping {
+            Grouping::By(names) => {
+                (names.iter().map(|name| (&**name, request.keys.source(name))).collect(), Vec::new())
+            }
+            // The scope is part of a stream, so a rollup that knows it knows whole streams.
+            Grouping::Streams | Grouping::Without(_) => (Vec::new(), vec![Field::ScopeName]),
+        };
+        for (_, source) in &sources {
+            if let LabelSource::Fields(own) = source {
+                fields.extend(own.iter().cloned());
+            }
+        }
+        Ok(Counter { request, steps: LineSteps::new(request.plan)?, sources, fields, table: Table::default() })
+    }
+
+    fn needs_entries(&self) -> bool {
+        !self.request.plan.steps.is_empty() || matches!(self.request.grouping, Grouping::Without(_))
+    }
+
+    fn counts_lines(&self) -> bool {
+        matches!(self.request.function, RangeFunction::Count | RangeFunction::Rate)
+    }
+
+    /// Removes from the scan the row groups whose rollups answer the request.
+    fn take_rollups(&self, scan: &mut Scan, guard: &QueryGuard) -> Vec<CountedGroups> {
+        let fields = all_fields_of_filter(&self.request.plan.filter);
+        let Some(fields) = fields.filter(|_| self.counts_lines() && !self.needs_entries()) else { return Vec::new() };
+        let windows = self.request.windows;
+        let is_one = |times: TimeRange| {
+            let cell = windows.cell(times.start.0);
+            cell.is_some() && cell == windows.cell(times.end.0.saturating_sub(1))
+        };
+        rollups::take(scan, &[fields, self.fields.clone()].concat(), is_one, guard)
+    }
+
+    /// Adds the matches of a rollup, and returns how many records it covers.
+    #[expect(clippy::cast_precision_loss, reason = "a slot has fewer than 2^32 records of a row")]
+    fn add_rollup(
+        &mut self,
+        part: &CountedGroups,
+        question: &Question,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<u64, Stop> {
+        let rows = part.matching(question, guard)?;
+        let mut series_of_rows = vec![None; part.columns().batch().len()];
+        let mut scanned = 0;
+        for slot in part.slots() {
+            scanned += slot.records();
+            let Some(cell) = self.request.windows.cell(slot.times.start.0) else { continue };
+            for (row, count) in slot.matches(&rows) {
+                guard.spend(WORK_PER_LINE)?;
+                let series = match series_of_rows[row] {
+                    Some(series) => series,
+                    None => *series_of_rows[row].insert(self.series_of_row(part.columns(), row, held, guard)?),
+                };
+                self.table.add(series, cell, count as f64, held)?;
+            }
+        }
+        Ok(scanned)
+    }
+
+    fn series_of_row(
+        &mut self,
+        columns: RecordColumns<'_>,
+        row: usize,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<usize, Stop> {
+        let batch = columns.batch();
+        let stream = &batch.streams()[batch.stream_indexes()[row] as usize];
+        let level = Severity(columns.severity()[row]).level();
+        if *self.request.grouping == Grouping::Streams {
+            return self.table.series(stream_labels(stream, level), held, guard);
+        }
+        let mut labels = Vec::with_capacity(self.sources.len());
+        for (name, source) in &self.sources {
+            let mut text = String::new();
+            match source {
+                LabelSource::Service => text.push_str(stream.service().unwrap_or(UNNAMED_SERVICE)),
+                LabelSource::Level { otherwise } => text.push_str(level.map_or(otherwise, Level::name)),
+                LabelSource::Fields(fields) => {
+                    for field in fields {
+                        if text.is_empty()
+                            && let pipeline::Cell::Value(value) = View::stored(columns, row).value(field, guard)?
+                        {
+                            value.plain_text(&mut text);
+                        }
+                    }
+                }
+            }
+            labels.push((name, text));
+        }
+        self.table.series(labels.into_iter(), held, guard)
+    }
+
+    #[expect(clippy::cast_precision_loss, reason = "a slice has fewer than 2^52 bytes")]
+    fn add_columns(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let (columns, windows) = (matches.columns(), self.request.windows);
+        let batch = columns.batch();
+        let (times, streams, severities) = (batch.times(), batch.stream_indexes(), columns.severity());
+        let are_of_streams = self.fields.iter().all(|field| match field {
+            Field::Attribute(key) => place_in(batch, key) == KeyPlace::Streams,
+            _ => *field == Field::ScopeName,
+        });
+        guard.spend(matches.count() * WORK_PER_LINE)?;
+        // Sorted so that rows with the same labels follow each other, and among them the rows of a cell.
+        let alike = |row: usize| (streams[row], severities[row], if are_of_streams { 0 } else { row });
+        let mut rows: Vec<_> =
+            matches.rows().filter_map(|row| Some((alike(row), windows.cell(times[row])?, row))).collect();
+        rows.sort_unstable();
+        for of_series in rows.chunk_by(|one, other| one.0 == other.0) {
+            let series = self.series_of_row(columns, of_series[0].2, held, guard)?;
+            if matches.is_damaged() {
+                break;
+            }
+            for of_cell in of_series.chunk_by(|one, other| one.1 == other.1) {
+                let value = match self.counts_lines() {
+                    true => of_cell.len(),
+                    false => of_cell.iter().map(|(.., row)| columns.body().value(*row).len()).sum(),
+                };
+                self.table.add(series, of_cell[0].1, value as f64, held)?;
+            }
+        }
+        Ok(())
+    }
+
+    #[expect(clippy::cast_precision_loss, reason = "a line has fewer than 2^52 bytes")]
+    fn add_entries(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let CountRequest { grouping, function, windows, .. } = self.request;
+        for row in matches.rows() {
+            let Some(cell) = windows.cell(matches.columns().batch().times()[row]) else { continue };
+            let Some(record) = self.steps.record(matches, row, held, guard)? else { break };
+            let Some(entry) = self.steps.entry(&record, guard)? else { continue };
+            let value = match function {
+                RangeFunction::Count | RangeFunction::Rate => Some(1.0),
+                RangeFunction::Bytes | RangeFunction::BytesRate => Some(entry.line.len() as f64),
+                RangeFunction::Sum
+                | RangeFunction::SumRate
+                | RangeFunction::Average
+                | RangeFunction::Min
+                | RangeFunction::Max
+                | RangeFunction::OfEach(_) => entry.sample,
+            };
+            let Some(value) = value else { continue };
+            let labels = entry.labels().filter(|(name, _, kind)| match grouping {
+                Grouping::By(names) => names.iter().any(|kept| **kept == **name),
+                Grouping::Without(names) => names.iter().all(|left_out| **left_out != **name),
+                Grouping::Streams => *kind == LabelKind::Stream,
+            });
+            let series = self.table.series(labels.map(|(name, value, _)| (name, value)), held, guard)?;
+            if let RangeFunction::OfEach(_) = function {
+                // The list grows by doubling, and is copied when the workers' tables are joined.
+                held.take(4 * size_of::<Sample>() as u64)?;
+                self.table.lines[series].samples.push((record.position, value));
+            } else {
+                self.table.add(series, cell, value, held)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Accumulator for Counter<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_fields(columns, &[Field::Time, Field::Service]);
+        touch_fields(columns, &self.fields);
+        columns.severity();
+        if !self.counts_lines() {
+            touch_fields(columns, &[Field::Body]);
+        }
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        if self.needs_entries() {
+            self.add_entries(matches, held, guard)
+        } else {
+            self.add_columns(matches, held, guard)
+        }
+    }
+}
+
+impl ParallelAccumulator for Counter<'_> {
+    type Output = Table;
+
+    fn finish(self) -> Table {
+        self.table
+    }
+}

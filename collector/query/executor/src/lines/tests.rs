@@ -1,0 +1,322 @@
+//! The filter of a plan, its steps and the three ways of counting must all agree with what entries show.
+
+use super::*;
+use crate::tests::fixture::{NOW, dataset, guard_of, patient_guard, record, sealed_snapshot_of, snapshot_of, text};
+use filter::CutShort;
+use logql::{Grouping, LogQuery, Query, RangeFunction, Statistic};
+use model::{Severity, Stream};
+use proptest::prelude::*;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// A stage that changes nothing, after which every condition is a step.
+const BARRIER: &str = "| line_format `{{__line__}}` | logfmt none=`none`";
+
+fn logs(query: &str) -> LogQuery {
+    let Query::Logs(logs) = logql::parse(query, |text| Ok(text.to_owned())).unwrap().query else { panic!("{query}") };
+    logs
+}
+
+fn plan_of(snapshot: &Snapshot, query: &str) -> Plan {
+    let logs = logs(query);
+    logs.plan(&label_keys(snapshot, logs.stored_labels(), TimeRange::ALL, &patient_guard()).unwrap())
+}
+
+fn found(snapshot: &Snapshot, query: &str, limit: usize, is_forward: bool) -> Vec<Timestamp> {
+    let request = LinesRequest { plan: &plan_of(snapshot, query), range: TimeRange::ALL, limit, is_forward };
+    let answer = lines(snapshot, &request, &patient_guard()).unwrap();
+    assert_eq!(answer.cut_short, None);
+    answer.records.iter().map(|record| record.position.time).collect()
+}
+
+/// Each record's time is its index after [`NOW`].
+fn numbered(mut records: Vec<Record>) -> Vec<Record> {
+    (0..).zip(&mut records).for_each(|(index, record)| record.position.time = Timestamp(NOW.0 + index));
+    records
+}
+
+fn samples() -> Vec<Record> {
+    let with = |body: Value, severity, resource: &[(&str, &str)], attributes: Vec<(&str, Value)>| Record {
+        body,
+        severity: Severity(severity),
+        attributes: attributes.into_iter().map(|(key, value)| (key.into(), value)).collect(),
+        stream: Arc::new(Stream {
+            resource: resource.iter().map(|(key, value)| ((*key).into(), text(value))).collect(),
+            ..Stream::default()
+        }),
+        ..record("")
+    };
+    let cart = [("service.name", "cart"), ("host.name", "a")];
+    let map = Value::Map(vec![("user".into(), text("anna")), ("n".into(), Value::Int(7))]);
+    numbered(vec![
+        with(text("Timeout after 5s"), 17, &cart, vec![("a.b_c", Value::Int(500)), ("took", text("1.5s"))]),
+        with(text("timeouts  twice 10.0.0.7"), 9, &cart, vec![("a_b.c", text("200")), ("size", text("2048"))]),
+        with(
+            map,
+            0,
+            &[("k8s.deployment.name", "mail")],
+            vec![("host.name", text("b")), ("took", text("20ms")), ("a.b_c", Value::Empty)],
+        ),
+        with(text("cafe\u{301} \x1b[1mx"), 13, &[], vec![("a.b_c", text("")), ("trace.id", text("abc"))]),
+    ])
+}
+
+#[test]
+fn a_condition_finds_the_same_in_memory_in_parts_and_as_a_step() {
+    let snapshots = [snapshot_of(&samples()), sealed_snapshot_of(&samples())];
+    let cases: &[(&str, &[i64])] = &[
+        ("|= `imeout`", &[0, 1]),
+        ("|= `Timeout`", &[0]),
+        ("|= `timeouts twice`", &[]),
+        ("|= `caf\u{e9}`", &[]),
+        ("|= `cafe`", &[3]),
+        ("|= ``", &[0, 1, 2, 3]),
+        ("|= `\"user\":\"anna\"`", &[2]),
+        ("|= `user` or `5s`", &[0, 2]),
+        ("!= `user` or `5s`", &[1, 3]),
+        ("|~ `(?i)^TIMEOUT\\b`", &[0]),
+        ("|> `<_> after <_>`", &[0]),
+        ("!> `<_>s`", &[1, 2, 3]),
+        ("|= ip(`10.0.0.0/8`)", &[1]),
+        ("| service_name=`mail`", &[2]),
+        ("| service_name=~`.+`", &[0, 1, 2, 3]),
+        ("| service_name=~`unk.*|m.*`", &[2, 3]),
+        ("| service_name!~`cart|mail`", &[3]),
+        ("| level=~`error|warn`", &[0, 3]),
+        ("| level=``", &[2]),
+        ("| detected_level=`unknown`", &[2]),
+        ("| host_name=`a`", &[0, 1]),
+        ("| host.name!=`a`", &[2, 3]),
+        ("| a_b_c=~`.00`", &[0, 1]),
+        ("| a_b_c=``", &[2, 3]),
+        ("| a_b_c!=``", &[0, 1]),
+        ("| a_b_c=~`5.*|`", &[0, 2, 3]),
+        ("| a_b_c>=500 or took<1s", &[0, 2]),
+        ("| a_b_c!=500", &[1]),
+        ("| a_b_c==500, took>1s", &[0]),
+        ("| size>2kb size<=2KiB", &[1]),
+        ("| trace_id=`abc`", &[3]),
+        ("| no_such=`x`", &[]),
+        ("| json | user=`anna` and n>5", &[2]),
+        ("| json | __error__=``", &[2]),
+    ];
+    for (stages, want) in cases {
+        let want: Vec<Timestamp> = want.iter().map(|index| Timestamp(NOW.0 + index)).collect();
+        for snapshot in &snapshots {
+            for query in [format!("{{}} {stages}"), format!("{{}} {BARRIER} {stages}")] {
+                assert_eq!(found(snapshot, &query, 10, true), want, "{query}");
+                assert_eq!(found(snapshot, &query, 1, true), want[..want.len().min(1)], "{query}");
+                assert_eq!(found(snapshot, &query, 1, false), want[want.len().saturating_sub(1)..], "{query}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_filter_on_the_level_after_a_parser_also_finds_the_word_in_the_line() {
+    let of = |severity, line| Record { severity: Severity(severity), ..record(line) };
+    let snapshot = snapshot_of(&numbered(vec![of(13, "level=WARNING"), of(9, "level=INFO")]));
+    for (filter, index) in [("=`WARNING`", 0), ("=`warn`", 0), ("!=`WARNING`", 1), ("=~`I.*`", 1)] {
+        let query = format!("{{}} | logfmt | level{filter}");
+        assert_eq!(found(&snapshot, &query, 9, true), [Timestamp(NOW.0 + index)], "{query}");
+    }
+}
+
+#[test]
+fn the_jobs_that_a_board_has_chosen_find_their_services() {
+    let of = |namespace| {
+        let resource = vec![("service.name".into(), text("edge")), ("service.namespace".into(), text(namespace))];
+        Record { stream: Arc::new(Stream { resource, ..Stream::default() }), ..record("") }
+    };
+    let records = numbered(vec![of("admin"), of("shop")]);
+    for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
+        for query in ["{service_name=~`shop/edge`}", "{service_name=~`shop/edge|mail`}"] {
+            assert_eq!(found(&snapshot, query, 9, true), [Timestamp(NOW.0 + 1)], "{query}");
+        }
+    }
+}
+
+#[test]
+fn a_statistic_is_of_all_values_of_its_window() {
+    let samples = [9.0, 4.0, 2.0, 4.0, 5.0, 4.0, 5.0, 7.0].map(|value| ((0, 0), value));
+    for (statistic, want) in [
+        (Statistic::First, 9.0),
+        (Statistic::Variance, 4.0),
+        (Statistic::Deviation, 2.0),
+        (Statistic::Quantile(0.0), 2.0),
+        (Statistic::Quantile(0.5), 4.5),
+        (Statistic::Quantile(0.75), 5.5),
+    ] {
+        let samples =
+            samples.map(|((time, _), value)| (model::RecordPosition::first_at(basics::Timestamp(time)), value));
+        assert!((windows::statistic_of(statistic, &samples) - want).abs() < 1e-12, "{statistic:?}");
+    }
+}
+
+#[test]
+fn a_key_is_found_in_a_part_that_has_too_many_to_list() {
+    let with_key = |number| Record { attributes: vec![(format!("id.{number}").into(), text("x"))], ..record("") };
+    let snapshot = sealed_snapshot_of(&numbered((0..5_000).map(with_key).collect()));
+    assert_eq!(snapshot.parts()[0].part().for_each_key(&mut |_| {}).ok(), Some(false));
+    assert_eq!(found(&snapshot, "{id_4321=`x`}", 10, false), [Timestamp(NOW.0 + 4_321)]);
+}
+
+#[test]
+fn an_answer_without_time_or_memory_says_so() {
+    let snapshot = sealed_snapshot_of(&samples());
+    let plan = plan_of(&snapshot, "{} | json | user=``");
+    for (guard, reason) in [(guard_of(0, 1 << 30), CutShort::Deadline), (guard_of(1 << 30, 1_000), CutShort::Memory)] {
+        for is_forward in [false, true] {
+            let request = LinesRequest { plan: &plan, range: TimeRange::ALL, limit: 9, is_forward };
+            assert_eq!(lines(&snapshot, &request, &guard).unwrap().cut_short, Some(reason));
+        }
+        let (function, windows) = (RangeFunction::Count, Windows::of(TimeRange::ALL));
+        let request = CountRequest {
+            plan: &plan,
+            grouping: &Grouping::Streams,
+            keys: &Default::default(),
+            function,
+            windows,
+            range: TimeRange::ALL,
+        };
+        assert_eq!(count_lines(&snapshot, &request, &guard).unwrap().cut_short, Some(reason));
+    }
+}
+
+type Counts = BTreeMap<(Vec<String>, u32), f64>;
+
+fn counted(snapshot: &Snapshot, query: &str, by: &[&str], function: RangeFunction, windows: Windows) -> Counts {
+    let guard = patient_guard();
+    let keys = label_keys(snapshot, by.iter().copied(), TimeRange::ALL, &guard).unwrap();
+    let grouping = Grouping::By(by.iter().map(|name| (*name).into()).collect());
+    let request = CountRequest {
+        plan: &plan_of(snapshot, query),
+        grouping: &grouping,
+        keys: &keys,
+        function,
+        windows,
+        range: TimeRange::ALL,
+    };
+    let mut counts = Counts::new();
+    for (labels, values) in count_lines(snapshot, &request, &guard).unwrap().series {
+        let labels: Vec<String> = by.iter().map(|name| labels.get(name).to_owned()).collect();
+        counts.extend(values.into_iter().map(|(window, value)| ((labels.clone(), window), value)));
+    }
+    counts
+}
+
+/// Looks at each record for each window.
+fn expected(records: &[Record], by: &[&str], windows: Windows, add: impl Fn(f64, &Entry<'_>) -> f64) -> Counts {
+    let mut counts = Counts::new();
+    for window in 0..windows.count {
+        let end = i128::from(windows.first_end.0) + i128::try_from((windows.step * window).as_nanos()).unwrap();
+        let times = end + 1 - i128::try_from(windows.length.as_nanos()).unwrap()..=end;
+        for record in records.iter().filter(|record| times.contains(&i128::from(record.position.time.0))) {
+            let entry = Entry::of(record);
+            let labels = by.iter().map(|name| entry.label(name).to_owned()).collect();
+            let value = counts.entry((labels, window)).or_default();
+            *value = add(*value, &entry);
+        }
+    }
+    counts
+}
+
+#[test]
+fn rollups_and_columns_count_what_entries_show() {
+    // Ten minutes of each sample, one record a second.
+    let at = |second: i64, record: &Record| {
+        let position = RecordPosition { time: Timestamp::from_seconds(second), ..record.position };
+        Record { position, ..record.clone() }
+    };
+    let records: Vec<Record> =
+        (1..=600).zip(samples().iter().cycle()).map(|(second, record)| at(second, record)).collect();
+    let snapshot = sealed_snapshot_of(&records);
+    let minute = Duration::from_secs(60);
+    let whole = Windows::of(TimeRange { start: Timestamp(0), end: Timestamp::from_seconds(3_600) });
+    for windows in [whole, Windows { first_end: Timestamp(0), step: minute, count: 12, length: minute }] {
+        for by in [&[][..], &["service_name", "level"], &["host_name"], &["a_b_c", "detected_level"], &["took"]] {
+            let want = expected(&records, by, windows, |sum, _| sum + 1.0);
+            assert_eq!(counted(&snapshot, "{}", by, RangeFunction::Count, windows), want, "{by:?}");
+        }
+    }
+    let (plan, keys) = (plan_of(&snapshot, "{}"), Default::default());
+    let (grouping, function) = (&Grouping::Streams, RangeFunction::Count);
+    let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows: whole, range: TimeRange::ALL };
+    let answer = count_lines(&snapshot, &request, &patient_guard()).unwrap();
+    let hosts: Vec<_> = answer.series.iter().map(|(labels, values)| (labels.get("host_name"), values[0].1)).collect();
+    assert_eq!(hosts, [("a", 150.0), ("a", 150.0), ("", 150.0), ("", 150.0)]);
+    assert_eq!(answer.work.groups_opened, 0, "streams are listed without reading a record");
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(128))]
+
+    #[test]
+    fn windows_longer_or_shorter_than_the_step_hold_exactly_their_lines(
+        values in proptest::collection::vec((1..60i64, 1..100i64), 0..40),
+        first_end in -5..30i64, step in 1..12u64, count in 1..12u32, length in 1..40u64,
+    ) {
+        let record_of = |(time, value): &(i64, i64)| {
+            let mut record = Record { attributes: vec![("v".into(), Value::Int(*value))], ..record("line") };
+            record.position.time = Timestamp(*time);
+            record
+        };
+        let records: Vec<Record> = values.iter().map(record_of).collect();
+        let snapshot = snapshot_of(&records);
+        let (step, length) = (Duration::from_nanos(step), Duration::from_nanos(length));
+        let windows = Windows { first_end: Timestamp(first_end), step, count, length };
+        let got = |query, function| counted(&snapshot, query, &[], function, windows);
+        prop_assert_eq!(got("{}", RangeFunction::Count), expected(&records, &[], windows, |sum, _| sum + 1.0));
+        prop_assert_eq!(got("{}", RangeFunction::Bytes), expected(&records, &[], windows, |sum, _| sum + 4.0));
+        let greatest = expected(&records, &[], windows, |most, entry| most.max(entry.label("v").parse().unwrap()));
+        prop_assert_eq!(got("{} | unwrap v", RangeFunction::Max), greatest.clone());
+        let of_each = |statistic| got("{} | unwrap v", RangeFunction::OfEach(statistic));
+        prop_assert_eq!(of_each(Statistic::Quantile(1.0)), greatest);
+        let mut by_time = records.clone();
+        by_time.sort_by_key(|record| record.position.time);
+        prop_assert_eq!(of_each(Statistic::Last), expected(&by_time, &[], windows, |_, entry| entry.label("v").parse().unwrap()));
+    }
+
+    #[test]
+    fn a_piece_of_any_line_finds_exactly_the_lines_that_contain_it(
+        dataset in dataset(), pick in any::<proptest::sample::Index>(), skip in 0..12usize, length in 1..8usize,
+    ) {
+        prop_assume!(!dataset.records.is_empty());
+        let piece: String = Entry::of(pick.get(&dataset.records)).line.chars().skip(skip).take(length).collect();
+        let escaped: String = piece.bytes().map(|byte| format!("\\x{byte:02x}")).collect();
+        let is_wanted = |record: &&Record| TimeRange::ALL.contains(record.position.time) && Entry::of(record).line.contains(&piece);
+        let mut want: Vec<Timestamp> = dataset.records.iter().filter(is_wanted).map(|record| record.position.time).collect();
+        want.sort();
+        prop_assert_eq!(found(&dataset.snapshot, &format!("{{}} |= \"{escaped}\""), 10_000, true), want);
+    }
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn a_costly_regular_expression_is_ended_within_one_line() {
+        let long = "ab".repeat(100_000) + "-c";
+        let attributes = vec![("v".into(), text(&long))];
+        let records = [Record { attributes, ..record(&long) }];
+        for snapshot in [snapshot_of(&records), sealed_snapshot_of(&records)] {
+            for stage in ["|~ `a[ab]{3000}c`", "| v=~`.*a[ab]{3000}c`", "| regexp `(?P<x>a)[ab]{3000}c` | x=`a`"] {
+                for query in [format!("{{}} {stage}"), format!("{{}} {BARRIER} {stage}")] {
+                    let plan = plan_of(&snapshot, &query);
+                    let request = LinesRequest { plan: &plan, range: TimeRange::ALL, limit: 1, is_forward: false };
+                    // All else that the query does takes fewer looks at the clock.
+                    let answer = lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap();
+                    assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
+                }
+            }
+            let request = LinesRequest {
+                plan: &plan_of(&snapshot, &format!("{{}} {BARRIER} |~ `a[ab]c`")),
+                range: TimeRange::ALL,
+                limit: 1,
+                is_forward: false,
+            };
+            assert_eq!(lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap().cut_short, None);
+        }
+    }
+}

@@ -1,0 +1,166 @@
+//! Which records match, by their sequences: for callers that act on all of them, such as a delete.
+
+use crate::limits::SEQUENCES_PER_RESERVATION;
+use crate::pipeline::touch_position;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use basics::{Reservation, Timestamp};
+use filter::{CutShort, QueryError, QueryGuard, Stop};
+use model::{CollectorId, Filter, RecordPosition, TimeRange};
+use record_store::{RecordColumns, Snapshot};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+/// What is asked.
+#[derive(Debug, Clone, PartialEq)]
+pub struct MatchingRequest {
+    /// What must match.
+    pub filter: Filter,
+    /// When it must have been.
+    pub range: TimeRange,
+    /// Most records to list; `None` only counts them all.
+    pub records_max: Option<usize>,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct MatchingAnswer {
+    /// The sequences of records that match, by collector, in no order.
+    pub sequences: BTreeMap<CollectorId, Vec<u64>>,
+    /// The oldest and the newest of the times of all that match.
+    pub times: Option<(Timestamp, Timestamp)>,
+    /// How many of the scanned records match.
+    pub matched: u64,
+    /// How many records were put to the filter.
+    pub scanned: u64,
+    /// More records match than may be listed.
+    pub has_more: bool,
+    /// Why not everything was scanned.
+    pub cut_short: Option<CutShort>,
+    /// Held as long as the sequences are.
+    memory: Vec<Reservation>,
+}
+
+/// Finds all records that match.
+///
+/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`]. Every
+/// record listed by then does match, but others may too.
+pub fn matching(
+    snapshot: &Snapshot,
+    request: &MatchingRequest,
+    guard: &QueryGuard,
+) -> Result<MatchingAnswer, QueryError> {
+    let scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
+    let (answer, stop) = matches_of(&scan, request.records_max, guard)?;
+    Ok(MatchingAnswer { cut_short: scan.cut_short(stop)?, ..answer })
+}
+
+/// Runs the scan. Returns the answer without `cut_short`, and why the guard ended the scan, if it did.
+pub fn matches_of(
+    scan: &Scan,
+    records_max: Option<usize>,
+    guard: &QueryGuard,
+) -> Result<(MatchingAnswer, Option<Stop>), QueryError> {
+    let limit = Limit { records_max, seen: AtomicUsize::new(0) };
+    let make = || Ok(MatchList { limit: &limit, answer: MatchingAnswer::default() });
+    let (outputs, progress) = scan.in_any_order(guard, make)?;
+    let answer = outputs.into_iter().reduce(MatchingAnswer::and).unwrap_or_default();
+    Ok((MatchingAnswer { scanned: progress.scanned, has_more: limit.is_exceeded(), ..answer }, progress.stop))
+}
+
+/// How many records all workers together may list.
+struct Limit {
+    records_max: Option<usize>,
+    seen: AtomicUsize,
+}
+
+impl Limit {
+    /// Returns how many of `count` new matches are within the limit.
+    fn admit(&self, count: usize) -> usize {
+        let before = self.seen.fetch_add(count, Ordering::Relaxed);
+        self.records_max.map_or(count, |most| count.min(most.saturating_sub(before)))
+    }
+
+    fn is_exceeded(&self) -> bool {
+        self.records_max.is_some_and(|most| self.seen.load(Ordering::Relaxed) > most)
+    }
+}
+
+/// The matches of one worker.
+struct MatchList<'a> {
+    limit: &'a Limit,
+    answer: MatchingAnswer,
+}
+
+impl ParallelAccumulator for MatchList<'_> {
+    type Output = MatchingAnswer;
+
+    fn finish(self) -> MatchingAnswer {
+        self.answer
+    }
+}
+
+impl Accumulator for MatchList<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let batch = matches.columns().batch();
+        let (times, sequences) = (batch.times(), batch.sequences());
+        for row in matches.rows().take(self.limit.admit(matches.count())) {
+            if self.limit.records_max.is_some() {
+                self.answer.name(batch.collector(), sequences[row], guard)?;
+            }
+            self.answer.matched += 1;
+            self.answer.include_time(Timestamp(times[row]));
+        }
+        Ok(())
+    }
+
+    fn wants_more(&mut self, _frontier: Option<RecordPosition>, _guard: &QueryGuard) -> Result<bool, Stop> {
+        Ok(!self.limit.is_exceeded())
+    }
+}
+
+impl MatchingAnswer {
+    /// The sequences of one collector's records.
+    pub fn sequences_of(&self, collector: CollectorId) -> Vec<u64> {
+        self.sequences.get(&collector).cloned().unwrap_or_default()
+    }
+
+    /// Adds the matches of another worker.
+    fn and(mut self, other: MatchingAnswer) -> MatchingAnswer {
+        self.matched += other.matched;
+        if let Some((oldest, newest)) = other.times {
+            self.include_time(oldest);
+            self.include_time(newest);
+        }
+        for (collector, others) in other.sequences {
+            let sequences = self.sequences.entry(collector).or_default();
+            sequences.reserve_exact(others.len());
+            sequences.extend(others);
+        }
+        self.memory.extend(other.memory);
+        self
+    }
+
+    fn include_time(&mut self, time: Timestamp) {
+        let (oldest, newest) = self.times.unwrap_or((time, time));
+        self.times = Some((oldest.min(time), newest.max(time)));
+    }
+
+    fn name(&mut self, collector: CollectorId, sequence: u64, guard: &QueryGuard) -> Result<(), Stop> {
+        let sequences = self.sequences.entry(collector).or_default();
+        if sequences.len() == sequences.capacity() {
+            let more = sequences.len().max(SEQUENCES_PER_RESERVATION);
+            // While a list grows, the old one is there as well; and the store makes a copy of it.
+            self.memory.push(guard.reserve((more * size_of::<u64>() * 2) as u64)?);
+            sequences.reserve_exact(more);
+        }
+        sequences.push(sequence);
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;

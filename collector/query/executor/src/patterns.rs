@@ -1,0 +1,206 @@
+//! The patterns of the matching records: the count of each, its newest record, and its trend over time.
+//!
+//! A pattern is the shape of a record's message (see `text-index`), or the whole message if it has none. A record with
+//! neither a body nor a message has no pattern. The counts are the same as those of the pipe `patterns`.
+//!
+//! One pass counts all patterns by bucket, mostly from summaries ([`counts`]). Then only the newest record of each
+//! pattern that is shown is read.
+
+mod counts;
+mod tally;
+
+pub use counts::{PatternGrouping, count_patterns};
+pub use tally::{CountedPattern, PatternCell};
+
+use crate::answer::AnswerMemory;
+use crate::found_rows::FoundRows;
+use crate::histogram::Grid;
+use crate::limits::{PIPES_GRACE, TREND_BUCKETS_AT_ONCE};
+use crate::newest::FoundRecord;
+use crate::scan::{Scan, Sources, Window};
+use crate::work::Work;
+use basics::{Reservation, Timestamp};
+use filter::{CutShort, QueryError, QueryGuard, Stop};
+use model::{Filter, Record, RecordPosition, TimeRange, TimeStep};
+use record_store::{RecordColumns, Snapshot};
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use tally::NewestRecord;
+use text_index::PLACEHOLDER;
+
+/// What is asked.
+#[derive(Debug, Clone, PartialEq)]
+pub struct PatternsRequest {
+    /// What must match.
+    pub filter: Filter,
+    /// The time range, which the trends cover too.
+    pub range: TimeRange,
+    /// Most patterns in the answer.
+    pub count: usize,
+    /// The width of the trends' buckets.
+    pub bucket: TimeStep,
+    /// The present.
+    pub now: Timestamp,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct PatternsAnswer {
+    /// The patterns, the most frequent ones first.
+    pub patterns: Vec<PatternFacts>,
+    /// When each bucket of the trends begins: where its step does, empty ones included. Empty when the
+    /// trends are missing.
+    pub bucket_starts: Vec<Timestamp>,
+    /// True when there are more patterns.
+    pub has_more: bool,
+    /// How many records were put to the filter.
+    pub scanned: u64,
+    /// How many of these match, including those without a body.
+    pub matched: u64,
+    /// Why only some of the records were counted. Trends and example records may then be missing.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+    /// Held as long as the patterns are.
+    memory: Vec<Reservation>,
+}
+
+/// One pattern.
+#[derive(Debug)]
+pub struct PatternFacts {
+    /// The shape, with `<_>` for what varies in it.
+    pub pattern: Box<str>,
+    /// How many records have it.
+    pub count: u64,
+    /// The message of its newest record; empty when that record could not be read.
+    pub example: Box<str>,
+    /// That record.
+    pub record: Option<Record>,
+    /// How many in each bucket.
+    pub trend: Vec<u64>,
+}
+
+/// Finds the patterns of the records that match.
+///
+/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn patterns(
+    snapshot: &Snapshot,
+    request: &PatternsRequest,
+    guard: &QueryGuard,
+) -> Result<PatternsAnswer, QueryError> {
+    let grid = Grid::new(request.range, request.bucket)?;
+    let bucket_of = |time| grid.index_of(time);
+    let by_bucket = PatternGrouping { is_by_service: false, cell_of: &bucket_of, only: None };
+    let is_one_pass = grid.count() <= TREND_BUCKETS_AT_ONCE;
+    let grouping = if is_one_pass { by_bucket } else { PatternGrouping { cell_of: &|_| Some(0), ..by_bucket } };
+    let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
+    let (mut shown, mut progress) = counts::count(&mut scan, snapshot.signal(), grouping, guard)?;
+    let mut answer = PatternsAnswer {
+        has_more: shown.len() > request.count,
+        scanned: progress.scanned,
+        matched: progress.matched,
+        ..PatternsAnswer::default()
+    };
+    shown.sort_by_cached_key(|pattern| (Reverse(pattern.count()), pattern.shape.clone()));
+    shown.truncate(request.count);
+    shown.shrink_to_fit();
+    // The counts of all other patterns are gone. A shape is held twice, the second time with `<_>`.
+    let bytes = |pattern: &CountedPattern| {
+        size_of::<PatternFacts>() * 2 + pattern.shape.len() * 4 + size_of_val(pattern.cells.as_slice()) * 2
+    };
+    progress.memory.iter_mut().for_each(|memory| memory.shrink_to(shown.iter().map(bytes).sum::<usize>() as u64));
+    answer.memory.append(&mut progress.memory);
+    answer.patterns = shown.iter().map(facts).collect();
+    // What was counted in time gets its examples.
+    let later = progress.stop.map(|_| guard.later(PIPES_GRACE));
+    let examples = add_examples(&scan.sources, &shown, &mut answer, later.as_ref().unwrap_or(guard));
+    let stop = Stop::first([progress.stop, examples.err()]);
+    (answer.cut_short, answer.work) = (scan.cut_short(stop)?, scan.sources.work());
+    // Half a trend is a wrong one.
+    if stop.is_some() {
+        return Ok(answer);
+    }
+    if is_one_pass {
+        add_trends(&shown, &shown, &grid, &mut answer, guard)?;
+        return Ok(answer);
+    }
+    let shapes: Vec<&str> = shown.iter().map(|pattern| &*pattern.shape).collect();
+    let only_shown = PatternGrouping { only: Some(&shapes), ..by_bucket };
+    let counted = count_patterns(snapshot, &request.filter, request.range, only_shown, guard)?;
+    answer.cut_short = answer.cut_short.into_iter().chain(counted.cut_short).min();
+    answer.work = answer.work.and(counted.work);
+    if !matches!(counted.cut_short, Some(CutShort::Deadline | CutShort::Memory)) {
+        add_trends(&shown, &counted.outputs, &grid, &mut answer, guard)?;
+    }
+    Ok(answer)
+}
+
+fn facts(counted: &CountedPattern) -> PatternFacts {
+    let pattern = counted.shape.replace(PLACEHOLDER, "<_>").into();
+    PatternFacts { pattern, count: counted.count(), example: "".into(), record: None, trend: Vec::new() }
+}
+
+/// Reads the newest record of each pattern, row group by row group.
+fn add_examples(
+    sources: &Sources,
+    shown: &[CountedPattern],
+    answer: &mut PatternsAnswer,
+    guard: &QueryGuard,
+) -> Result<(), Stop> {
+    let newest = |pattern: &CountedPattern| {
+        let NewestRecord { time, sequence, collector, source, row } = pattern.newest;
+        let position = RecordPosition { time: Timestamp(time), sequence, collector };
+        FoundRecord { position, source, row }
+    };
+    let found: Vec<FoundRecord> = shown.iter().map(newest).collect();
+    let mut rows = FoundRows::new(sources, &found);
+    let mut in_order: Vec<(&FoundRecord, &mut PatternFacts)> = found.iter().zip(&mut answer.patterns).collect();
+    in_order.sort_unstable_by_key(|(found, _)| found.source);
+    let mut memory = AnswerMemory::new(guard)?;
+    let result = in_order.into_iter().try_for_each(|(found, pattern)| {
+        let (batch, row) = rows.open(found, guard)?;
+        rows.close_others();
+        let columns = RecordColumns::of(&batch);
+        memory.expect(&columns, row, guard)?;
+        let (record, message) = (columns.record(row), columns.message(row));
+        if !sources.is_damaged(found.source, &batch) {
+            memory.charge(&record);
+            (pattern.example, pattern.record) = (message.into(), Some(record));
+        }
+        Ok(())
+    });
+    answer.memory.push(memory.settle());
+    result
+}
+
+/// Fills the trends of the patterns that are shown from counts by bucket, unless memory is short.
+fn add_trends(
+    shown: &[CountedPattern],
+    by_bucket: &[CountedPattern],
+    grid: &Grid,
+    answer: &mut PatternsAnswer,
+    guard: &QueryGuard,
+) -> Result<(), QueryError> {
+    match guard.reserve((shown.len() as u64 + 1).saturating_mul((grid.count() * size_of::<u64>()) as u64)) {
+        Ok(memory) => answer.memory.push(memory),
+        Err(stop) => {
+            answer.cut_short = answer.cut_short.into_iter().chain([stop.cut_short()?]).min();
+            return Ok(());
+        }
+    }
+    answer.bucket_starts = grid.starts().collect();
+    let by_shape: HashMap<&str, &[PatternCell]> =
+        by_bucket.iter().map(|counted| (&*counted.shape, counted.cells.as_slice())).collect();
+    for (pattern, counted) in answer.patterns.iter_mut().zip(shown) {
+        pattern.trend = vec![0; grid.count()];
+        for cell in by_shape.get(&*counted.shape).copied().unwrap_or_default() {
+            if let Some(count) = pattern.trend.get_mut(cell.cell) {
+                *count = cell.count;
+            }
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,257 @@
+//! Counts the matching records by pattern and time cell, in one pass.
+//!
+//! Pieces of parts are counted from their summaries where the filter uses only services and levels, and each of their
+//! time slots is within one cell. Other records are read. Within a part shapes have numbers, so only times and numbers
+//! are read there, unless a message is a field of its body.
+//!
+//! Start at [`count`].
+
+use super::tally::{CountedPattern, NewestRecord, PatternCell, STRUCTURED, Tally};
+use crate::limits::PIPES_GRACE;
+use crate::pipeline::all_fields_of_filter;
+use crate::rollups::matching_rows;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanAnswer, Sources, Window};
+use crate::summaries::{self, SummarizedPiece};
+use arrow_array::Array;
+use filter::{QueryError, QueryGuard, Question, Stop};
+use model::{Field, Filter, RecordField, Signal, TimeRange};
+use record_store::{PatternSummary, PatternText, RecordColumns, RowPatterns, Snapshot, message_of};
+use text_index::Splitter;
+
+/// How records are counted.
+#[derive(Clone, Copy)]
+pub struct PatternGrouping<'a> {
+    /// Whether the records of each service are counted apart.
+    pub is_by_service: bool,
+    /// The cell of a time in the range. Cells ascend with time. Records without a cell are not counted.
+    pub cell_of: &'a (dyn Fn(i64) -> Option<usize> + Sync),
+    /// Counts only these shapes.
+    pub only: Option<&'a [&'a str]>,
+}
+
+impl std::fmt::Debug for PatternGrouping<'_> {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.debug_struct("PatternGrouping").field("is_by_service", &self.is_by_service).finish_non_exhaustive()
+    }
+}
+
+/// Counts the records of a range that match. The outputs are the patterns, in no order.
+pub fn count_patterns(
+    snapshot: &Snapshot,
+    filter: &Filter,
+    range: TimeRange,
+    grouping: PatternGrouping<'_>,
+    guard: &QueryGuard,
+) -> Result<ScanAnswer<CountedPattern>, QueryError> {
+    let mut scan = Scan::new(snapshot, filter, Window::of(range), guard)?;
+    let (outputs, Progress { scanned, stop, memory, .. }) = count(&mut scan, snapshot.signal(), grouping, guard)?;
+    Ok(ScanAnswer { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
+}
+
+/// Like [`count_patterns`], for a caller that reads records from the scan afterwards.
+pub(super) fn count(
+    scan: &mut Scan,
+    signal: Signal,
+    grouping: PatternGrouping<'_>,
+    guard: &QueryGuard,
+) -> Result<(Vec<CountedPattern>, Progress), QueryError> {
+    // No row group is open while summaries are read or tallies merged, so there is none to close for memory.
+    let no_sources = Sources::default();
+    let mut held = match Held::new(&no_sources, guard) {
+        Ok(held) => held,
+        Err(stop) => return Ok((Vec::new(), Progress { stop: Some(stop), ..Progress::default() })),
+    };
+    let mut total = Tally::new(grouping);
+    let mut progress = Progress::default();
+    if signal == Signal::Logs && is_answered_by_rows(scan.filter()) {
+        let question = Question::compile(scan.filter())?;
+        let mut matched = 0;
+        progress = summaries::take(scan, guard, &mut |piece| {
+            let records = add_piece(&mut total, piece, &question, &mut held, guard)?;
+            matched += records.unwrap_or(0);
+            Ok(records.is_some())
+        });
+        progress.matched = matched;
+    }
+    if progress.stop.is_none() {
+        let make = || Ok(Reader { tally: Tally::new(grouping), splitter: Splitter::new(), found: Vec::new() });
+        let (tallies, mut read) = scan.in_any_order(guard, make)?;
+        scan.sources.close_all();
+        let later = guard.later(PIPES_GRACE);
+        for (tally, memory) in tallies.into_iter().zip(std::mem::take(&mut read.memory)) {
+            // Its entries are freed or charged again as they move.
+            drop(memory);
+            read.stop = Stop::first([read.stop, total.absorb(tally, &mut held, &later).err()]);
+        }
+        progress = progress.and(read);
+    }
+    progress.memory.push(held.settle());
+    Ok((total.into_patterns(), progress))
+}
+
+/// True when the filter uses only fields that the rows of a summary have.
+fn is_answered_by_rows(filter: &Filter) -> bool {
+    let is_in_rows = |field: &Field| {
+        matches!(
+            field,
+            Field::Service | Field::Level | Field::Record(RecordField::SeverityNumber | RecordField::SeverityText)
+        )
+    };
+    all_fields_of_filter(filter).is_some_and(|fields| fields.iter().all(is_in_rows))
+}
+
+/// Adds the matches of a piece, and returns how many there are; `None`, with nothing counted, when it must be read.
+fn add_piece(
+    tally: &mut Tally<'_>,
+    piece: &SummarizedPiece,
+    question: &Question,
+    held: &mut Held<'_>,
+    guard: &QueryGuard,
+) -> Result<Option<u64>, Stop> {
+    let Some(table) = piece.table(PatternSummary::TABLE, guard)? else { return Ok(None) };
+    let Ok(_memory) = guard.reserve(table.bytes.len() as u64 * PatternSummary::BYTES_PER_TABLE_BYTE) else {
+        return Ok(None);
+    };
+    let Some(summary) = PatternSummary::decode(&piece.summary, &table.bytes) else { return Ok(None) };
+    let cell_of = tally.grouping.cell_of;
+    let one_cell = |times: TimeRange| cell_of(times.start.0).filter(|cell| cell_of(times.end.0 - 1) == Some(*cell));
+    let Some(cells) = summary.slots().map(one_cell).collect::<Option<Vec<usize>>>() else { return Ok(None) };
+    let is_match = matching_rows(summary.rows(), question, guard)?;
+    let Some(found) = summary.patterns((0..is_match.len()).filter(|row| is_match[*row])) else { return Ok(None) };
+    guard.spend(table.bytes.len())?;
+    if !learn_shapes(tally, piece, &found, held)? {
+        return Ok(None);
+    }
+    let (part, rows) = (tally.part(piece.summary.part_key(), held)?, summary.rows());
+    let mut listed = vec![None; summary.texts().len()];
+    for pattern in &found.patterns {
+        let shape = match pattern.text {
+            PatternText::Shape(number) => tally.numbered(part, number).unwrap_or(STRUCTURED),
+            PatternText::Listed(index) => match listed[index] {
+                Some(shape) => shape,
+                None => *listed[index].insert(tally.shape(summary.texts()[index], held)?),
+            },
+        };
+        let stream = &rows.streams()[rows.stream_indexes()[pattern.row] as usize];
+        let Some(counted) = tally.pattern(shape, stream, held)? else { continue };
+        let ((time, sequence), (group, row)) = (pattern.newest, pattern.newest_at);
+        let (collector, source) = (piece.collector, piece.first_source + group);
+        counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
+        for slot in &found.slots[pattern.slots.clone()] {
+            let (cell, count) = (cells[slot.slot], slot.count);
+            counted.add(PatternCell { cell, count, first: slot.first, last: slot.last }, held)?;
+        }
+    }
+    Ok(Some(found.records))
+}
+
+/// Looks up the texts of the shape numbers that the tally has not seen in this part. False when the index is damaged.
+fn learn_shapes(
+    tally: &mut Tally<'_>,
+    piece: &SummarizedPiece,
+    found: &RowPatterns,
+    held: &mut Held<'_>,
+) -> Result<bool, Stop> {
+    let part = tally.part(piece.summary.part_key(), held)?;
+    let numbers = found.patterns.iter().filter_map(|pattern| match pattern.text {
+        PatternText::Shape(number) => Some(number).filter(|number| tally.numbered(part, *number).is_none()),
+        PatternText::Listed(_) => None,
+    });
+    let mut numbers: Vec<u32> = numbers.collect();
+    numbers.sort_unstable();
+    numbers.dedup();
+    let mut learned = Ok(());
+    let read = piece.summary.for_shapes(&numbers, &mut |number, text| {
+        learned = learned.and_then(|()| tally.learn(part, number, text, held).map(drop));
+    });
+    learned.map(|()| read.is_ok())
+}
+
+/// One worker's counts of the records that are read.
+struct Reader<'a> {
+    tally: Tally<'a>,
+    splitter: Splitter,
+    /// The rows of the current slice that have a message, each with its shape in the tally.
+    found: Vec<(usize, u32)>,
+}
+
+impl<'a> ParallelAccumulator for Reader<'a> {
+    type Output = Tally<'a>;
+
+    fn finish(self) -> Tally<'a> {
+        self.tally
+    }
+}
+
+impl Reader<'_> {
+    /// Fills `found`. Messages may be read here, so the caller must check for damage afterwards.
+    fn find_shapes(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
+        let stored = columns.batch().group().zip(columns.batch().shapes());
+        let part = stored.map(|(group, _)| self.tally.part(group.part_key(), held)).transpose()?;
+        let mut list = None;
+        for row in matches.rows() {
+            let mut shape = STRUCTURED;
+            if let Some(((group, shapes), part)) = stored.zip(part).filter(|((_, shapes), _)| shapes.is_valid(row)) {
+                let number = shapes.value(row);
+                shape = match self.tally.numbered(part, number) {
+                    Some(shape) => shape,
+                    None => {
+                        let list = list.get_or_insert_with(|| group.small_shape_list()).as_ref();
+                        let text = list.and_then(|list| list.get(number as usize));
+                        let text = text.unwrap_or_else(|| shape_of(&mut self.splitter, columns.body().value(row)));
+                        if matches.is_damaged() {
+                            break;
+                        }
+                        guard.spend(text.len())?;
+                        self.tally.learn(part, number, text, held)?
+                    }
+                };
+            }
+            if shape == STRUCTURED {
+                let Some(message) = message_of(columns, row) else { continue };
+                guard.spend(columns.body().value_length(row).unsigned_abs() as usize)?;
+                shape = self.tally.shape(shape_of(&mut self.splitter, &message), held)?;
+            }
+            self.found.push((row, shape));
+        }
+        Ok(())
+    }
+}
+
+/// The shape of a message, or the whole message if it has none.
+pub(super) fn shape_of<'a>(splitter: &'a mut Splitter, text: &'a str) -> &'a str {
+    splitter.split(text).map_or(text, |split| split.shape)
+}
+
+impl Accumulator for Reader<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        let batch = columns.batch();
+        batch.shapes();
+        batch.times();
+        batch.sequences();
+        batch.stream_indexes();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        guard.spend(matches.count())?;
+        self.found.clear();
+        self.find_shapes(matches, held, guard)?;
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        let batch = matches.columns().batch();
+        let (times, sequences, streams) = (batch.times(), batch.sequences(), batch.stream_indexes());
+        for (row, shape) in self.found.iter().copied() {
+            let (time, sequence) = (times[row], sequences[row]);
+            let Some(cell) = (self.tally.grouping.cell_of)(time) else { continue };
+            let Some(counted) = self.tally.pattern(shape, &batch.streams()[streams[row] as usize], held)? else {
+                continue;
+            };
+            let (collector, source) = (batch.collector(), matches.source);
+            counted.newest = counted.newest.max(NewestRecord { time, sequence, collector, source, row });
+            counted.add(PatternCell { cell, count: 1, first: time, last: time }, held)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,321 @@
+//! Scans the store into the first pipe that looks at more than one row.
+//!
+//! Pipes that group or sort take records in any order: each worker fills its own [`Target`], and these are merged. All
+//! other pipes want the newest records.
+//!
+//! Start at [`gather`].
+
+use super::first::{CandidatePool, First};
+use super::groups::Groups;
+use super::sort::Sorter;
+use super::step::{Reads, RowStep, run_all};
+use super::tally::Tables;
+use super::view::{Row, View};
+use super::{PipelineRequest, Plan, groups_of, rate_range};
+use crate::found_rows::FoundRows;
+use crate::limits::{CONTEXT_HITS_MAX, PIPES_GRACE};
+use crate::newest::{FoundRecord, Newest};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, Sources};
+use filter::{Mask, QueryError, QueryGuard, Stop};
+use model::{Pipe, RecordPosition, TimeRange};
+use record_store::RecordColumns;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+
+/// The state of the pipe that the records go into.
+#[derive(Debug)]
+pub(super) enum Target {
+    Groups(Groups),
+    /// All records, sorted.
+    Sort(Sorter),
+    /// The first records of an order.
+    First(First),
+    /// The newest ones.
+    Newest(Newest),
+}
+
+/// Runs the scan and returns the targets, to be merged by [`merge`]. Only records that passed the steps count as matched.
+pub(super) fn gather(
+    scan: &mut Scan,
+    plan: &mut Plan,
+    request: &PipelineRequest,
+    guard: &QueryGuard,
+) -> Result<(Vec<Target>, Progress), QueryError> {
+    let template = TargetTemplate {
+        pipes: &plan.rest,
+        rows_max: request.rows_max.saturating_add(1),
+        rate_range: rate_range(scan.range(), request.now),
+        tables: Tables::default(),
+        candidates: Arc::default(),
+    };
+    let (mut targets, mut from_rollups) = (Vec::new(), Progress::default());
+    match template.target()? {
+        target @ Target::Newest(_) => {
+            let mut feed = Feed::new(std::mem::take(&mut plan.steps), target);
+            let progress = scan.newest_first(&mut feed, guard);
+            plan.steps = feed.steps;
+            return Ok((vec![feed.target], Progress { matched: feed.matched, ..progress }));
+        }
+        Target::Groups(mut groups) if plan.steps.is_empty() => {
+            from_rollups = groups.add_rollups(scan, &plan.filter, guard);
+            if !from_rollups.memory.is_empty() {
+                targets.push(Target::Groups(groups));
+            }
+        }
+        Target::Groups(_) | Target::Sort(_) | Target::First(_) => {}
+    }
+    // Steps have caches, so each worker compiles its own.
+    let (outputs, mut progress) =
+        scan.in_any_order(guard, || Ok(Feed::new(Plan::new(request)?.steps, template.target()?)))?;
+    scan.sources.close_all();
+    progress.matched = outputs.iter().map(|(_, matched)| matched).sum();
+    targets.extend(outputs.into_iter().map(|(target, _)| target));
+    Ok((targets, from_rollups.and(progress)))
+}
+
+/// Merges the targets and their memory as far as the guard allows. `None` when there was no memory to start with.
+pub(super) fn merge<'s>(
+    targets: Vec<Target>,
+    progress: &mut Progress,
+    sources: &'s Sources,
+    guard: &QueryGuard,
+) -> Option<(Target, Held<'s>)> {
+    let mut others = targets.into_iter().zip(std::mem::take(&mut progress.memory));
+    let (mut all, memory) = others.next()?;
+    let mut held = Held::of(sources, memory);
+    let merged = others.try_for_each(|(other, memory)| match (&mut all, other) {
+        (Target::Groups(groups), Target::Groups(other)) => groups.absorb(other, guard, &mut held),
+        (Target::Sort(sorter), Target::Sort(other)) => {
+            held.absorb(memory);
+            sorter.absorb(other);
+            Ok(())
+        }
+        // Its candidates are in the pool.
+        (Target::First(_), _) => Ok(()),
+        (Target::Groups(_) | Target::Sort(_) | Target::Newest(_), _) => unreachable!("all workers feed one pipe"),
+    });
+    progress.stop = progress.stop.or(merged.err());
+    Some((all, held))
+}
+
+/// Creates the target of each worker, and holds what they share.
+struct TargetTemplate<'a> {
+    /// The target's pipe, and those after it.
+    pipes: &'a [Pipe],
+    /// One more than is shown, which tells whether there are more.
+    rows_max: usize,
+    rate_range: Option<TimeRange>,
+    tables: Tables,
+    candidates: Arc<Mutex<CandidatePool>>,
+}
+
+impl TargetTemplate<'_> {
+    fn target(&self) -> Result<Target, QueryError> {
+        let newest = |count| Target::Newest(Newest::new(count));
+        let Some((pipe, behind)) = self.pipes.split_first() else { return Ok(newest(self.rows_max)) };
+        if let Some(groups) = groups_of(pipe, self.rate_range)? {
+            return Ok(Target::Groups(groups.counting_in(&self.tables)));
+        }
+        Ok(match pipe {
+            Pipe::Sort(keys) => match self.wanted(behind) {
+                Some(wanted) => Target::First(First::new(keys, wanted, self.candidates.clone())),
+                None => Target::Sort(Sorter::new(keys)),
+            },
+            Pipe::Limit(count) => {
+                let count = usize::try_from(*count).unwrap_or(usize::MAX);
+                newest(if behind.is_empty() { count.min(self.rows_max) } else { count })
+            }
+            Pipe::Context { .. } => newest(CONTEXT_HITS_MAX),
+            Pipe::Stats { .. }
+            | Pipe::Top { .. }
+            | Pipe::Patterns { .. }
+            | Pipe::Where(_)
+            | Pipe::Parse { .. }
+            | Pipe::Fields(_) => newest(self.rows_max),
+        })
+    }
+
+    /// How many of the first rows the pipes after a sort ask for; `None` for all.
+    fn wanted(&self, behind: &[Pipe]) -> Option<usize> {
+        match behind.iter().find(|pipe| !matches!(pipe, Pipe::Parse { .. } | Pipe::Fields(_))) {
+            None => Some(self.rows_max),
+            Some(Pipe::Limit(count)) => usize::try_from(*count).ok(),
+            Some(_) => None,
+        }
+    }
+}
+
+/// Passes matches through the steps into a target.
+struct Feed {
+    steps: Vec<RowStep>,
+    reads: Reads,
+    target: Target,
+    /// How many records passed the steps.
+    matched: u64,
+}
+
+impl Feed {
+    fn new(steps: Vec<RowStep>, target: Target) -> Feed {
+        let mut reads = Reads::default();
+        steps.iter().for_each(|step| step.reads(&mut reads));
+        match &target {
+            Target::Groups(groups) => {
+                reads.add(groups.fields());
+                if let Groups::Patterns(_) = groups {
+                    reads.add_position();
+                }
+            }
+            Target::Sort(sorter) => {
+                reads.add(sorter.fields());
+                reads.add_position();
+            }
+            Target::First(first) => reads.add(first.fields()),
+            Target::Newest(_) => reads.add_position(),
+        }
+        Feed { steps, reads, target, matched: 0 }
+    }
+
+    /// Adds some of the matches one by one.
+    fn add_each(
+        &mut self,
+        matches: &Matches<'_>,
+        mask: Mask,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        let (columns, start) = (matches.columns(), matches.slice.rows().start);
+        for row in mask.rows_backwards().map(|row| start + row) {
+            let mut view = View::stored(columns, row);
+            if !run_all(&self.steps, &mut view, guard)? {
+                continue;
+            }
+            match &mut self.target {
+                Target::Groups(groups) => groups.add(&view, guard, held)?,
+                Target::First(first) => {
+                    // Positions are read only for records that may be among the first.
+                    if first.offer(&view, || matches.found(row), guard, held)? && matches.is_damaged() {
+                        first.take_back();
+                        break;
+                    }
+                }
+                Target::Newest(newest) => {
+                    if !newest.offer(matches.found(row), guard)? && columns.batch().is_sorted() {
+                        self.matched += 1;
+                        break;
+                    }
+                }
+                Target::Sort(sorter) => {
+                    sorter.add(view, guard, held)?;
+                    if matches.is_damaged() {
+                        sorter.take_back();
+                        break;
+                    }
+                }
+            }
+            self.matched += 1;
+        }
+        Ok(())
+    }
+}
+
+impl ParallelAccumulator for Feed {
+    type Output = (Target, u64);
+
+    fn finish(self) -> (Target, u64) {
+        (self.target, self.matched)
+    }
+}
+
+impl Accumulator for Feed {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        if let (Target::Groups(Groups::Top(top)), []) = (&self.target, &self.steps[..]) {
+            top.touch_stored(columns);
+        } else {
+            self.reads.touch(columns);
+        }
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let (columns, start) = (matches.columns(), matches.slice.rows().start);
+        // Without steps, some targets work on whole columns and leave few or no records to add one by one.
+        let mut left = matches.mask;
+        match &mut self.target {
+            Target::Groups(groups) if self.steps.is_empty() => {
+                if groups.add_stored(columns, start, left, guard, held)? {
+                    left = Mask::EMPTY;
+                } else {
+                    self.reads.touch(columns);
+                }
+            }
+            Target::First(first) => {
+                first.exchange(guard, held)?;
+                if self.steps.is_empty() {
+                    left = first.sift(columns, start, left);
+                }
+            }
+            Target::Groups(_) | Target::Sort(_) | Target::Newest(_) => {}
+        }
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        self.matched += (matches.count() - left.count()) as u64;
+        self.add_each(matches, left, held, guard)
+    }
+
+    fn floor(&self) -> Option<RecordPosition> {
+        match &self.target {
+            Target::Newest(newest) => newest.floor(),
+            Target::Groups(_) | Target::Sort(_) | Target::First(_) => None,
+        }
+    }
+
+    fn flush(&mut self, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        match &mut self.target {
+            // Records read in time are counted, even if another worker has stopped this one.
+            Target::Groups(groups) => groups.settle(&guard.later(PIPES_GRACE), held)?,
+            Target::First(first) => first.hand_over(held),
+            Target::Sort(_) | Target::Newest(_) => {}
+        }
+        Ok(())
+    }
+}
+
+/// Like [`make_rows`], for an order that jumps between row groups: each of them is read once.
+pub(crate) fn make_sorted_rows(
+    sources: &Sources,
+    steps: &[RowStep],
+    mut found: Vec<FoundRecord>,
+    held: &mut Held<'_>,
+    guard: &QueryGuard,
+) -> Result<Vec<Row>, Stop> {
+    let places = found.iter().enumerate().map(|(place, found)| (Some(found.position), place));
+    let places: HashMap<Option<RecordPosition>, usize> = places.collect();
+    found.sort_unstable_by_key(|found| (found.source, found.row));
+    let mut rows = make_rows(sources, steps, &found, held, guard)?;
+    rows.sort_unstable_by_key(|row| places.get(&row.position).copied());
+    Ok(rows)
+}
+
+/// Makes rows of the records that were found, in their order.
+pub(crate) fn make_rows(
+    sources: &Sources,
+    steps: &[RowStep],
+    found: &[FoundRecord],
+    held: &mut Held<'_>,
+    guard: &QueryGuard,
+) -> Result<Vec<Row>, Stop> {
+    held.take(size_of_val(found) as u64)?;
+    let mut rows = Vec::with_capacity(found.len());
+    let mut places = FoundRows::new(sources, found);
+    for found in found {
+        let (batch, row) = places.open(found, guard)?;
+        held.read_from(found.source);
+        let mut view = View::stored(RecordColumns::of(&batch), row);
+        let is_kept = run_all(steps, &mut view, guard)?;
+        let row = view.keep(held)?;
+        if is_kept && !sources.is_damaged(found.source, &batch) {
+            rows.push(row);
+        }
+    }
+    Ok(rows)
+}

@@ -1,0 +1,118 @@
+//! The answers of one pipeline over a window that moves in equal steps, from one scan.
+//!
+//! The records are counted into buckets whose width divides both the window and the step. The buckets of each window
+//! are added up, and the result goes through the pipes after the `stats`.
+//!
+//! Always true: each answer equals that of [`super::pipeline`] over its window.
+
+use super::gather::{self, Target};
+use super::groups::Groups;
+use super::stats::Buckets;
+use super::step::RowStep;
+use super::{PipelineRequest, PipelineRows, PipelineState, Plan, Run, choose, rows_of};
+use crate::scan::{Held, Scan, Window};
+use crate::work::Work;
+use filter::{CutShort, QueryError, QueryGuard, Stop};
+use model::{GroupColumn, Pipe, StatGroup, TimeRange, TimeStep};
+use record_store::Snapshot;
+use std::time::Duration;
+
+/// A pipeline and the windows that it is asked for.
+#[derive(Debug, Clone)]
+pub struct SlidingRequest {
+    /// Its range is the first window. Its first pipe that combines rows must be a `stats` without buckets of time.
+    pub first: PipelineRequest,
+    /// From one window to the next.
+    pub step: Duration,
+    /// The number of windows.
+    pub count: u32,
+}
+
+/// Passes the rows of each window to `each`, until that returns false. At most `rows_max + 1` rows are passed.
+///
+/// Returns why not all windows were answered. No answer is built from a part of its records.
+pub fn sliding(
+    snapshot: &Snapshot,
+    request: &SlidingRequest,
+    guard: &QueryGuard,
+    each: &mut dyn FnMut(&PipelineRows) -> bool,
+) -> Result<Option<CutShort>, QueryError> {
+    let SlidingRequest { first, step, count } = request;
+    let window_at = |number: u32| {
+        let shift = step.saturating_mul(number);
+        TimeRange { start: first.range.start.saturating_add(shift), end: first.range.end.saturating_add(shift) }
+    };
+    let behind = Plan::new(first)?.rest;
+    let mut whole = first.clone();
+    whole.range.end = window_at(count.saturating_sub(1)).end;
+    whole.pipes.truncate(first.pipes.len() + 1 - behind.len());
+    let Some(Pipe::Stats { groups, .. }) = whole.pipes.last_mut().filter(|_| !behind.is_empty()) else {
+        panic!("the caller checks that the pipes have a `stats`");
+    };
+    // No query can name this column.
+    groups.push(GroupColumn { by: StatGroup::TimeBucket(bucket_of(first.range, *step)), name: Some("".into()) });
+
+    let mut plan = Plan::new(&whole)?;
+    let mut scan = Scan::new(snapshot, &plan.filter, Window::of(whole.range), guard)?;
+    let (targets, mut progress) = gather::gather(&mut scan, &mut plan, &whole, guard)?;
+    let merged = gather::merge(targets, &mut progress, &scan.sources, guard);
+    if let Some(cut_short) = scan.cut_short(progress.stop)? {
+        return Ok(Some(cut_short));
+    }
+    let Some((Target::Groups(Groups::Stats(stats)), _held)) = merged else { return Ok(Some(CutShort::Memory)) };
+    let buckets = match Buckets::of(*stats, guard) {
+        Ok(buckets) => buckets,
+        Err(stop) => return stop.cut_short().map(Some),
+    };
+    // Mostly a `where` follows and leaves no rows. It is compiled once instead of once per window.
+    let steps: Vec<RowStep> = behind[1..].iter().map_while(|pipe| RowStep::new(pipe).ok().flatten()).collect();
+    let sources = &scan.sources;
+    let answer = |range: TimeRange| -> Result<PipelineRows, Stop> {
+        guard.look()?;
+        let (mut state, mut held) = (PipelineState::default(), Held::new(sources, guard)?);
+        state.become_table(buckets.table(range, guard, &mut held)?);
+        for step in &steps {
+            for mut row in std::mem::take(&mut state.rows) {
+                state.rows.extend(step.run_on_row(&mut row, guard, &mut held)?.then_some(row));
+            }
+            choose(&mut state.columns, step);
+        }
+        let rate_range = Some(range);
+        let mut run = Run { snapshot, sources, plan: &plan, rate_range, flaw: None, work: Work::default() };
+        run.rest(&behind[steps.len()..], &mut state, &mut held, guard)?;
+        state.rows.truncate(first.rows_max.saturating_add(1));
+        state.settle_columns(&mut held, guard)?;
+        Ok(rows_of(state))
+    };
+    let mut last = None;
+    for range in (0..*count).map(window_at) {
+        let places = buckets.within(range);
+        let rows = match last.take().filter(|(known, _)| *known == places) {
+            Some((_, rows)) => rows,
+            None => match answer(range) {
+                Ok(rows) => rows,
+                Err(stop) => return stop.cut_short().map(Some),
+            },
+        };
+        if !each(&rows) {
+            break;
+        }
+        last = Some((places, rows));
+    }
+    Ok(None)
+}
+
+/// The widest buckets whose borders include those of all windows.
+fn bucket_of(first: TimeRange, step: Duration) -> TimeStep {
+    // Buckets that divide a day are counted from 1970.
+    let mut width = Duration::from_secs(86_400).as_nanos();
+    for mut other in [step.as_nanos(), first.start.0.unsigned_abs().into(), first.end.0.unsigned_abs().into()] {
+        while other != 0 {
+            (width, other) = (other, width % other);
+        }
+    }
+    TimeStep::utc(Duration::from_nanos_u128(width))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,155 @@
+//! Pipes that look at one row at a time: `where`, `parse`, `fields`.
+
+use super::fields::{Choice, leave_out};
+use super::parse::Parse;
+use super::view::{Base, Row, View, bytes_of_made, touch, touch_anywhere, touch_position};
+use crate::limits::ANSWER_COPIES;
+use crate::scan::Held;
+use filter::{QueryError, QueryGuard, RowQuestion, Stop};
+use model::{Field, Filter, Pipe, TextTarget};
+use record_store::RecordColumns;
+
+/// Such a pipe, compiled.
+#[derive(Debug)]
+pub(crate) enum RowStep {
+    Where(RowQuestion, Reads),
+    Parse(Parse),
+    Fields(Choice),
+}
+
+/// The columns that are read, so that damage is known before their values are used.
+#[derive(Debug, Default)]
+pub(crate) struct Reads {
+    fields: Vec<Field>,
+    has_anywhere: bool,
+    has_position: bool,
+}
+
+impl RowStep {
+    /// `None` for a pipe that looks at more than one row.
+    pub(crate) fn new(pipe: &Pipe) -> Result<Option<RowStep>, QueryError> {
+        Ok(Some(match pipe {
+            Pipe::Where(filter) => RowStep::Where(RowQuestion::compile(filter)?, Reads::of_filter(filter)),
+            Pipe::Parse { syntax, from } => RowStep::Parse(Parse::new(syntax, from.as_ref())?),
+            Pipe::Fields(chosen) => RowStep::Fields(Choice::new(chosen)?),
+            Pipe::Stats { .. }
+            | Pipe::Top { .. }
+            | Pipe::Patterns { .. }
+            | Pipe::Sort(_)
+            | Pipe::Limit(_)
+            | Pipe::Context { .. } => return Ok(None),
+        }))
+    }
+
+    /// Says whether the row is kept.
+    pub(crate) fn run<'a>(&'a self, view: &mut View<'a>, guard: &QueryGuard) -> Result<bool, Stop> {
+        match self {
+            RowStep::Where(question, _) => question.matches(view, guard),
+            RowStep::Parse(parse) => parse.run(view, guard).map(|()| true),
+            RowStep::Fields(choice) => choice.run(view, guard).map(|()| true),
+        }
+    }
+
+    pub(crate) fn run_on_row(&self, row: &mut Row, guard: &QueryGuard, held: &mut Held<'_>) -> Result<bool, Stop> {
+        let before: u64 = row.made.iter().map(bytes_of_made).sum();
+        let mut view = row.view();
+        let is_kept = self.run(&mut view, guard)?;
+        let View { base, made, .. } = view;
+        let has_record = !matches!(base, Base::Nothing);
+        row.made = made;
+        if !has_record {
+            row.record = None;
+        }
+        if let (RowStep::Fields(choice), Some(record)) = (self, &mut row.record) {
+            choice.left_out().iter().for_each(|field| leave_out(record, field));
+        }
+        let after: u64 = row.made.iter().map(bytes_of_made).sum();
+        let more = after.saturating_sub(before) * ANSWER_COPIES;
+        held.take(more)?;
+        row.bytes += more;
+        Ok(is_kept)
+    }
+
+    pub(crate) fn reads(&self, reads: &mut Reads) {
+        match self {
+            RowStep::Where(_, own) => {
+                reads.fields.extend(own.fields.iter().cloned());
+                reads.has_anywhere |= own.has_anywhere;
+            }
+            RowStep::Parse(parse) => reads.fields.push(parse.from().clone()),
+            RowStep::Fields(choice) => {
+                reads.has_position |= choice.columns().is_some();
+                reads.fields.extend(choice.sources().iter().cloned());
+            }
+        }
+    }
+}
+
+/// The fields that a filter names.
+pub(crate) fn fields_of_filter(filter: &Filter) -> Vec<Field> {
+    Reads::of_filter(filter).fields
+}
+
+/// The fields that a filter reads; `None` for one that also looks anywhere.
+pub(crate) fn all_fields_of_filter(filter: &Filter) -> Option<Vec<Field>> {
+    let reads = Reads::of_filter(filter);
+    (!reads.has_anywhere).then_some(reads.fields)
+}
+
+/// Runs the steps in order; returns whether the row is kept.
+pub(crate) fn run_all<'a>(steps: &'a [RowStep], view: &mut View<'a>, guard: &QueryGuard) -> Result<bool, Stop> {
+    for step in steps {
+        if !step.run(view, guard)? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+impl Reads {
+    pub(crate) fn add(&mut self, fields: Vec<Field>) {
+        self.fields.extend(fields);
+    }
+
+    pub(crate) fn add_position(&mut self) {
+        self.has_position = true;
+    }
+
+    /// Reads the columns.
+    pub(crate) fn touch(&self, columns: RecordColumns<'_>) {
+        self.fields.iter().for_each(|field| touch(columns, field));
+        if self.has_anywhere {
+            touch_anywhere(columns);
+        }
+        if self.has_position {
+            touch_position(columns);
+        }
+    }
+
+    fn of_filter(filter: &Filter) -> Reads {
+        let mut reads = Reads::default();
+        reads.collect(filter);
+        reads
+    }
+
+    /// A filter was compiled before, so its depth is bounded.
+    fn collect(&mut self, filter: &Filter) {
+        match filter {
+            Filter::All => {}
+            Filter::And(parts) | Filter::Or(parts) => parts.iter().for_each(|part| self.collect(part)),
+            Filter::Not(inner) => self.collect(inner),
+            Filter::Text { target, .. }
+            | Filter::Exact { target, .. }
+            | Filter::Wildcard { target, .. }
+            | Filter::Regex { target, .. } => match target {
+                TextTarget::Anywhere => self.has_anywhere = true,
+                TextTarget::Field(field) | TextTarget::Printed(field) => self.fields.push(field.clone()),
+            },
+            Filter::Equals { field, .. }
+            | Filter::OneOf { field, .. }
+            | Filter::InIpRange { field, .. }
+            | Filter::Exists(field)
+            | Filter::Compare { field, .. } => self.fields.push(field.clone()),
+        }
+    }
+}

@@ -1,0 +1,167 @@
+//! Answers from records that were counted when their part was written.
+//!
+//! A filter that only uses services, streams, levels and one attribute is applied to the rows of a part's rollup. These
+//! look like records, and each carries the number of records it stands for; a row's verdict holds for all of them. Row
+//! groups counted this way are removed from the sources. Those at the edge of the window, partly deleted, or without a
+//! rollup are read.
+//!
+//! Start at [`take`].
+
+use crate::scan::Scan;
+use basics::Reservation;
+use filter::limits::SLICE_RECORDS;
+use filter::{Mask, QueryGuard, Question, Slice, Stop};
+use model::{Field, RecordField, TimeRange};
+use engine::{Batch, KeyPlace, Part, Rollup, RollupPiece};
+use record_store::RecordColumns;
+use std::sync::Arc;
+
+/// Some row groups of a part, counted.
+#[derive(Debug)]
+pub(crate) struct CountedGroups {
+    rollup: Arc<Option<Rollup>>,
+    /// The numbers of its pieces.
+    pieces: Vec<usize>,
+    _memory: Reservation,
+}
+
+/// The counts of one time slot.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct CountedSlot<'a> {
+    /// The times of its records.
+    pub(crate) times: TimeRange,
+    counts: &'a [(u32, u32)],
+}
+
+/// Rows of a rollup that match a question.
+#[derive(Debug)]
+pub(crate) struct MatchingRows(Vec<bool>);
+
+/// Removes from a scan the row groups whose rollups have these fields. Their records are within the scan's range and,
+/// if there are time buckets, each slot is within one bucket: `is_one` says whether such times may be counted together.
+pub(crate) fn take(
+    scan: &mut Scan,
+    fields: &[Field],
+    is_one: impl Fn(TimeRange) -> bool,
+    guard: &QueryGuard,
+) -> Vec<CountedGroups> {
+    let range = scan.range();
+    let is_within = |times: TimeRange| range.intersect(times) == times;
+    let are_one = |piece: &RollupPiece| piece.slots.iter().flatten().all(|slot| is_one(slot.times));
+    let mut taken = Vec::new();
+    scan.sources.take_groups(|part, groups| {
+        // The scan of the remaining records will report the stop.
+        if guard.look().is_err() {
+            return Vec::new();
+        }
+        let Some(rollup) = rollup_of(part, fields) else { return Vec::new() };
+        let bytes = rollup.as_ref().as_ref().map_or(0, Rollup::memory_bytes);
+        let Ok(memory) = guard.reserve(bytes) else { return Vec::new() };
+        let mut pieces = Vec::new();
+        let mut numbers = Vec::new();
+        if let Some(rollup) = rollup.as_ref() {
+            for (number, piece) in rollup.pieces().iter().enumerate() {
+                let is_counted = piece.slots.is_some() && are_one(piece);
+                if is_counted && groups.times_of(piece.groups.clone()).is_some_and(is_within) {
+                    pieces.push(number);
+                    numbers.extend(piece.groups.clone());
+                }
+            }
+        }
+        if !pieces.is_empty() {
+            taken.push(CountedGroups { rollup, pieces, _memory: memory });
+        }
+        numbers
+    });
+    taken
+}
+
+/// The rollup of a part that knows all of these fields.
+fn rollup_of(part: &Part, fields: &[Field]) -> Option<Arc<Option<Rollup>>> {
+    let mut column = None;
+    let mut is_of_streams = false;
+    for field in fields {
+        match field {
+            // An attribute is counted by service, and so is a stream.
+            Field::Service
+            | Field::Level
+            | Field::Record(
+                RecordField::SeverityNumber | RecordField::SeverityText | RecordField::Kind | RecordField::Status,
+            ) => {}
+            Field::ScopeName | Field::Record(RecordField::ScopeVersion) => is_of_streams = true,
+            Field::Attribute(key) => match part.key_place(key).ok()? {
+                KeyPlace::Streams => is_of_streams = true,
+                KeyPlace::Column(number) if column.is_none_or(|column| column == number) => column = Some(number),
+                KeyPlace::Column(_) | KeyPlace::Anywhere => return None,
+            },
+            Field::Time | Field::Body | Field::BodyPath(_) | Field::TraceId | Field::SpanId | Field::EventName => {
+                return None;
+            }
+            Field::Record(
+                RecordField::Message
+                | RecordField::ObservedTime
+                | RecordField::Flags
+                | RecordField::DroppedAttributes
+                | RecordField::Sequence
+                | RecordField::Name
+                | RecordField::Duration
+                | RecordField::ParentSpanId,
+            ) => return None,
+        }
+    }
+    // Parts without summaries counted attributes by `service.name` alone, whatever else names a service.
+    let has_summaries = || part.summaries().is_ok_and(|pieces| !pieces.is_empty());
+    if column.is_some() && (is_of_streams || !has_summaries()) {
+        return None;
+    }
+    part.rollup(column).ok().filter(|rollup| rollup.is_some())
+}
+
+impl CountedGroups {
+    fn rollup(&self) -> &Rollup {
+        (*self.rollup).as_ref().expect("only rollups that are there are taken")
+    }
+
+    /// The rows, as columns of a batch.
+    pub(crate) fn columns(&self) -> RecordColumns<'_> {
+        RecordColumns::of(self.rollup().batch())
+    }
+
+    /// The records by time, oldest first.
+    pub(crate) fn slots(&self) -> impl Iterator<Item = CountedSlot<'_>> {
+        let slots = self.pieces.iter().flat_map(|number| self.rollup().pieces()[*number].slots.iter().flatten());
+        slots.map(|slot| CountedSlot { times: slot.times, counts: &slot.counts })
+    }
+
+    /// Applies the filter to each row.
+    pub(crate) fn matching(&self, question: &Question, guard: &QueryGuard) -> Result<MatchingRows, Stop> {
+        matching_rows(self.rollup().batch(), question, guard).map(MatchingRows)
+    }
+}
+
+/// Whether each row of a rollup or a summary matches.
+pub(crate) fn matching_rows(rows: &Batch, question: &Question, guard: &QueryGuard) -> Result<Vec<bool>, Stop> {
+    let mut matching = vec![false; rows.len()];
+    for start in (0..rows.len()).step_by(SLICE_RECORDS) {
+        let slice = Slice::new(RecordColumns::of(rows), start..rows.len().min(start + SLICE_RECORDS));
+        let found = question.matches(slice, Mask::first(slice.rows().len()), guard)?;
+        found.for_each_row(|row| matching[start + row] = true);
+    }
+    Ok(matching)
+}
+
+impl CountedSlot<'_> {
+    /// How many records there are.
+    pub(crate) fn records(&self) -> u64 {
+        self.counts.iter().map(|(_, count)| u64::from(*count)).sum()
+    }
+
+    /// The matching rows, each with its number of records.
+    pub(crate) fn matches(&self, rows: &MatchingRows) -> impl Iterator<Item = (usize, u64)> {
+        let found = self.counts.iter().filter(|(row, _)| rows.0.get(*row as usize) == Some(&true));
+        found.map(|(row, count)| (*row as usize, u64::from(*count)))
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,126 @@
+//! Counts all matches and reads an even sample of them.
+//!
+//! Every match has the same chance, so the sample follows the matches over time. The choice depends only on a record's
+//! sequence: it is the same for any number of workers, and before and after a seal.
+//!
+//! Start at [`sample`].
+
+use crate::answer::AnswerMemory;
+use crate::found_rows::FoundRows;
+use crate::limits::PIPES_GRACE;
+use crate::newest::FoundRecord;
+use crate::pipeline::touch_position;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
+use crate::work::Work;
+use filter::{CutShort, QueryError, QueryGuard, Stop};
+use model::{CollectorId, Filter, Record, TimeRange};
+use record_store::{RecordColumns, Snapshot};
+use std::collections::{BTreeMap, BinaryHeap};
+
+/// What is asked.
+#[derive(Debug, Clone, Copy)]
+pub struct SampleRequest<'a> {
+    /// What must match.
+    pub filter: &'a Filter,
+    /// When it must have begun.
+    pub range: TimeRange,
+    /// Most records that are read.
+    pub records_max: usize,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct SampleAnswer {
+    /// How many records match.
+    pub matched: u64,
+    /// How many records were put to the filter.
+    pub scanned: u64,
+    /// Why the count is incomplete or the sample uneven.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+}
+
+/// Passes each sampled record to `each`, one at a time and in no particular order.
+pub fn sample(
+    snapshot: &Snapshot,
+    request: SampleRequest<'_>,
+    guard: &QueryGuard,
+    each: &mut dyn FnMut(&Record, &QueryGuard) -> Result<(), Stop>,
+) -> Result<SampleAnswer, QueryError> {
+    let scan = Scan::new(snapshot, request.filter, Window::of(request.range), guard)?;
+    let mut ids: Vec<CollectorId> = snapshot.collectors().iter().map(|view| view.id).collect();
+    ids.sort_unstable();
+    let salts: BTreeMap<CollectorId, u64> = ids.into_iter().zip((0..).map(scrambled)).collect();
+    let make = || Ok(Lowest { limit: request.records_max, found: BinaryHeap::new(), salts: salts.clone() });
+    let (outputs, progress) = scan.in_any_order(guard, make)?;
+    let mut drawn = outputs.concat();
+    drawn.sort_unstable();
+    let mut found: Vec<FoundRecord> = drawn.into_iter().take(request.records_max).map(|(_, found)| found).collect();
+    // Each source is opened once.
+    found.sort_unstable_by_key(|found| (found.source, found.row));
+    scan.sources.close_all();
+
+    let guard = &guard.later(PIPES_GRACE);
+    let mut rows = FoundRows::new(&scan.sources, &found);
+    let read = AnswerMemory::new(guard).and_then(|mut memory| {
+        found.iter().try_for_each(|found| {
+            let (batch, row) = rows.open(found, guard)?;
+            rows.close_others();
+            let columns = RecordColumns::of(&batch);
+            memory.expect(&columns, row, guard)?;
+            let record = columns.record(row);
+            if scan.sources.is_damaged(found.source, &batch) { Ok(()) } else { each(&record, guard) }
+        })
+    });
+    let cut_short = scan.cut_short(Stop::first([progress.stop, read.err()]))?;
+    Ok(SampleAnswer { matched: progress.matched, scanned: progress.scanned, cut_short, work: scan.sources.work() })
+}
+
+/// A number that looks random, and is different for each input: the finaliser of SplitMix64.
+pub fn scrambled(number: u64) -> u64 {
+    let number = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    let number = (number ^ (number >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    number ^ (number >> 31)
+}
+
+/// The matches with the lowest scrambled sequences.
+struct Lowest {
+    limit: usize,
+    found: BinaryHeap<(u64, FoundRecord)>,
+    salts: BTreeMap<CollectorId, u64>,
+}
+
+impl Accumulator for Lowest {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        guard.spend(matches.count())?;
+        let batch = matches.columns().batch();
+        // Without it, the records of several collectors that share a sequence would be drawn together.
+        let (sequences, salt) = (batch.sequences(), self.salts.get(&batch.collector()).copied().unwrap_or(0));
+        for row in matches.rows() {
+            let rank = scrambled(sequences[row] ^ salt);
+            if self.found.len() < self.limit {
+                // The heap grows by doubling, and is copied once when the workers are done.
+                held.take(3 * size_of::<(u64, FoundRecord)>() as u64)?;
+                self.found.push((rank, matches.found(row)));
+            } else if let Some(mut highest) =
+                self.found.peek_mut().filter(|highest| rank <= highest.0 && (rank, matches.found(row)) < **highest)
+            {
+                *highest = (rank, matches.found(row));
+            }
+        }
+        Ok(())
+    }
+}
+
+impl ParallelAccumulator for Lowest {
+    type Output = Vec<(u64, FoundRecord)>;
+
+    fn finish(self) -> Self::Output {
+        self.found.into_vec()
+    }
+}

@@ -1,0 +1,346 @@
+//! What is read, and in which order: always the newest unread slice of any batch.
+//!
+//! Batches overlap in time, since senders are late and clocks differ. Reading whichever slice holds the newest unread
+//! record keeps one line between read and unread ([`ReadPlan::frontier`]): everything newer has been seen. That line
+//! makes early stops exact, and lets a search that ends early return an answer without gaps.
+//!
+//! A row group of a part is not sorted. Until it is opened it counts as unread up to its newest time; after that, each
+//! of its slices does up to its own newest record.
+
+use super::sources::Sources;
+use crate::arrivals::{Sequences, may_exceed};
+use crate::limits::WORK_PER_GROUP;
+use basics::Timestamp;
+use filter::{Mask, QueryGuard, Question, Slice, Stop};
+use model::{CollectorId, RecordPosition, TimeRange};
+use engine::Batch;
+use record_store::RecordColumns;
+use std::collections::BinaryHeap;
+use std::ops::Range;
+use std::sync::Arc;
+
+/// Which records are asked about, before any filter.
+#[derive(Debug, Clone, Copy)]
+pub struct Window {
+    /// When they began.
+    pub(crate) range: TimeRange,
+    /// Only records that began at this time or later, and spans that were still running then.
+    pub(crate) since: Timestamp,
+    /// Only records strictly before this position.
+    pub(crate) before: Option<RecordPosition>,
+}
+
+/// Conditions on the sequences of records. They do not apply to a collector that they do not list.
+#[derive(Debug, Default)]
+pub(crate) struct Arrived {
+    /// Only records of a higher sequence are inside.
+    pub(crate) after: Sequences,
+    /// Records of a higher sequence are inside even if their time is before the range.
+    pub(crate) late_after: Sequences,
+}
+
+/// The slices that one worker has yet to read.
+#[derive(Debug)]
+pub(super) struct ReadPlan<'s> {
+    sources: &'s Sources,
+    question: &'s Question,
+    window: Window,
+    slice_records: usize,
+    unread: BinaryHeap<Unread>,
+    has_passed_over: bool,
+    /// The frontier must be exact.
+    is_ordered: bool,
+    /// The filter requires words that few records have.
+    is_rare: bool,
+}
+
+/// What is left to read of one source. Ordered by the newest record in it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Unread {
+    /// The newest record, or an upper bound for it.
+    newest: RecordPosition,
+    source: usize,
+    start: usize,
+    end: usize,
+    /// A row group that was not opened yet.
+    is_closed: bool,
+}
+
+/// The next slice to read.
+#[derive(Debug, Clone)]
+pub(super) struct NextSlice {
+    pub(crate) source: usize,
+    pub(crate) batch: Arc<Batch>,
+    start: usize,
+    end: usize,
+    /// The records of the slice that are asked about.
+    pub(crate) candidates: Mask,
+}
+
+impl NextSlice {
+    pub(crate) fn slice(&self) -> Slice<'_> {
+        Slice::new(RecordColumns::of(&self.batch), self.start..self.end)
+    }
+}
+
+impl From<TimeRange> for Window {
+    fn from(range: TimeRange) -> Window {
+        Window::of(range)
+    }
+}
+
+impl Window {
+    /// All records that began in a range.
+    pub fn of(range: TimeRange) -> Window {
+        Window { range, since: Timestamp::MIN, before: None }
+    }
+
+    /// Like [`Window::of`], with the spans that began before the range and end after its start.
+    pub fn overlapping(range: TimeRange) -> Window {
+        let start = if range.is_empty() { range.start } else { Timestamp::MIN };
+        Window { since: range.start, ..Window::of(TimeRange { start, ..range }) }
+    }
+
+    /// The window for these sequences of a collector: it has no start if some of them may be late. `None` when all of them
+    /// arrived too early.
+    pub(crate) fn for_sequences(
+        &self,
+        arrived: &Arrived,
+        collector: CollectorId,
+        sequences: Range<u64>,
+    ) -> Option<Window> {
+        let has_late = may_exceed(&arrived.late_after, collector, &sequences).unwrap_or(false);
+        let start = if has_late { Timestamp::MIN } else { self.range.start };
+        let window = Window { range: TimeRange { start, ..self.range }, ..*self };
+        may_exceed(&arrived.after, collector, &sequences).unwrap_or(true).then_some(window)
+    }
+
+    /// The range in which every record that began there is inside.
+    pub(crate) fn starts(&self) -> TimeRange {
+        TimeRange { start: self.range.start.max(self.since), ..self.range }
+    }
+
+    /// Tells for a row whether its record had not ended at `since`.
+    fn lasts<'a>(&self, batch: &'a Batch) -> impl Fn(usize) -> bool + 'a {
+        let (times, since) = (batch.times(), self.since.0);
+        let durations = RecordColumns::of(batch).spans().map_or(&[][..], |spans| spans.durations());
+        move |row| {
+            times[row] >= since || durations.get(row).is_some_and(|nanos| times[row].saturating_add(*nanos) > since)
+        }
+    }
+
+    /// The records of a sorted batch that may be inside, sequences aside.
+    fn rows_of(&self, batch: &Batch) -> Range<usize> {
+        let times = batch.times();
+        let mut start = times.partition_point(|time| *time < self.starts().start.0);
+        if self.since > self.range.start && batch.extent().end > self.since {
+            let (first, lasts) = (times.partition_point(|time| *time < self.range.start.0), self.lasts(batch));
+            start = (first..start).find(|row| lasts(*row)).unwrap_or(start);
+        }
+        let mut end = times.partition_point(|time| *time < self.range.end.0);
+        if let Some(before) = self.before {
+            end = end.min(first_row_from(batch, before));
+        }
+        start..end.max(start)
+    }
+
+    /// True when a record that began at one of these times, and is within `extent`, may be inside.
+    pub fn may_hold_times(&self, times: TimeRange, extent: TimeRange) -> bool {
+        let is_before = self.before.is_none_or(|before| times.start <= before.time);
+        is_before && extent.end > self.since && !self.range.intersect(times).is_empty()
+    }
+
+    /// The newest position that a record with one of these times can have inside.
+    fn newest_of(&self, times: TimeRange) -> RecordPosition {
+        let last = self.range.intersect(times).end.0.saturating_sub(1);
+        let newest = RecordPosition::last_at(Timestamp(last));
+        self.before.map_or(newest, |before| newest.min(before))
+    }
+
+    /// The records of a slice that are inside, sequences aside.
+    fn candidates(&self, batch: &Batch, rows: Range<usize>) -> Mask {
+        let mut candidates = Mask::first(rows.len());
+        // Columns of a row group are read from disk on first use, so avoid needless ones.
+        if !batch.is_sorted() && self.range.intersect(batch.time_range()) != batch.time_range() {
+            let times = &batch.times()[rows.clone()];
+            candidates = candidates.retain(|row| self.range.contains(Timestamp(times[row])));
+        }
+        if self.since > self.range.start.max(batch.time_range().start) {
+            let lasts = self.lasts(batch);
+            candidates = candidates.retain(|row| lasts(rows.start + row));
+        }
+        if let Some(before) = self.before.filter(|_| !batch.is_sorted()) {
+            let position = batch.positions();
+            candidates = candidates.retain(|row| position(rows.start + row) < before);
+        }
+        candidates
+    }
+}
+
+/// The first record of a sorted batch at or after the position.
+fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
+    let (times, sequences) = (batch.times(), batch.sequences());
+    let start = times.partition_point(|time| *time < position.time.0);
+    let end = times.partition_point(|time| *time <= position.time.0);
+    let row = start + sequences[start..end].partition_point(|sequence| *sequence < position.sequence);
+    // With equal time and sequence, the collector decides.
+    row + usize::from(row < end && batch.position(row) < position)
+}
+
+impl<'s> ReadPlan<'s> {
+    pub(crate) fn new(
+        sources: &'s Sources,
+        question: &'s Question,
+        window: Window,
+        slice_records: usize,
+    ) -> ReadPlan<'s> {
+        let in_memory = sources.in_memory().filter_map(|(source, batch)| {
+            let rows =
+                window.for_sequences(sources.arrived(), batch.collector(), batch.sequence_range())?.rows_of(batch);
+            let last = rows.end.checked_sub(1).filter(|_| !rows.is_empty())?;
+            Some(Unread { newest: batch.position(last), source, start: rows.start, end: rows.end, is_closed: false })
+        });
+        let stored = sources.stored().map(|(source, group)| {
+            let newest = window.newest_of(group.time_range());
+            Unread { newest, source, start: 0, end: group.records(), is_closed: true }
+        });
+        let unread = in_memory.chain(stored).collect();
+        let is_rare = !question.required_keys().is_empty();
+        ReadPlan { sources, question, window, slice_records, unread, has_passed_over: false, is_ordered: true, is_rare }
+    }
+
+    /// Changes the plan for a query that takes records in any order: row groups need not be sorted.
+    pub(crate) fn in_any_order(mut self) -> ReadPlan<'s> {
+        self.is_ordered = false;
+        self.sources.read_one_by_one();
+        self
+    }
+
+    /// The newest unread record, or an upper bound for it; all newer ones are read.
+    pub(crate) fn frontier(&self) -> Option<RecordPosition> {
+        self.unread.peek().map(|unread| unread.newest)
+    }
+
+    /// True when records of the window have not been read.
+    pub(crate) fn is_unfinished(&self) -> bool {
+        self.has_passed_over || !self.unread.is_empty()
+    }
+
+    /// The slice with the newest unread record. Records not newer than `floor` are skipped; `None` when no others are
+    /// left.
+    pub(crate) fn next_slice(
+        &mut self,
+        floor: Option<RecordPosition>,
+        guard: &QueryGuard,
+    ) -> Result<Option<NextSlice>, Stop> {
+        loop {
+            let Some(unread) = self.unread.peek() else { return Ok(None) };
+            if floor.is_some_and(|floor| unread.newest <= floor) {
+                return Ok(None);
+            }
+            let is_in_vain = unread.is_closed
+                && self.sources.group(unread.source).is_some_and(|group| !self.question.may_match(group, guard));
+            if is_in_vain {
+                guard.spend(WORK_PER_GROUP)?;
+                self.sources.note_in_vain();
+                self.unread.pop();
+                continue;
+            }
+            let batch = self.sources.batch(unread.source, guard)?;
+            if unread.is_closed {
+                if self.is_rare && !self.has_match(&batch, guard)? {
+                    self.unread.pop();
+                    continue;
+                }
+                self.open(&batch);
+                continue;
+            }
+            let mut start = unread.start.max(unread.end.saturating_sub(self.slice_records));
+            if let Some(floor) = floor.filter(|_| batch.is_sorted()) {
+                start = start.max(first_row_from(&batch, floor)).min(unread.end - 1);
+            }
+            let candidates = self.candidates(&batch, start..unread.end);
+            return Ok(Some(NextSlice { source: unread.source, batch, start, end: unread.end, candidates }));
+        }
+    }
+
+    /// The records of a slice that are asked about. Here, and nowhere else, deleted ones are left out.
+    fn candidates(&self, batch: &Batch, rows: Range<usize>) -> Mask {
+        let (arrived, collector) = (self.sources.arrived(), batch.collector());
+        let window = self.window.for_sequences(arrived, collector, batch.sequence_range()).unwrap_or(self.window);
+        let mut candidates = window.candidates(batch, rows.clone());
+        if let Some(after) = arrived.after.get(&collector).copied() {
+            let sequences = &batch.sequences()[rows.clone()];
+            candidates = candidates.retain(|row| sequences[row] > after);
+        }
+        if let Some(after) = arrived.late_after.get(&collector).copied().filter(|_| window.range != self.window.range) {
+            let (times, sequences) = (&batch.times()[rows.clone()], &batch.sequences()[rows.clone()]);
+            candidates = candidates.retain(|row| times[row] >= self.window.range.start.0 || sequences[row] > after);
+        }
+        let hidden = self.sources.hidden(collector);
+        if !hidden.meets(batch.sequence_range()) {
+            return candidates;
+        }
+        let sequences = &batch.sequences()[rows];
+        candidates.retain(|row| !hidden.hides(sequences[row]))
+    }
+
+    /// True when some record of a row group matches, or may. In a search for rare words most opened row groups hold
+    /// nothing, because an index is wrong about one word in a hundred. Those need not be sorted.
+    fn has_match(&self, batch: &Batch, guard: &QueryGuard) -> Result<bool, Stop> {
+        for start in (0..batch.len()).step_by(self.slice_records) {
+            let rows = start..batch.len().min(start + self.slice_records);
+            let slice = Slice::new(RecordColumns::of(batch), rows);
+            if !self.question.matches(slice, Mask::first(slice.rows().len()), guard)?.is_empty() {
+                return Ok(true);
+            }
+        }
+        Ok(batch.damage().is_some())
+    }
+
+    /// Takes a row group apart into slices. Those without a record inside the window are left out.
+    fn open(&mut self, batch: &Batch) {
+        let Some(unread) = self.unread.pop() else { return };
+        if !self.is_ordered {
+            let slices = (0..unread.end).step_by(self.slice_records).map(|start| {
+                let end = unread.end.min(start + self.slice_records);
+                Unread { start, end, is_closed: false, ..unread.clone() }
+            });
+            self.unread.extend(slices);
+            return;
+        }
+        let position = batch.positions();
+        if self.sources.is_damaged(unread.source, batch) {
+            return;
+        }
+        for start in (0..unread.end).step_by(self.slice_records) {
+            let end = unread.end.min(start + self.slice_records);
+            let candidates = self.candidates(batch, start..end);
+            if let Some(newest) = candidates.rows().map(|row| position(start + row)).max() {
+                self.unread.push(Unread { newest, source: unread.source, start, end, is_closed: false });
+            }
+        }
+        // Notes damage to the durations, which may have left no slice to find it in.
+        self.sources.is_damaged(unread.source, batch);
+    }
+
+    /// Advances past a slice that has been read.
+    pub(crate) fn pass(&mut self, slice: &NextSlice, floor: Option<RecordPosition>) {
+        let Some(mut unread) = self.unread.pop() else { return };
+        debug_assert_eq!(unread.source, slice.source, "slices are read one by one");
+        unread.end = slice.start;
+        let Some(last) = unread.end.checked_sub(1).filter(|_| unread.end > unread.start) else { return };
+        debug_assert!(slice.batch.is_sorted(), "a slice of a row group is read as one");
+        unread.newest = slice.batch.position(last);
+        if floor.is_some_and(|floor| unread.newest <= floor) {
+            self.has_passed_over = true;
+        } else {
+            self.unread.push(unread);
+        }
+    }
+
+    /// Abandons the rest of a slice's source, which is damaged.
+    pub(crate) fn give_up(&mut self, slice: &NextSlice) {
+        self.unread.retain(|unread| unread.source != slice.source);
+    }
+}

@@ -1,0 +1,397 @@
+//! Where a query's records come from: batches in memory, and row groups of parts, opened when their turn comes.
+//!
+//! A row group takes memory from the query's budget as long as it is open. A few are open at a time, since parts
+//! overlap in time; the least recently used is closed to open another.
+
+use super::plan::{Arrived, Window};
+use crate::limits::{GROUP_RECORD_BYTES, PICKED_BYTES, PICKED_SHARE, PREFETCHED_PARTS, WORKERS_MAX};
+use crate::work::Work;
+use basics::{ErrorClass, Reservation};
+use filter::limits::OPEN_GROUPS_MAX;
+use filter::{CutShort, QueryGuard, Stop};
+use model::{CollectorId, TimeRange};
+use engine::manifest::PartEntry;
+use engine::{Batch, BytesRead, HiddenSequences, LivePart, Part, PartError, StoredGroup};
+use record_store::{RecordColumns, Snapshot};
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+
+/// The sources that may hold records of a window.
+#[derive(Debug)]
+pub(crate) struct Sources {
+    list: Arc<SourceList>,
+    /// Of each `worker_count` sources in a row, this worker scans the one at index `worker`.
+    worker: usize,
+    worker_count: usize,
+    /// The open row groups, the most recently used last.
+    opened: RefCell<Vec<Opened>>,
+    opened_max: Cell<usize>,
+    work: Cell<Work>,
+    /// What this thread had read before.
+    read_before: Cell<BytesRead>,
+}
+
+/// The state that all workers of a scan share. A source's number is its place here, batches first.
+#[derive(Debug, Default)]
+struct SourceList {
+    in_memory: Vec<Arc<Batch>>,
+    stored: Vec<Stored>,
+    hidden: BTreeMap<CollectorId, Arc<HiddenSequences>>,
+    arrived: Arrived,
+    has_damage: AtomicBool,
+    has_unreachable: AtomicBool,
+}
+
+impl SourceList {
+    fn note_unreadable(&self, part: &LivePart, error: &PartError) {
+        part.report_damage(error);
+        let is_unreachable = error.class() != ErrorClass::Corrupt && part.is_remote();
+        if is_unreachable { &self.has_unreachable } else { &self.has_damage }.store(true, Relaxed);
+    }
+}
+
+#[derive(Debug)]
+struct Stored {
+    group: StoredGroup,
+    part: Arc<LivePart>,
+    /// It was answered from a rollup or a summary, and is not scanned. Single records can still be picked.
+    is_taken: bool,
+    was_opened: AtomicBool,
+    had_texts: AtomicBool,
+}
+
+/// A row group that is open.
+#[derive(Debug)]
+struct Opened {
+    source: usize,
+    batch: Arc<Batch>,
+    _memory: Reservation,
+}
+
+impl Default for Sources {
+    fn default() -> Self {
+        Sources {
+            list: Arc::default(),
+            worker: 0,
+            worker_count: 1,
+            opened: RefCell::default(),
+            opened_max: Cell::new(OPEN_GROUPS_MAX),
+            work: Cell::default(),
+            read_before: Cell::new(BytesRead::of_this_thread()),
+        }
+    }
+}
+
+/// Row groups of one part that are still to be read.
+#[derive(Debug)]
+pub(crate) struct ListedGroups<'a> {
+    /// In ascending order of their numbers.
+    groups: &'a [Stored],
+    /// The source number of the first of them.
+    first_source: usize,
+    hidden: &'a HiddenSequences,
+}
+
+impl ListedGroups<'_> {
+    /// The source number of a row group that is here.
+    pub(crate) fn source_of(&self, group: usize) -> usize {
+        self.first_source + self.groups.partition_point(|stored| stored.group.number() < group)
+    }
+
+    /// The times of a piece's records; `None` unless all of its row groups are here, and none of their
+    /// records was deleted.
+    pub(crate) fn times_of(&self, piece: Range<usize>) -> Option<TimeRange> {
+        let first = self.groups.partition_point(|stored| stored.group.number() < piece.start);
+        let groups = self.groups.get(first..first + piece.len())?;
+        // Numbers ascend, so if both ends are right, so are those between.
+        let are_all = groups.first()?.group.number() == piece.start && groups.last()?.group.number() + 1 == piece.end;
+        if !are_all || groups.iter().any(|stored| stored.is_taken || self.hidden.meets(stored.group.sequence_range())) {
+            return None;
+        }
+        let times = groups.iter().map(|stored| stored.group.time_range());
+        times.reduce(|one, other| TimeRange { start: one.start.min(other.start), end: one.end.max(other.end) })
+    }
+}
+
+/// Some records of one source, ready to be made.
+#[derive(Debug)]
+pub(crate) struct Picked {
+    pub(crate) batch: Arc<Batch>,
+    is_whole: bool,
+    _memory: Option<Reservation>,
+}
+
+impl Picked {
+    /// The index in the batch of the source's record `row`, which was picked as number `place`.
+    pub(crate) fn row(&self, row: usize, place: usize) -> usize {
+        if self.is_whole { row } else { place }
+    }
+}
+
+impl Sources {
+    /// Lists the sources that may hold records of the window. A part that cannot be opened is left out, and its damage
+    /// noted.
+    pub(crate) fn new(snapshot: &Snapshot, window: &Window, arrived: Arrived, guard: &QueryGuard) -> Sources {
+        let may_hold = |collector, sequences, times, extent| {
+            window
+                .for_sequences(&arrived, collector, sequences)
+                .is_some_and(|window| window.may_hold_times(times, extent))
+        };
+        let is_asked =
+            |collector, part: &PartEntry| may_hold(collector, part.sequence_range(), part.time_range(), part.extent());
+        let has_damage =
+            AtomicBool::new(snapshot.quarantined().iter().any(|(collector, part)| is_asked(*collector, part)));
+        let hidden = snapshot.collectors().iter().map(|view| (view.id, view.hidden.clone())).collect();
+        let mut list =
+            SourceList { in_memory: snapshot.batches().to_vec(), hidden, has_damage, ..SourceList::default() };
+        // Created first, so that it counts the index bytes read below.
+        let empty = Sources::default();
+        let parts = snapshot.parts().len() as u64;
+        let mut work = Work { batches: list.in_memory.len() as u64, parts, parts_outside: parts, ..Work::default() };
+        let asked = snapshot.parts().iter().filter(|part| is_asked(part.part().collector(), part.entry()));
+        for (part, is_in_time) in prefetching(asked, guard) {
+            work.parts_outside -= 1;
+            if !is_in_time {
+                list.has_unreachable.store(true, Relaxed);
+                continue;
+            }
+            match part.part().groups() {
+                Ok(groups) => {
+                    work.groups += groups.len() as u64;
+                    let (known, listed, collector) = (list.stored.len(), groups.len(), part.part().collector());
+                    let asked = groups.into_iter().filter(|group| {
+                        may_hold(collector, group.sequence_range(), group.time_range(), group.extent())
+                    });
+                    list.stored.extend(asked.map(|group| Stored {
+                        group,
+                        part: part.clone(),
+                        is_taken: false,
+                        was_opened: AtomicBool::new(false),
+                        had_texts: AtomicBool::new(false),
+                    }));
+                    work.groups_outside += (listed + known - list.stored.len()) as u64;
+                }
+                Err(error) => list.note_unreadable(part, &error),
+            }
+        }
+        Sources { list: Arc::new(SourceList { arrived, ..list }), work: Cell::new(work), ..empty }
+    }
+
+    /// Counts what is read from here on by the calling thread: each worker has a thread of its own.
+    pub(crate) fn begin_on_this_thread(&self) {
+        self.read_before.set(BytesRead::of_this_thread());
+    }
+
+    /// The deleted records of a source's collector, which no answer may contain.
+    pub(crate) fn hidden(&self, collector: CollectorId) -> &HiddenSequences {
+        &self.list.hidden[&collector]
+    }
+
+    pub(crate) fn arrived(&self) -> &Arrived {
+        &self.list.arrived
+    }
+
+    /// This worker's batches in memory, each with its number.
+    pub(crate) fn in_memory(&self) -> impl Iterator<Item = (usize, &Arc<Batch>)> {
+        self.list.in_memory.iter().enumerate().filter(|(source, _)| source % self.worker_count == self.worker)
+    }
+
+    /// This worker's row groups, each with its number.
+    pub(crate) fn stored(&self) -> impl Iterator<Item = (usize, &StoredGroup)> {
+        let own = self.unread().skip(self.worker).step_by(self.worker_count);
+        own.map(|(source, stored)| (source, &stored.group))
+    }
+
+    /// The row groups that all workers together scan, each with its number.
+    fn unread(&self) -> impl Iterator<Item = (usize, &Stored)> {
+        (self.list.in_memory.len()..).zip(&self.list.stored).filter(|(_, stored)| !stored.is_taken)
+    }
+
+    /// The row group that a source is.
+    pub(crate) fn group(&self, source: usize) -> Option<&StoredGroup> {
+        let stored = self.list.stored.get(source.checked_sub(self.list.in_memory.len())?)?;
+        Some(&stored.group)
+    }
+
+    /// A source's batch.
+    pub(crate) fn batch(&self, source: usize, guard: &QueryGuard) -> Result<Arc<Batch>, Stop> {
+        if let Some(batch) = self.list.in_memory.get(source) {
+            return Ok(batch.clone());
+        }
+        let mut opened = self.opened.borrow_mut();
+        if let Some(place) = opened.iter().position(|opened| opened.source == source) {
+            let found = opened.remove(place);
+            let batch = found.batch.clone();
+            opened.push(found);
+            return Ok(batch);
+        }
+        if opened.len() >= self.opened_max.get() {
+            self.close(opened.remove(0));
+        }
+        let stored = &self.list.stored[source - self.list.in_memory.len()];
+        let group = &stored.group;
+        let bytes = open_bytes(group);
+        while !opened.is_empty() && guard.free_bytes() < bytes {
+            self.close(opened.remove(0));
+        }
+        let memory = guard.reserve(bytes)?;
+        let batch = Arc::new(group.clone().open());
+        stored.was_opened.store(true, Relaxed);
+        opened.push(Opened { source, batch: batch.clone(), _memory: memory });
+        Ok(batch)
+    }
+
+    /// The batch that holds these records of a source, given in ascending order, and where the first of them is in it.
+    /// For a source in memory it is the whole batch, for a row group only these records.
+    pub(crate) fn picked(&self, source: usize, rows: &[usize], guard: &QueryGuard) -> Result<Picked, Stop> {
+        if let Some(batch) = self.list.in_memory.get(source) {
+            return Ok(Picked { batch: batch.clone(), is_whole: true, _memory: None });
+        }
+        let group = &self.list.stored[source - self.list.in_memory.len()].group;
+        let share = rows.len() as u64 * PICKED_SHARE;
+        let texts = (group.text_bytes() / group.records().max(1) as u64 * share).min(group.text_bytes());
+        let whole = open_bytes(group);
+        let bytes = (PICKED_BYTES + texts + rows.len() as u64 * GROUP_RECORD_BYTES).min(whole);
+        if guard.free_bytes() < bytes {
+            self.close_all();
+        }
+        let memory = guard.reserve(bytes)?;
+        Ok(Picked { batch: Arc::new(group.clone().open_only(rows)), is_whole: false, _memory: Some(memory) })
+    }
+
+    /// Passes the row groups of each part to `choose`, which returns, ascending, the numbers of those not to scan.
+    pub(crate) fn take_groups(&mut self, mut choose: impl FnMut(&Part, ListedGroups<'_>) -> Vec<usize>) {
+        let list = Arc::get_mut(&mut self.list).expect("no worker is running");
+        let (mut first_source, mut work) = (list.in_memory.len(), self.work.get());
+        for groups in list.stored.chunk_by_mut(|one, next| Arc::ptr_eq(&one.part, &next.part)) {
+            let part = groups[0].part.part();
+            let taken = choose(part, ListedGroups { groups, first_source, hidden: &list.hidden[&part.collector()] });
+            groups.iter_mut().for_each(|stored| stored.is_taken |= taken.binary_search(&stored.group.number()).is_ok());
+            work.groups_counted += taken.len() as u64;
+            first_source += groups.len();
+        }
+        self.work.set(work);
+    }
+
+    /// How many workers the row groups justify. Each opens one at a time; together they leave half of the free memory.
+    pub(super) fn workers_wanted(&self, guard: &QueryGuard) -> usize {
+        let largest = self.unread().map(|(_, stored)| open_bytes(&stored.group)).max().unwrap_or(0);
+        let fitting = usize::try_from(guard.free_bytes() / 2 / largest.max(1)).unwrap_or(usize::MAX);
+        (self.unread().count() / guard.groups_per_worker()).min(fitting).clamp(1, WORKERS_MAX)
+    }
+
+    /// Divides the sources among workers, neighbours to different ones. [`Sources::join`] must follow.
+    pub(super) fn split(&self, worker_count: usize) -> Vec<Sources> {
+        self.work.set(self.own_work());
+        let share = |worker| Sources { list: self.list.clone(), worker, worker_count, ..Sources::default() };
+        (0..worker_count).map(share).collect()
+    }
+
+    /// Adds the work of the workers. This thread may have been one of them, so its count of bytes starts again.
+    pub(super) fn join(&self, workers: impl Iterator<Item = Work>) {
+        self.work.set(workers.fold(self.work.get(), Work::and));
+        self.begin_on_this_thread();
+    }
+
+    /// Keeps one row group open at a time: they are read one after the other.
+    pub(crate) fn read_one_by_one(&self) {
+        self.opened_max.set(1);
+    }
+
+    /// Closes the row groups that are open.
+    pub(crate) fn close_all(&self) {
+        self.opened.borrow_mut().drain(..).for_each(|opened| self.close(opened));
+    }
+
+    /// Closes all open row groups except this one.
+    pub(crate) fn close_all_but(&self, source: usize) {
+        let mut opened = self.opened.borrow_mut();
+        while let Some(place) = opened.iter().position(|opened| opened.source != source) {
+            self.close(opened.remove(place));
+        }
+    }
+
+    fn close(&self, opened: Opened) {
+        self.note_texts(&opened);
+    }
+
+    fn note_texts(&self, opened: &Opened) {
+        if let Some(stored) =
+            opened.source.checked_sub(self.list.in_memory.len()).and_then(|at| self.list.stored.get(at))
+            && RecordColumns::of(&opened.batch).has_read_body()
+        {
+            stored.had_texts.store(true, Relaxed);
+        }
+    }
+
+    /// Counts a row group that its index ruled out.
+    pub(crate) fn note_in_vain(&self) {
+        let work = self.work.get();
+        self.work.set(Work { groups_without_words: work.groups_without_words + 1, ..work });
+    }
+
+    /// The work so far.
+    pub(crate) fn work(&self) -> Work {
+        self.opened.borrow().iter().for_each(|opened| self.note_texts(opened));
+        let count = |is_so: fn(&Stored) -> bool| self.list.stored.iter().filter(|stored| is_so(stored)).count() as u64;
+        Work {
+            groups_opened: count(|stored| stored.was_opened.load(Relaxed)),
+            groups_with_texts: count(|stored| stored.had_texts.load(Relaxed)),
+            ..self.own_work()
+        }
+    }
+
+    /// The work without the figures that workers record in the shared list.
+    pub(super) fn own_work(&self) -> Work {
+        let read = BytesRead::of_this_thread().since(self.read_before.get());
+        self.work.get().and(Work { index_bytes_read: read.index, record_bytes_read: read.records, ..Work::default() })
+    }
+
+    /// True when the source's batch has reported damage, which is then noted.
+    pub(crate) fn is_damaged(&self, source: usize, batch: &Batch) -> bool {
+        let Some(damage) = batch.damage() else { return false };
+        match source.checked_sub(self.list.in_memory.len()).and_then(|stored| self.list.stored.get(stored)) {
+            Some(stored) => self.list.note_unreadable(&stored.part, damage),
+            None => self.list.has_damage.store(true, Relaxed),
+        }
+        true
+    }
+
+    /// Why some source could not be read, if so.
+    pub(crate) fn flaw(&self) -> Option<CutShort> {
+        let damaged = self.list.has_damage.load(Relaxed).then_some(CutShort::Damaged);
+        damaged.or(self.has_unreachable().then_some(CutShort::Unreachable))
+    }
+
+    /// True when a part could not be fetched.
+    pub(super) fn has_unreachable(&self) -> bool {
+        self.list.has_unreachable.load(Relaxed)
+    }
+}
+
+/// Yields the parts for a caller that opens each in turn, and meanwhile fetches the next ones from the bucket.
+///
+/// A part comes with `false` when it would have to be fetched and the guard has ended the query.
+pub fn prefetching<'a>(
+    parts: impl Iterator<Item = &'a Arc<LivePart>>,
+    guard: &'a QueryGuard,
+) -> impl Iterator<Item = (&'a Arc<LivePart>, bool)> {
+    let (remote, local): (Vec<_>, Vec<_>) = parts.partition(|part| part.is_remote());
+    remote.iter().take(PREFETCHED_PARTS).for_each(|part| part.prefetch_remote());
+    let fetched = (0..remote.len()).map(move |number| {
+        let is_in_time = guard.look().is_ok();
+        if let Some(later) = remote.get(number + PREFETCHED_PARTS).filter(|_| is_in_time) {
+            later.prefetch_remote();
+        }
+        (remote[number], is_in_time)
+    });
+    local.into_iter().map(|part| (part, true)).chain(fetched)
+}
+
+/// The memory that a row group takes while it is open.
+fn open_bytes(group: &StoredGroup) -> u64 {
+    group.text_bytes() + group.records() as u64 * GROUP_RECORD_BYTES
+}

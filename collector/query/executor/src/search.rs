@@ -1,0 +1,166 @@
+//! The newest records that match.
+
+use crate::answer::AnswerMemory;
+use crate::arrivals::ArrivalCursor;
+use crate::found_rows::FoundRows;
+use crate::limits::FIRST_REMOTE_PARTS;
+use crate::newest::{FoundRecord, Newest};
+use crate::scan::{Arrived, Scan, Sources, Window};
+use crate::work::Work;
+use basics::{Reservation, Timestamp};
+use filter::{CutShort, QueryError, QueryGuard, Question, Stop};
+use model::{Filter, Record, RecordPosition, TimeRange};
+use record_store::{RecordColumns, Snapshot};
+use std::cmp::Reverse;
+
+/// What is asked.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SearchRequest {
+    /// What must match.
+    pub filter: Filter,
+    /// When it must have been. A span must overlap it.
+    pub range: TimeRange,
+    /// Most records in the answer.
+    pub limit: usize,
+    /// Only records strictly before this position: `next` of an earlier answer.
+    pub before: Option<RecordPosition>,
+    /// Only records that arrived later, whatever their time.
+    pub after_sequence: Option<ArrivalCursor>,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct SearchAnswer {
+    /// The newest records that match, newest first, without gaps.
+    pub records: Vec<Record>,
+    /// How many records were put to the filter.
+    pub scanned: u64,
+    /// How many of these match. The search stops when the answer is full, so this is no count of all that match.
+    pub matched: u64,
+    /// Why the answer is not whole.
+    pub cut_short: Option<CutShort>,
+    /// Where the next page begins: strictly before this position. `None` when nothing can follow. After a full page it
+    /// is the last record's position; after an early end it is where the search stopped.
+    pub next: Option<RecordPosition>,
+    /// What it took.
+    pub work: Work,
+    /// Held as long as the records are.
+    memory: Option<Reservation>,
+}
+
+impl SearchAnswer {
+    /// Adds the answer about the times before its own.
+    fn append(&mut self, mut older: SearchAnswer) {
+        if self.records.is_empty() {
+            self.records = older.records;
+        } else {
+            self.records.append(&mut older.records);
+        }
+        (self.scanned, self.matched) = (self.scanned + older.scanned, self.matched + older.matched);
+        self.cut_short = self.cut_short.into_iter().chain(older.cut_short).min();
+        (self.next, self.work) = (older.next, self.work.and(older.work));
+        match (&mut self.memory, older.memory) {
+            (Some(memory), Some(more)) => memory.absorb(more),
+            (memory, more) => *memory = memory.take().or(more),
+        }
+    }
+
+    /// Takes the records' reservation, for callers that keep the records longer than this answer.
+    pub(crate) fn take_memory(&mut self) -> Option<Reservation> {
+        self.memory.take()
+    }
+}
+
+/// Finds the newest records that match.
+///
+/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) -> Result<SearchAnswer, QueryError> {
+    let mut answer = SearchAnswer::default();
+    if request.limit == 0 {
+        Question::compile(&request.filter)?;
+        answer.cut_short = CutShort::first(snapshot.is_replaying(), None, None);
+        return Ok(answer);
+    }
+    let (after, stop) =
+        request.after_sequence.as_ref().map(|cursor| cursor.bounds(snapshot, guard)).unwrap_or_default();
+    answer.cut_short = stop.map(Stop::cut_short).transpose()?;
+    let mut rest = Window { before: request.before, ..Window::overlapping(request.range) };
+    for start in stage_starts(snapshot, &rest).into_iter().map(Some).chain([None]) {
+        let stage = Window { range: TimeRange { start: start.unwrap_or(rest.range.start), ..rest.range }, ..rest };
+        let arrived = Arrived { after: after.clone(), ..Arrived::default() };
+        let scan = Scan::of_arrivals(snapshot, &request.filter, stage, arrived, guard)?;
+        answer.append(newest_of(&scan, request.limit - answer.records.len(), guard)?);
+        let (Some(start), None) = (start, answer.next) else { break };
+        if answer.records.len() == request.limit {
+            answer.next = answer.records.last().map(|last| last.position);
+            break;
+        }
+        rest.range.end = start;
+    }
+    Ok(answer)
+}
+
+/// Divides a window into stages, the newest first, so that a search fetches old parts from the bucket only when the newer
+/// ones do not fill its page. The last stage reaches back to the start of the window, and is not listed.
+fn stage_starts(snapshot: &Snapshot, window: &Window) -> Vec<Timestamp> {
+    let asked = snapshot.parts().iter().filter(|part| window.may_hold_times(part.time_range(), part.entry().extent()));
+    let mut ends: Vec<Timestamp> = asked.filter(|part| part.is_remote()).map(|part| part.time_range().end).collect();
+    ends.sort_unstable_by_key(|end| Reverse(*end));
+    let counts = std::iter::successors(Some(FIRST_REMOTE_PARTS), |count| count.checked_mul(4));
+    counts.map_while(|count| ends.get(count).copied()).filter(|end| window.range.contains(*end)).collect()
+}
+
+fn newest_of(scan: &Scan, limit: usize, guard: &QueryGuard) -> Result<SearchAnswer, QueryError> {
+    let mut answer = SearchAnswer::default();
+    let mut newest = Newest::new(limit);
+    let progress = scan.newest_first(&mut newest, guard);
+    answer.scanned = progress.scanned;
+    answer.matched = progress.matched;
+    let mut stopped = progress.stop.map(Stop::cut_short).transpose()?;
+    let frontier = progress.stopped_at();
+    let may_follow = newest.has_left_out() || progress.is_unfinished;
+    let (found, found_memory) = newest.into_sorted(frontier);
+    answer.next = match (found.last(), frontier) {
+        (Some(last), _) if found.len() == limit => Some(last.position).filter(|_| may_follow),
+        (_, Some(frontier)) => Some(frontier.successor()),
+        (last, None) => last.map(|last| last.position).filter(|_| may_follow),
+    };
+    if let Err(stop) = materialise(&scan.sources, &found, &mut answer, guard) {
+        stopped = Some(stop.cut_short()?);
+        let reached = answer.records.last().map(|record| record.position);
+        answer.next = reached.or_else(|| found.first().map(|first| first.position.successor()));
+    }
+    drop(found_memory);
+    answer.cut_short = scan.cut_short(stopped.map(Stop::CutShort))?;
+    answer.work = scan.sources.work();
+    Ok(answer)
+}
+
+/// Builds the records, newest first, as far as memory and time allow.
+pub(crate) fn materialise(
+    sources: &Sources,
+    found: &[FoundRecord],
+    answer: &mut SearchAnswer,
+    guard: &QueryGuard,
+) -> Result<(), Stop> {
+    let mut memory = AnswerMemory::new(guard)?;
+    let mut rows = FoundRows::new(sources, found);
+    let result = found.iter().try_for_each(|found| {
+        let (batch, row) = rows.open(found, guard)?;
+        let columns = RecordColumns::of(&batch);
+        memory.expect(&columns, row, guard).or_else(|stop| {
+            // Open row groups may hold the missing memory.
+            sources.close_all();
+            rows.close_others();
+            if stop == Stop::OUT_OF_MEMORY { memory.expect(&columns, row, guard) } else { Err(stop) }
+        })?;
+        let record = columns.record(row);
+        if !sources.is_damaged(found.source, &batch) {
+            memory.charge(&record);
+            answer.records.push(record);
+        }
+        Ok(())
+    });
+    answer.memory = Some(memory.settle());
+    result
+}

@@ -1,0 +1,180 @@
+//! New arrivals: the records after a cursor, those of each collector in the order of their arrival.
+//!
+//! A snapshot holds all records of a collector up to its newest sequence, each once, whatever is sealed or merged meanwhile. So a
+//! caller that always continues after the last answer's `next` gets every record once. When the backlog is too large to
+//! follow, the older records are left out and counted.
+
+use crate::answer::AnswerMemory;
+use crate::arrivals::ArrivalCursor;
+use crate::limits::FOUND_PER_RESERVATION;
+use crate::newest::FoundRecord;
+use crate::pipeline::touch_position;
+use crate::scan::{Accumulator, Arrived, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
+use basics::Reservation;
+use filter::{CutShort, QueryError, QueryGuard, Stop};
+use model::{CollectorId, Filter, Record, RecordPosition, TimeRange};
+use record_store::{RecordColumns, Snapshot};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
+
+/// What is asked.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TailRequest {
+    /// What must match.
+    pub filter: Filter,
+    /// Only records that arrived later.
+    pub after: ArrivalCursor,
+    /// Most records in one answer.
+    pub records_max: usize,
+    /// When more than this many match, only the latest are returned, over as many answers as needed.
+    pub backlog_max: usize,
+}
+
+/// What arrived.
+#[derive(Debug, Default)]
+pub struct TailAnswer {
+    /// The records, in the order of their arrival.
+    pub records: Vec<Record>,
+    /// The place before the first record, and after those that are left out. For callers that take only some records.
+    pub start: ArrivalCursor,
+    /// How many matching records are left out for good.
+    pub missed: u64,
+    /// The `after` for the next request. With `cut_short` it is past everything the store held: the records up to it
+    /// were not searched, and the number missed is unknown.
+    pub next: ArrivalCursor,
+    /// True when more records are already waiting.
+    pub has_more: bool,
+    /// Why a part that may hold new arrivals could not be read; the number missed is unknown.
+    pub flaw: Option<CutShort>,
+    /// Why the records could not be searched.
+    pub cut_short: Option<CutShort>,
+    /// Held as long as the records are; `None` in an answer that a caller builds itself.
+    pub memory: Option<Reservation>,
+}
+
+/// Finds new arrivals. A snapshot is not searched during a replay.
+pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> Result<TailAnswer, QueryError> {
+    let next = if snapshot.is_replaying() { request.after.clone() } else { request.after.past(snapshot) };
+    let mut answer = TailAnswer { start: next.clone(), next, ..TailAnswer::default() };
+    if answer.next == request.after {
+        return Ok(answer);
+    }
+    let (after, stop) = request.after.bounds(snapshot, guard);
+    let arrived = Arrived { after, ..Arrived::default() };
+    let scan = Scan::of_arrivals(snapshot, &request.filter, Window::of(TimeRange::ALL), arrived, guard)?;
+    let make = || Ok(Backlog { places: BTreeMap::new(), places_max: request.backlog_max });
+    let (outputs, progress) = scan.in_any_order(guard, make)?;
+    let read = Stop::first([stop, progress.stop]).map_or(Ok(()), Err).and_then(|()| {
+        let places = merged(outputs, request.backlog_max);
+        answer.missed = progress.matched - places.len() as u64;
+        materialise(&scan.sources, &places, request.records_max, &mut answer, guard)
+    });
+    answer.cut_short = read.err().map(Stop::cut_short).transpose()?;
+    answer.flaw = scan.flaw();
+    Ok(answer)
+}
+
+/// A record, ordered by its sequence.
+type ArrivalPlace = Reverse<(u64, FoundRecord)>;
+
+/// The matches of one worker that arrived last, by collector. Older ones must be counted too, so no order of reading would
+/// save work.
+struct Backlog {
+    places: BTreeMap<CollectorId, BinaryHeap<ArrivalPlace>>,
+    places_max: usize,
+}
+
+impl ParallelAccumulator for Backlog {
+    type Output = BTreeMap<CollectorId, BinaryHeap<ArrivalPlace>>;
+
+    fn finish(self) -> Self::Output {
+        self.places
+    }
+}
+
+impl Accumulator for Backlog {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+        let batch = matches.columns().batch();
+        let (places, position) = (self.places.entry(batch.collector()).or_default(), batch.positions());
+        for row in matches.rows() {
+            if places.len() == places.capacity() && places.len() < self.places_max {
+                let more = FOUND_PER_RESERVATION.max(places.len());
+                held.take((more * size_of::<ArrivalPlace>() * 2) as u64)?;
+                places.reserve_exact(more);
+            }
+            let position = position(row);
+            places.push(Reverse((position.sequence, FoundRecord { position, source: matches.source, row })));
+            if places.len() > self.places_max {
+                places.pop();
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The last `count` matches of all workers. Those of one collector stay in the order of their arrival; between collectors
+/// the times of the records decide.
+fn merged(outputs: Vec<<Backlog as ParallelAccumulator>::Output>, count: usize) -> Vec<FoundRecord> {
+    let mut queues: BTreeMap<CollectorId, Vec<FoundRecord>> = BTreeMap::new();
+    for (collector, places) in outputs.into_iter().flatten() {
+        queues.entry(collector).or_default().extend(places.into_iter().map(|Reverse((_, found))| found));
+    }
+    queues.values_mut().for_each(|queue| queue.sort_unstable_by_key(|found| found.position.sequence));
+    let latest = || queues.values_mut().max_by_key(|queue| queue.last().copied())?.pop();
+    let mut places: Vec<FoundRecord> = std::iter::from_fn(latest).take(count).collect();
+    places.reverse();
+    places
+}
+
+/// Builds the first records. One that does not fit into memory comes with the next answer; if it is the only one, it
+/// counts as missed.
+fn materialise(
+    sources: &Sources,
+    backlog: &[FoundRecord],
+    records_max: usize,
+    answer: &mut TailAnswer,
+    guard: &QueryGuard,
+) -> Result<(), Stop> {
+    let mut memory = AnswerMemory::new(guard)?;
+    let mut next = answer.next.clone();
+    for RecordPosition { sequence, collector, .. } in backlog.iter().rev().map(|found| found.position) {
+        match sequence.checked_sub(1) {
+            Some(before) => next.after.insert(collector, before),
+            None => next.after.remove(&collector),
+        };
+    }
+    let (start, mut has_more) = (next.clone(), backlog.len() > records_max);
+    for FoundRecord { position, source, row } in backlog.iter().copied().take(records_max) {
+        let batch = sources.batch(source, guard)?;
+        let columns = RecordColumns::of(&batch);
+        match memory.expect(&columns, row, guard) {
+            Err(Stop::OUT_OF_MEMORY) => {
+                if answer.records.is_empty() {
+                    answer.missed += 1;
+                    next.pass(position);
+                }
+                has_more = true;
+                break;
+            }
+            result => result?,
+        }
+        let record = columns.record(row);
+        if !sources.is_damaged(source, &batch) {
+            memory.charge(&record);
+            answer.records.push(record);
+        }
+        next.pass(position);
+    }
+    if has_more {
+        answer.next = next;
+    }
+    (answer.start, answer.has_more, answer.memory) = (start, has_more, Some(memory.settle()));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

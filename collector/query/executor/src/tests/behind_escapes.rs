@@ -1,0 +1,136 @@
+//! What a person has seen is found, though the text holds colour codes, or went through JSON or logfmt: in the head and in
+//! parts.
+
+use super::fixture::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text};
+use crate::matching::matches_of;
+use crate::scan::{Scan, Window};
+use crate::search;
+use model::{Record, TimeRange, Value};
+use record_store::Snapshot;
+
+fn found(snapshot: &Snapshot, question: &str) -> usize {
+    let filter = search_lang::parse(question, NOW).unwrap_or_else(|mistake| panic!("{question}: {mistake}"));
+    let answer = search(snapshot, &request_of(filter), &patient_guard()).unwrap();
+    assert_eq!(answer.cut_short, None, "{question}");
+    answer.records.len()
+}
+
+/// The one record, among others that are alike but for the escapes, is found by these questions, and by none of those.
+#[track_caller]
+fn check(sought: Record, finding: &[&str], others: &[&str]) {
+    let plain = (0..30).map(|number| record(&format!("request {number} took {}ms on node-{}", number * 7, number % 5)));
+    let records: Vec<Record> = std::iter::once(sought).chain(plain).collect();
+    for (place, snapshot) in [("head", snapshot_of(&records)), ("part", sealed_snapshot_of(&records))] {
+        for question in finding {
+            assert_eq!(found(&snapshot, question), 1, "{question} in the {place}, {:?}", records[0]);
+        }
+        for question in others {
+            assert_eq!(found(&snapshot, question), 0, "{question} in the {place}, {:?}", records[0]);
+        }
+    }
+}
+
+#[test]
+fn a_word_behind_a_colour_code_is_found() {
+    check(
+        record("\u{1b}[31mERROR\u{1b}[0m disk full"),
+        &["ERROR", "error", "'ERROR'", "body:ERROR", "\"ERROR disk\"", "ERR*", "E*ROR", "disk", "*ERROR*"],
+        &["WARN", "\"disk ERROR\"", "'error'", "ERROR47"],
+    );
+    check(
+        record("\u{1b}[1;38;5;208mWARN42\u{1b}[m\u{1b}[36mpool\u{1b}[0m=\u{1b}[1mmain\u{1b}(B\u{1b}[m"),
+        &["WARN42", "pool", "\"pool=main\"", "body:\"warn42 pool\""],
+        &["WARN4", "poolmain"],
+    );
+    check(
+        record_with(&[("state", text("\u{1b}[32mfine\u{1b}[0m"))]),
+        &["fine", "state:fine", "state:'fine'", "state:fi*"],
+        &["state=fine", "other:fine"],
+    );
+    check(
+        record(r#"{"msg":"\u001b[31mFATAL\u001b[0m bye"}"#),
+        &["FATAL", "body.msg:FATAL", "\"FATAL bye\""],
+        &["ATAL"],
+    );
+    check(record(r"\x1b[33mslow\x1b[0m query"), &["slow", "\"slow query\""], &["low"]);
+}
+
+#[test]
+fn the_name_of_an_exception_in_json_is_found() {
+    let trace =
+        r#"{"message":"job failed","exc_info":"Traceback:\n  File \"a.py\"\nValueError: bad port\n\tat Main.run"}"#;
+    check(
+        record(trace),
+        &["ValueError", "'ValueError'", "body:ValueError", "body.exc_info:ValueError", "\"a.py\"", "at", "Value*"],
+        &["KeyError", "body.message:ValueError", "File7"],
+    );
+    check(
+        record(trace),
+        &["\"File \\\"a.py\\\"\"", "\"Traceback: File\"", "\"port at Main\"", "'ValueError: bad'"],
+        &[],
+    );
+    check(
+        record(r#"level=error err="dial\nCaused by: timeout\r\ngoroutine7 stuck""#),
+        &["\"Caused by\"", "goroutine7", "body.err:goroutine7", "\"timeout goroutine7\""],
+        &["goroutine"],
+    );
+    check(
+        record_with(&[("stack", text(r"first\nFetchError: reset\t4711ms"))]),
+        &["FetchError", "stack:FetchError", "stack:4711ms", "4711ms", "\"reset 4711ms\""],
+        &["stack:4711"],
+    );
+    let within = vec![("a".into(), Value::Array(vec![text(r"x\nOSError")]))];
+    check(record_with(&[("deep", Value::Map(within))]), &["OSError", "deep:OSError"], &["SError"]);
+    check(record(r#"{"log":"{\"msg\":\"a\\nIOError\"}"}"#), &["IOError", "body.log:IOError"], &["OError"]);
+}
+
+#[test]
+fn a_word_behind_an_escape_is_found_though_a_uuid_has_it_too() {
+    check(
+        record(r"node-23\ncafe in 3f2504e0-cafe-11d3-9a0c-0305e82c3301"),
+        &["\"23 cafe in\"", "\"node-23 cafe\""],
+        &[],
+    );
+}
+
+#[test]
+fn coloured_messages_are_read_only_where_an_escape_hides_the_word() {
+    // The variables hold all letters of both words, so only the row groups' words can tell.
+    let coloured = |number| record(&format!("\u{1b}[36mqueue\u{1b}[0m sent {number}timeoutrefused"));
+    let mut records: Vec<Record> = (0..40).map(coloured).collect();
+    records.extend([record("timeout 1"), record("\u{1b}[31mrefused\u{1b}[0m 2")]);
+    let snapshot = sealed_snapshot_of(&records);
+    for (question, groups) in [("timeout", 0), ("refused", 1)] {
+        let (filter, window) = (search_lang::parse(question, NOW).unwrap(), Window::of(TimeRange::ALL));
+        let scan = Scan::new(&snapshot, &filter, window, &super::fixture::patient_guard()).unwrap();
+        let (answer, _) = matches_of(&scan, None, &patient_guard()).unwrap();
+        assert_eq!((answer.matched, scan.sources.work().groups_with_texts), (1, groups), "{question}");
+    }
+}
+
+#[test]
+fn an_escape_stands_for_its_character() {
+    check(
+        record(r#"{"url":"/cart?a=1\u0026item=42","who":"Jos\u00e9 \ud83d\ude00"}"#),
+        &["item", "\"item=42\"", "\"a=1&item=42\"", "josé", "body.who:José", "😀"],
+        &["jose", "\"a=1item\""],
+    );
+    check(record(r#"GET "\/api\/v1\/users""#), &["/api/v1", "users", "api/v1/users"], &["/api/v2"]);
+    check(record(r#"{"say":"he said \"stop it\" twice"}"#), &[r#""said \"stop it\" twice""#, "stop"], &["top"]);
+    check(record_with(&[("place", text(r"\uac80\uc0c9"))]), &["검색", "place:검색"], &["검사"]);
+}
+
+#[test]
+fn a_path_of_windows_is_found_by_what_people_type() {
+    let questions = ["new", "table5", r"C:\new\table5", r"\new\table5", r"new\table5", "temp", r"C:\new\*"];
+    check(record(r"opened C:\new\table5 in temp"), &questions, &["newtable5", "tab"]);
+    check(record(r#"{"file":"C:\\new\\table5","in":"temp"}"#), &questions, &["tab"]);
+    check(record_with(&[("file", text(r"C:\new\table5 in temp"))]), &questions, &["tab"]);
+}
+
+#[test]
+fn bytes_are_found_as_they_are_printed() {
+    let raw = record_with(&[("raw", Value::Bytes(vec![1, 2, 3].into()))]);
+    check(raw, &["raw=AQID", "raw:AQID", "raw in (AQID, b)", "raw:AQ*"], &["raw=aqid", "raw=AQ", "AQID", "raw:AQ"]);
+    check(Record { body: Value::Bytes(vec![255; 3].into()), ..record("") }, &["body=\"////\"", "body:\"////\""], &[]);
+}

@@ -1,0 +1,440 @@
+//! Records of three collectors whose sequences and part ids collide, against the naive reference and against one store.
+
+use super::fixture::{NOW, TENANT, exact, new_logs, patient_guard, range, record, request_of, text};
+use crate::*;
+use basics::{Disk, DiskFile, OpenMode, TenantId, Timestamp};
+use model::{CollectorId, Filter, Record, RecordPosition, Severity, Signal, Stream, TimeRange, TimeStep, TraceFilter};
+use engine::{Peer, RemoteFile, RemoteParts, SideFiles};
+use proptest::collection::vec;
+use proptest::prelude::*;
+use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
+use std::collections::BTreeSet;
+use std::ops::ControlFlow;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use testkit::faulty_disk::FaultyDisk;
+use testkit::spans::{failed, span, span_batch_of};
+use testkit::{generate, naive};
+
+/// The collector of the process is neither the first nor the last in the order of ids.
+const IDS: [CollectorId; 3] = [CollectorId(5), CollectorId(9), CollectorId(2)];
+/// Each collector has its own number for the tenant, and uses that of the next one for a stranger.
+const TENANTS: [TenantId; 3] = [TENANT, TenantId(17), TenantId(18)];
+
+/// The parts of a collector as others fetch them.
+struct Remote {
+    disk: FaultyDisk,
+    /// The call of this number fails, and with `u64::MAX` all do.
+    failing: AtomicU64,
+    calls: AtomicU64,
+    opened: Mutex<BTreeSet<u64>>,
+    prefetched: Mutex<BTreeSet<u64>>,
+}
+
+impl RemoteParts for Remote {
+    fn open(&self, file: &RemoteFile) -> std::io::Result<Box<dyn DiskFile>> {
+        if [self.calls.fetch_add(1, Relaxed) + 1, u64::MAX].contains(&self.failing.load(Relaxed)) {
+            return Err(std::io::ErrorKind::TimedOut.into());
+        }
+        self.opened.lock().unwrap().insert(file.part.0);
+        self.disk.open(Path::new(&format!("/data/parts/{:016x}/{}", file.part.0, file.name)), OpenMode::Read)
+    }
+
+    fn prefetch(&self, files: &[RemoteFile]) {
+        let is_ahead = |file: &&RemoteFile| !self.opened.lock().unwrap().contains(&file.part.0);
+        self.prefetched.lock().unwrap().extend(files.iter().filter(is_ahead).map(|file| file.part.0));
+    }
+}
+
+/// Three collectors. The first one is asked, and has a replica of each of the others.
+struct Fleet {
+    owners: [(RecordStore, Arc<Remote>); 3],
+    replicas: [Arc<RecordStore>; 2],
+    /// The records that are not deleted.
+    records: Vec<Record>,
+}
+
+impl std::fmt::Debug for Fleet {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(out, "{:#?}", self.records)
+    }
+}
+
+fn open(id: CollectorId, signal: Signal) -> (RecordStore, Arc<Remote>) {
+    let (disk, settings) = (FaultyDisk::new(1), PartSettings { group_records: 5, ..PartSettings::SEALED });
+    let store = RecordStore::open_for(id, signal, Arc::new(disk.clone()), Path::new("/data"), settings).unwrap();
+    let (failing, calls, opened, prefetched) = Default::default();
+    (store, Arc::new(Remote { disk, failing, calls, opened, prefetched }))
+}
+
+fn request(signal: Signal, position: u64, records: &[Record]) -> NewRecords {
+    match signal {
+        Signal::Logs => new_logs(position, records, None),
+        Signal::Spans => NewRecords { batch: span_batch_of(records), ..new_logs(position, &[], None) },
+    }
+}
+
+impl Fleet {
+    fn new(signal: Signal) -> Fleet {
+        let owners = IDS.map(|id| open(id, signal));
+        let replicas = [1, 2].map(|peer| Arc::new(owners[0].0.new_replica(IDS[peer], owners[peer].1.clone())));
+        let fleet = Fleet { owners, replicas, records: Vec::new() };
+        (1..3).for_each(|peer| fleet.show(peer));
+        fleet
+    }
+
+    fn show(&self, number: usize) {
+        let peer = Peer::new(format!("peer-{number}").into(), IDS[number]);
+        peer.set_tenants([(TENANT, TENANTS[number])].into());
+        self.owners[0].0.replicas().set(Arc::new(peer), self.replicas[number - 1].clone());
+    }
+
+    /// The stores that hold what a collector takes in.
+    fn stores(&self, number: usize) -> impl Iterator<Item = &RecordStore> {
+        std::iter::once(&self.owners[number].0).chain(number.checked_sub(1).map(|peer| &*self.replicas[peer]))
+    }
+
+    fn send(&mut self, number: usize, mut records: Vec<Record>, received: Timestamp) -> Vec<Record> {
+        let (signal, position) = (self.owners[0].0.signal(), self.owners[number].0.appended().max(1));
+        for (ordinal, record) in (0..).zip(&mut records) {
+            record.observed = record.position.time;
+            (record.position.sequence, record.position.collector) = (position << 20 | ordinal, IDS[number]);
+        }
+        for store in self.stores(number) {
+            let new = |tenant, position| NewRecords { tenant, received, ..request(signal, position, &records) };
+            store.append(vec![new(TENANTS[number], position), new(TENANTS[(number + 1) % 3], position + 1)]);
+        }
+        self.records.extend(records.clone());
+        records
+    }
+
+    fn publish(&self, number: usize) {
+        let Some(replica) = self.stores(number).nth(1) else { return };
+        let disk = &self.owners[number].1.disk;
+        let state = engine::manifest::Manifest::open(Arc::new(disk.copy()), Path::new("/data")).unwrap().1;
+        let files = engine::tombstone_files(&state).into_iter();
+        let files = files.map(|path| (path.clone(), disk.bytes_of(&Path::new("/data").join(path)).into()));
+        replica.follow((*state).clone(), &SideFiles(files.collect())).unwrap();
+    }
+
+    fn seal(&self, number: usize) {
+        self.owners[number].0.seal_all().unwrap();
+        self.publish(number);
+    }
+
+    /// Deletes records. The second peer is away, so its replica hides them by request.
+    fn delete(&mut self, is_deleted: impl Fn(usize) -> bool) {
+        let (gone, kept): (Vec<_>, Vec<_>) = self.records.drain(..).enumerate().partition(|(at, _)| is_deleted(*at));
+        self.records = kept.into_iter().map(|(_, record)| record).collect();
+        let of = |number: usize| {
+            let positions = gone.iter().map(|(_, record)| record.position);
+            positions.filter(|position| position.collector == IDS[number]).map(|position| position.sequence).collect()
+        };
+        for (number, tenant) in TENANTS.into_iter().enumerate().take(2) {
+            self.owners[number].0.hide(tenant, of(number), (Timestamp(0), NOW), NOW).unwrap();
+            self.publish(number);
+        }
+        self.replicas[1].hide_requested([(TENANTS[2], of(2))].into());
+    }
+
+    fn snapshot(&self) -> Snapshot {
+        self.owners[0].0.snapshot(TENANT)
+    }
+
+    /// The same records in one store, in which they have the same order.
+    fn in_one_store(&self) -> Snapshot {
+        let (store, mut records) = (RecordStore::new(self.owners[0].0.signal()), self.records.clone());
+        records.sort_by_key(|record| record.position);
+        store.append(vec![request(store.signal(), 1, &records)]);
+        store.snapshot(TENANT)
+    }
+
+    /// Newest first.
+    fn matching(&self, filter: &Filter, range: TimeRange) -> Vec<Record> {
+        let is_asked = |record: &&Record| range.contains(record.position.time) && naive::matches(filter, record);
+        let mut found: Vec<Record> = self.records.iter().filter(is_asked).cloned().collect();
+        found.sort_by_key(|record| std::cmp::Reverse(record.position));
+        found
+    }
+}
+
+fn fleet(signal: Signal, record: impl Strategy<Value = Record>) -> impl Strategy<Value = Fleet> {
+    let requests = vec((0..3usize, vec(record, 1..9), any::<bool>()), 1..14);
+    (requests, vec(proptest::bool::weighted(0.2), 11)).prop_map(move |(requests, is_deleted)| {
+        let mut fleet = Fleet::new(signal);
+        for (number, records, is_sealed) in requests {
+            fleet.send(number, records, NOW);
+            if is_sealed {
+                fleet.seal(number);
+            }
+        }
+        fleet.delete(|at| is_deleted[at % is_deleted.len()]);
+        fleet
+    })
+}
+
+fn at(time: i64, record: Record) -> Record {
+    Record { position: RecordPosition { time: Timestamp(time), ..record.position }, ..record }
+}
+
+/// Time 0 would mean "not given".
+fn any_log() -> impl Strategy<Value = Record> {
+    generate::log_record().prop_map(|record| at(record.position.time.0 + 1, record))
+}
+
+/// Few times, services and wordings, so that records of different collectors tie.
+fn plain_log() -> impl Strategy<Value = Record> {
+    (1..4i64, 0..2usize, 0..3usize, 0..50i64).prop_map(|(time, service, wording, took)| {
+        let resource = vec![("service.name".into(), text(["shop", "mail"][service]))];
+        let body = format!("{} {took}", ["order took", "disk full on node", "timeout after"][wording]);
+        let (stream, severity) = (Arc::new(Stream { resource, ..Stream::default() }), Severity([9, 17][service]));
+        at(
+            time,
+            Record { stream, severity, attributes: vec![("took".into(), model::Value::Int(took))], ..record(&body) },
+        )
+    })
+}
+
+fn any_span() -> impl Strategy<Value = Record> {
+    (1..4u8, 1..6u8, 1..4i64, 1..50i64, any::<bool>()).prop_map(|(trace, id, start, length, has_failed)| {
+        let span = span(["gateway", "pay"][usize::from(id % 2)], "GET /", (trace, id, id / 2), start, length);
+        if has_failed { failed(span) } else { span }
+    })
+}
+
+/// The text of an answer without the sequences and collectors of its records.
+fn without_ids(answer: &impl std::fmt::Debug) -> String {
+    let text = exact(answer);
+    let pieces = text.split("sequence: ").enumerate();
+    pieces
+        .map(|(number, piece)| piece.split_once(" }").filter(|_| number > 0).map_or(piece, |(_, rest)| rest))
+        .collect()
+}
+
+fn all_pages(snapshot: &Snapshot, mut request: SearchRequest) -> Vec<Record> {
+    let mut found = Vec::new();
+    loop {
+        let answer = search(snapshot, &request, &patient_guard()).unwrap();
+        assert_eq!(answer.cut_short, None);
+        found.extend(answer.records);
+        // The cursor travels as text.
+        let Some(next) = answer.next else { return found };
+        request.before = RecordPosition::parse(&next.to_string());
+    }
+}
+
+/// Follows until nothing is left, and takes only the first record of each answer, as a client without memory does.
+fn follow(snapshot: &Snapshot, filter: &Filter, after: &mut ArrivalCursor, backlog_max: usize) -> (Vec<Record>, u64) {
+    let (mut found, mut missed) = (Vec::new(), 0);
+    loop {
+        let request = TailRequest { filter: filter.clone(), after: after.clone(), records_max: 3, backlog_max };
+        let answer = tail(snapshot, &request, &patient_guard()).unwrap();
+        missed += answer.missed;
+        let Some(first) = answer.records.into_iter().next() else {
+            *after = answer.next;
+            return (found, missed);
+        };
+        *after = answer.start;
+        after.pass(first.position);
+        found.push(first);
+    }
+}
+
+fn bodies(records: &[Record]) -> Vec<String> {
+    records.iter().map(|record| record.message().into_owned()).collect()
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(48))]
+
+    #[test]
+    fn records_of_three_collectors_are_found_once_and_in_order(
+        fleet in fleet(Signal::Logs, any_log()), filter in prop_oneof![generate::filter(), Just(Filter::All)],
+        range in range(), limit in 1..7usize, marks in [0..6u64, 0..6u64, 0..6u64],
+    ) {
+        let (snapshot, want) = (fleet.snapshot(), fleet.matching(&filter, range));
+        let request = SearchRequest { range, limit, ..request_of(filter.clone()) };
+        prop_assert_eq!(exact(&all_pages(&snapshot, request.clone())), exact(&want));
+
+        let mut exported = Vec::new();
+        let asked = ExportRequest { filter: filter.clone(), range, before: None, columns: None };
+        export(&snapshot, &asked, &patient_guard(), &mut |row| {
+            exported.extend(if let ExportRow::Record(record) = row { Some(record) } else { None });
+            ControlFlow::Continue(())
+        }).unwrap();
+        prop_assert_eq!(exact(&exported), exact(&want));
+
+        let asked = MatchingRequest { filter: filter.clone(), range, records_max: Some(1_000) };
+        let listed = matching(&snapshot, &asked, &patient_guard()).unwrap().sequences.into_iter();
+        let listed: BTreeSet<_> = listed.flat_map(|(id, all)| all.into_iter().map(move |one| (id, one))).collect();
+        prop_assert_eq!(listed, want.iter().map(|record| (record.position.collector, record.position.sequence)).collect());
+
+        let cursor = ArrivalCursor { after: IDS.into_iter().zip(marks.map(|mark| mark << 20)).collect(), since: None };
+        let is_new = |record: &Record| record.position.sequence > cursor.after[&record.position.collector];
+        let found = all_pages(&snapshot, SearchRequest { after_sequence: Some(cursor.clone()), ..request });
+        prop_assert_eq!(exact(&found), exact(&want.iter().filter(|record| is_new(record)).collect::<Vec<_>>()));
+
+        let mut arrived = fleet.matching(&filter, TimeRange::ALL);
+        arrived.retain(is_new);
+        for backlog_max in [1_000, limit] {
+            let (mut found, missed) = follow(&snapshot, &filter, &mut cursor.clone(), backlog_max);
+            prop_assert_eq!((found.len(), missed), (arrived.len().min(backlog_max), arrived.len().saturating_sub(backlog_max) as u64));
+            for id in IDS {
+                prop_assert!(found.iter().filter(|record| record.position.collector == id).is_sorted_by(|one, next| one.position.sequence < next.position.sequence));
+            }
+            found.sort_by_key(|record| std::cmp::Reverse(record.position));
+            prop_assert!(missed > 0 || exact(&found) == exact(&arrived));
+        }
+
+        if !range.is_empty() {
+            let is_late = |record: &&Record| record.position.time < range.start && is_new(record);
+            let count = fleet.matching(&Filter::All, range).len() + fleet.records.iter().filter(is_late).count();
+            let asked = PipelineRequest { filter: Filter::All, pipes: Vec::new(), range, rows_max: 1_000, now: NOW };
+            prop_assert_eq!(pipeline_with_late(&snapshot, &asked, Some(&cursor), &patient_guard()).unwrap().matched, count as u64);
+        }
+
+        let all = fleet.matching(&Filter::All, TimeRange::ALL);
+        for (place, record) in all.iter().enumerate().step_by(7) {
+            let asked = ContextRequest { position: record.position, before: 2, after: 2, is_of_stream: false };
+            let around = context(&snapshot, &asked, &patient_guard()).unwrap();
+            let found: Vec<Record> = around.after.into_iter().chain(around.record).chain(around.before).collect();
+            prop_assert_eq!(exact(&found), exact(&&all[place.saturating_sub(2)..all.len().min(place + 3)]));
+        }
+    }
+
+    #[test]
+    fn figures_of_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Logs, plain_log())) {
+        let answers = |snapshot: &Snapshot| {
+            let (guard, filter) = (patient_guard(), Filter::All);
+            let (range, bucket) = (TimeRange { start: Timestamp(0), end: Timestamp(4) }, TimeStep::utc(Duration::from_nanos(4)));
+            let piped = [
+                "| stats count(), sum(took), count_distinct(took) by service",
+                "| stats count() by level",
+                "| top 3 took",
+                "| patterns",
+                "| sort service | limit 4",
+                "| limit 5 | fields body, took",
+                "timeout | context before 1 after 2",
+            ]
+            .map(|query| {
+                let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
+                let asked = PipelineRequest { filter, pipes, range, rows_max: 1_000, now: NOW };
+                without_ids(&pipeline(snapshot, &asked, &guard).unwrap().rows)
+            });
+            let bars = histogram(snapshot, &HistogramRequest { filter: Filter::All, range, bucket }, &guard).unwrap();
+            let listed = fields(snapshot, &FieldsRequest { filter: Filter::All, range, records_max: 1_000 }, &guard).unwrap();
+            let found = patterns(snapshot, &PatternsRequest { filter, range, count: 9, bucket, now: NOW }, &guard).unwrap();
+            let mut drawn = Vec::new();
+            sample(snapshot, SampleRequest { filter: &Filter::All, range, records_max: 1_000 }, &guard, &mut |record, _| {
+                drawn.push(without_ids(record));
+                Ok(())
+            }).unwrap();
+            drawn.sort();
+            (piped, exact(&bars.buckets), exact(&listed.fields), without_ids(&found.patterns), drawn)
+        };
+        prop_assert_eq!(answers(&fleet.snapshot()), answers(&fleet.in_one_store()));
+    }
+
+    #[test]
+    fn traces_over_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Spans, any_span())) {
+        let answers = |snapshot: &Snapshot| {
+            let (guard, range) = (patient_guard(), TimeRange::ALL);
+            let present = model::Present { signal: Signal::Spans, ..NOW.into() };
+            let filter = search_lang::parse("service:pay", present).unwrap();
+            let listed = [TracesOrder::Newest, TracesOrder::Slowest].map(|order| {
+                exact(&traces(snapshot, &TracesRequest { filter: filter.clone(), range, order, limit: 2 }, &guard).unwrap().traces)
+            });
+            let whole = [1, 2, 3].map(|id| {
+                without_ids(&trace(snapshot, model::TraceId::new([id; 16]).unwrap(), 1_000, &guard).unwrap().records)
+            });
+            let asked = SpansetsRequest { filter: TraceFilter::Spans(filter), range, limit: 3, spans_max: 3 };
+            (listed, whole, without_ids(&spansets(snapshot, &asked, &guard).unwrap().traces))
+        };
+        prop_assert_eq!(answers(&fleet.snapshot()), answers(&fleet.in_one_store()));
+    }
+}
+
+#[test]
+fn a_collector_that_appears_later_gives_a_tail_its_new_records_and_not_its_past() {
+    let moment = |seconds: i64| Timestamp(NOW.0 + seconds * 1_000_000_000);
+    for is_sealed_unseen in [false, true] {
+        let mut fleet = Fleet::new(Signal::Logs);
+        fleet.owners[0].0.replicas().remove("peer-1");
+        fleet.replicas[1].set_replaying(true);
+        let mut cursor = ArrivalCursor::at_end(&fleet.snapshot(), Some(NOW)).unwrap();
+        for peer in [1, 2] {
+            fleet.send(peer, vec![at(moment(-60).0, record("past"))], moment(-60));
+        }
+        assert_eq!(follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100), (Vec::new(), 0));
+        fleet.send(1, vec![at(moment(1).0, record("new")), at(moment(-90).0, record("new, and late"))], moment(1));
+        fleet.send(2, vec![at(moment(-30).0, record("late"))], moment(2));
+        if is_sealed_unseen {
+            fleet.replicas[0] = Arc::new(fleet.owners[0].0.new_replica(IDS[1], fleet.owners[1].1.clone()));
+            fleet.seal(1);
+        }
+        fleet.show(1);
+        assert_eq!(bodies(&follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100).0), ["new", "new, and late"]);
+        fleet.replicas[1].set_replaying(false);
+        assert_eq!(bodies(&follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100).0), ["late"]);
+    }
+}
+
+#[test]
+fn a_cursor_that_is_ahead_of_a_replica_repeats_nothing() {
+    let mut fleet = Fleet::new(Signal::Logs);
+    fleet.send(1, vec![record("seen elsewhere")], NOW);
+    let mut cursor = ArrivalCursor::after(IDS[1], 3 << 20);
+    fleet.send(0, vec![record("own")], NOW);
+    assert_eq!(bodies(&follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100).0), ["own"]);
+    for body in ["seen elsewhere too", "new"] {
+        fleet.send(1, vec![record(body)], NOW);
+    }
+    assert_eq!(bodies(&follow(&fleet.snapshot(), &Filter::All, &mut cursor, 100).0), ["new"]);
+}
+
+fn with_remote_parts(count: i64) -> Fleet {
+    let mut fleet = Fleet::new(Signal::Logs);
+    fleet.send(0, vec![at(1, record("own timeout"))], NOW);
+    for part in 1..=count {
+        fleet.send(1, (0..7).map(|row| at(part * 10 + row, record(&format!("timeout {row}")))).collect(), NOW);
+        fleet.seal(1);
+    }
+    fleet
+}
+
+#[test]
+fn a_search_fetches_only_the_newest_parts_and_several_at_once() {
+    let fleet = with_remote_parts(20);
+    let remote = &fleet.owners[1].1;
+    let first = SearchRequest { limit: 10, ..request_of(Filter::All) };
+    let want = fleet.matching(&Filter::All, TimeRange::ALL);
+    assert_eq!(search(&fleet.snapshot(), &first, &patient_guard()).unwrap().records, want[..10]);
+    assert_eq!(remote.opened.lock().unwrap().len(), 4);
+    let (snapshot, guard) = (fleet.snapshot(), patient_guard());
+    engine::prefetching(snapshot.parts().iter(), &guard).next();
+    assert_eq!(remote.prefetched.lock().unwrap().len(), 4 + 9);
+    for limit in [7, 28, 1_000] {
+        assert_eq!(all_pages(&snapshot, SearchRequest { limit, ..first.clone() }), want);
+    }
+}
+
+#[test]
+fn a_part_that_cannot_be_fetched_is_reported_and_never_counts_as_damaged() {
+    let filter = search_lang::parse("timeout", NOW).unwrap();
+    let mut failures = 0;
+    for call in (1..40).chain([u64::MAX]) {
+        let fleet = with_remote_parts(2);
+        let (snapshot, want) = (fleet.snapshot(), fleet.matching(&filter, TimeRange::ALL));
+        fleet.owners[1].1.failing.store(call, Relaxed);
+        let answer = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
+        assert_eq!(answer.cut_short, (answer.records != want).then_some(CutShort::Unreachable), "call {call}");
+        assert!(answer.records.iter().all(|record| want.contains(record)) && !answer.records.is_empty());
+        failures += u32::from(answer.cut_short.is_some());
+        assert!(snapshot.parts().iter().all(|part| part.damage().is_none() && part.part().index_damage().is_none()));
+        fleet.owners[1].1.failing.store(0, Relaxed);
+        assert_eq!(all_pages(&snapshot, request_of(filter.clone())), want, "after call {call}");
+    }
+    assert!(failures > 4, "{failures}");
+}

@@ -1,0 +1,227 @@
+//! Finds traces that have a matching span, and reads one trace whole.
+//!
+//! A trace is just its spans: nothing is stored about traces as such, so a span that comes late or is in another part
+//! counts like any other. Copies of a span, shared span ids and wrong clocks are dealt with here, for every API.
+//!
+//! Start at [`traces`] and [`trace`]; [`spansets`] takes conditions on whole traces.
+
+mod clocks;
+mod ids;
+mod kept;
+mod outline;
+mod spansets;
+mod summary;
+
+pub use clocks::ClockSkew;
+pub use spansets::{SpansetsAnswer, SpansetsRequest, spansets};
+pub use summary::{RootSpan, ServiceShare, TraceSummary};
+
+use crate::limits::PIPES_GRACE;
+use crate::scan::{Scan, Window, scan_all};
+use crate::search::{SearchAnswer, materialise};
+use crate::work::Work;
+use basics::Reservation;
+use clocks::Clocks;
+use filter::{CutShort, QueryError, QueryGuard, Stop};
+use ids::{ChosenTraces, newest, slowest};
+use kept::Kept;
+use model::{Field, Filter, Record, ServiceId, TimeRange, TraceId, Value};
+use outline::{Outline, repair_ids};
+use record_store::Snapshot;
+use std::collections::HashMap;
+use std::time::Duration;
+use summary::{Gathered, Summaries, Summarized};
+
+/// What is asked.
+#[derive(Debug, Clone, PartialEq)]
+pub struct TracesRequest {
+    /// What a span must match for its trace to be found.
+    pub filter: Filter,
+    /// The range that this span must overlap.
+    pub range: TimeRange,
+    /// Which traces are wanted.
+    pub order: TracesOrder,
+    /// Most traces.
+    pub limit: usize,
+}
+
+/// Which traces come first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TracesOrder {
+    /// Those whose newest match began last.
+    Newest,
+    /// Those whose longest match took longest, of all in the range.
+    Slowest,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct TracesAnswer {
+    /// The traces, in the order asked for.
+    pub traces: Vec<TraceSummary>,
+    /// How many spans were put to the filter.
+    pub scanned: u64,
+    /// Why the answer is not whole.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+}
+
+/// The matching span by which a trace was chosen.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Chosen {
+    trace_id: [u8; 16],
+    /// When it began.
+    time: i64,
+}
+
+/// Spans of a found trace are counted if they began at most this long before or after the matches. A single trace is
+/// read at any length.
+const AROUND: Duration = Duration::from_secs(24 * 3600);
+
+/// Finds traces of which some span matches.
+///
+/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn traces(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) -> Result<TracesAnswer, QueryError> {
+    let mut found = match request.order {
+        TracesOrder::Newest => newest(snapshot, request, None, guard)?,
+        TracesOrder::Slowest => slowest(snapshot, request, guard)?,
+    };
+    let all = summarize(snapshot, &mut found, (&request.filter, &[]), guard)?;
+    let traces = all.into_iter().map(|trace| trace.summary).collect();
+    Ok(TracesAnswer { traces, scanned: found.scanned, cut_short: found.cut_short, work: found.work })
+}
+
+/// Summarizes the chosen traces, in their order, and adds what that took to `found`. The filters are those of
+/// [`Summaries::new`].
+fn summarize(
+    snapshot: &Snapshot,
+    found: &mut ChosenTraces,
+    (filter, sets): (&Filter, &[Filter]),
+    guard: &QueryGuard,
+) -> Result<Vec<Summarized>, QueryError> {
+    let times = found.chosen.iter().map(|chosen| basics::Timestamp(chosen.time));
+    let Some((first, last)) = times.clone().min().zip(times.max()) else { return Ok(Vec::new()) };
+    let around = TimeRange { start: first.saturating_sub(AROUND), end: last.saturating_add(AROUND) };
+    let of_any = Filter::Or(found.chosen.iter().filter_map(|chosen| of_trace(&chosen.trace_id)).collect());
+    // Traces that were found in time are shown even after the deadline.
+    let late_guard = guard.later(PIPES_GRACE);
+    let scan = scan_all(snapshot, &of_any, around, &late_guard, || Summaries::new(filter, sets))?;
+    let mut all = Gathered::default();
+    scan.outputs.into_iter().for_each(|drafts| all.absorb(drafts));
+    found.cut_short = found.cut_short.into_iter().chain(scan.cut_short).min();
+    found.work = found.work.and(scan.work);
+    Ok(all.finish(found.chosen.iter().map(|chosen| chosen.trace_id)))
+}
+
+/// The filter for the spans of a trace; `None` for the all-zero id.
+fn of_trace(trace_id: &[u8; 16]) -> Option<Filter> {
+    TraceId::new(*trace_id).map(of_id)
+}
+
+/// The filter that matches the records of a trace.
+pub fn of_id(trace_id: TraceId) -> Filter {
+    Filter::Equals { field: Field::TraceId, value: trace_id.to_string().into() }
+}
+
+/// A trace.
+#[derive(Debug, Default)]
+pub struct TraceAnswer {
+    /// A further warning about the trace, which the caller may add.
+    pub warning: Option<String>,
+    /// Its spans, each once and with an id of its own, or log records that name it. Oldest first, with times as sent.
+    pub records: Vec<Record>,
+    /// The clocks that differ from that of its root.
+    pub clock_skews: Vec<ClockSkew>,
+    /// For each span, how far its clock is ahead.
+    clock_offsets: Vec<i64>,
+    /// There are more than were asked for. Of spans, roots are kept first, then errors, then the longest; of log
+    /// records, the newest.
+    pub has_more: bool,
+    /// Why some may be missing.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+    _memory: Vec<Reservation>,
+}
+
+/// Finds what belongs to a trace, whatever its age, in a store of spans or of logs.
+pub fn trace(
+    snapshot: &Snapshot,
+    trace_id: TraceId,
+    records_max: usize,
+    guard: &QueryGuard,
+) -> Result<TraceAnswer, QueryError> {
+    let scan = Scan::new(snapshot, &of_id(trace_id), Window::of(TimeRange::ALL), guard)?;
+    let mut kept = Kept::new(records_max);
+    let progress = scan.newest_first(&mut kept, guard);
+    let has_more = kept.has_left_out();
+    let mut found = SearchAnswer::default();
+    let stop = materialise(&scan.sources, &kept.into_reading_order(), &mut found, guard).err().or(progress.stop);
+    progress.stop.map(Stop::cut_short).transpose()?;
+    let memory = found.take_memory();
+    let mut records = found.records;
+    records.sort_unstable_by_key(|record| record.position);
+    let (cut_short, work) = (scan.cut_short(stop)?, scan.sources.work());
+    let _memory = memory.into_iter().collect();
+    let mut answer = TraceAnswer { records, has_more, cut_short, work, _memory, ..TraceAnswer::default() };
+    answer.repair();
+    Ok(answer)
+}
+
+/// The attribute of a span that got a new id, with the one that it was sent with.
+const SENT_SPAN_ID_KEY: &str = "outrigger.sent_span_id";
+
+impl TraceAnswer {
+    /// Moves each span to the clock of the root, for figures that compare the times of several services.
+    pub fn correct_clocks(&mut self) {
+        for (record, offset) in self.records.iter_mut().zip(std::mem::take(&mut self.clock_offsets)) {
+            record.position.time.0 = record.position.time.0.saturating_sub(offset);
+        }
+    }
+
+    /// Gives log records the new id of the span that they were written in.
+    pub fn adopt_logs(&self, logs: &mut [Record]) {
+        let renamed = self.records.iter().filter_map(|span| match span.attributes.first()? {
+            (key, Value::Str(id)) if **key == *SENT_SPAN_ID_KEY => {
+                Some(((id.parse().ok(), span.stream.service()), span.span_id))
+            }
+            _ => None,
+        });
+        let renamed: HashMap<_, _> = renamed.collect();
+        for log in logs.iter_mut().filter(|log| log.span_id.is_some()) {
+            let id = renamed.get(&(log.span_id, log.stream.service())).copied();
+            log.span_id = id.unwrap_or(log.span_id);
+        }
+    }
+
+    /// The outlines take less memory than the records have reserved for their texts, which are not written yet.
+    fn repair(&mut self) {
+        let mut outlines: Vec<Outline> = self.records.iter().filter_map(Outline::of).collect();
+        if outlines.is_empty() {
+            return;
+        }
+        repair_ids(&mut outlines);
+        let mut kept = outlines.iter().peekable();
+        self.records.retain_mut(|record| {
+            let Some(outline) = kept.next_if(|outline| outline.is_of(record)) else {
+                return false;
+            };
+            if let Some(sent) =
+                std::mem::replace(&mut record.span_id, outline.id).filter(|sent| Some(*sent) != outline.id)
+            {
+                record.attributes.insert(0, (SENT_SPAN_ID_KEY.into(), Value::Str(sent.to_string().into())));
+            }
+            record.span.iter_mut().for_each(|span| span.parent_span_id = outline.parent);
+            true
+        });
+        let clocks = Clocks::of(&outlines);
+        if clocks.offsets.iter().any(|offset| *offset != 0) {
+            let services: Vec<ServiceId> = outlines.iter().map(|span| span.stream.service_id()).collect();
+            (self.clock_skews, self.clock_offsets) = (clocks.skews(&services.iter().collect()), clocks.offsets);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,225 @@
+//! Chooses the newest or the slowest traces that have a match.
+
+use super::{Chosen, TracesRequest};
+use crate::limits::ENTRY_BYTES;
+use crate::pipeline::touch_position;
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window, scan_all};
+use crate::work::Work;
+use filter::{CutShort, QueryError, QueryGuard, Stop};
+use model::RecordPosition;
+use record_store::{RecordColumns, Snapshot};
+use std::cmp::Reverse;
+use std::collections::HashMap;
+
+/// The chosen traces, and the work that took.
+pub(super) struct ChosenTraces {
+    pub(super) chosen: Vec<Chosen>,
+    /// Where a search for older ones continues.
+    pub(super) oldest: Option<RecordPosition>,
+    pub(super) scanned: u64,
+    pub(super) cut_short: Option<CutShort>,
+    pub(super) work: Work,
+}
+
+const NO_TRACE: [u8; 16] = [0; 16];
+
+fn trace_id_of(columns: RecordColumns<'_>, row: usize) -> [u8; 16] {
+    columns.trace_ids().value(row).try_into().expect("the column is that wide")
+}
+
+/// The traces with the newest matches. Reading stops when no newer one can follow.
+pub(super) fn newest(
+    snapshot: &Snapshot,
+    request: &TracesRequest,
+    before: Option<RecordPosition>,
+    guard: &QueryGuard,
+) -> Result<ChosenTraces, QueryError> {
+    let scan = Scan::new(snapshot, &request.filter, Window { before, ..Window::overlapping(request.range) }, guard)?;
+    let mut newest = Newest { limit: request.limit, found: HashMap::new(), floor: None };
+    let progress = scan.newest_first(&mut newest, guard);
+    newest.keep_newest();
+    Ok(ChosenTraces {
+        oldest: newest.floor,
+        chosen: newest.into_chosen(progress.stopped_at()),
+        scanned: progress.scanned,
+        cut_short: scan.cut_short(progress.stop)?,
+        work: scan.sources.work(),
+    })
+}
+
+/// The traces with the newest matches so far.
+struct Newest {
+    limit: usize,
+    /// Each with its newest match.
+    found: HashMap<[u8; 16], RecordPosition>,
+    /// What a match must be newer than to bring a trace in.
+    floor: Option<RecordPosition>,
+}
+
+impl Accumulator for Newest {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.trace_ids();
+        touch_position(columns);
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
+        for row in matches.rows() {
+            self.offer(trace_id_of(columns, row), columns.batch().position(row), held)?;
+        }
+        // As soon as there are enough, older ones need not be read.
+        if self.found.len() >= self.limit {
+            self.keep_newest();
+        }
+        Ok(())
+    }
+
+    fn floor(&self) -> Option<RecordPosition> {
+        self.floor
+    }
+}
+
+impl Newest {
+    fn offer(&mut self, trace_id: [u8; 16], position: RecordPosition, held: &mut Held<'_>) -> Result<(), Stop> {
+        if trace_id == NO_TRACE || self.floor.is_some_and(|floor| position <= floor) {
+            return Ok(());
+        }
+        match self.found.get_mut(&trace_id) {
+            Some(known) => *known = position.max(*known),
+            None => {
+                held.take(ENTRY_BYTES)?;
+                self.found.insert(trace_id, position);
+            }
+        }
+        // Looked at when there are twice as many as wanted, so that each match costs little.
+        if self.found.len() >= self.limit.saturating_mul(2).max(64) {
+            self.keep_newest();
+        }
+        Ok(())
+    }
+
+    fn keep_newest(&mut self) {
+        let mut positions: Vec<RecordPosition> = self.found.values().copied().collect();
+        positions.sort_unstable_by_key(|position| Reverse(*position));
+        if let Some(last) = self.limit.checked_sub(1).and_then(|last| positions.get(last).copied()) {
+            self.found.retain(|_, position| *position >= last);
+            self.floor = Some(last);
+        }
+    }
+
+    /// Newest first. After an early end, only matches newer than everything unread are certain.
+    fn into_chosen(self, frontier: Option<RecordPosition>) -> Vec<Chosen> {
+        let mut found: Vec<([u8; 16], RecordPosition)> = self.found.into_iter().collect();
+        found.retain(|(_, position)| frontier.is_none_or(|frontier| *position > frontier));
+        found.sort_unstable_by_key(|(_, position)| Reverse(*position));
+        found.truncate(self.limit);
+        found.into_iter().map(|(trace_id, position)| Chosen { trace_id, time: position.time.0 }).collect()
+    }
+}
+
+/// The traces with the longest matches, of all in the range.
+pub(super) fn slowest(
+    snapshot: &Snapshot,
+    request: &TracesRequest,
+    guard: &QueryGuard,
+) -> Result<ChosenTraces, QueryError> {
+    let make = || Ok(Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN });
+    let scan = scan_all(snapshot, &request.filter, Window::overlapping(request.range), guard, make)?;
+    let mut all = Slowest { limit: request.limit, found: HashMap::new(), floor: i64::MIN };
+    for (trace_id, longest) in scan.outputs.into_iter().flatten() {
+        let known = all.found.entry(trace_id).or_insert(longest);
+        *known = longest.max(*known);
+    }
+    Ok(ChosenTraces {
+        chosen: all.into_chosen(),
+        oldest: None,
+        scanned: scan.scanned,
+        cut_short: scan.cut_short,
+        work: scan.work,
+    })
+}
+
+/// How long a span took, and when it began: the later one first among equals.
+type Longest = (i64, i64);
+/// The rank of a trace among the slowest.
+type SlowestRank = (Reverse<Longest>, [u8; 16]);
+
+fn place_of(trace_id: [u8; 16], longest: Longest) -> SlowestRank {
+    (Reverse(longest), trace_id)
+}
+
+struct Slowest {
+    limit: usize,
+    /// Each with its longest match.
+    found: HashMap<[u8; 16], Longest>,
+    /// Enough traces already have a longer match than this.
+    floor: i64,
+}
+
+impl Slowest {
+    /// Keeps exactly as many as are wanted: matches may be alike in length and time.
+    fn keep_slowest(&mut self) {
+        let mut all: Vec<SlowestRank> =
+            self.found.iter().map(|(trace_id, longest)| place_of(*trace_id, *longest)).collect();
+        all.sort_unstable();
+        if let Some(last) = self.limit.checked_sub(1).and_then(|last| all.get(last).copied()) {
+            self.found.retain(|trace_id, longest| place_of(*trace_id, *longest) <= last);
+            let (Reverse((nanos, _)), _) = last;
+            self.floor = nanos;
+        }
+    }
+
+    fn into_chosen(mut self) -> Vec<Chosen> {
+        self.keep_slowest();
+        let mut found: Vec<([u8; 16], Longest)> = self.found.into_iter().collect();
+        found.sort_unstable_by_key(|(trace_id, longest)| place_of(*trace_id, *longest));
+        found.truncate(self.limit);
+        found.into_iter().map(|(trace_id, (_, time))| Chosen { trace_id, time }).collect()
+    }
+}
+
+impl ParallelAccumulator for Slowest {
+    type Output = HashMap<[u8; 16], Longest>;
+
+    fn finish(self) -> Self::Output {
+        self.found
+    }
+}
+
+impl Accumulator for Slowest {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        if let Some(spans) = columns.spans() {
+            spans.durations();
+        }
+        columns.trace_ids();
+        columns.batch().times();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
+        let Some(spans) = columns.spans() else { return Ok(()) };
+        let (durations, times) = (spans.durations(), columns.batch().times());
+        guard.spend(matches.count())?;
+        for row in matches.rows() {
+            if durations[row] < self.floor {
+                continue;
+            }
+            let trace_id = trace_id_of(columns, row);
+            if trace_id == NO_TRACE {
+                continue;
+            }
+            let longest = (durations[row], times[row]);
+            match self.found.get_mut(&trace_id) {
+                Some(known) => *known = longest.max(*known),
+                None => {
+                    held.take(ENTRY_BYTES)?;
+                    self.found.insert(trace_id, longest);
+                }
+            }
+            if self.found.len() >= self.limit.saturating_mul(2).max(64) {
+                self.keep_slowest();
+            }
+        }
+        Ok(())
+    }
+}

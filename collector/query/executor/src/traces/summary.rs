@@ -1,0 +1,353 @@
+//! A one-line summary of a trace: where it began, how long it took, which services took part, and what failed.
+
+use super::clocks::{ClockSkew, Clocks};
+use super::outline::{Outline, repair_ids};
+use crate::limits::{ENTRY_BYTES, OUTLINES_MAX, SPANSET_SPANS_MAX};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
+use basics::Timestamp;
+use filter::{QueryError, QueryGuard, Question, Stop};
+use model::{Filter, Record, ServiceId, ServiceNames, SpanId, SpanStatus, TraceId};
+use record_store::RecordColumns;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+/// A trace in one line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TraceSummary {
+    /// Its id.
+    pub trace_id: TraceId,
+    /// When its first span began, by the clock of its root.
+    pub start: Timestamp,
+    /// When its last span ended, by the same clock.
+    pub end: Timestamp,
+    /// Its first span without a parent; `None` while that is missing.
+    pub root: Option<RootSpan>,
+    /// While the root is missing, its first span, which names the trace instead.
+    pub first: Option<RootSpan>,
+    /// How many spans it has.
+    pub spans: u64,
+    /// How many of them failed.
+    pub errors: u64,
+    /// How many match what was asked.
+    pub matched: u64,
+    /// Its services, those with most spans first.
+    pub services: Vec<ServiceShare>,
+    /// The clocks that differ from that of its root.
+    pub clock_skews: Vec<ClockSkew>,
+}
+
+/// The span that a trace began with.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RootSpan {
+    /// Its id.
+    pub span_id: Option<SpanId>,
+    /// Its service.
+    pub service: Box<str>,
+    /// Its name.
+    pub name: Box<str>,
+    /// When it began.
+    pub start: Timestamp,
+}
+
+/// The part of a service in a trace.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ServiceShare {
+    /// Its name.
+    pub service: Box<str>,
+    /// Its spans.
+    pub spans: u64,
+    /// Those that failed.
+    pub errors: u64,
+}
+
+/// A summary, with what a search by conditions on whole traces needs.
+pub(super) struct Summarized {
+    pub(super) summary: TraceSummary,
+    /// A bit for each further filter that some span matches.
+    pub(super) sets: u64,
+    /// Its first matches, by their time as sent.
+    pub(super) matches: Vec<Outline>,
+}
+
+/// The least span names its trace: one without a parent, then the earliest, then the longest.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    has_parent: bool,
+    /// False for a call without a parent. A server's span that shares its id has no parent either.
+    may_be_child: bool,
+    start: i64,
+    duration: Reverse<i64>,
+    /// Decides between equals, so that the name does not depend on the order of reading.
+    id: Option<SpanId>,
+}
+
+impl Rank {
+    fn of(span: &Outline) -> Rank {
+        let has_parent = span.parent.is_some();
+        let may_be_child = has_parent || !span.kind.is_call();
+        Rank { has_parent, may_be_child, start: span.start, duration: Reverse(span.duration), id: span.id }
+    }
+}
+
+/// A summary that is being made.
+#[derive(Debug, Default)]
+pub(super) struct Draft {
+    start: Option<i64>,
+    end: i64,
+    /// Services get their labels when all of them are known.
+    named_by: Option<(Rank, ServiceId, RootSpan)>,
+    /// What was reserved for `named_by`.
+    name_bytes: u64,
+    spans: u64,
+    errors: u64,
+    matched: u64,
+    /// Each with its spans, and those that failed.
+    services: Vec<(ServiceId, u64, u64)>,
+    sets: u64,
+    /// All of its spans, unless they are too many.
+    outlines: Vec<Outline>,
+}
+
+impl Draft {
+    fn add(&mut self, span: &Outline, service: &ServiceId) {
+        let end = span.end();
+        self.end = self.start.map_or(end, |_| self.end.max(end));
+        self.start = Some(self.start.map_or(span.start, |start| start.min(span.start)));
+        self.spans += 1;
+        self.errors += u64::from(span.is_error);
+        self.matched += u64::from(span.is_match);
+        self.share(service, 1, u64::from(span.is_error));
+    }
+
+    fn share(&mut self, service: &ServiceId, spans: u64, errors: u64) {
+        match self.services.iter_mut().find(|(known, ..)| known == service) {
+            Some((_, all, failed)) => (*all, *failed) = (*all + spans, *failed + errors),
+            None => self.services.push((service.clone(), spans, errors)),
+        }
+    }
+
+    fn would_be_named_by(&self, rank: Rank) -> bool {
+        self.named_by.as_ref().is_none_or(|(known, ..)| rank < *known)
+    }
+
+    fn absorb(&mut self, other: Draft) {
+        let Some(start) = other.start else { return };
+        self.end = self.start.map_or(other.end, |_| self.end.max(other.end));
+        self.start = Some(self.start.map_or(start, |own| own.min(start)));
+        self.spans += other.spans;
+        self.errors += other.errors;
+        self.matched += other.matched;
+        self.sets |= other.sets;
+        self.outlines.extend(other.outlines);
+        other.services.iter().for_each(|(service, spans, errors)| self.share(service, *spans, *errors));
+        if other.named_by.as_ref().is_some_and(|(rank, ..)| self.would_be_named_by(*rank)) {
+            self.named_by = other.named_by;
+        }
+    }
+
+    fn service_ids(&self) -> impl Iterator<Item = &ServiceId> {
+        self.services.iter().map(|(service, ..)| service)
+    }
+
+    /// Counts again, with each span once and on the clock of the root.
+    fn recount(&mut self, mut spans: Vec<Outline>, names: &ServiceNames) -> Vec<ClockSkew> {
+        let (clocks, mut services) = (Clocks::of(&spans), HashMap::new());
+        if spans.len() as u64 == self.spans && clocks.offsets.iter().all(|offset| *offset == 0) {
+            return Vec::new();
+        }
+        *self = Draft { named_by: self.named_by.take(), ..Draft::default() };
+        for (span, offset) in spans.iter_mut().zip(&clocks.offsets) {
+            span.start = span.start.saturating_sub(*offset);
+            self.add(span, services.entry(Arc::as_ptr(&span.stream)).or_insert_with(|| span.stream.service_id()));
+        }
+        clocks.skews(names)
+    }
+
+    fn finish(mut self, trace_id: TraceId, names: &ServiceNames) -> Option<Summarized> {
+        let (mut spans, sets) = (std::mem::take(&mut self.outlines), self.sets);
+        let has_all = spans.len() as u64 == self.spans;
+        repair_ids(&mut spans);
+        let matches = spans.iter().filter(|span| span.is_match).take(SPANSET_SPANS_MAX).cloned().collect();
+        let clock_skews = if has_all { self.recount(spans, names) } else { Vec::new() };
+        let mut by_label: BTreeMap<Box<str>, (u64, u64)> = BTreeMap::new();
+        for (service, spans, errors) in &self.services {
+            let (all, failed) = by_label.entry(names.label(service)).or_default();
+            (*all, *failed) = (*all + spans, *failed + errors);
+        }
+        let share = |(service, (spans, errors))| ServiceShare { service, spans, errors };
+        let mut services: Vec<ServiceShare> = by_label.into_iter().map(share).collect();
+        services.sort_by_key(|share| Reverse(share.spans));
+        let (rank, service, span) = self.named_by?;
+        let span = Some(RootSpan { service: names.label(&service), ..span });
+        let (root, first) = if rank.has_parent { (None, span) } else { (span, None) };
+        let summary = TraceSummary {
+            trace_id,
+            start: Timestamp(self.start?),
+            end: Timestamp(self.end),
+            root,
+            first,
+            spans: self.spans,
+            errors: self.errors,
+            matched: self.matched,
+            services,
+            clock_skews,
+        };
+        Some(Summarized { summary, sets, matches })
+    }
+}
+
+impl TraceSummary {
+    /// Summarizes spans in memory; `None` when there are none.
+    pub fn of(trace_id: TraceId, spans: &[Record]) -> Option<TraceSummary> {
+        let mut draft = Draft::default();
+        for record in spans {
+            let Some(span) = Outline::of(record) else { continue };
+            let (service, start, rank) = (&record.stream.service_id(), record.position.time, Rank::of(&span));
+            draft.add(&span, service);
+            draft.outlines.push(span);
+            if draft.would_be_named_by(rank) {
+                let mut name = String::new();
+                record.body.plain_text(&mut name);
+                let span_id = record.span_id;
+                let span = RootSpan { span_id, service: "".into(), name: name.into(), start };
+                draft.named_by = Some((rank, service.clone(), span));
+            }
+        }
+        let names = draft.service_ids().collect();
+        draft.finish(trace_id, &names).map(|trace| trace.summary)
+    }
+}
+
+/// What one worker has gathered of the wanted traces.
+pub(super) struct Summaries {
+    question: Question,
+    sets: Vec<Question>,
+    drafts: Drafts,
+    /// What was reserved for outlines.
+    outline_bytes: u64,
+}
+
+/// By the ids of their traces.
+pub(super) type Drafts = HashMap<[u8; 16], Draft>;
+
+/// The drafts of all workers.
+#[derive(Debug, Default)]
+pub(super) struct Gathered(Drafts);
+
+/// The memory of a trace while it is summarized and shown, without its services and the texts of its root.
+const DRAFT_BYTES: u64 = ENTRY_BYTES + 1_024;
+/// The memory of an outline, in a list that grows by doubling and while its trace is recounted.
+const OUTLINE_BYTES: u64 = 3 * size_of::<Outline>() as u64;
+
+impl Summaries {
+    /// `matched` counts the spans that match `filter`. For each of `sets`, it is noted whether any span matches.
+    pub(super) fn new(filter: &Filter, sets: &[Filter]) -> Result<Summaries, QueryError> {
+        let sets = sets.iter().map(Question::compile).collect::<Result<_, _>>()?;
+        Ok(Summaries { question: Question::compile(filter)?, sets, drafts: HashMap::new(), outline_bytes: 0 })
+    }
+}
+
+impl Gathered {
+    pub(super) fn absorb(&mut self, drafts: Drafts) {
+        for (trace_id, draft) in drafts {
+            self.0.entry(trace_id).or_default().absorb(draft);
+        }
+    }
+
+    /// The summaries of these traces, in their order. A service has one label in all of them.
+    pub(super) fn finish(mut self, trace_ids: impl Iterator<Item = [u8; 16]>) -> Vec<Summarized> {
+        let names: ServiceNames = self.0.values().flat_map(Draft::service_ids).collect();
+        trace_ids.filter_map(|id| self.0.remove(&id)?.finish(TraceId::new(id)?, &names)).collect()
+    }
+}
+
+impl ParallelAccumulator for Summaries {
+    type Output = Drafts;
+
+    fn finish(self) -> Drafts {
+        self.drafts
+    }
+}
+
+impl Accumulator for Summaries {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        let batch = columns.batch();
+        batch.times();
+        batch.sequences();
+        batch.stream_indexes();
+        columns.trace_ids();
+        columns.span_ids();
+        columns.body();
+        if let Some(spans) = columns.spans() {
+            spans.durations();
+            spans.statuses();
+            spans.kinds();
+            spans.parent_span_ids();
+        }
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        let columns = matches.columns();
+        let Some(spans) = columns.spans() else { return Ok(()) };
+        let asked = self.question.matches(matches.slice, matches.mask, guard)?;
+        let sets = self.sets.iter().map(|set| set.matches(matches.slice, matches.mask, guard));
+        let sets = sets.collect::<Result<Vec<_>, _>>()?;
+        if matches.is_damaged() {
+            return Ok(());
+        }
+        let (batch, first) = (columns.batch(), matches.slice.rows().start);
+        let mut last: Option<(u32, ServiceId)> = None;
+        for place in matches.mask.rows() {
+            let row = first + place;
+            let trace_id: [u8; 16] = columns.trace_ids().value(row).try_into().expect("the column is that wide");
+            if !self.drafts.contains_key(&trace_id) {
+                held.take(DRAFT_BYTES)?;
+            }
+            let draft = self.drafts.entry(trace_id).or_default();
+            let stream = batch.stream_indexes()[row];
+            // Records of one stream follow each other.
+            last.take_if(|(known, _)| *known != stream);
+            let (_, service) = &*last.get_or_insert_with(|| (stream, batch.streams()[stream as usize].service_id()));
+            let service_bytes =
+                size_of::<ServiceId>() + service.name.len() + service.namespace.len() + service.k8s_namespace.len();
+            // A sender may name a different service in each span.
+            guard.spend(draft.services.len())?;
+            if draft.service_ids().all(|known| known != service) {
+                // Also for its place among the names, and its label.
+                held.take(3 * (ENTRY_BYTES + service_bytes as u64))?;
+            }
+            let start = batch.times()[row];
+            let span = Outline {
+                id: columns.span_id(row),
+                parent: spans.parent_span_id(row),
+                start,
+                duration: spans.durations()[row],
+                arrival: (batch.sequences()[row], batch.collector()),
+                kind: spans.kind(row),
+                is_error: spans.status(row) == SpanStatus::Error,
+                is_match: asked.has(place),
+                stream: batch.streams()[stream as usize].clone(),
+            };
+            draft.add(&span, service);
+            draft.sets |= sets.iter().rfold(0, |bits, set| bits << 1 | u64::from(set.has(place)));
+            let rank = Rank::of(&span);
+            // Outlines leave most of the memory to the rest of the query.
+            let has_room = draft.outlines.len() < OUTLINES_MAX && 2 * self.outline_bytes < guard.free_bytes();
+            if has_room && held.take_if_free(OUTLINE_BYTES) {
+                self.outline_bytes += OUTLINE_BYTES;
+                draft.outlines.push(span);
+            }
+            if draft.would_be_named_by(rank) {
+                let name = columns.body().value(row);
+                let bytes = (service_bytes + name.len()) as u64;
+                held.take(bytes.saturating_sub(draft.name_bytes))?;
+                draft.name_bytes = draft.name_bytes.max(bytes);
+                let span_id = columns.span_id(row);
+                let root = RootSpan { span_id, service: "".into(), name: name.into(), start: Timestamp(start) };
+                draft.named_by = Some((rank, service.clone(), root));
+            }
+        }
+        Ok(())
+    }
+}

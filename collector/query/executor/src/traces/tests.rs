@@ -1,0 +1,179 @@
+mod as_sent;
+
+use super::*;
+use crate::tests::fixture::{TENANT, patient_guard};
+use basics::{Clock, MemoryBudget, Timestamp};
+use model::Signal;
+use engine::PartSettings;
+use record_store::{NewRecords, RecordStore};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use testkit::faulty_disk::FaultyDisk;
+use testkit::spans::{failed, span, span_batch_of};
+
+/// Each request is a batch of its own, so that the spans of a trace are stored apart.
+fn snapshot_of(requests: &[Vec<Record>]) -> Snapshot {
+    stored(requests, false)
+}
+
+fn stored(requests: &[Vec<Record>], is_sealed: bool) -> Snapshot {
+    let (disk, settings) = (Arc::new(FaultyDisk::new(1)), PartSettings { group_records: 9, ..PartSettings::SEALED });
+    let store = RecordStore::open_with(Signal::Spans, disk, std::path::Path::new("/data/spans"), settings).unwrap();
+    for (position, spans) in (1..).zip(requests) {
+        let batch = span_batch_of(spans);
+        let received = Timestamp(0);
+        store.append(vec![NewRecords { tenant: TENANT, position, received, batch, ordinals: None, reservation: None }]);
+        if is_sealed {
+            assert!(store.freeze());
+            store.seal().unwrap();
+        }
+    }
+    store.snapshot(TENANT)
+}
+
+fn request(query: &str, order: TracesOrder, limit: usize) -> TracesRequest {
+    let present = model::Present { signal: Signal::Spans, ..model::Present::from(Timestamp(0)) };
+    TracesRequest { filter: search_lang::parse(query, present).unwrap(), range: TimeRange::ALL, order, limit }
+}
+
+fn ids(answer: &TracesAnswer) -> Vec<u8> {
+    answer.traces.iter().map(|trace| trace.trace_id.bytes()[0]).collect()
+}
+
+/// Three traces: 1 is the oldest and slowest, 2 failed two services down, 3 is the newest.
+fn dataset() -> Snapshot {
+    snapshot_of(&[
+        vec![span("gateway", "GET /pay", (1, 1, 0), 100, 9_000), span("gateway", "GET /pay", (2, 1, 0), 200, 500)],
+        vec![failed(span("bank", "charge", (2, 3, 2), 230, 50)), span("pay", "POST /pay", (2, 2, 1), 210, 400)],
+        vec![span("gateway", "GET /", (3, 1, 0), 300, 10), span("stock", "late", (1, 2, 1), 400, 20_000)],
+    ])
+}
+
+#[test]
+fn a_trace_is_found_by_any_of_its_spans_and_summed_up_whole() {
+    let answer = traces(&dataset(), &request("status:error", TracesOrder::Newest, 10), &patient_guard()).unwrap();
+    assert_eq!(ids(&answer), [2]);
+    let found = &answer.traces[0];
+    assert_eq!((found.spans, found.errors, found.matched), (3, 1, 1));
+    assert_eq!((found.start, found.end), (Timestamp(200), Timestamp(700)));
+    let root = found.root.as_ref().unwrap();
+    assert_eq!((&*root.service, &*root.name), ("gateway", "GET /pay"));
+    let bank = found.services.iter().find(|share| &*share.service == "bank").unwrap();
+    assert_eq!((bank.spans, bank.errors), (1, 1));
+}
+
+#[test]
+fn the_newest_traces_are_those_whose_match_began_last() {
+    let newest =
+        |query, limit| ids(&traces(&dataset(), &request(query, TracesOrder::Newest, limit), &patient_guard()).unwrap());
+    assert_eq!(newest("", 10), [1, 3, 2], "a late span makes its trace the newest");
+    assert_eq!(newest("", 2), [1, 3]);
+    assert_eq!(newest("service:gateway", 10), [3, 2, 1]);
+    assert_eq!(newest("service:gateway duration>400ns", 1), [2]);
+}
+
+#[test]
+fn the_slowest_traces_are_exact_over_the_whole_range() {
+    let slowest = |query, limit| {
+        ids(&traces(&dataset(), &request(query, TracesOrder::Slowest, limit), &patient_guard()).unwrap())
+    };
+    assert_eq!(slowest("service:gateway", 2), [1, 2]);
+    assert_eq!(slowest("", 3), [1, 2, 3]);
+}
+
+#[test]
+fn matches_that_are_alike_in_length_and_time_do_not_pile_up() {
+    let alike = (1..=200).map(|trace| span("cron", "tick", (trace, 1, 0), 100, 5)).collect();
+    let answer = traces(&snapshot_of(&[alike]), &request("", TracesOrder::Slowest, 3), &patient_guard()).unwrap();
+    assert_eq!(ids(&answer), [1, 2, 3]);
+}
+
+/// A clock that stands, until it is a second past the deadline from its look of this number on.
+struct SuddenlyLate {
+    looks: AtomicU64,
+    late_from: u64,
+}
+
+const DEADLINE: Duration = Duration::from_secs(10);
+
+impl Clock for SuddenlyLate {
+    fn now(&self) -> Timestamp {
+        Timestamp(0)
+    }
+
+    fn monotonic(&self) -> Duration {
+        let is_late = self.looks.fetch_add(1, Ordering::Relaxed) >= self.late_from;
+        if is_late { DEADLINE + Duration::from_secs(1) } else { Duration::ZERO }
+    }
+}
+
+#[test]
+fn traces_that_were_found_in_time_are_shown_when_it_is_up() {
+    let mut is_shown_late = false;
+    for late_from in 0..10 {
+        let clock = Arc::new(SuddenlyLate { looks: AtomicU64::new(0), late_from });
+        let guard = QueryGuard::new(clock.clone(), DEADLINE, Arc::default(), MemoryBudget::new(1 << 40));
+        let answer = traces(&dataset(), &request("", TracesOrder::Newest, 10), &guard).unwrap();
+        let is_whole = ids(&answer) == [1, 3, 2];
+        assert!(is_whole || answer.cut_short == Some(CutShort::Deadline), "{late_from}");
+        is_shown_late |= is_whole && clock.looks.load(Ordering::Relaxed) > late_from;
+    }
+    assert!(is_shown_late);
+}
+
+#[test]
+fn one_trace_comes_with_all_its_spans_in_order() {
+    let id = TraceId::new([2; 16]).unwrap();
+    let found = trace(&dataset(), id, 10, &patient_guard()).unwrap();
+    let starts: Vec<i64> = found.records.iter().map(|record| record.position.time.0).collect();
+    assert_eq!((starts, found.has_more), (vec![200, 210, 230], false));
+    assert_eq!(TraceSummary::of(id, &found.records).unwrap().errors, 1);
+    let cut = trace(&dataset(), id, 2, &patient_guard()).unwrap();
+    assert_eq!((cut.records.len(), cut.has_more), (2, true));
+    assert!(trace(&dataset(), TraceId::new([9; 16]).unwrap(), 2, &patient_guard()).unwrap().records.is_empty());
+}
+
+#[test]
+fn a_trace_that_is_too_long_keeps_its_root_then_errors_then_the_longest() {
+    let steps = (10..60).map(|id| span("job", "step", (1, id, 1), id.into(), 5)).collect();
+    let early = vec![
+        span("job", "root", (1, 1, 0), 1, 2),
+        failed(span("job", "failed", (1, 2, 1), 2, 1)),
+        span("job", "long", (1, 3, 1), 3, 900),
+    ];
+    let requests = [early, steps];
+    for is_sealed in [false, true] {
+        let snapshot = stored(&requests, is_sealed);
+        let kept = |limit| {
+            let found = trace(&snapshot, TraceId::new([1; 16]).unwrap(), limit, &patient_guard()).unwrap();
+            (found.records.iter().map(|record| record.position.time.0).collect::<Vec<_>>(), found.has_more)
+        };
+        assert_eq!(kept(1), (vec![1], true));
+        assert_eq!(kept(2), (vec![1, 2], true));
+        assert_eq!(kept(4), (vec![1, 2, 3, 59], true));
+        assert_eq!((kept(52).1, kept(53).1, kept(53).0.len()), (true, false, 53));
+    }
+}
+
+#[test]
+fn a_trace_without_its_root_is_named_by_its_first_span() {
+    let late = vec![span("bank", "charge", (1, 3, 2), 20, 5)];
+    let tied = vec![span("pay", "inner", (1, 4, 2), 10, 5), span("pay", "outer", (1, 2, 1), 10, 50)];
+    let root = vec![span("gateway", "root", (1, 1, 0), 30, 5)];
+    let requests = [late, tied, root];
+    for is_sealed in [false, true] {
+        for (count, root, first) in
+            [(1, None, Some("bank charge")), (2, None, Some("pay outer")), (3, Some("gateway root"), None)]
+        {
+            let snapshot = stored(&requests[..count], is_sealed);
+            let listed =
+                traces(&snapshot, &request("", TracesOrder::Newest, 1), &patient_guard()).unwrap().traces.remove(0);
+            let whole = trace(&snapshot, listed.trace_id, 10, &patient_guard()).unwrap();
+            for summary in [TraceSummary::of(listed.trace_id, &whole.records).unwrap(), listed] {
+                let [found_root, found_first] = [summary.root, summary.first]
+                    .map(|span| span.map(|span| format!("{} {}", span.service, span.name)));
+                assert_eq!((found_root.as_deref(), found_first.as_deref()), (root, first));
+            }
+        }
+    }
+}

@@ -1,0 +1,242 @@
+//! Finds an attribute by its key: the record's own, else its scope's, else its resource's; else the key is a path into
+//! one of them that is a map or list.
+//!
+//! Among a record's own attributes, the first with a key is stored in one of the key's columns or, if its type is rare,
+//! in the list; further ones with that key are in the list. The first level that has the key decides, whether or not a
+//! value passes.
+
+use super::mask::Mask;
+use super::slice::Slice;
+use super::stream::stream;
+use super::value_test::{
+    ValueTest, equal_strings, none_passes, scalars_that_pass, stored_passes, typed_strings_that_pass, value_passes,
+};
+use crate::guard::{QueryGuard, Stop};
+use arrow_array::Array;
+use model::{Value, ValueKind, path};
+use engine::{AttributeColumn, Batch, KeyPlace, RestColumn};
+
+/// The candidates that have the attribute, and one of whose values passes.
+pub(crate) fn attribute(
+    key: &str,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: Mask,
+    guard: &QueryGuard,
+) -> Result<Mask, Stop> {
+    let place = slice.columns().batch().key_place(key).unwrap_or(KeyPlace::Anywhere);
+    match place {
+        KeyPlace::Column(number) => return in_only_column(number, test, slice, candidates, guard),
+        KeyPlace::Streams => return in_streams(key, test, slice, candidates, guard),
+        KeyPlace::Anywhere => {}
+    }
+    let mut passed = Mask::EMPTY;
+    let mut open = candidates;
+    for column in slice.columns().batch().attribute_columns(key) {
+        let here = open.and(slice.valid(nulls(column)));
+        if !here.is_empty() {
+            passed = passed.or(in_column(column, test, slice, here, guard)?);
+            open = open.and_not(here);
+        }
+    }
+    let in_rest = in_rest(key, test, slice, candidates.and_not(passed), guard)?;
+    let passed = passed.or(in_rest.passed);
+    let open = open.and_not(in_rest.has_key);
+    if open.is_empty() {
+        return Ok(passed);
+    }
+    let in_stream = stream(slice, open, guard, |stream| any_passes(test, stream.attribute_values(key), guard))?;
+    let passed = passed.or(in_stream);
+    if !key.contains('.') {
+        return Ok(passed);
+    }
+    let has_key = stream(slice, open, guard, |stream| Ok(stream.attribute(key).is_some()))?;
+    Ok(passed.or(at_path(key, test, slice, open.and_not(has_key), guard)?))
+}
+
+/// Like `attribute`, for an attribute that is stored only in one column.
+fn in_only_column(
+    number: usize,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: Mask,
+    guard: &QueryGuard,
+) -> Result<Mask, Stop> {
+    if let Some(equal) = equal_strings(test, number, slice, guard)? {
+        return Ok(equal.and(candidates));
+    }
+    let batch = slice.columns().batch();
+    // If none of the distinct strings passes, the records' values are not read.
+    if let Some(column) = batch.string_column(number)
+        && none_passes(test, column, slice, candidates, guard)?
+    {
+        return Ok(Mask::EMPTY);
+    }
+    let column = batch.typed_column(number);
+    let there = candidates.and(slice.valid(nulls(column)));
+    if there.is_empty() { Ok(there) } else { in_column(column, test, slice, there, guard) }
+}
+
+/// Like `attribute`, for an attribute that only streams have.
+fn in_streams(
+    key: &str,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: Mask,
+    guard: &QueryGuard,
+) -> Result<Mask, Stop> {
+    stream(slice, candidates, guard, |stream| match stream.attribute(key) {
+        Some(_) => any_passes(test, stream.attribute_values(key), guard),
+        None => any_passes(test, stream.values_at(key), guard),
+    })
+}
+
+fn any_passes<'v>(
+    test: &impl ValueTest,
+    values: impl IntoIterator<Item = &'v Value>,
+    guard: &QueryGuard,
+) -> Result<bool, Stop> {
+    for value in values {
+        if value_passes(test, value, guard)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn nulls(column: AttributeColumn<'_>) -> Option<&arrow_buffer::NullBuffer> {
+    match column {
+        AttributeColumn::Str(column) => column.nulls(),
+        AttributeColumn::Bool(column) => column.nulls(),
+        AttributeColumn::Int(column) => column.nulls(),
+        AttributeColumn::Double(column) => column.nulls(),
+    }
+}
+
+fn in_column(
+    column: AttributeColumn<'_>,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: Mask,
+    guard: &QueryGuard,
+) -> Result<Mask, Stop> {
+    let start = slice.rows().start;
+    match column {
+        AttributeColumn::Str(column) => typed_strings_that_pass(test, column, slice, candidates, guard),
+        AttributeColumn::Bool(column) => {
+            let passes = [test.bool(false), test.bool(true)];
+            scalars_that_pass(candidates, guard, |row| passes[usize::from(column.value(start + row))])
+        }
+        AttributeColumn::Int(column) => {
+            let numbers = &column.values()[slice.rows()];
+            scalars_that_pass(candidates, guard, |row| test.int(numbers[row]))
+        }
+        AttributeColumn::Double(column) => {
+            let numbers = &column.values()[slice.rows()];
+            scalars_that_pass(candidates, guard, |row| test.double(numbers[row]))
+        }
+    }
+}
+
+/// The result from the list of rarer attributes.
+struct InRest {
+    /// An entry of the key passes.
+    passed: Mask,
+    /// There is an entry of the key.
+    has_key: Mask,
+}
+
+fn in_rest(
+    key: &str,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: Mask,
+    guard: &QueryGuard,
+) -> Result<InRest, Stop> {
+    let mut found = InRest { passed: Mask::EMPTY, has_key: Mask::EMPTY };
+    let rest = slice.columns().batch().rest();
+    if rest.is_empty() || candidates.is_empty() {
+        return Ok(found);
+    }
+    let start = slice.rows().start;
+    found.passed = candidates.try_retain(|row| {
+        let entries = rest.entries(start + row);
+        guard.spend(entries.len() * WORK_PER_KEY)?;
+        for entry in entries.filter(|entry| rest.key(*entry) == key) {
+            found.has_key.set(row);
+            if entry_passes(test, &rest, entry, guard)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    })?;
+    Ok(found)
+}
+
+/// What comparing one key costs.
+const WORK_PER_KEY: usize = 4;
+
+fn entry_passes(test: &impl ValueTest, rest: &RestColumn<'_>, entry: usize, guard: &QueryGuard) -> Result<bool, Stop> {
+    match rest.kind(entry) {
+        ValueKind::Bool | ValueKind::Int | ValueKind::Double => value_passes(test, &rest.value(entry), guard),
+        kind @ (ValueKind::Empty | ValueKind::Str | ValueKind::Bytes | ValueKind::Array | ValueKind::Map) => {
+            stored_passes(test, kind, rest.text(entry), guard)
+        }
+    }
+}
+
+/// The candidates that have a map or list in which the value at the path passes.
+fn at_path(
+    path: &str,
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    candidates: Mask,
+    guard: &QueryGuard,
+) -> Result<Mask, Stop> {
+    let batch = slice.columns().batch();
+    let start = slice.rows().start;
+    let mut answered = Mask::EMPTY;
+    let passed = match batch.rest().is_empty() {
+        true => Mask::EMPTY,
+        false => candidates.try_retain(|row| {
+            let found = own_values_at(batch, start + row, path, guard)?;
+            if !found.is_empty() {
+                answered.set(row);
+            }
+            any_passes(test, &found, guard)
+        })?,
+    };
+    let open = candidates.and_not(answered);
+    let in_stream = stream(slice, open, guard, |stream| any_passes(test, stream.values_at(path), guard))?;
+    Ok(passed.or(in_stream))
+}
+
+/// The values at a path in the maps and lists among a record's own attributes, all of which are in the list of rarer
+/// ones.
+pub fn own_values_at(batch: &Batch, row: usize, path: &str, guard: &QueryGuard) -> Result<Vec<Value>, Stop> {
+    let rest = batch.rest();
+    guard.spend(rest.entries(row).len() * WORK_PER_KEY)?;
+    if !rest.entries(row).any(|entry| leads_on(&rest, entry, path)) {
+        return Ok(Vec::new());
+    }
+    for (first, behind) in path::halves(path) {
+        // The first entry of a key counts, and columns hold only first entries.
+        if batch.attribute_columns(first).any(|column| column.is_present(row)) {
+            continue;
+        }
+        let Some(entry) = rest.entries(row).find(|entry| rest.key(*entry) == first) else { continue };
+        guard.spend(rest.text(entry).len())?;
+        let value = rest.value(entry);
+        let found = path::values_at(&value, behind);
+        if !found.is_empty() {
+            return Ok(found.into_iter().cloned().collect());
+        }
+    }
+    Ok(Vec::new())
+}
+
+/// True for a map or list whose key is the beginning of a path.
+fn leads_on(rest: &RestColumn<'_>, entry: usize, path: &str) -> bool {
+    matches!(rest.kind(entry), ValueKind::Array | ValueKind::Map)
+        && path.strip_prefix(rest.key(entry)).is_some_and(|behind| behind.starts_with('.'))
+}

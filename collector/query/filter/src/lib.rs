@@ -1,0 +1,71 @@
+//! Decides which records of a slice match a filter.
+//!
+//! A filter is compiled once per query into a tree of conditions; a condition applies one of the operators below to the
+//! values of one field. It takes a set of records and returns those that match, so each condition sees only what the
+//! cheaper ones before it left undecided.
+//!
+//! The operators, one file each: [`text`] (words, and beside it [`exact`], [`wildcard`] and [`regex`]), [`equals`] and
+//! [`one_of`] (whole values), [`ip_range`], [`compare`] (order), [`exists`]. [`row`] applies all of them to one row.
+//! The values come from [`field`] and the files it names.
+//!
+//! Every loop over records checks a [`QueryGuard`], so the guards and their errors are defined here too. `executor`
+//! decides which slices are read.
+//!
+//! Start at [`Question`].
+
+mod anywhere;
+mod attribute;
+mod body;
+mod body_path;
+mod compare;
+mod compile;
+mod cut_short;
+mod equals;
+mod error;
+mod exact;
+mod exists;
+mod field;
+mod guard;
+mod id;
+mod index;
+mod ip_range;
+mod level;
+pub mod limits;
+mod mask;
+mod memo;
+mod message;
+mod number;
+mod occurrences;
+mod one_of;
+mod prefilter;
+mod question;
+mod record_field;
+mod regex;
+mod row;
+mod series_guard;
+mod service_label;
+mod slice;
+mod stream;
+mod strings;
+mod text;
+mod value_test;
+mod wildcard;
+mod worker_pool;
+
+pub use attribute::own_values_at;
+pub use body_path::{json_fields, logfmt_fields, value_at_path};
+pub use cut_short::CutShort;
+pub use error::QueryError;
+pub use guard::{QueryGuard, Stop};
+pub use index::SharedVerdicts;
+pub use mask::Mask;
+pub use number::Number;
+pub use question::Question;
+pub use regex::compile as compile_regex;
+pub use row::{RowQuestion, RowValues};
+pub use series_guard::SeriesGuard;
+pub use slice::Slice;
+pub use worker_pool::{Job, WorkerPool, Workers};
+
+#[cfg(test)]
+mod tests;

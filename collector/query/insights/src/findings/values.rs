@@ -1,0 +1,189 @@
+//! Finds the tenant, route, instance or other value of an attribute that alone fails or is slow.
+//!
+//! Samples of bad and good spans suggest values; each is then counted exactly. It is a finding if its spans are a small
+//! part of the work, and went clearly worse than both their own past and the other spans at the same time. So a tenant
+//! that was always slow is no finding, and neither is a new one.
+//!
+//! A new value of a resource, such as the version of a canary, has no past. It took over work from others, so the past
+//! of that work counts.
+
+use super::Inquiry;
+use super::described::{Evidence, described, figures_of, sample};
+use super::draft::Draft;
+use super::episodes::{Cell, Episode, is_apart};
+use super::faults::{Fault, Only};
+use super::measured::{Measure, measure};
+use super::messages::end_of;
+use super::shared::{SAMPLE_RECORDS, text_of};
+use model::{Field, Filter, Record, Signal, TimeRange};
+use executor::QueryError;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+/// The largest share of the work, in per cent, that a value may have. A larger one is a fault of the work itself.
+pub(super) const SHARE_MAX: u64 = 30;
+/// The share of a value's spans that must be bad, in per cent.
+const BAD_SHARE_MIN: u64 = 10;
+/// The share of the bad sample that suggests a value, in per cent, and the least count.
+const SUGGESTING_SHARE: usize = 20;
+const SUGGESTING_MIN: usize = 5;
+/// A shorter episode is one batch of heavy requests, not a fault.
+const LASTS_MIN: Duration = Duration::from_secs(60);
+/// Most values that are tried for one piece of work.
+const TRIED_MAX: usize = 5;
+/// A value's spans that are read on each side of the episode.
+const EDGE_RECORDS: usize = 30;
+/// A value's past and the other spans are counted over at most this many times [`Evidence::searched`].
+const COUNTED_SEARCHES: u32 = 4;
+
+/// A value that is far more common among bad spans than among good ones.
+#[derive(Debug)]
+struct Suspect<'a> {
+    field: &'a str,
+    value: Box<str>,
+    is_of_resource: bool,
+    /// Its shares of the bad and the good sample, in per cent.
+    of_bad: usize,
+    of_good: usize,
+    /// The distinct values of its field in the good sample.
+    distinct: usize,
+    /// Most good spans have a value of their own, as with the id of an order.
+    is_id: bool,
+}
+
+/// The faults of single values in the work of a draft, or else in the requests that waited for it.
+pub(super) fn faults_by_value(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    draft: &Draft,
+) -> Result<Vec<Fault>, QueryError> {
+    for work in [draft].into_iter().chain(&draft.requests) {
+        let work =
+            Draft { episode: draft.episode, bursts: draft.bursts, has_failures: draft.has_failures, ..work.clone() };
+        let (during, question) = (inquiry.times_of(work.episode), work.question());
+        let (bad, good) = work.bad_and_good(&question);
+        let those = sample(inquiry, evidence, &bad, during, SAMPLE_RECORDS)?;
+        if those.len() < SUGGESTING_MIN {
+            continue;
+        }
+        let others = sample(inquiry, evidence, &good, during, SAMPLE_RECORDS)?;
+        let mut found: Vec<Fault> = Vec::new();
+        for suspect in suspects(&those, &others).iter().take(TRIED_MAX) {
+            // Other fields would name the same spans again.
+            if found.iter().filter_map(|fault| fault.only.as_ref()).any(|only| *only.field != *suspect.field) {
+                continue;
+            }
+            found.extend(confirmed(inquiry, evidence, &work, suspect)?);
+            // One order that keeps failing is not a fault of its tenant.
+            if found.is_empty() && suspect.is_id && suspect.of_bad > 50 {
+                return Ok(found);
+            }
+        }
+        if !found.is_empty() {
+            return Ok(found);
+        }
+    }
+    Ok(Vec::new())
+}
+
+/// The values that separate the samples, the best first. Of equally good ones the coarser field is first: a version
+/// says more than its pod.
+fn suspects<'a>(bad: &'a [Record], good: &[Record]) -> Vec<Suspect<'a>> {
+    let mut counts: BTreeMap<(&str, Box<str>), (usize, bool)> = BTreeMap::new();
+    for record in bad {
+        let own = record.attributes.iter().chain(&record.stream.scope).map(|attribute| (attribute, false));
+        let mut seen = BTreeSet::new();
+        for ((key, value), is_of_resource) in own.chain(record.stream.resource.iter().map(|one| (one, true))) {
+            if let Some(text) = text_of(value).filter(|_| seen.insert(key)) {
+                counts.entry((key, text)).or_insert((0, is_of_resource)).0 += 1;
+            }
+        }
+    }
+    counts.retain(|_, (count, _)| *count >= SUGGESTING_MIN && *count * 100 >= bad.len() * SUGGESTING_SHARE);
+    let mut found = Vec::new();
+    for ((field, value), (count, is_of_resource)) in counts {
+        let told: Vec<Box<str>> = good.iter().filter_map(|record| text_of(record.attribute(field)?)).collect();
+        // A field that only bad spans have describes the failure.
+        if told.is_empty() {
+            continue;
+        }
+        let of_bad = count * 100 / bad.len();
+        let of_good = told.iter().filter(|other| **other == value).count() * 100 / good.len();
+        let distinct = told.iter().collect::<BTreeSet<_>>().len();
+        if of_bad >= 3 * of_good {
+            let is_id = distinct * 2 > told.len();
+            found.push(Suspect { field, value, is_of_resource, of_bad, of_good, distinct, is_id });
+        }
+    }
+    found.sort_by_key(|suspect| (100 + suspect.of_good - suspect.of_bad, suspect.distinct));
+    found
+}
+
+/// Counts the spans with a value and those without it.
+fn confirmed(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    work: &Draft,
+    suspect: &Suspect<'_>,
+) -> Result<Option<Fault>, QueryError> {
+    let has_value = Filter::Equals { field: Field::Attribute(suspect.field.into()), value: (*suspect.value).into() };
+    let Some(condition) = search_lang::render(&has_value, Signal::Spans) else { return Ok(None) };
+    let all = work.question();
+    let (with, without) = (format!("{all} {condition}"), format!("{all} NOT {condition}"));
+    let Some(episode) = episode_of(inquiry, evidence, work, &with, suspect)? else { return Ok(None) };
+    let work = &Draft { episode, ..work.clone() };
+    let (window, during) = (inquiry.window(), inquiry.times_of(episode));
+    let before = TimeRange { end: during.start, ..window };
+    let counted = evidence.searched.saturating_mul(COUNTED_SEARCHES);
+    let (before, recent) = (end_of(before, counted), end_of(during, counted));
+    let mut count = |question: &str, over: TimeRange| {
+        measure(inquiry, evidence.spans, (work.reporter(), question), Measure { over, ..work.measure(during, window) })
+    };
+    let Some(own) = count(&with, TimeRange { start: before.start, ..during })? else { return Ok(None) };
+    let Some(others) = count(&without, recent)? else { return Ok(None) };
+    let past = match own.outside {
+        Cell { all: 0, .. } if suspect.is_of_resource => {
+            count(&all, before)?.map_or_else(Cell::default, |all| all.outside)
+        }
+        past => past,
+    };
+    // The two may have been counted over different times.
+    let rate = |spans: Cell, range: TimeRange| spans.all as f64 / range.end.since(range.start).as_secs_f64();
+    let (own_rate, other_rate) = (rate(own.within, during), rate(others.within, recent));
+    let is_fault = own_rate * 100.0 <= (own_rate + other_rate) * SHARE_MAX as f64
+        && own.within.bad * 100 >= own.within.all * BAD_SHARE_MIN
+        && own.times().is_some_and(|(first, last)| last.since(first) >= LASTS_MIN)
+        && is_apart(own.within, past)
+        && is_apart(own.within, others.within);
+    if !is_fault {
+        return Ok(None);
+    }
+    let only = Only { field: suspect.field.into(), value: suspect.value.clone(), others: figures_of(&others.during) };
+    Ok(described(inquiry, evidence, work, &with, &own)?.map(|fault| Fault { only: Some(only), ..fault }))
+}
+
+/// Fits the work's episode to the spans with a value, whose edges are sharper. `None` if they are not worth counting,
+/// because they have no past or were bad in it.
+fn episode_of(
+    inquiry: &mut Inquiry<'_>,
+    evidence: Evidence<'_>,
+    work: &Draft,
+    question: &str,
+    suspect: &Suspect<'_>,
+) -> Result<Option<Episode>, QueryError> {
+    let (grid, window, during) = (inquiry.grid, inquiry.window(), inquiry.times_of(work.episode));
+    let are_bad = |records: &[Record]| records.iter().filter(|record| work.is_bad(record)).count() * 2 > records.len();
+    let cell_of = |record: &Record| grid.cell_of(record.position.time.0);
+    let earlier = sample(inquiry, evidence, question, TimeRange { end: during.start, ..window }, EDGE_RECORDS)?;
+    let (begun, past) = earlier.split_at(earlier.iter().take_while(|record| work.is_bad(record)).count());
+    if are_bad(past) || (past.is_empty() && !suspect.is_of_resource) || begun.len() == EDGE_RECORDS {
+        return Ok(None);
+    }
+    let later = sample(inquiry, evidence, question, TimeRange { start: during.end, ..window }, EDGE_RECORDS)?;
+    let last = later.iter().find(|record| work.is_bad(record)).filter(|_| are_bad(&later));
+    Ok(Some(Episode {
+        from: begun.last().and_then(cell_of).unwrap_or(work.episode.from),
+        until: last.and_then(cell_of).map_or(work.episode.until, |cell| cell + 1),
+        ..work.episode
+    }))
+}

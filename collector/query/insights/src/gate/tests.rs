@@ -1,0 +1,371 @@
+use super::evidence::{Contrast, Share, clear_from};
+use super::*;
+use crate::tests::fixture::{NOW, TENANT, guard_of, new_logs, patient_guard};
+use model::{ProxyRole, Severity, SpanKind, TraceId};
+use record_store::{NewRecords, RecordStore};
+use std::sync::Arc;
+use testkit::spans::{failed, of_kind, of_proxy, span, span_batch_of, with};
+
+const SECOND: i64 = 1_000_000_000;
+const MILLISECOND: i64 = 1_000_000;
+/// The version comes at second 0, and is watched for this many seconds. The time before is as long.
+const WATCHED: i64 = 600;
+
+fn time(second: i64) -> Timestamp {
+    Timestamp(NOW.0 + (second - WATCHED - 60) * SECOND)
+}
+
+/// One request from `web` to `pay`, which asks a database.
+#[derive(Clone, Copy)]
+struct Visit {
+    second: i64,
+    number: i64,
+    version: &'static str,
+    name: &'static str,
+    fails: bool,
+    own_ms: i64,
+    queries: u8,
+    query_ms: i64,
+    /// `report` asks the same database, and waits as long.
+    has_witness: bool,
+    /// Whether the query of `pay` fails, and that of `report`.
+    queries_fail: [bool; 2],
+    is_answered: bool,
+    has_spans: bool,
+    is_of_sidecar: bool,
+    message: Option<&'static str>,
+}
+
+/// Two requests a second, after `change` has had its say.
+fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
+    let (mut spans, mut logs) = (Vec::new(), Vec::new());
+    for number in -2 * WATCHED..2 * WATCHED {
+        let second = number.div_euclid(2);
+        let mut visit = Visit {
+            second,
+            number,
+            version: if second < 0 { "1" } else { "2" },
+            name: "GET /",
+            fails: false,
+            own_ms: 20,
+            queries: 1,
+            query_ms: 5,
+            has_witness: false,
+            queries_fail: [false; 2],
+            is_answered: true,
+            has_spans: true,
+            is_of_sidecar: false,
+            message: None,
+        };
+        change(&mut visit);
+        let (at, trace_id) = (time(second).0, TraceId::new(i128::from(number + 10_000).to_be_bytes()));
+        let of_pay = |record: Record| {
+            let mut stream = model::Stream::clone(&record.stream);
+            stream.resource.push((VERSION_FIELD.into(), Value::Str(visit.version.into())));
+            stream.resource.push(("service.namespace".into(), Value::Str("prod".into())));
+            Record { stream: Arc::new(stream), ..record }
+        };
+        let query = |service, ids| {
+            let call = of_kind(SpanKind::Client, span(service, "SELECT", ids, at, visit.query_ms * MILLISECOND));
+            let call = with(call, "db.system.name", "postgresql");
+            if visit.queries_fail[usize::from(service == "report")] { failed(call) } else { call }
+        };
+        let took = (visit.own_ms + i64::from(visit.queries) * visit.query_ms) * MILLISECOND;
+        let ended = |record| if visit.fails || !visit.is_answered { failed(record) } else { record };
+        let call = of_kind(SpanKind::Client, span("web", "GET", (1, 1, 0), at, took));
+        let mut made = vec![ended(with(call, "server.address", "pay"))];
+        let answer = ended(of_kind(SpanKind::Server, span("pay", visit.name, (1, 2, 1), at, took)));
+        if visit.is_of_sidecar {
+            made.push(of_proxy(ProxyRole::Inbound, answer));
+        } else if visit.is_answered {
+            made.push(of_pay(answer));
+            made.extend((0..visit.queries).map(|index| of_pay(query("pay", (1, 10 + index, 2)))));
+        }
+        made.extend(visit.has_witness.then(|| query("report", (1, 3, 0))));
+        spans.extend(made.into_iter().filter(|_| visit.has_spans).map(|record| Record { trace_id, ..record }));
+        let (severity, text) = visit.message.map_or((9, "paid"), |text| (17, text));
+        let record = Record { severity: Severity(severity), span: None, ..of_pay(span("pay", text, (1, 2, 0), at, 0)) };
+        logs.extend((visit.is_answered && !visit.is_of_sidecar).then_some(record));
+    }
+    let stores = [Signal::Logs, Signal::Spans].map(RecordStore::new);
+    stores[0].append(vec![new_logs(1, &logs, None)]);
+    let (batch, received) = (span_batch_of(&spans), Timestamp(0));
+    stores[1].append(vec![NewRecords {
+        tenant: TENANT,
+        position: 1,
+        received,
+        batch,
+        ordinals: None,
+        reservation: None,
+    }]);
+    stores.map(|store| store.snapshot(TENANT))
+}
+
+fn request() -> GateRequest {
+    GateRequest {
+        service: "pay".into(),
+        field: VERSION_FIELD.into(),
+        version: Some("2".into()),
+        against: None,
+        since: None,
+        length: Some(Duration::from_secs(600)),
+        warm_up: None,
+        at: NOW,
+    }
+}
+
+fn ask([logs, spans]: &[Snapshot; 2], request: &GateRequest) -> GateAnswer {
+    gate(Sources { logs, spans, guard: &patient_guard() }, request).unwrap()
+}
+
+/// Checks the verdict, and that some change begins with each text.
+#[track_caller]
+fn check(change: impl Fn(&mut Visit), verdict: Verdict, texts: &[&str]) -> GateAnswer {
+    let answer = ask(&fleet(change), &request());
+    assert_eq!(answer.verdict, verdict, "{answer:#?}");
+    for text in texts {
+        assert!(answer.changes.iter().any(|change| change.text.starts_with(text)), "{text}: {answer:#?}");
+    }
+    assert_eq!(answer.changes.is_empty(), texts.is_empty(), "{answer:#?}");
+    answer
+}
+
+#[test]
+fn failures_delays_queries_and_messages_of_a_new_version_are_told() {
+    check(|it| it.fails = it.second >= 0 && it.number % 20 == 0, Verdict::Worse, &["GET /: 5.0 % fail, against 0.0 %"]);
+    check(|it| it.own_ms = if it.second < 0 { 20 } else { 60 }, Verdict::Worse, &["GET /: p50 is 65ms, against 25ms"]);
+    let one_by_one = |it: &mut Visit| (it.queries, it.query_ms) = (if it.second < 0 { 1 } else { 8 }, 1);
+    check(one_by_one, Verdict::Worse, &["GET / → postgresql SELECT: 8 calls per request at p50, against 1"]);
+    let logs = |it: &mut Visit| it.message = (it.second >= 0 && it.number % 20 == 0).then_some("no rule for KRW");
+    check(logs, Verdict::Worse, &["error logged 54 times, against 0: no rule for KRW"]);
+}
+
+#[test]
+fn calls_that_a_crashing_version_never_sees_are_told() {
+    check(
+        |it| it.is_answered = !(300..330).contains(&it.second),
+        Verdict::Worse,
+        &["calls from web: 5.6 % go unanswered"],
+    );
+}
+
+#[test]
+fn failures_that_are_spread_over_small_or_renamed_operations_are_told() {
+    let names: Vec<&'static str> = (0..100).map(|number| &*format!("GET /{number}").leak()).collect();
+    let spread = |it: &mut Visit| {
+        it.name = names[usize::try_from(it.number.rem_euclid(100)).unwrap()];
+        it.fails = it.second >= 0 && it.number % 13 == 0;
+    };
+    check(spread, Verdict::Worse, &["all operations: 7."]);
+    let renamed =
+        |it: &mut Visit| (it.name, it.fails) = if it.second < 0 { ("a", false) } else { ("b", it.number % 5 == 0) };
+    check(renamed, Verdict::Worse, &["new operations: 20.0 % fail"]);
+}
+
+#[test]
+fn a_changed_mix_a_warm_up_a_small_difference_and_a_reworded_message_are_no_regressions() {
+    let mix = |it: &mut Visit| {
+        if (it.number % 10 == 0) == (it.second < 0) {
+            (it.name, it.own_ms, it.queries, it.fails) = ("POST /export", 900, 12, it.number % 3 == 0);
+        }
+    };
+    check(mix, Verdict::NoWorse, &[]);
+    let cold = |it: &mut Visit| {
+        (it.own_ms, it.fails) = if (0..50).contains(&it.second) { (900, it.number % 2 == 0) } else { (20, false) }
+    };
+    check(cold, Verdict::NoWorse, &[]);
+    check(|it| it.own_ms = if it.second < 0 { 100 } else { 120 }, Verdict::NoWorse, &[]);
+    let reworded = |it: &mut Visit| {
+        it.message = (it.number % 20 == 0).then_some(if it.second < 0 { "declined" } else { "refused" })
+    };
+    check(reworded, Verdict::NoWorse, &["error logged 54 times, against 0: refused"]);
+}
+
+fn canary(visit: &mut Visit) {
+    visit.version = if visit.second >= 0 && visit.number % 5 == 0 { "2" } else { "1" };
+}
+
+#[test]
+fn a_canary_is_compared_with_the_old_version_at_the_same_time() {
+    let trouble = |hits_all: bool| {
+        move |it: &mut Visit| {
+            canary(it);
+            if it.second > 100 && (hits_all || it.version == "2") {
+                (it.query_ms, it.fails) = (700, it.number % 3 == 0);
+            }
+        }
+    };
+    assert!(check(trouble(true), Verdict::NoWorse, &[]).compared.unwrap().is_beside);
+    check(trouble(false), Verdict::Worse, &["GET /: 3"]);
+}
+
+#[test]
+fn without_a_version_only_a_running_canary_is_judged() {
+    let unnamed = |at| GateRequest { version: None, length: Some(Duration::from_secs(400)), at: time(at), ..request() };
+    assert_eq!(ask(&fleet(canary), &unnamed(600)).verdict, Verdict::NoWorse);
+    assert_eq!(ask(&fleet(|_| {}), &unnamed(600)).verdict, Verdict::Inconclusive(Doubt::NoCanary));
+    // The verdict on an earlier canary must not be taken for that on the next one, which has sent nothing yet.
+    let withdrawn = fleet(|it| if it.second < 420 { canary(it) } else { it.version = "1" });
+    assert_eq!(ask(&withdrawn, &unnamed(600)).verdict, Verdict::Inconclusive(Doubt::NoCanary));
+}
+
+#[test]
+fn a_database_that_is_slow_for_others_too_is_not_blamed_on_the_version_but_its_own_work_is() {
+    let slow = |has_witness, own_ms| {
+        move |it: &mut Visit| {
+            it.has_witness = has_witness;
+            (it.query_ms, it.own_ms) = if it.second > 100 { (700, own_ms) } else { (5, 20) };
+        }
+    };
+    let excused = check(
+        slow(true, 20),
+        Verdict::NoWorse,
+        &["GET / → postgresql SELECT: p50 is 700ms, against 5ms; postgresql has"],
+    );
+    assert!(excused.changes.iter().all(|change| change.effect == Effect::Elsewhere));
+    check(slow(false, 20), Verdict::Worse, &["GET / → postgresql SELECT"]);
+    check(slow(true, 200), Verdict::Worse, &["GET /, without its calls: p50 is 200ms"]);
+}
+
+#[test]
+fn a_service_named_with_its_namespace_is_not_its_own_witness() {
+    let slow = fleet(|it| it.query_ms = if it.second < 0 { 5 } else { 700 });
+    assert_eq!(ask(&slow, &GateRequest { service: "pay.prod".into(), ..request() }).verdict, Verdict::Worse);
+}
+
+#[test]
+fn a_few_failures_of_another_caller_do_not_excuse_many() {
+    for (one_in, verdict) in [(1, Verdict::NoWorse), (25, Verdict::Inconclusive(Doubt::Unclear))] {
+        let broken = |it: &mut Visit| {
+            (it.has_witness, it.fails) = (true, it.second >= 0);
+            it.queries_fail = [it.fails, it.fails && it.number % one_in == 0];
+        };
+        check(broken, verdict, &["GET /: 100.0 % fail"]);
+    }
+}
+
+#[test]
+fn trouble_elsewhere_does_not_excuse_a_new_operation_that_fails_by_itself() {
+    let broken = |it: &mut Visit| {
+        (it.has_witness, it.query_ms) = (true, if it.second < 0 { 5 } else { 700 });
+        if it.second >= 0 && it.number % 4 == 0 {
+            (it.name, it.fails) = ("POST /refunds", true);
+        }
+    };
+    check(broken, Verdict::Worse, &["new operations, without their calls: 100.0 % fail"]);
+}
+
+#[test]
+fn renamed_operations_pass_unless_they_are_slower() {
+    let renamed =
+        |own_ms| move |it: &mut Visit| (it.name, it.own_ms) = if it.second < 0 { ("a", 20) } else { ("b", own_ms) };
+    check(renamed(20), Verdict::NoWorse, &[]);
+    check(renamed(1_995), Verdict::Inconclusive(Doubt::Unclear), &["new operations: p50 is 2s, against 25ms"]);
+}
+
+#[test]
+fn a_version_that_stops_working_without_failing_never_passes() {
+    let doubt = Verdict::Inconclusive;
+    check(|it| it.has_spans = it.second < 350, doubt(Doubt::Silent), &[]);
+    let only_probes = |it: &mut Visit| match it.number % 2 {
+        0 => it.name = "GET /healthz",
+        _ => it.has_spans = it.second < 0,
+    };
+    check(only_probes, doubt(Doubt::Unclear), &["operations with 50.0 % of the requests are gone, such as GET /"]);
+    check(|it| it.has_spans = it.second < 0 || it.number % 6 == 0, doubt(Doubt::Unclear), &["20.0 requests a minute"]);
+}
+
+#[test]
+fn a_version_that_ran_before_warms_up_from_its_return() {
+    let stored = fleet(|it| {
+        it.version = if (-550..200).contains(&it.second) { "1" } else { "2" };
+        it.own_ms = if (200..250).contains(&it.second) { 900 } else { 20 };
+    });
+    let again = GateRequest { since: Some(time(0)), length: Some(Duration::from_secs(360)), ..request() };
+    let answer = ask(&stored, &again);
+    assert_eq!((answer.verdict, answer.compared.unwrap().since), (Verdict::NoWorse, time(200)));
+}
+
+#[test]
+fn a_service_that_only_logs_is_judged_by_its_messages() {
+    check(|it| it.has_spans = false, Verdict::NoWorse, &[]);
+    let logs = |it: &mut Visit| {
+        (it.has_spans, it.message) = (false, (it.second >= 0 && it.number % 20 == 0).then_some("lost"))
+    };
+    check(logs, Verdict::Worse, &["error logged 54 times"]);
+}
+
+#[test]
+fn a_service_that_only_its_sidecar_reports_is_judged_by_time() {
+    for (fails, verdict) in [(false, Verdict::NoWorse), (true, Verdict::Worse)] {
+        let stored = fleet(|it| (it.is_of_sidecar, it.fails) = (true, fails && it.second >= 0 && it.number % 10 == 0));
+        assert_eq!(ask(&stored, &request()).verdict, Verdict::Inconclusive(Doubt::NoVersion));
+        let named = GateRequest { since: Some(time(0)), ..request() };
+        assert_eq!(ask(&stored, &named).verdict, Verdict::Inconclusive(Doubt::NoVersion));
+        assert_eq!(ask(&stored, &GateRequest { version: None, ..named }).verdict, verdict);
+    }
+}
+
+#[test]
+fn little_traffic_silence_an_early_look_and_an_incomplete_answer_never_pass() {
+    let doubt = Verdict::Inconclusive;
+    check(|it| it.has_spans = it.second < 0 || it.number % 30 == 0, doubt(Doubt::TooLittleTraffic), &[]);
+    check(|it| it.version = if (0..400).contains(&it.second) { "2" } else { "1" }, doubt(Doubt::Silent), &[]);
+    let healthy = fleet(|_| {});
+    let early = ask(&healthy, &GateRequest { at: time(500), ..request() });
+    assert_eq!((early.verdict, early.is_final), (doubt(Doubt::TooEarly), false));
+    assert_eq!(ask(&healthy, &GateRequest { version: Some("3".into()), ..request() }).verdict, doubt(Doubt::NotSeen));
+    let [logs, spans] = &healthy;
+    let mut cut = 0;
+    for guard in (0..12).flat_map(|power| [guard_of(1 << power, 1 << 30), guard_of(u64::MAX, 1_024 << power)]) {
+        let Ok(answer) = gate(Sources { logs, spans, guard: &guard }, &request()) else { continue };
+        cut += usize::from(answer.effort.cut_short.is_some());
+        assert_eq!(answer.verdict, answer.effort.cut_short.map_or(Verdict::NoWorse, |_| doubt(Doubt::CutShort)));
+    }
+    assert!(cut > 5, "{cut}");
+}
+
+#[test]
+fn a_diff_names_new_and_vanished_calls_and_what_got_better() {
+    let [logs, spans] = &fleet(|it| (it.queries, it.own_ms) = if it.second < 0 { (0, 200) } else { (2, 20) });
+    let [one, two] = ["1", "2"].map(|version| {
+        let side = Side::new("pay", VERSION_FIELD, Some(version), TimeRange { start: time(-WATCHED), end: NOW });
+        profile(Sources { logs, spans, guard: &patient_guard() }, &side).unwrap().0
+    });
+    let told = |new, old| {
+        diff(new, old, ["new", "old"]).into_iter().map(|it| (it.effect, it.kind, it.query)).collect::<Vec<_>>()
+    };
+    let call = |kind, query: &str| (Effect::Neutral, kind, query.to_owned());
+    let faster = (Effect::Better, ChangeKind::Duration, "old name=\"GET /\"".to_owned());
+    assert_eq!(told(&two, &one), [call(ChangeKind::NewCall, "new name=SELECT"), faster]);
+    assert_eq!(told(&one, &two)[1], call(ChangeKind::VanishedCall, "old name=SELECT"));
+}
+
+#[test]
+fn the_weight_of_a_sampled_span_is_no_evidence() {
+    let evidence = |weight: f64| {
+        let count = |seen: u64| Count { seen, weight: seen as f64 * weight };
+        Contrast::of([[3, 0].map(|bad| Share { bad: count(bad), all: count(100) })]).evidence
+    };
+    assert!((evidence(1_000.0) - evidence(1.0)).abs() < 1e-9 && evidence(1.0) < clear_from(1));
+}
+
+#[test]
+fn looking_after_every_request_raises_no_more_alarms_than_promised() {
+    let mut state = 1u64;
+    let mut is_bad = || {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (state >> 33).is_multiple_of(20)
+    };
+    let one = Count { seen: 1, weight: 1.0 };
+    let alarms = (0..1_000).filter(|_| {
+        let mut pair = [Share::default(); 2];
+        (0..2_000).any(|number| {
+            let side = &mut pair[usize::from(number % 4 != 0)];
+            side.all.add(one);
+            side.bad.add(if is_bad() { one } else { Count::default() });
+            Contrast::of([pair]).evidence >= clear_from(1)
+        })
+    });
+    assert!(alarms.count() <= 10);
+}

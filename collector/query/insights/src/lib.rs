@@ -1,0 +1,46 @@
+//! Draws conclusions from records: how services are doing and which calls which, what went wrong and where, which way a
+//! request took, whether a new version is worse, what a selection has in common,
+//! why a search found nothing, and which names there are.
+//!
+//! All reading goes through the scan of `executor`, so its rules on deadlines, memory and damage hold here too.
+//!
+//! Start at [`services`], [`findings`], [`gate`], [`journey`], [`compare`], [`nothing`] and [`TenantNames`].
+
+mod compare;
+mod findings;
+mod gate;
+mod journey;
+mod limits;
+mod names;
+mod nothing;
+mod services;
+mod traffic;
+
+pub use compare::{
+    CompareAnswer, CompareRequest, ComparedStep, ComparedTraces, Comparison, Difference, DurationsAnswer,
+    DurationsRequest, ExampleTrace, Explanation, MainOperation, RecordSet, Relation, Sides, SlowOperation, compare,
+    compare_records, duration_bound, durations, of_operation, slow_operations,
+};
+pub use findings::{
+    Called, Caller, Fault, FaultFigures, FaultKind, FindingsAnswer, FindingsRequest, NewPattern, Only, Release,
+    SharedValue, findings,
+};
+pub use gate::{
+    Change, ChangeKind, Compared, Count, Doubt, Effect, Effort, GateAnswer, GateRequest, Histogram, Profile, Side,
+    Sources, Step, StepRole, StepTally, VERSION_FIELD, Verdict, diff, gate, profile,
+};
+pub use journey::{RequestStep, StepKind, StepProxy, journey};
+pub use limits::NAME_BYTES_MAX;
+pub use names::{
+    FoundName, MetricSources, Name, NameKind, NameSources, NamesAnswer, NamesError, NamesRequest, TenantNames,
+};
+pub use nothing::{CountedFilter, Near, NothingAnswer, NothingRequest, field_of, nothing};
+pub use services::{
+    Dependency, Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ProxyFigures, SeriesAnswer,
+    SeriesShape, ServiceBucket, ServicesAnswer, ServicesRequest, of_service, operations, qualified_services,
+    service_graph, service_labels, service_series, services,
+};
+pub use traffic::for_each_stream;
+
+#[cfg(test)]
+mod tests;

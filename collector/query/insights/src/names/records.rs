@@ -1,0 +1,333 @@
+//! Reads the names of one batch or part.
+//!
+//! Services, operations and the keys of attributes are complete: they come from narrow columns of every row group.
+//! Values are counted in a few row groups of a part, and the fields inside bodies and nested attributes in a few records
+//! of those. All reading goes through the scan, which leaves out deleted records and reports damage.
+//!
+//! Start at [`RecordSource::read`].
+
+use super::catalog::{Source, SourceId};
+use super::field_tally::{FieldTallies, Sample};
+use super::{Name, NameKind};
+use crate::limits::{
+    NAME_BYTES_MAX, NAMES_REMOTE_BYTES_MAX, NAMES_REMOTE_PARTS_MAX, SAMPLED_GROUPS, SAMPLED_RECORDS_PER_SLICE,
+    SOURCE_OPERATIONS_MAX,
+};
+use basics::{Reservation, TextHash};
+use model::{Field, Filter, Record, RecordField, ServiceId, Signal, Stream, Telemetry, TimeRange, Value};
+use engine::AttributeColumn;
+use executor::engine::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, RecordFields, Stop, scan_all};
+use executor::{CutShort, QueryError, QueryGuard};
+use record_store::{LivePart, RecordColumns, Snapshot};
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+use std::ops::Range;
+use std::sync::{Arc, Weak};
+
+/// A batch or part that may have to be read.
+pub(super) struct RecordSource {
+    pub(super) id: SourceId,
+    pub(super) source: Source,
+    /// Holds this source alone.
+    snapshot: Snapshot,
+}
+
+/// The names of a source.
+pub(super) struct SourceNames {
+    pub(super) id: SourceId,
+    pub(super) names: Vec<(Name, u64)>,
+    pub(super) truncated: Vec<NameKind>,
+    /// The names are void when this is set.
+    pub(super) cut_short: Option<CutShort>,
+    _memory: Vec<Reservation>,
+}
+
+/// Lists the batches and parts of a snapshot.
+pub(super) fn sources_of(snapshot: &Snapshot) -> impl Iterator<Item = RecordSource> {
+    let signal = snapshot.signal();
+    let deleted = |collector, sequences: Range<u64>| {
+        BuildHasherDefault::<DefaultHasher>::default().hash_one(snapshot.hidden(collector).within(sequences))
+    };
+    let source = move |times: TimeRange, _batch| {
+        let signal = match signal {
+            Signal::Logs => Telemetry::Logs,
+            Signal::Spans => Telemetry::Spans,
+        };
+        Source { signal: Some(signal), newest: times.end, truncated: Vec::new(), _batch }
+    };
+    let batches = snapshot.batches().iter().map(move |batch| RecordSource {
+        id: SourceId::Batch {
+            address: Arc::as_ptr(batch).addr(),
+            deleted: deleted(batch.collector(), batch.sequence_range()),
+        },
+        source: source(batch.time_range(), Arc::downgrade(batch)),
+        snapshot: snapshot.restricted_to(std::slice::from_ref(batch), &[]),
+    });
+    let parts = parts_to_index(snapshot).map(move |part| {
+        let collector = part.part().collector();
+        RecordSource {
+            id: SourceId::Part { signal, collector, id: part.id(), deleted: deleted(collector, part.sequence_range()) },
+            source: source(part.time_range(), Weak::new()),
+            snapshot: snapshot.restricted_to(&[], std::slice::from_ref(part)),
+        }
+    });
+    batches.chain(parts)
+}
+
+/// All parts on the local disk, and the newest of those that must be fetched.
+fn parts_to_index(snapshot: &Snapshot) -> impl Iterator<Item = &Arc<LivePart>> {
+    let (mut remote, local): (Vec<_>, Vec<_>) = snapshot.parts().iter().partition(|part| part.is_remote());
+    remote.sort_by_key(|part| Reverse(part.time_range().end));
+    let mut bytes_before = 0;
+    let is_within_limit = move |part: &&Arc<LivePart>| {
+        let is_within = bytes_before < NAMES_REMOTE_BYTES_MAX;
+        bytes_before += part.entry().file_bytes();
+        is_within
+    };
+    local.into_iter().chain(remote.into_iter().take(NAMES_REMOTE_PARTS_MAX).take_while(is_within_limit))
+}
+
+impl RecordSource {
+    pub(super) fn read(&self, guard: &QueryGuard) -> Result<SourceNames, QueryError> {
+        // The scan reports a part whose row groups cannot be listed.
+        let groups = self.snapshot.parts().first().and_then(|part| part.part().groups().ok());
+        let group_step = groups.map_or(1, |groups| groups.len().div_ceil(SAMPLED_GROUPS).max(1));
+        let make = || NameCounter::new(self.snapshot.signal(), group_step);
+        let scan = scan_all(&self.snapshot, &Filter::All, TimeRange::ALL, guard, make)?;
+        let mut names: HashMap<Name, u64> = HashMap::new();
+        let mut truncated = Vec::new();
+        for (of_worker, truncated_kinds) in scan.outputs {
+            of_worker.into_iter().for_each(|(name, records)| *names.entry(name).or_default() += records);
+            truncated.extend(truncated_kinds);
+        }
+        let names = names.into_iter().collect();
+        Ok(SourceNames { id: self.id.clone(), names, truncated, cut_short: scan.cut_short, _memory: scan.memory })
+    }
+}
+
+/// Counts the names in one worker's share of a source.
+struct NameCounter {
+    signal: Signal,
+    /// Values are counted in one of this many row groups.
+    group_step: usize,
+    /// By their addresses, with their numbers of records.
+    streams: HashMap<usize, (Arc<Stream>, u64), TextHash>,
+    /// Spans by service and name.
+    operations: HashMap<ServiceId, HashMap<Box<str>, u64>>,
+    has_more_operations: bool,
+    /// By key.
+    attributes: FieldTallies,
+    /// All other fields, by the name that a query uses.
+    others: FieldTallies,
+    record_fields: RecordFields,
+}
+
+impl NameCounter {
+    fn new(signal: Signal, group_step: usize) -> Result<NameCounter, QueryError> {
+        Ok(NameCounter {
+            signal,
+            group_step,
+            streams: HashMap::default(),
+            operations: HashMap::new(),
+            has_more_operations: false,
+            attributes: FieldTallies::default(),
+            others: FieldTallies::default(),
+            record_fields: RecordFields::new()?,
+        })
+    }
+
+    fn count_streams_and_operations(&mut self, matches: &Matches<'_>, held: &mut Held<'_>) -> Result<(), Stop> {
+        let columns = matches.columns();
+        let (streams, stream_indexes) = (columns.batch().streams(), columns.batch().stream_indexes());
+        let span_names = (self.signal == Signal::Spans).then(|| columns.body());
+        let mut counts: HashMap<(u32, &str), u64, TextHash> = HashMap::default();
+        for row in matches.rows() {
+            *counts.entry((stream_indexes[row], span_names.map_or("", |names| names.value(row)))).or_default() += 1;
+        }
+        for ((index, operation), records) in counts {
+            let stream = &streams[index as usize];
+            let address = Arc::as_ptr(stream).addr();
+            if !self.streams.contains_key(&address) {
+                held.take(2 * ENTRY_BYTES)?;
+            }
+            self.streams.entry(address).or_insert_with(|| (stream.clone(), 0)).1 += records;
+            if (1..=NAME_BYTES_MAX).contains(&operation.len())
+                && let Some(service) = nameable_service(stream)
+            {
+                self.count_operation(&service, operation, records, held)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn count_operation(
+        &mut self,
+        service: &ServiceId,
+        operation: &str,
+        spans: u64,
+        held: &mut Held<'_>,
+    ) -> Result<(), Stop> {
+        if let Some(known) = self.operations.get_mut(service).and_then(|operations| operations.get_mut(operation)) {
+            *known += spans;
+        } else if self.operations.get(service).is_some_and(|operations| operations.len() >= SOURCE_OPERATIONS_MAX) {
+            self.has_more_operations = true;
+        } else {
+            let service_bytes = 2 * service.name.len() + service.namespace.len() + service.k8s_namespace.len();
+            held.take(2 * (ENTRY_BYTES + (service_bytes + operation.len()) as u64))?;
+            self.operations.entry(service.clone()).or_default().insert(operation.into(), spans);
+        }
+        Ok(())
+    }
+
+    /// Notes the keys of attributes, and in a sampled row group their values.
+    fn count_attributes(
+        &mut self,
+        matches: &Matches<'_>,
+        sample: Option<Sample>,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        let batch = matches.columns().batch();
+        for (number, key) in batch.typed_column_keys().enumerate() {
+            // Outside the sample a column is read only until one record proves that its key exists.
+            if sample.is_none() && self.attributes.contains(key) {
+                continue;
+            }
+            guard.spend(matches.count() * 16)?;
+            let column = batch.typed_column(number);
+            for row in matches.rows().filter(|row| column.is_present(*row)) {
+                match (sample, column) {
+                    (None, _) => self.attributes.add_key(key, held)?,
+                    (Some(sample), AttributeColumn::Str(texts)) => {
+                        self.attributes.add(key, Some(texts.value(row)), sample, held)?;
+                    }
+                    (Some(sample), _) => self.attributes.add_value(key, &column.value(row), sample, held)?,
+                }
+            }
+        }
+        let rest = batch.rest();
+        if rest.is_empty() {
+            return Ok(());
+        }
+        for entry in matches.rows().flat_map(|row| rest.entries(row)) {
+            guard.spend(16)?;
+            match sample {
+                Some(sample) => self.attributes.add_value(rest.key(entry), &rest.value(entry), sample, held)?,
+                None => self.attributes.add_key(rest.key(entry), held)?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes the fields that have no column: the record's own, and the paths into its body and attributes.
+    fn count_other_fields(
+        &mut self,
+        record: &Record,
+        sample: Sample,
+        held: &mut Held<'_>,
+        guard: &QueryGuard,
+    ) -> Result<(), Stop> {
+        let NameCounter { signal, attributes, others, record_fields, .. } = self;
+        let keys = || record.attributes.iter().chain(&record.stream.scope).chain(&record.stream.resource);
+        record_fields.for_each(record, guard, &mut |field, value| match &field {
+            Field::Attribute(key) => {
+                guard.spend(keys().count())?;
+                match keys().any(|(known, _)| known == key) {
+                    true => Ok(()),
+                    false => attributes.add_value(key, value, sample, held),
+                }
+            }
+            _ => {
+                let value = if has_nameable_values(&field) { value } else { &Value::Empty };
+                others.add_value(&search_lang::field_name(&field, *signal), value, sample, held)
+            }
+        })
+    }
+}
+
+/// The service of a stream, unless its name is too long for the index. A namespace that is too long is left out.
+fn nameable_service(stream: &Stream) -> Option<ServiceId> {
+    let ServiceId { name, namespace, k8s_namespace } = stream.service_id();
+    let [namespace, k8s_namespace] =
+        [namespace, k8s_namespace].map(|text| if text.len() <= NAME_BYTES_MAX { text } else { "".into() });
+    (name.len() <= NAME_BYTES_MAX).then_some(ServiceId { name, namespace, k8s_namespace })
+}
+
+/// False for ids and free text, and for services and operations, which are kinds of their own.
+fn has_nameable_values(field: &Field) -> bool {
+    matches!(
+        field,
+        Field::Level
+            | Field::EventName
+            | Field::ScopeName
+            | Field::BodyPath(_)
+            | Field::Record(RecordField::Kind | RecordField::Status)
+    )
+}
+
+impl Accumulator for NameCounter {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().stream_indexes();
+        columns.batch().rest();
+        if self.signal == Signal::Spans {
+            columns.body();
+        }
+    }
+
+    /// Reads more columns than `touch`. That is safe because all names of a damaged source are discarded.
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        self.count_streams_and_operations(matches, held)?;
+        let is_sampled = matches.columns().batch().group().is_none_or(|group| group.number() % self.group_step == 0);
+        let sample = is_sampled.then_some(Sample::OneOf(self.group_step as u64));
+        self.count_attributes(matches, sample, held, guard)?;
+        if is_sampled {
+            // An odd step does not fall in with records that alternate.
+            let step = (matches.count() / SAMPLED_RECORDS_PER_SLICE) | 1;
+            let sample = Sample::OneOf((self.group_step * step) as u64);
+            for row in matches.rows().step_by(step) {
+                self.count_other_fields(&matches.columns().record(row), sample, held, guard)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn flush(&mut self, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        for (stream, records) in self.streams.values() {
+            for (key, value) in stream.resource.iter().chain(&stream.scope) {
+                guard.spend(64)?;
+                // Services are a kind of their own.
+                let value =
+                    if matches!(&**key, "service.name" | model::PROXIED_SERVICE_KEY) { &Value::Empty } else { value };
+                self.attributes.add_value(key, value, Sample::Stream(*records), held)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl ParallelAccumulator for NameCounter {
+    type Output = (Vec<(Name, u64)>, Vec<NameKind>);
+
+    fn finish(self) -> Self::Output {
+        let truncated = [
+            self.has_more_operations.then_some(NameKind::Operation),
+            (self.attributes.is_truncated() || self.others.is_truncated()).then_some(NameKind::Field),
+        ];
+        let mut services: HashMap<ServiceId, u64> = HashMap::new();
+        for (stream, records) in self.streams.values() {
+            if let Some(service) = nameable_service(stream) {
+                *services.entry(service).or_default() += records;
+            }
+        }
+        let mut names: Vec<_> =
+            services.iter().map(|(service, records)| (Name::of_service(service, None), *records)).collect();
+        for (service, operations) in self.operations {
+            let named = |(text, spans): (Box<str>, u64)| (Name::of_service(&service, Some(&text)), spans);
+            names.extend(operations.into_iter().map(named));
+        }
+        self.attributes.into_names(|key| search_lang::field_name(&Field::Attribute(key), self.signal), &mut names);
+        self.others.into_names(String::from, &mut names);
+        (names, truncated.into_iter().flatten().collect())
+    }
+}

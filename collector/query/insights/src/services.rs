@@ -1,0 +1,241 @@
+//! The requests of services: how many, how many failed, how long they took, and which service calls which.
+//!
+//! A *request* is a span that answers others (server, consumer), or one without a parent. Work within a service and its
+//! calls to others are not requests. A sidecar's span is one only if the service itself reports none for it. Quantiles
+//! are within half a per cent of the exact ones. A sampled span counts for as many as its trace state says.
+//!
+//! Start at [`services`] and [`service_graph`].
+
+mod graph;
+mod peers;
+mod series;
+
+pub(crate) use graph::target_of;
+pub use graph::{Dependency, Edge, GraphAnswer, Node, NodeKind, service_graph};
+pub(crate) use peers::{NamedBy, peer_of, proxy_facts_of};
+pub use series::{SeriesAnswer, SeriesShape, ServiceBucket, service_series};
+
+use crate::traffic::{Selection, Senders, Wanted, count};
+use basics::Timestamp;
+use graph::Graph;
+use model::{Field, Filter, ProxyRefusal, SpanKind, TimeRange, UNNAMED_SERVICE};
+use executor::{CutShort, QueryError, QueryGuard, Work};
+use record_store::Snapshot;
+use record_store::traffic::{AdjustedCount, Durations, Weight, WeightedDurations};
+use std::collections::BTreeMap;
+
+/// What is asked.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ServicesRequest {
+    /// Which spans count.
+    pub filter: Filter,
+    /// The range that they must overlap.
+    pub range: TimeRange,
+}
+
+impl ServicesRequest {
+    fn of<'a>(&'a self, snapshot: &'a Snapshot) -> Selection<'a> {
+        Selection { snapshot, filter: &self.filter, range: self.range }
+    }
+}
+
+/// How requests went.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct Figures {
+    /// How many there were.
+    pub requests: u64,
+    /// How many of them failed.
+    pub errors: u64,
+    /// The median duration in nanoseconds; `None` without requests.
+    pub p50_nanos: Option<i64>,
+    /// The 95th percentile.
+    pub p95_nanos: Option<i64>,
+    /// The 99th percentile.
+    pub p99_nanos: Option<i64>,
+}
+
+/// What the proxy of a service did, or the proxies between two services.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct ProxyFigures {
+    /// Requests that it handled: to its service, and from it.
+    pub requests: u64,
+    /// Repeated attempts.
+    pub retries: u64,
+    /// Requests that it answered itself, by reason.
+    pub refused: Vec<(ProxyRefusal, u64)>,
+    /// The median of the time in the proxy: its span less the span that answers it. `None` without such a pair.
+    pub p50_nanos: Option<i64>,
+    /// The 95th percentile of that time.
+    pub p95_nanos: Option<i64>,
+    /// The service sends no spans itself.
+    pub is_only_source: bool,
+}
+
+/// The requests of a service, or of one of its operations.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GroupFigures {
+    /// The service.
+    pub service: Box<str>,
+    /// The operation, where these were asked for.
+    pub operation: Option<Operation>,
+    /// How its requests went.
+    pub figures: Figures,
+    /// What the proxy of a service did.
+    pub proxy: Option<ProxyFigures>,
+    /// All of its spans, requests or not.
+    pub spans: u64,
+    /// When the last of them began.
+    pub last: Timestamp,
+}
+
+/// An operation: the name of spans, and their kind.
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+pub struct Operation {
+    /// The name.
+    pub name: Box<str>,
+    /// The kind.
+    pub kind: SpanKind,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct ServicesAnswer {
+    /// The groups, by service and name.
+    pub groups: Vec<GroupFigures>,
+    /// How many spans were looked at.
+    pub scanned: u64,
+    /// Why not all spans were read.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+}
+
+/// How the requests of each service went.
+pub fn services(
+    snapshot: &Snapshot,
+    request: &ServicesRequest,
+    guard: &QueryGuard,
+) -> Result<ServicesAnswer, QueryError> {
+    let senders = Senders::of(snapshot, request.range, guard);
+    // Only pairs of spans tell which requests of a proxy its service has reported too.
+    let traffic =
+        count(request.of(snapshot), if senders.has_proxies { Wanted::Calls } else { Wanted::Requests }, guard)?;
+    let names = traffic.names(request.of(snapshot), guard);
+    let groups = Graph::of(&traffic.counts, &names).nodes.into_iter().filter_map(|((_, service), tally)| {
+        let (figures, proxy) = tally.figures();
+        Some(GroupFigures {
+            service,
+            operation: None,
+            figures,
+            proxy,
+            spans: tally.spans.rounded(),
+            last: Timestamp(tally.last?),
+        })
+    });
+    let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
+    Ok(ServicesAnswer { groups: groups.collect(), scanned, cut_short, work })
+}
+
+/// The labels of the services that have spans, in order. It never pairs spans, so it is cheap over long ranges.
+pub fn service_labels(
+    snapshot: &Snapshot,
+    request: &ServicesRequest,
+    guard: &QueryGuard,
+) -> Result<(Vec<Box<str>>, Option<CutShort>), QueryError> {
+    let traffic = count(request.of(snapshot), Wanted::Requests, guard)?;
+    let nodes = Graph::of(&traffic.counts, &traffic.names(request.of(snapshot), guard)).nodes;
+    let labels = nodes.into_iter().filter_map(|((_, service), tally)| tally.last.map(|_| service));
+    Ok((labels.collect(), traffic.cut_short))
+}
+
+/// The labels of those senders in a range whose name alone does not tell them apart.
+pub fn qualified_services(
+    snapshot: &Snapshot,
+    range: TimeRange,
+    guard: &QueryGuard,
+) -> BTreeMap<model::ServiceId, Box<str>> {
+    let Senders { names, ids, .. } = Senders::of(snapshot, range, guard);
+    let labelled = ids.into_iter().map(|id| (names.label(&id), id));
+    labelled.filter(|(label, id)| *label != id.name).map(|(label, id)| (id, label)).collect()
+}
+
+/// Matches the records of a service. `unknown_service` also stands for senders without a name.
+pub fn of_service(service: &str) -> Filter {
+    let named = Filter::Equals { field: Field::Service, value: service.into() };
+    match service {
+        UNNAMED_SERVICE => Filter::Or(vec![Filter::Not(Box::new(Filter::Exists(Field::Service))), named]),
+        _ => named,
+    }
+}
+
+/// Like [`services`], for each operation of a service. All of its spans count, whatever their kind.
+pub fn operations(
+    snapshot: &Snapshot,
+    service: &str,
+    request: &ServicesRequest,
+    guard: &QueryGuard,
+) -> Result<ServicesAnswer, QueryError> {
+    let traffic = count(request.of(snapshot), Wanted::Operations(service), guard)?;
+    let names = Senders::of(snapshot, request.range, guard).names;
+    let mut found: BTreeMap<(Box<str>, &str, u8), (Requests, i64)> = BTreeMap::new();
+    for (class, total) in traffic.counts.totals.iter() {
+        let class = &traffic.counts.classes()[class];
+        let key = (names.label(&class.service), class.name.as_deref().unwrap_or(""), class.kind.number());
+        let (requests, last) = found.entry(key).or_insert((Requests::default(), total.last));
+        requests.absorb_weighted(&total.durations, class.weight, class.is_error);
+        *last = total.last.max(*last);
+    }
+    let groups = found.into_iter().map(|((service, name, kind), (requests, last))| {
+        let operation = Some(Operation { name: name.into(), kind: SpanKind::from_number(kind.into()) });
+        let figures = requests.figures();
+        GroupFigures { service, operation, figures, proxy: None, spans: figures.requests, last: Timestamp(last) }
+    });
+    let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
+    Ok(ServicesAnswer { groups: groups.collect(), scanned, cut_short, work })
+}
+
+/// Requests, counted.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Requests {
+    errors: AdjustedCount,
+    durations: WeightedDurations,
+}
+
+impl Requests {
+    /// Counts a request. Returns the additional bytes that it needs.
+    pub(crate) fn add(&mut self, nanos: i64, is_error: bool) -> u64 {
+        self.errors += Weight::ONE.times(is_error.into());
+        self.durations.of_weight(Weight::ONE).add(nanos)
+    }
+
+    /// Counts requests that all failed, or all did not.
+    pub(crate) fn absorb(&mut self, durations: &Durations, are_errors: bool) {
+        self.absorb_weighted(durations, Weight::ONE, are_errors);
+    }
+
+    /// Like [`Requests::absorb`], for sampled requests.
+    fn absorb_weighted(&mut self, durations: &Durations, weight: Weight, are_errors: bool) {
+        self.errors += weight.times(if are_errors { durations.count() } else { 0 });
+        self.durations.of_weight(weight).absorb(durations);
+    }
+
+    /// Adds the counts of another worker.
+    pub(crate) fn and(&mut self, other: &Requests) {
+        self.errors += other.errors;
+        self.durations.absorb(&other.durations);
+    }
+
+    pub(crate) fn figures(&self) -> Figures {
+        let [p50_nanos, p95_nanos, p99_nanos] = self.durations.percentiles([50, 95, 99]);
+        Figures {
+            requests: self.durations.count().rounded(),
+            errors: self.errors.rounded(),
+            p50_nanos,
+            p95_nanos,
+            p99_nanos,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

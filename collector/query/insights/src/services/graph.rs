@@ -1,0 +1,434 @@
+//! Which service calls which, and what their proxies did.
+//!
+//! A call is the caller's span (client, producer); the span that answers it names it as its parent. A call that no span
+//! answers goes to the service at its address, or else to a database, a cache, a queue or an external server, according
+//! to the caller's attributes. Messages go through their queue if either side names one, whether the consumer has its
+//! producer as its parent or as a link. Calls within a service are not edges, so a service and
+//! its sidecar are one node.
+//!
+//! Spans are paired by [`record_store::traffic`]. This file names the nodes and adds up the links. Start at [`Graph::of`].
+
+use super::{Figures, ProxyFigures, Requests, ServicesRequest};
+use crate::traffic::{Counts, Wanted, count};
+use model::{PeerKind, ProxyRefusal, ProxyRole, ServiceNames};
+use executor::{CutShort, QueryError, QueryGuard, Work};
+use record_store::Snapshot;
+use record_store::traffic::{AdjustedCount, Durations, Relation, SpanClass, Total, Weight, WeightedDurations};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What a node is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum NodeKind {
+    /// A service that sends spans.
+    Service,
+    /// A database.
+    Database,
+    /// A cache.
+    Cache,
+    /// A queue or topic.
+    Queue,
+    /// A server that sends no spans.
+    External,
+}
+
+impl NodeKind {
+    /// As in answers.
+    pub fn name(self) -> &'static str {
+        match self {
+            NodeKind::Service => "service",
+            NodeKind::Database => "database",
+            NodeKind::Cache => "cache",
+            NodeKind::Queue => "queue",
+            NodeKind::External => "external",
+        }
+    }
+}
+
+impl From<PeerKind> for NodeKind {
+    fn from(kind: PeerKind) -> NodeKind {
+        match kind {
+            PeerKind::Database => NodeKind::Database,
+            PeerKind::Cache => NodeKind::Cache,
+            PeerKind::Queue => NodeKind::Queue,
+            PeerKind::External => NodeKind::External,
+        }
+    }
+}
+
+/// A service or what services call.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Node {
+    /// Its name.
+    pub name: Box<str>,
+    /// What it is.
+    pub kind: NodeKind,
+    /// The figures of its requests: all of them for a service, otherwise those that its callers recorded.
+    pub figures: Figures,
+    /// What its proxy did, if it has one.
+    pub proxy: Option<ProxyFigures>,
+}
+
+/// Calls from one node to another.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Edge {
+    /// The name of the caller.
+    pub from: Box<str>,
+    /// The name of the callee.
+    pub to: Box<str>,
+    /// How the calls went, as the caller saw them. A call counts once, however often a proxy retried it.
+    pub figures: Figures,
+    /// What the proxies on the way did, if there are any.
+    pub proxy: Option<ProxyFigures>,
+}
+
+/// Calls and messages from one service to another, without the queues between them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Dependency {
+    /// The caller or producer.
+    pub from: Box<str>,
+    /// The callee or consumer.
+    pub to: Box<str>,
+    /// How many calls and messages there were.
+    pub calls: u64,
+}
+
+/// The graph.
+#[derive(Debug, Default)]
+pub struct GraphAnswer {
+    /// By kind and name.
+    pub nodes: Vec<Node>,
+    /// By caller and callee.
+    pub edges: Vec<Edge>,
+    /// By caller and callee.
+    pub dependencies: Vec<Dependency>,
+    /// How many spans were looked at.
+    pub scanned: u64,
+    /// Why not all spans were read.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+}
+
+/// Finds which service calls which.
+pub fn service_graph(
+    snapshot: &Snapshot,
+    request: &ServicesRequest,
+    guard: &QueryGuard,
+) -> Result<GraphAnswer, QueryError> {
+    let traffic = count(request.of(snapshot), Wanted::Calls, guard)?;
+    let names = traffic.names(request.of(snapshot), guard);
+    let Graph { nodes, edges, queued: mut calls, .. } = Graph::of(&traffic.counts, &names);
+    let is_service = |name: &str| nodes.contains_key(&(NodeKind::Service, name.into()));
+    for (pair, tally) in edges.iter().filter(|((from, to), _)| is_service(from) && is_service(to)) {
+        *calls.entry(pair.clone()).or_default() += tally.requests.durations.count();
+    }
+    let dependencies =
+        calls.into_iter().map(|((from, to), calls)| Dependency { from, to, calls: calls.rounded() }).collect();
+    let nodes = nodes.into_iter().map(|((kind, name), tally)| {
+        let (figures, proxy) = tally.figures();
+        Node { name, kind, figures, proxy }
+    });
+    let edges = edges.into_iter().map(|((from, to), tally)| {
+        let (figures, proxy) = tally.figures();
+        Edge { from, to, figures, proxy }
+    });
+    let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
+    Ok(GraphAnswer { nodes: nodes.collect(), edges: edges.collect(), dependencies, scanned, cut_short, work })
+}
+
+type NodeKey = (NodeKind, Box<str>);
+
+/// The counts of nodes and edges.
+pub(super) struct Graph<'a> {
+    names: &'a ServiceNames,
+    /// Services whose SDK states no namespace although its name needs one. Only their sidecars tell their requests apart.
+    counted_by_sidecar: BTreeSet<Box<str>>,
+    pub(super) nodes: BTreeMap<NodeKey, Tally>,
+    edges: BTreeMap<(Box<str>, Box<str>), Tally>,
+    /// The messages that went through a queue, by producer and consumer.
+    queued: BTreeMap<(Box<str>, Box<str>), AdjustedCount>,
+}
+
+/// The durations of some spans, and how many spans each stands for.
+#[derive(Clone, Copy)]
+struct Sampled<'a> {
+    durations: &'a Durations,
+    weight: Weight,
+}
+
+impl Sampled<'_> {
+    fn count(self) -> AdjustedCount {
+        self.weight.times(self.durations.count())
+    }
+
+    fn add_to(self, requests: &mut Requests, are_errors: bool) {
+        requests.absorb_weighted(self.durations, self.weight, are_errors);
+    }
+}
+
+/// A pair is seen as often as its rarer span is. But a call that names its target is counted without its answer too.
+fn weight_of(relation: Relation, parent: &SpanClass, child: &SpanClass) -> Weight {
+    let names_target = parent.peer.is_some() || parent.proxy.is_some();
+    if relation == Relation::Call && names_target { parent.weight } else { parent.weight.max(child.weight) }
+}
+
+/// The counts of a node or an edge.
+#[derive(Debug, Default)]
+pub(super) struct Tally {
+    requests: Requests,
+    /// Attempts that a proxy reported as repeated. Each follows a failed attempt, which then was not the call's outcome.
+    repeated_attempts: AdjustedCount,
+    proxy: Option<ProxyTally>,
+    /// All spans of a service, and when the last one began.
+    pub(super) spans: AdjustedCount,
+    pub(super) last: Option<i64>,
+    /// The service itself, and not only its sidecar, reports spans.
+    has_own_spans: bool,
+}
+
+#[derive(Debug, Default)]
+struct ProxyTally {
+    requests: AdjustedCount,
+    retries: AdjustedCount,
+    refused: BTreeMap<ProxyRefusal, AdjustedCount>,
+    time: WeightedDurations,
+}
+
+impl<'a> Graph<'a> {
+    pub(super) fn of(counts: &Counts, names: &'a ServiceNames) -> Graph<'a> {
+        let classes = counts.classes();
+        let passed_on = counts.calls.links().filter(|(link, _)| link.relation == Relation::Proxy);
+        let passed_on = passed_on.map(|(link, _)| (&classes[link.parent], &classes[link.child]));
+        let labels = passed_on
+            .filter(|(proxy, _)| proxy.proxy == Some(ProxyRole::Inbound))
+            .map(|(proxy, service)| (names.label(&proxy.service), names.label(&service.service)));
+        let counted_by_sidecar = labels.filter(|(proxy, service)| proxy != service).map(|(proxy, _)| proxy).collect();
+        let mut graph = Graph {
+            names,
+            counted_by_sidecar,
+            nodes: BTreeMap::new(),
+            edges: BTreeMap::new(),
+            queued: BTreeMap::new(),
+        };
+        for (class, total) in counts.totals.iter() {
+            graph.add_spans(&classes[class], total);
+        }
+        for (link, durations) in counts.calls.links() {
+            let (parent, child) = (&classes[link.parent], &classes[link.child]);
+            let durations = Sampled { durations, weight: weight_of(link.relation, parent, child) };
+            match link.relation {
+                Relation::Unanswered => graph.add_unanswered(parent, durations),
+                Relation::Call => graph.add_call(parent, child, durations),
+                Relation::Retry => graph.add_retry(parent, child, durations.count()),
+                Relation::Message => graph.add_message(parent, child, durations),
+                Relation::Published => graph.add_published(parent, child, durations),
+                Relation::Delivered => graph.add_queued(parent, child, durations.count()),
+                Relation::Entry => graph.add_request_of_proxy(child, durations),
+                Relation::Proxy => graph.add_time_in_proxy(parent, child, durations),
+            }
+        }
+        graph
+    }
+
+    fn add_spans(&mut self, class: &SpanClass, total: &Total) {
+        let is_counted = class.is_inbound_request() && self.counted_by_sidecar.contains(&self.label(class));
+        let (node, spans) = (self.service(class), class.weight.times(total.spans));
+        node.spans += spans;
+        node.last = node.last.max(Some(total.last));
+        node.has_own_spans |= is_counted || matches!(class.proxy, None | Some(ProxyRole::Gateway));
+        if is_counted || class.is_request() {
+            node.requests.absorb_weighted(&total.durations, class.weight, class.is_error);
+        }
+        if class.proxy.is_none() {
+            return;
+        }
+        let proxy = node.proxy();
+        proxy.requests += if class.is_request() { spans } else { AdjustedCount(0) };
+        proxy.retries += if class.facts.is_retry { spans } else { AdjustedCount(0) };
+        proxy.refuse(class, spans);
+        if class.facts.refusal.is_some()
+            && let Some(target) = target_of(self.names, class)
+        {
+            self.edge(self.label(class), target).proxy().refuse(class, spans);
+        }
+    }
+
+    fn add_unanswered(&mut self, call: &SpanClass, durations: Sampled<'_>) {
+        if call.proxy == Some(ProxyRole::Inbound) {
+            return self.add_request_of_proxy(call, durations);
+        }
+        self.add_outbound(call, durations.count());
+        let Some(target) = target_of(self.names, call) else { return };
+        if target.0 != NodeKind::Service {
+            self.nodes.entry(target.clone()).or_default().add_call(call, durations);
+        }
+        self.edge(self.label(call), target).add_call(call, durations);
+    }
+
+    fn add_call(&mut self, call: &SpanClass, answer: &SpanClass, durations: Sampled<'_>) {
+        self.add_outbound(call, durations.count());
+        let Some(edge) = self.edge_between(call, answer) else { return };
+        // Without a span for the call, the answer tells how it went.
+        let is_call_span = call.kind.is_call() || call.proxy.is_some();
+        let tells_outcome = is_call_span && call.proxy != Some(ProxyRole::Inbound);
+        edge.add_call(if tells_outcome && !(call.is_not_found && answer.is_error) { call } else { answer }, durations);
+        if answer.proxy == Some(ProxyRole::Inbound) {
+            edge.proxy().refuse(answer, durations.count());
+        }
+    }
+
+    fn add_retry(&mut self, call: &SpanClass, answer: &SpanClass, count: AdjustedCount) {
+        if call.proxy.is_some() {
+            self.service(call).proxy().retries += count;
+        }
+        let has_proxy = call.proxy.is_some() || answer.proxy.is_some();
+        if let Some(edge) = self.edge_between(call, answer).filter(|_| has_proxy) {
+            edge.proxy().retries += count;
+            if answer.proxy == Some(ProxyRole::Inbound) {
+                edge.proxy().refuse(answer, count);
+            }
+        }
+    }
+
+    fn add_message(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: Sampled<'_>) {
+        let names_queue = [producer, consumer].into_iter().find(|span| span.has_peer(PeerKind::Queue));
+        let edge = match names_queue.and_then(|span| span.peer.as_ref()) {
+            Some(queue) => {
+                self.add_queued(producer, consumer, durations.count());
+                self.nodes.entry((NodeKind::Queue, queue.name.clone())).or_default();
+                Some(self.edge(queue.name.clone(), (NodeKind::Service, self.label(consumer))))
+            }
+            None => self.edge_between(producer, consumer),
+        };
+        edge.into_iter().for_each(|edge| durations.add_to(&mut edge.requests, consumer.is_error));
+    }
+
+    fn add_published(&mut self, producer: &SpanClass, consumer: &SpanClass, durations: Sampled<'_>) {
+        let Some(queue) = &consumer.peer else { return };
+        let queue = (NodeKind::Queue, queue.name.clone());
+        self.nodes.entry(queue.clone()).or_default().add_call(producer, durations);
+        self.edge(self.label(producer), queue).add_call(producer, durations);
+    }
+
+    fn add_queued(&mut self, producer: &SpanClass, consumer: &SpanClass, count: AdjustedCount) {
+        if let Some(pair) = self.labels_across(producer, consumer) {
+            *self.queued.entry(pair).or_default() += count;
+        }
+    }
+
+    /// Counts requests that only a proxy reported.
+    fn add_request_of_proxy(&mut self, span: &SpanClass, durations: Sampled<'_>) {
+        if !span.facts.is_retry {
+            let is_counted = self.counted_by_sidecar.contains(&self.label(span));
+            let node = self.service(span);
+            if !is_counted {
+                durations.add_to(&mut node.requests, span.is_error);
+            }
+            node.proxy().requests += durations.count();
+        }
+    }
+
+    fn add_outbound(&mut self, call: &SpanClass, count: AdjustedCount) {
+        if call.proxy == Some(ProxyRole::Outbound) && !call.facts.is_retry {
+            self.service(call).proxy().requests += count;
+        }
+    }
+
+    fn add_time_in_proxy(&mut self, proxy: &SpanClass, answer: &SpanClass, durations: Sampled<'_>) {
+        let of_node = self.service(proxy).proxy();
+        of_node.time.of_weight(durations.weight).absorb(durations.durations);
+        if proxy.proxy == Some(ProxyRole::Inbound) && !proxy.facts.is_retry {
+            of_node.requests += durations.count();
+        }
+        if let Some(edge) = self.edge_between(proxy, answer) {
+            edge.proxy().time.of_weight(durations.weight).absorb(durations.durations);
+        }
+    }
+
+    fn label(&self, class: &SpanClass) -> Box<str> {
+        self.names.label(&class.service)
+    }
+
+    fn service(&mut self, class: &SpanClass) -> &mut Tally {
+        self.nodes.entry((NodeKind::Service, self.label(class))).or_default()
+    }
+
+    fn edge(&mut self, from: Box<str>, to: NodeKey) -> &mut Tally {
+        self.nodes.entry(to.clone()).or_default();
+        self.edges.entry((from, to.1)).or_default()
+    }
+
+    /// `None` within a service.
+    fn edge_between(&mut self, from: &SpanClass, to: &SpanClass) -> Option<&mut Tally> {
+        self.labels_across(from, to).map(|(from, to)| self.edge(from, (NodeKind::Service, to)))
+    }
+
+    /// `None` within a service.
+    fn labels_across(&self, from: &SpanClass, to: &SpanClass) -> Option<(Box<str>, Box<str>)> {
+        let (is_within, from, to) = (from.service.may_be(&to.service), self.label(from), self.label(to));
+        (!is_within && from != to).then_some((from, to))
+    }
+}
+
+/// The node that a call names as its target, unless that is the caller itself.
+pub(crate) fn target_of(names: &ServiceNames, call: &SpanClass) -> Option<NodeKey> {
+    let (kind, name) = match (call.proxy, &call.peer) {
+        (Some(ProxyRole::Inbound), _) | (None, None) => return None,
+        (Some(ProxyRole::Outbound | ProxyRole::Gateway), peer) => {
+            // A request that has no route names any host that its client made up.
+            let host = call.facts.upstream.as_ref().or(peer.as_ref().map(|peer| &peer.name));
+            (PeerKind::External, host.filter(|_| call.facts.refusal != Some(ProxyRefusal::NoRoute))?)
+        }
+        (None, Some(peer)) => (peer.kind, &peer.name),
+    };
+    match names.at_address(name, &call.service).filter(|_| kind == PeerKind::External) {
+        Some(service) => (service != names.label(&call.service)).then_some((NodeKind::Service, service)),
+        None => Some((kind.into(), name.clone())),
+    }
+}
+
+impl Tally {
+    fn proxy(&mut self) -> &mut ProxyTally {
+        self.proxy.get_or_insert_default()
+    }
+
+    fn add_call(&mut self, call: &SpanClass, durations: Sampled<'_>) {
+        let (count, is_error) = (durations.count(), call.is_error && !call.is_not_found);
+        if call.facts.is_retry {
+            self.repeated_attempts += count;
+            self.requests.errors += if is_error { count } else { AdjustedCount(0) };
+            self.proxy().retries += count;
+        } else {
+            durations.add_to(&mut self.requests, is_error);
+        }
+        if call.proxy.is_some() && !call.facts.is_retry {
+            self.proxy().requests += count;
+        }
+    }
+
+    pub(super) fn figures(&self) -> (Figures, Option<ProxyFigures>) {
+        let figures = self.requests.figures();
+        let errors = figures.errors.saturating_sub(self.repeated_attempts.rounded()).min(figures.requests);
+        let proxy = self.proxy.as_ref().map(|proxy| {
+            let [p50_nanos, p95_nanos] = proxy.time.percentiles([50, 95]);
+            ProxyFigures {
+                // Where only the callee has a sidecar, the caller's spans count the calls that pass it.
+                requests: if proxy.requests.0 == 0 { figures.requests } else { proxy.requests.rounded() },
+                retries: proxy.retries.rounded(),
+                refused: proxy.refused.iter().map(|(reason, count)| (*reason, count.rounded())).collect(),
+                p50_nanos,
+                p95_nanos,
+                is_only_source: self.spans.0 > 0 && !self.has_own_spans,
+            }
+        });
+        (Figures { errors, ..figures }, proxy)
+    }
+}
+
+impl ProxyTally {
+    fn refuse(&mut self, class: &SpanClass, count: AdjustedCount) {
+        if let Some(reason) = class.facts.refusal {
+            *self.refused.entry(reason).or_default() += count;
+        }
+    }
+}

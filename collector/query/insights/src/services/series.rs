@@ -1,0 +1,192 @@
+//! The requests of each service over time, or those of one service and its operations.
+//!
+//! Spans are not paired here. Where a service and its proxy both report requests, each bucket shows the one that saw more:
+//! the proxy when it refused requests or the service was down, else the service.
+
+use super::ServicesRequest;
+use crate::traffic::{Wanted, count};
+use basics::Timestamp;
+use model::ProxyRole;
+use executor::{CutShort, QueryError, QueryGuard, Work};
+use record_store::Snapshot;
+use record_store::traffic::{AdjustedCount, Slot, SpanClass, Weight, nanos_of_step, step_of};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// How requests are divided.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SeriesShape<'a> {
+    /// The width of a bucket. Multiples of a minute are answered from summaries.
+    pub width: Duration,
+    /// Only this service, and each of its operations too.
+    pub service: Option<&'a str>,
+}
+
+impl SeriesShape<'_> {
+    /// All services, in buckets of this width.
+    pub fn every(width: Duration) -> SeriesShape<'static> {
+        SeriesShape { width, service: None }
+    }
+}
+
+/// The requests of a service that began in one bucket of time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ServiceBucket {
+    /// When the bucket begins: at a multiple of its width since 1970.
+    pub start: Timestamp,
+    /// How many there were.
+    pub requests: u64,
+    /// How many of them failed.
+    pub errors: u64,
+    /// How many of them did not fail and took about three times as long as the 99th percentile of their operation in
+    /// the calmest stretch of the range.
+    pub slow: u64,
+    /// An estimate of the median in nanoseconds, interpolated between four steps for each doubling.
+    pub p50_nanos: i64,
+    /// The same for the 95th percentile.
+    pub p95_nanos: i64,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct SeriesAnswer {
+    /// For each service the buckets that have requests, oldest first.
+    pub services: BTreeMap<Box<str>, Vec<ServiceBucket>>,
+    /// The same for each operation that serves requests, when one service was asked for.
+    pub operations: BTreeMap<Box<str>, Vec<ServiceBucket>>,
+    /// How many spans were looked at.
+    pub scanned: u64,
+    /// Why not all spans were read.
+    pub cut_short: Option<CutShort>,
+    /// What it took.
+    pub work: Work,
+}
+
+/// The layers that report the requests of a service.
+const OWN: usize = 0;
+const SIDECAR: usize = 1;
+const ATTEMPTS: usize = 2;
+
+/// The requests that one layer of a service saw in a bucket.
+#[derive(Debug, Default)]
+struct Seen {
+    all: AdjustedCount,
+    errors: AdjustedCount,
+    slow: AdjustedCount,
+    /// By the step of their duration.
+    steps: BTreeMap<u8, AdjustedCount>,
+}
+
+/// The buckets of each name, by their start.
+type Counted = BTreeMap<Box<str>, BTreeMap<i64, [Seen; 3]>>;
+
+/// Counts requests in buckets of time.
+pub fn service_series(
+    snapshot: &Snapshot,
+    request: &ServicesRequest,
+    shape: SeriesShape<'_>,
+    guard: &QueryGuard,
+) -> Result<SeriesAnswer, QueryError> {
+    let width = i64::try_from(shape.width.as_nanos()).unwrap_or(i64::MAX).max(1);
+    let traffic = count(request.of(snapshot), Wanted::Courses(width), guard)?;
+    let (names, classes) = (traffic.names(request.of(snapshot), guard), traffic.counts.classes());
+    let slots: Vec<(u32, i64, &Slot)> = traffic.counts.courses.iter().collect();
+    let mut by_operation = BTreeMap::<_, Vec<(i64, &Slot)>>::new();
+    let operation_of = |class: &SpanClass| (names.label(&class.service), class.name.clone(), class.proxy.is_some());
+    for of_class in slots.chunk_by(|left, right| left.0 == right.0) {
+        let class = &classes[of_class[0].0];
+        if !class.is_error && !class.kind.is_call() {
+            by_operation.entry(operation_of(class)).or_default().extend(of_class.iter().map(|slot| (slot.1, slot.2)));
+        }
+    }
+    let slow_steps: BTreeMap<_, _> = by_operation.into_iter().map(|(key, slots)| (key, slow_step(slots))).collect();
+    let (mut services, mut operations) = (Counted::new(), Counted::new());
+    for of_class in slots.chunk_by(|left, right| left.0 == right.0) {
+        let class = &classes[of_class[0].0];
+        let layer = match (class.proxy, class.kind.is_call()) {
+            _ if class.is_request() => OWN,
+            (Some(ProxyRole::Inbound), false) => SIDECAR,
+            (Some(ProxyRole::Gateway), true) => ATTEMPTS,
+            _ => continue,
+        };
+        let label = names.label(&class.service);
+        if shape.service.is_some_and(|wanted| wanted != &*label) {
+            continue;
+        }
+        let slow_from = slow_steps.get(&operation_of(class)).copied().flatten();
+        let of_operation =
+            shape.service.map(|_| operations.entry(class.name.as_deref().unwrap_or("").into()).or_default());
+        for buckets in [Some(services.entry(label).or_default()), of_operation].into_iter().flatten() {
+            for (_, start, slot) in of_class {
+                let seen = &mut buckets.entry(*start).or_default()[layer];
+                seen.all += class.weight.times(slot.spans);
+                seen.errors += class.weight.times(if class.is_error { slot.spans } else { 0 });
+                for (step, count) in &slot.steps {
+                    *seen.steps.entry(*step).or_default() += class.weight.times(*count);
+                    if !class.is_error && slow_from.is_some_and(|from| *step >= from) {
+                        seen.slow += class.weight.times(*count);
+                    }
+                }
+            }
+        }
+    }
+    let finished = |counted: Counted| {
+        counted.into_iter().map(|(name, buckets)| (name, buckets.into_iter().map(bucket).collect())).collect()
+    };
+    let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
+    Ok(SeriesAnswer { services: finished(services), operations: finished(operations), scanned, cut_short, work })
+}
+
+/// The range is divided into at most this many stretches, each with at least this many requests.
+const STRETCHES_MAX: u64 = 16;
+const STRETCH_REQUESTS_MIN: u64 = 50;
+/// Six steps are a factor of 2.8.
+const SLOWER_BY_STEPS: u8 = 6;
+/// A request that is faster than this is never slow.
+const SLOW_NANOS_MIN: i64 = 10_000_000;
+
+/// The step from which a request of an operation is slow; `None` when there are too few to tell.
+fn slow_step(mut slots: Vec<(i64, &Slot)>) -> Option<u8> {
+    slots.sort_by_key(|(start, _)| *start);
+    let wanted = (slots.iter().map(|(_, slot)| slot.spans).sum::<u64>() / STRETCHES_MAX).max(STRETCH_REQUESTS_MIN);
+    let (mut steps, mut requests, mut calmest) = (BTreeMap::<u8, AdjustedCount>::new(), 0, None::<i64>);
+    for of_bucket in slots.chunk_by(|left, right| left.0 == right.0) {
+        for (step, count) in of_bucket.iter().flat_map(|(_, slot)| &slot.steps) {
+            *steps.entry(*step).or_default() += Weight::ONE.times(*count);
+            requests += count;
+        }
+        if requests >= wanted {
+            calmest = calmest.into_iter().chain([percentile(&steps, 99)]).min();
+            (steps, requests) = (BTreeMap::new(), 0);
+        }
+    }
+    calmest.map(|nanos| step_of(nanos).saturating_add(SLOWER_BY_STEPS).max(step_of(SLOW_NANOS_MIN)))
+}
+
+fn bucket((start, [own, of_sidecar, attempts]): (i64, [Seen; 3])) -> ServiceBucket {
+    // A gateway may make several attempts for a request, so they count only if it reports nothing else.
+    let own = if own.steps.is_empty() { attempts } else { own };
+    let Seen { all, errors, slow, steps } = if of_sidecar.all > own.all { of_sidecar } else { own };
+    ServiceBucket {
+        start: Timestamp(start),
+        requests: all.rounded(),
+        errors: errors.rounded(),
+        slow: slow.rounded(),
+        p50_nanos: percentile(&steps, 50),
+        p95_nanos: percentile(&steps, 95),
+    }
+}
+
+fn percentile(steps: &BTreeMap<u8, AdjustedCount>, percent: u64) -> i64 {
+    let all = steps.values().map(|count| count.rounded()).fold(0, u64::saturating_add);
+    let mut rank = all.saturating_mul(percent).div_ceil(100);
+    for (step, count) in steps.iter().map(|(step, count)| (*step, count.rounded())) {
+        if rank <= count {
+            let (from, until) = (nanos_of_step(step), nanos_of_step(step.saturating_add(1)));
+            let within = i128::from(until - from) * (2 * i128::from(rank) - 1) / (2 * i128::from(count).max(1));
+            return from.saturating_add(i64::try_from(within).unwrap_or(0));
+        }
+        rank -= count;
+    }
+    0
+}

@@ -1,0 +1,199 @@
+//! Messages, sampled spans and long jobs, wherever the spans are stored.
+
+use super::*;
+use model::SpanKind::{Client, Consumer, Producer, Server};
+use model::{AddedAttribute, ProxyRole, Value};
+use engine::MergeOutcome;
+use record_store::PartSettings;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use testkit::faulty_disk::FaultyDisk;
+use testkit::spans::of_proxy;
+
+const MINUTE: i64 = 60_000_000_000;
+
+/// Checks an answer with the spans in memory, in one part and in a part each, also after merges and a restart.
+#[track_caller]
+fn check(spans: &[Record], answer: impl Fn(&Snapshot) -> Vec<String>, wanted: &[&str]) {
+    assert_eq!(answer(&snapshot_of(&[spans.to_vec()])), wanted, "in memory");
+    for per_part in [spans.len(), 1] {
+        let disk = Arc::new(FaultyDisk::new(1));
+        let open =
+            || RecordStore::open_with(Signal::Spans, disk.clone(), Path::new("/spans"), PartSettings::SEALED).unwrap();
+        let store = open();
+        for (position, spans) in (1..).zip(spans.chunks(per_part)) {
+            let (batch, received) = (span_batch_of(spans), Timestamp(0));
+            store.append(vec![NewRecords {
+                tenant: TENANT,
+                position,
+                received,
+                batch,
+                ordinals: None,
+                reservation: None,
+            }]);
+            store.seal_all().unwrap();
+        }
+        assert_eq!(answer(&store.snapshot(TENANT)), wanted, "{per_part} in a part");
+        while matches!(store.parts().merge(Timestamp(9_000 * MINUTE), &|| false).unwrap(), MergeOutcome::Merged(_)) {}
+        drop(store);
+        assert_eq!(answer(&open().snapshot(TENANT)), wanted, "{per_part} in a part, merged");
+    }
+}
+
+/// Edges as `from > to requests/errors`, then dependencies as `from : to calls`.
+fn calls(snapshot: &Snapshot) -> Vec<String> {
+    let graph = service_graph(snapshot, &everything(), &patient_guard()).unwrap();
+    let edge = |edge: &Edge| format!("{} > {} {}/{}", edge.from, edge.to, edge.figures.requests, edge.figures.errors);
+    let dependencies = graph.dependencies.iter().map(|pair| format!("{} : {} {}", pair.from, pair.to, pair.calls));
+    graph.edges.iter().map(edge).chain(dependencies).collect()
+}
+
+fn added(mut record: Record, attribute: AddedAttribute, value: Value) -> Record {
+    record.attributes.push((attribute.key().into(), value));
+    record.span.iter_mut().for_each(|span| span.added = span.added.with(attribute));
+    record
+}
+
+/// Links to span 1 of each of these traces.
+fn linked(record: Record, traces: &[u8]) -> Record {
+    let id = |key: &str, byte: u8, count| (key.into(), Value::Str(format!("{byte:02x}").repeat(count).into()));
+    let link = |trace: &u8| Value::Map(vec![id("trace_id", *trace, 16), id("span_id", 1, 8)]);
+    added(record, AddedAttribute::Links, Value::Array(traces.iter().map(link).collect()))
+}
+
+fn sampled(record: Record, state: &str) -> Record {
+    added(record, AddedAttribute::TraceState, Value::Str(state.into()))
+}
+
+fn send(service: &str, trace: u8) -> Record {
+    of_kind(Producer, span(service, "send", (trace, 1, 0), 10, 5))
+}
+
+fn take(service: &str, ids: (u8, u8, u8)) -> Record {
+    of_kind(Consumer, span(service, "take", ids, 20, 5))
+}
+
+fn kafka(record: Record) -> Record {
+    with(record, "messaging.system", "kafka")
+}
+
+#[test]
+fn a_message_is_the_same_call_by_parent_and_by_link() {
+    for (ids, links) in
+        [((1, 2, 1), &[][..]), ((2, 2, 0), &[1]), ((1, 2, 1), &[1, 1]), ((2, 2, 7), &[1]), ((1, 2, 1), &[8])]
+    {
+        let consumer = |record| if links.is_empty() { record } else { linked(record, links) };
+        let (order, bill) = (send("order", 1), take("bill", ids));
+        check(&[order.clone(), consumer(bill.clone())], calls, &["order > bill 1/0", "order : bill 1"]);
+        let through_queue = ["kafka > bill 1/0", "order > kafka 1/0", "order : bill 1"];
+        check(&[kafka(order.clone()), consumer(kafka(bill.clone()))], calls, &through_queue);
+        check(&[kafka(order.clone()), consumer(bill.clone())], calls, &through_queue);
+        check(&[order, consumer(kafka(bill))], calls, &through_queue);
+    }
+}
+
+#[test]
+fn a_batch_consumer_is_called_by_each_of_its_producers() {
+    let spans = |named: fn(Record) -> Record| {
+        let consumers =
+            [linked(named(failed(take("bill", (4, 1, 0)))), &[1, 2, 3]), linked(named(take("mail", (5, 1, 0))), &[1])];
+        [&[send("order", 1), send("order", 2), send("shop", 3)].map(named)[..], &consumers].concat()
+    };
+    let dependencies = ["order : bill 2", "order : mail 1", "shop : bill 1"];
+    let direct = ["order > bill 2/2", "order > mail 1/0", "shop > bill 1/1"];
+    check(&spans(|record| record), calls, &[direct, dependencies].concat());
+    let queued = ["kafka > bill 3/3", "kafka > mail 1/0", "order > kafka 2/0", "shop > kafka 1/0"];
+    check(&spans(kafka), calls, &[&queued[..], &dependencies].concat());
+}
+
+#[test]
+fn other_links_are_no_calls() {
+    check(&[span("shop", "GET /", (1, 1, 0), 1, 9), linked(take("bill", (2, 1, 0)), &[1])], calls, &[]);
+    check(&[send("order", 1), linked(span("bill", "GET /", (2, 1, 0), 1, 9), &[1])], calls, &[]);
+    check(&[send("order", 1), linked(take("order", (2, 1, 0)), &[1])], calls, &[]);
+}
+
+/// Requests, errors and the decade of the median of each service, then of the operations of `pay`, then its buckets.
+fn figures(snapshot: &Snapshot, range: TimeRange) -> Vec<String> {
+    let (request, guard) = (ServicesRequest { filter: Filter::All, range }, patient_guard());
+    let groups = [services(snapshot, &request, &guard), operations(snapshot, "pay", &request, &guard)];
+    let groups = groups.into_iter().flat_map(|answer| answer.unwrap().groups).map(|group| {
+        let Figures { requests, errors, p50_nanos, .. } = group.figures;
+        let name = group.operation.map_or(group.service, |operation| operation.name);
+        format!("{name} {requests}/{errors} {}", p50_nanos.unwrap_or(0).ilog10())
+    });
+    let series = service_series(snapshot, &request, crate::SeriesShape::every(Duration::from_secs(3_600)), &guard)
+        .unwrap()
+        .services;
+    groups
+        .chain(series.into_values().flatten().map(|bucket| format!("{}/{}", bucket.requests, bucket.errors)))
+        .collect()
+}
+
+#[test]
+fn a_sampled_span_counts_for_as_many_as_its_threshold_says() {
+    let all = |snapshot: &Snapshot| figures(snapshot, TimeRange::ALL);
+    let request = |trace, nanos| span("pay", "GET", (trace, 1, 0), 10, nanos);
+    let quarter: Vec<Record> = (1..=10).map(|trace| sampled(request(trace, 5_000), "ot=th:c")).collect();
+    check(&quarter, all, &["pay 40/0 3", "GET 40/0 3", "40/0"]);
+    // Three in four are kept.
+    let most: Vec<Record> = (1..=6).map(|trace| sampled(request(trace, 5_000), "a=b,ot=rv:1;th:4")).collect();
+    check(&most, all, &["pay 8/0 3", "GET 8/0 3", "8/0"]);
+    // All slow failures are kept, and they do not move the median. An attribute of that name is no trace state.
+    let slow = |trace| failed(with(request(trace, 5_000_000), "trace_state", "ot=th:f"));
+    let mixed = [slow(1), sampled(slow(2), "ot=th:zz"), sampled(request(3, 5_000), "ot=th:f")];
+    check(&mixed, all, &["pay 18/2 3", "GET 18/2 3", "18/2"]);
+    let call = |id| of_kind(Client, span("shop", "call", (1, id, 9), 10, 50));
+    let spans = [call(1), of_kind(Server, span("pay", "GET", (1, 2, 1), 11, 5)), with(call(3), "db.system", "mysql")];
+    check(&spans.map(|span| sampled(span, "ot=th:c")), calls, &["shop > mysql 4/0", "shop > pay 4/0", "shop : pay 4"]);
+}
+
+#[test]
+fn a_long_job_counts_in_each_range_that_it_overlaps() {
+    let spans =
+        [failed(span("pay", "job", (1, 1, 0), MINUTE, 120 * MINUTE)), span("pay", "GET", (2, 1, 0), 2 * MINUTE, 5)];
+    let from = |start: i64| {
+        let range = TimeRange { start: Timestamp(start * MINUTE), end: Timestamp((start + 15) * MINUTE) };
+        move |snapshot: &Snapshot| figures(snapshot, range)
+    };
+    check(&spans, from(107), &["pay 1/1 12", "job 1/1 12"]);
+    check(&spans, from(30), &["pay 1/1 12", "job 1/1 12"]);
+    check(&spans, from(121), &[]);
+}
+
+#[test]
+fn a_404_that_a_proxy_passes_on_fails_only_if_its_server_says_so() {
+    let call = |service, status| {
+        with(failed(of_kind(Client, span(service, "GET", (1, 1, 9), 10, 50))), "http.response.status_code", status)
+    };
+    let answer = of_kind(Server, span("pay", "GET", (1, 2, 1), 11, 5));
+    let first = |snapshot: &Snapshot| calls(snapshot)[..1].to_vec();
+    check(&[call("traefik", "404"), answer.clone()], first, &["traefik > pay 1/0"]);
+    check(&[of_proxy(ProxyRole::Gateway, call("edge", "404")), answer.clone()], first, &["edge > pay 1/0"]);
+    check(&[call("traefik", "404"), failed(answer.clone())], first, &["traefik > pay 1/1"]);
+    check(&[call("traefik", "503"), answer.clone()], first, &["traefik > pay 1/1"]);
+    check(&[call("shop", "404"), answer], first, &["shop > pay 1/1"]);
+}
+
+#[test]
+fn a_request_is_slow_by_what_is_usual_for_its_own_operation() {
+    // For two minutes both operations are as usual. In the third, five requests for the cart take as long as every report does.
+    let request = |place: u8| {
+        let (minute, is_report) = (i64::from(place / 80), place % 2 == 1 && place < 160);
+        let millis = if is_report || place >= 235 { 900 } else { 20 };
+        span(
+            "shop",
+            if is_report { "report" } else { "cart" },
+            (place + 1, 1, 0),
+            minute * MINUTE + 1,
+            millis * 1_000_000,
+        )
+    };
+    let spans: Vec<Record> = (0..240).map(request).collect();
+    let shape = crate::SeriesShape { width: Duration::from_secs(60), service: Some("shop") };
+    let answer = service_series(&snapshot_of(&[spans]), &everything(), shape, &patient_guard()).unwrap();
+    let slow = |buckets: &[crate::ServiceBucket]| buckets.iter().map(|bucket| bucket.slow).collect::<Vec<_>>();
+    assert_eq!(slow(&answer.services["shop"]), [0, 0, 5]);
+    assert_eq!((slow(&answer.operations["cart"]), slow(&answer.operations["report"])), (vec![0, 0, 5], vec![0, 0]));
+}

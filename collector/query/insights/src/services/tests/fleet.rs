@@ -1,0 +1,397 @@
+//! A fleet with every mix of SDKs and proxies. Its answers are those that its generator counted, however its spans are
+//! spread over memory, parts and pieces.
+
+use crate::tests::fixture::{NOW, TENANT, guard_of, patient_guard, text};
+use crate::{
+    FindingsRequest, SeriesShape, ServicesRequest, findings, operations, service_graph, service_series, services,
+};
+use basics::Timestamp;
+use model::{Filter, ProxyRefusal, Record, Signal, SpanId, SpanKind, Stream, TimeRange, TraceId};
+use engine::MergeOutcome;
+use proptest::prelude::*;
+use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+use testkit::faulty_disk::{Chance, FaultyDisk};
+use testkit::spans::{failed, of_kind, span, span_batch_of, with};
+
+const SECOND: i64 = 1_000_000_000;
+const MILLISECOND: i64 = 1_000_000;
+const START: i64 = NOW.0 - 3_600 * SECOND;
+
+/// A service: its label, its name and namespace, and whether it has an SDK and a sidecar.
+#[derive(Debug, Clone, Copy)]
+struct Service {
+    label: &'static str,
+    id: (&'static str, &'static str),
+    has_sdk: bool,
+    has_sidecar: bool,
+}
+
+const SERVICES: [Service; 5] = [
+    Service { label: "cart.shop", id: ("cart", "shop"), has_sdk: true, has_sidecar: true },
+    Service { label: "cart.admin", id: ("cart", "admin"), has_sdk: false, has_sidecar: true },
+    Service { label: "pay", id: ("pay", "shop"), has_sdk: true, has_sidecar: false },
+    Service { label: "stock", id: ("stock", "shop"), has_sdk: false, has_sidecar: true },
+    Service { label: "users", id: ("users", "shop"), has_sdk: true, has_sidecar: true },
+];
+
+/// Requests, errors and refusals of each node (`"pay"`) and edge (`"pay > stock"`).
+type Counts = BTreeMap<String, [u64; 3]>;
+
+struct Fleet {
+    chance: Chance,
+    spans: Vec<Record>,
+    counts: Counts,
+    trace: u64,
+    time: i64,
+    /// From this time on the database of `users` is slow.
+    slow_from: i64,
+}
+
+impl Fleet {
+    fn of(seed: u64, traces: u64) -> Fleet {
+        let (chance, slow_from) = (Chance::new(seed), START + 2_400 * SECOND);
+        let mut fleet = Fleet { chance, spans: Vec::new(), counts: Counts::new(), trace: 0, time: 0, slow_from };
+        for trace in 0..traces {
+            (fleet.trace, fleet.time) = (trace + 1, START + (trace * 3_600 / traces).cast_signed() * SECOND);
+            fleet.request();
+        }
+        fleet
+    }
+
+    fn one_in(&mut self, cases: u64) -> bool {
+        self.chance.number().is_multiple_of(cases)
+    }
+
+    fn count(&mut self, what: String, is_error: bool, is_refused: bool) {
+        let [requests, errors, refused] = self.counts.entry(what).or_default();
+        (*requests, *errors, *refused) =
+            (*requests + 1, *errors + u64::from(is_error), *refused + u64::from(is_refused));
+    }
+
+    /// Adds a span, and returns its id.
+    fn add(&mut self, (name, namespace): (&str, &str), role: &str, parent: u64, record: Record) -> u64 {
+        // The SDK of a service with a unique name need not state its namespace.
+        let namespace = if role.is_empty() && name != "cart" { "" } else { namespace };
+        let resource = [("service.name", name), ("k8s.namespace.name", namespace), ("outrigger.proxy", role)];
+        let resource = resource.into_iter().filter(|(_, value)| !value.is_empty());
+        let resource = resource.map(|(key, value)| (key.into(), text(value))).collect();
+        let id = self.spans.len() as u64 + 1;
+        let mut record = Record { stream: Arc::new(Stream { resource, ..Stream::default() }), ..record };
+        record.trace_id = TraceId::new(u128::from(self.trace).to_be_bytes());
+        record.span_id = SpanId::new(id.to_be_bytes());
+        record.span.as_mut().unwrap().parent_span_id = SpanId::new(parent.to_be_bytes());
+        self.spans.push(record);
+        id
+    }
+
+    fn span(&mut self, kind: SpanKind, name: &str, is_error: bool) -> Record {
+        self.time += MILLISECOND;
+        let nanos = MILLISECOND + (self.chance.number() % 9_000_000).cast_signed();
+        let record = of_kind(kind, span("", name, (1, 1, 0), self.time, nanos));
+        if is_error { failed(record) } else { record }
+    }
+
+    fn request(&mut self) {
+        // Some requests bring the id of a span that is never sent.
+        let parent = if self.one_in(3) { u64::MAX } else { 0 };
+        let callee = usize::try_from(self.chance.number() % 3).unwrap();
+        let is_error = self.one_in(20);
+        let record = self.span(SpanKind::Client, "route", is_error);
+        let call = self.add(("gateway", "edge"), "gateway", parent, record);
+        self.count("gateway".into(), is_error, false);
+        self.count(format!("gateway > {}", SERVICES[callee].label), is_error, false);
+        self.serve(callee, call, is_error);
+    }
+
+    fn serve(&mut self, number: usize, mut parent: u64, is_error: bool) {
+        let service = SERVICES[number];
+        self.count(service.label.into(), is_error, false);
+        for (role, is_there) in [("inbound", service.has_sidecar), ("", service.has_sdk)] {
+            if is_there {
+                let record = self.span(SpanKind::Server, "GET /", is_error);
+                parent = self.add(service.id, role, parent, record);
+            }
+        }
+        if service.label == "users" {
+            let mut query = with(self.span(SpanKind::Client, "SELECT", false), "db.system", "postgresql");
+            query.span.as_mut().unwrap().duration_nanos *= if self.time >= self.slow_from { 200 } else { 1 };
+            self.add(service.id, "", parent, query);
+            self.count("users > postgresql".into(), false, false);
+            return self.count("postgresql".into(), false, false);
+        }
+        if service.label == "pay" && self.one_in(2) {
+            let record = with(self.span(SpanKind::Producer, "send", false), "messaging.system", "kafka");
+            let message = self.add(service.id, "", parent, record);
+            let record = self.span(SpanKind::Consumer, "take", false);
+            self.add(("mail", ""), "", message, record);
+            ["pay > kafka", "kafka", "kafka > mail", "mail"]
+                .iter()
+                .for_each(|what| self.count((*what).into(), false, false));
+        }
+        let callee = number + 1 + usize::try_from(self.chance.number()).unwrap() % (SERVICES.len() - number - 1);
+        self.call(service, callee, parent);
+    }
+
+    fn call(&mut self, caller: Service, number: usize, mut parent: u64) {
+        let callee = SERVICES[number];
+        let host = format!("{}.{}.svc.cluster.local", callee.id.0, callee.id.1);
+        let is_refused = caller.has_sidecar && self.one_in(10);
+        let is_error = is_refused || self.one_in(20);
+        if caller.has_sdk {
+            let url = format!("http://{host}/items/{}", self.trace);
+            let record = with(self.span(SpanKind::Client, "GET", is_error), "url.full", &url);
+            parent = self.add(caller.id, "", parent, record);
+        }
+        if caller.has_sidecar {
+            let record =
+                with(self.span(SpanKind::Client, "out", is_error), "upstream_cluster", &format!("outbound|80||{host}"));
+            parent = self.add(
+                caller.id,
+                "outbound",
+                parent,
+                with(record, "response_flags", if is_refused { "UO" } else { "-" }),
+            );
+        }
+        self.count(format!("{} > {}", caller.label, callee.label), is_error, is_refused);
+        if is_refused {
+            self.counts.get_mut(caller.label).unwrap()[2] += 1;
+            return;
+        }
+        if caller.has_sidecar && self.one_in(10) {
+            // An attempt that the sidecar repeats.
+            self.serve(number, parent, true);
+        }
+        self.serve(number, parent, is_error);
+    }
+}
+
+fn new_spans(position: u64, spans: &[Record]) -> Vec<NewRecords> {
+    let (batch, received) = (span_batch_of(spans), Timestamp(0));
+    vec![NewRecords { tenant: TENANT, position, received, batch, ordinals: None, reservation: None }]
+}
+
+fn in_memory(spans: &[Record]) -> Snapshot {
+    let store = RecordStore::new(Signal::Spans);
+    store.append(new_spans(1, spans));
+    store.snapshot(TENANT)
+}
+
+fn open(disk: &FaultyDisk) -> RecordStore {
+    let settings = PartSettings { group_records: 16, ..PartSettings::SEALED };
+    RecordStore::open_with(Signal::Spans, Arc::new(disk.clone()), Path::new("/data/spans"), settings).unwrap()
+}
+
+/// Stores the spans in parts, and the last ones in memory. With a lag, each sender's spans come that much later.
+fn in_parts(disk: &FaultyDisk, spans: &[Record], per_part: usize, lag_seconds: i64) -> RecordStore {
+    let lag = |span: &Record| (span.stream.resource.len() + span.stream.service().unwrap().len()) as u64 % 3;
+    let mut spans = spans.to_vec();
+    spans.sort_by_key(|span| span.position.time.0 + lag(span).cast_signed() * lag_seconds * SECOND);
+    let store = open(disk);
+    for (position, spans) in (1..).zip(spans.chunks(per_part)) {
+        store.seal_all().unwrap();
+        store.append(new_spans(position, spans));
+    }
+    store
+}
+
+fn all_of(range: TimeRange) -> ServicesRequest {
+    ServicesRequest { filter: Filter::All, range }
+}
+
+fn counts_of(snapshot: &Snapshot, range: TimeRange, memory_bytes: u64) -> Counts {
+    let graph = service_graph(snapshot, &all_of(range), &guard_of(u64::from(u32::MAX), memory_bytes)).unwrap();
+    assert_eq!(graph.cut_short, None);
+    let nodes = graph.nodes.iter().map(|node| (node.name.to_string(), &node.figures, &node.proxy));
+    let edges = graph.edges.iter().map(|edge| (format!("{} > {}", edge.from, edge.to), &edge.figures, &edge.proxy));
+    let counted = nodes.chain(edges).map(|(what, figures, proxy)| {
+        let refused = proxy.iter().flat_map(|proxy| &proxy.refused).map(|(_, count)| count).sum();
+        (what, [figures.requests, figures.errors, refused])
+    });
+    counted.collect()
+}
+
+/// Every figure of services, their operations and their series, as text.
+fn figures_of(snapshot: &Snapshot, range: TimeRange) -> String {
+    let (request, guard) = (all_of(range), patient_guard());
+    let groups = services(snapshot, &request, &guard).unwrap().groups;
+    let groups: Vec<_> = groups.iter().map(|group| (&group.service, group.figures, group.spans, group.last)).collect();
+    let of = |service| operations(snapshot, service, &request, &guard).unwrap().groups;
+    let series = [60, 45]
+        .map(|seconds| service_series(snapshot, &request, SeriesShape::every(Duration::from_secs(seconds)), &guard));
+    format!("{:#?}", (groups, ["cart", "cart.admin", "users"].map(of), series.map(|series| series.unwrap().services)))
+}
+
+proptest! {
+    #![proptest_config(testkit::random_cases::costly_cases(12))]
+
+    #[test]
+    fn counts_are_exact_wherever_the_spans_are_stored(
+        seed: u64,
+        per_part in 100..900usize,
+        lag_seconds in prop_oneof![Just(0), 1..60i64, Just(4_000)],
+        (from, until) in (0..1_800i64, 1_800..3_700i64),
+    ) {
+        let fleet = Fleet::of(seed, 200);
+        let (read, store) = (in_memory(&fleet.spans), in_parts(&FaultyDisk::new(1), &fleet.spans, per_part, lag_seconds));
+        let range = TimeRange { start: Timestamp(START + from * SECOND + 5 * MILLISECOND), end: Timestamp(START + until * SECOND) };
+        prop_assert_eq!(&counts_of(&read, TimeRange::ALL, 64 << 20), &fleet.counts);
+        for _ in 0..2 {
+            let stored = store.snapshot(TENANT);
+            prop_assert_eq!(&counts_of(&stored, TimeRange::ALL, 64 << 20), &fleet.counts);
+            prop_assert_eq!(counts_of(&stored, range, 64 << 20), counts_of(&read, range, 64 << 20));
+            prop_assert_eq!(figures_of(&stored, range), figures_of(&read, range));
+            let later = Timestamp(NOW.0 + 200_000 * SECOND);
+            while matches!(store.parts().merge(later, &|| false).unwrap(), MergeOutcome::Merged(_)) {}
+        }
+    }
+}
+
+#[test]
+fn no_stored_span_is_read_for_a_range_that_holds_whole_parts() {
+    let fleet = Fleet::of(1, 300);
+    let store = in_parts(&FaultyDisk::new(1), &fleet.spans, 700, 20);
+    store.seal_all().unwrap();
+    let (snapshot, request, guard) = (store.snapshot(TENANT), all_of(TimeRange::ALL), patient_guard());
+    let graph = service_graph(&snapshot, &request, &guard).unwrap();
+    assert_eq!(graph.scanned, fleet.spans.len() as u64);
+    let works = [
+        graph.work,
+        services(&snapshot, &request, &guard).unwrap().work,
+        operations(&snapshot, "cart.shop", &request, &guard).unwrap().work,
+        service_series(&snapshot, &request, SeriesShape::every(Duration::from_secs(60)), &guard).unwrap().work,
+    ];
+    assert_eq!(works.map(|work| work.groups_opened), [0; 4]);
+}
+
+#[test]
+fn a_sidecar_is_a_layer_of_its_service() {
+    let fleet = Fleet::of(2, 300);
+    let graph = service_graph(&in_memory(&fleet.spans), &all_of(TimeRange::ALL), &patient_guard()).unwrap();
+    let proxy = |name: &str| graph.nodes.iter().find(|node| *node.name == *name).unwrap().proxy.as_ref();
+    let only_sources = ["cart.shop", "stock", "gateway", "pay"].map(|name| proxy(name).map(|of| of.is_only_source));
+    assert_eq!(only_sources, [Some(false), Some(true), Some(false), None]);
+    let stock = proxy("stock").unwrap();
+    let edge = graph.edges.iter().find(|edge| (&*edge.from, &*edge.to) == ("stock", "users")).unwrap();
+    let on_edge = edge.proxy.as_ref().unwrap();
+    assert_eq!(stock.refused, [(ProxyRefusal::CircuitBreaker, fleet.counts["stock"][2])]);
+    assert_eq!(stock.requests, fleet.counts["stock"][0] + edge.figures.requests);
+    assert!(stock.retries > 0 && stock.retries == on_edge.retries && on_edge.p95_nanos.is_some());
+    // Each request of `users` is a call that was not refused, or a retry.
+    let to_users = graph.edges.iter().filter(|edge| &*edge.to == "users");
+    let attempts = to_users.map(|edge| {
+        let proxy = edge.proxy.as_ref().unwrap();
+        edge.figures.requests + proxy.retries - proxy.refused.iter().map(|(_, count)| count).sum::<u64>()
+    });
+    assert_eq!(attempts.sum::<u64>(), fleet.counts["users"][0]);
+}
+
+#[test]
+fn a_call_whose_attempts_are_spans_counts_once_with_its_last_outcome() {
+    let mut fleet = Fleet::of(3, 0);
+    (fleet.trace, fleet.time) = (1, START);
+    let record = fleet.span(SpanKind::Server, "ingress", false);
+    let request = fleet.add(("gateway", ""), "gateway", 0, record);
+    for (retries, is_error) in [("0", true), ("1", true), ("2", false)] {
+        let record = with(fleet.span(SpanKind::Client, "egress", is_error), "retry.count", retries);
+        let attempt = fleet.add(("gateway", ""), "gateway", request, record);
+        let record = fleet.span(SpanKind::Server, "GET /", is_error);
+        fleet.add(("pay", ""), "", attempt, record);
+    }
+    let wanted = [("gateway", [1, 0, 0]), ("gateway > pay", [1, 0, 0]), ("pay", [3, 2, 0])];
+    assert_eq!(
+        counts_of(&in_memory(&fleet.spans), TimeRange::ALL, 1 << 20),
+        wanted.map(|(what, counts)| (what.into(), counts)).into()
+    );
+}
+
+#[test]
+fn counts_stay_exact_when_any_byte_of_an_index_is_damaged() {
+    let (fleet, disk) = (Fleet::of(4, 60), FaultyDisk::new(1));
+    in_parts(&disk, &fleet.spans, 300, 20).seal_all().unwrap();
+    let index = disk.paths().into_iter().find(|path| path.ends_with("index")).unwrap();
+    let mut whole = 0;
+    for offset in (0..disk.bytes_of(&index).len()).step_by(211) {
+        let damaged = disk.copy();
+        damaged.flip(&index, offset as u64, 3);
+        let snapshot = open(&damaged).snapshot(TENANT);
+        // Damage to what the spans themselves need is reported instead.
+        if service_graph(&snapshot, &all_of(TimeRange::ALL), &patient_guard()).unwrap().cut_short.is_none() {
+            assert_eq!(counts_of(&snapshot, TimeRange::ALL, 64 << 20), fleet.counts, "byte {offset}");
+            whole += 1;
+        }
+    }
+    assert!(whole > 20, "{whole}");
+}
+
+#[test]
+fn names_with_ids_do_not_keep_a_part_from_being_summarized() {
+    let spans: Vec<Record> =
+        (0..600).map(|number| span("shop", &format!("GET /{number}"), (1, 1, 0), START + number, 5)).collect();
+    let settings = PartSettings { group_records: 64, ..PartSettings::SEALED };
+    let store =
+        RecordStore::open_with(Signal::Spans, Arc::new(FaultyDisk::new(1)), Path::new("/spans"), settings).unwrap();
+    store.append(new_spans(1, &spans));
+    store.seal_all().unwrap();
+    let (snapshot, request, guard) = (store.snapshot(TENANT), all_of(TimeRange::ALL), patient_guard());
+    let all = services(&snapshot, &request, &guard).unwrap();
+    assert_eq!((all.groups[0].figures.requests, all.work.groups_opened), (600, 0));
+    assert_eq!(operations(&snapshot, "shop", &request, &guard).unwrap().groups.len(), 600);
+}
+
+#[test]
+fn sidecars_count_the_requests_of_services_whose_sdks_state_no_namespace() {
+    let mut fleet = Fleet::of(6, 0);
+    for (trace, namespace) in (1u64..).zip(["shop", "shop", "admin"]) {
+        (fleet.trace, fleet.time) = (trace, START + trace.cast_signed() * 60 * SECOND);
+        let record = fleet.span(SpanKind::Server, "in", false);
+        let inbound = fleet.add(("pay", namespace), "inbound", 0, record);
+        let record = fleet.span(SpanKind::Server, "GET /", false);
+        fleet.add(("pay", namespace), "", inbound, record);
+    }
+    let store = in_parts(&FaultyDisk::new(1), &fleet.spans, 100, 0);
+    store.seal_all().unwrap();
+    let requests = |until: i64| {
+        let range = TimeRange { start: Timestamp(START), end: Timestamp(START + until * SECOND) };
+        let counts = counts_of(&store.snapshot(TENANT), range, 1 << 20);
+        counts.into_iter().map(|(what, [requests, ..])| format!("{what} {requests}")).collect::<Vec<_>>()
+    };
+    assert_eq!(requests(200), ["pay 3", "pay.admin 1", "pay.shop 2"]);
+    // A namespace that has no span in the range does not split the name.
+    assert_eq!(requests(150), ["pay 2"]);
+}
+
+#[test]
+fn a_piece_with_too_many_peers_is_read_and_the_others_are_not() {
+    let call = of_kind(SpanKind::Client, span("shop", "GET", (1, 2, 1), START, 5));
+    let of_host = |number: usize| with(call.clone(), "server.address", &format!("{number:0>300}"));
+    let store = RecordStore::open(Signal::Spans, Arc::new(FaultyDisk::new(1)), Path::new("/spans")).unwrap();
+    for (position, count) in [(1, 10_000), (2, 3)] {
+        store.append(new_spans(position, &(0..count).map(of_host).collect::<Vec<_>>()));
+        store.seal_all().unwrap();
+    }
+    let guard = guard_of(u64::from(u32::MAX), 256 << 20);
+    let graph = service_graph(&store.snapshot(TENANT), &all_of(TimeRange::ALL), &guard).unwrap();
+    assert_eq!((graph.edges.len(), graph.cut_short, graph.work.groups_opened), (10_000, None, 1));
+}
+
+mod suite_proofs {
+    use super::*;
+
+    #[test]
+    fn findings_from_summaries_have_the_figures_of_those_from_spans() {
+        let fleet = Fleet::of(5, 1_200);
+        let logs = RecordStore::new(Signal::Logs).snapshot(TENANT);
+        // Two hours before this end hold the data in cells of a minute.
+        let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
+        let ask =
+            |spans: &Snapshot| findings(&logs, spans, &FindingsRequest { range, limit: 5 }, &patient_guard()).unwrap();
+        let read = ask(&in_memory(&fleet.spans));
+        let [fault] = &read.faults[..] else { panic!("{:?}", read.faults) };
+        assert_eq!((&*fault.service, &*fault.called.as_ref().unwrap().name), ("users", "postgresql"));
+        assert_eq!(ask(&in_parts(&FaultyDisk::new(1), &fleet.spans, 2_000, 20).snapshot(TENANT)).faults, read.faults);
+    }
+}

@@ -1,0 +1,347 @@
+//! Counts the spans of a range by class: from the summaries of parts where these can answer, else by reading.
+//!
+//! Always true:
+//! - a summary that cannot be used is replaced by reading its spans, so it never changes a count;
+//! - the memory of all counts is charged to the query.
+//!
+//! Start at [`count`]. What is counted, and how, is defined in [`record_store::traffic`].
+
+mod operations;
+
+pub(crate) use operations::OperationTables;
+
+use basics::Reservation;
+use model::{Filter, ServiceNames, Stream, TimeRange};
+use executor::engine::{
+    Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, Window, scan_with_summaries,
+};
+use executor::{CutShort, QueryError, QueryGuard, Work};
+use record_store::traffic::{Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals};
+use record_store::{RecordColumns, Snapshot};
+use std::collections::HashSet;
+use std::sync::Arc;
+
+/// What is counted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wanted<'a> {
+    /// The totals of each service.
+    Requests,
+    /// These, and the links between spans.
+    Calls,
+    /// The totals of each operation of this service.
+    Operations(&'a str),
+    /// The course of each operation, in slots of this many nanoseconds.
+    Courses(i64),
+}
+
+/// Which spans are counted.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Selection<'a> {
+    pub(crate) snapshot: &'a Snapshot,
+    pub(crate) filter: &'a Filter,
+    pub(crate) range: TimeRange,
+}
+
+/// The counts, and what it took to get them.
+#[derive(Debug)]
+pub(crate) struct Traffic {
+    pub(crate) counts: Counts,
+    pub(crate) scanned: u64,
+    pub(crate) cut_short: Option<CutShort>,
+    pub(crate) work: Work,
+    /// Holds the memory of the counts.
+    memory: Reservation,
+}
+
+/// Counts by class. Those that were not wanted are empty.
+#[derive(Debug)]
+pub(crate) struct Counts {
+    classifier: Classifier,
+    pub(crate) totals: Totals,
+    pub(crate) courses: Courses,
+    pub(crate) calls: Calls,
+}
+
+/// The numbers of shares to try. More are used when the spans of one do not fit into memory.
+const SHARES: [u64; 4] = [1, 4, 16, 64];
+/// A table passed its checksum but cannot be decoded, or cannot be read after others of its piece were counted.
+const UNUSABLE_SUMMARY: Stop = Stop::CutShort(CutShort::Damaged);
+
+/// Counts spans. Summaries answer when the selection has no filter.
+pub(crate) fn count(selection: Selection<'_>, wanted: Wanted<'_>, guard: &QueryGuard) -> Result<Traffic, QueryError> {
+    let mut counter = Counter { selection, wanted, guard, uses_summaries: *selection.filter == Filter::All };
+    let mut shares = SHARES.into_iter().take(if wanted == Wanted::Calls { SHARES.len() } else { 1 }).peekable();
+    let mut work = Work::default();
+    loop {
+        let of = *shares.peek().expect("the last attempt returns");
+        let (mut traffic, stop) = counter.in_shares(of)?;
+        work = work.and(traffic.work);
+        if stop == Some(UNUSABLE_SUMMARY) && counter.uses_summaries {
+            counter.uses_summaries = false;
+        } else if stop != Some(Stop::OUT_OF_MEMORY) || shares.next().and(shares.peek()).is_none() {
+            let stopped = stop.map(Stop::cut_short).transpose()?;
+            (traffic.cut_short, traffic.work) = (traffic.cut_short.into_iter().chain(stopped).min(), work);
+            return Ok(traffic);
+        }
+    }
+}
+
+/// One attempt to count.
+struct Counter<'a> {
+    selection: Selection<'a>,
+    wanted: Wanted<'a>,
+    guard: &'a QueryGuard,
+    uses_summaries: bool,
+}
+
+impl Counter<'_> {
+    /// Returns the counts so far, and why counting stopped early.
+    fn in_shares(&self, of: u64) -> Result<(Traffic, Option<Stop>), QueryError> {
+        let mut traffic = Traffic {
+            counts: Counts::new(self.wanted, Share::ALL),
+            scanned: 0,
+            cut_short: None,
+            work: Work::default(),
+            memory: self.guard.reserve(0).map_err(|_| QueryError::Cancelled)?,
+        };
+        for number in 0..of {
+            if let Some(stop) = self.add_share(&mut traffic, Share { number, of })? {
+                return Ok((traffic, Some(stop)));
+            }
+        }
+        Ok((traffic, None))
+    }
+
+    fn add_share(&self, traffic: &mut Traffic, share: Share) -> Result<Option<Stop>, QueryError> {
+        let Counter { selection: Selection { snapshot, filter, range }, wanted, guard, uses_summaries } = *self;
+        let of_service = if let Wanted::Operations(service) = wanted { Some(crate::of_service(service)) } else { None };
+        let mut operations = of_service.clone().map(OperationTables::new);
+        let filter = of_service.map_or_else(|| filter.clone(), |service| Filter::And(vec![service, filter.clone()]));
+        traffic.counts.calls.begin_share(share);
+        let (mut pieces, mut stop) = (Vec::new(), None);
+        let accept = |piece: &SummarizedPiece| {
+            if !uses_summaries {
+                return Ok(false);
+            }
+            let accepted = traffic.add_piece(piece, (wanted, share), operations.as_mut(), guard);
+            pieces.extend((accepted == Ok(true)).then(|| piece.clone()));
+            accepted.inspect_err(|error| stop = Some(*error))
+        };
+        let make = || Ok(Reader { counts: Counts::new(wanted, share), wanted, is_first: share.number == 0, held: 0 });
+        // A course has each span in the slot of its start.
+        let window = if matches!(wanted, Wanted::Courses(_)) { Window::of(range) } else { Window::overlapping(range) };
+        let scan = scan_with_summaries(snapshot, &filter, window, guard, accept, make)?;
+        traffic.scanned = traffic.scanned.max(scan.scanned);
+        traffic.cut_short = traffic.cut_short.into_iter().chain(scan.cut_short).min();
+        traffic.work = traffic.work.and(scan.work);
+        let stopped = scan.cut_short.filter(|reason| matches!(reason, CutShort::Memory | CutShort::Deadline));
+        let stop = stop.or(stopped.map(Stop::CutShort));
+        // Calls whose answers were not read would get the wrong target, so they count only if there is nothing better.
+        if stop.is_some() && share.number > 0 {
+            return Ok(stop);
+        }
+        scan.memory.into_iter().for_each(|memory| traffic.memory.absorb(memory));
+        scan.outputs.into_iter().for_each(|counts| traffic.counts.absorb(counts));
+        let paired = traffic.pair(if stop.is_none() && wanted == Wanted::Calls { &pieces } else { &[] }, guard);
+        Ok(stop.or(paired.and_then(|()| traffic.charge()).err()))
+    }
+}
+
+impl Traffic {
+    /// Adds the tables of a piece. False when its spans must be read instead.
+    fn add_piece(
+        &mut self,
+        piece: &SummarizedPiece,
+        (wanted, share): (Wanted<'_>, Share),
+        operations: Option<&mut OperationTables>,
+        guard: &QueryGuard,
+    ) -> Result<bool, Stop> {
+        let Counts { classifier: Classifier { classes, .. }, totals, courses, calls } = &mut self.counts;
+        let read = |table: Table<'_>| piece.table(table.number(), guard);
+        let added = match (wanted, operations) {
+            (Wanted::Operations(service), Some(operations)) => {
+                let Some(found) = operations.read(piece, service, classes, guard)? else { return Ok(false) };
+                found.iter().for_each(|(class, total)| totals.absorb_one(*class, total));
+                Some(())
+            }
+            (Wanted::Courses(_), _) => {
+                let table = read(Table::Courses)?.filter(|table| courses.can_absorb(&table.bytes));
+                let Some(table) = table else { return Ok(false) };
+                courses.absorb_table(&table.bytes, classes)
+            }
+            (Wanted::Requests | Wanted::Operations(_), _) => {
+                let Some(table) = read(Table::Requests)? else { return Ok(false) };
+                totals.absorb_table(&table.bytes, classes)
+            }
+            (Wanted::Calls, _) if !piece.has_table(Table::Requests.number()) => return Ok(false),
+            // Every share must accept the same pieces, so none is declined for its damage.
+            (Wanted::Calls, _) => {
+                let read = |table| read(table)?.ok_or(UNUSABLE_SUMMARY);
+                if share.number == 0 {
+                    totals.absorb_table(&read(Table::Requests)?.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
+                    calls.absorb_links(&read(Table::Links)?.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
+                }
+                calls.absorb_children(&read(Table::OpenChildren)?.bytes, classes)
+            }
+        };
+        added.ok_or(UNUSABLE_SUMMARY)?;
+        self.charge().map(|()| true)
+    }
+
+    /// Pairs the spans that were read with each other and with the open spans of these pieces.
+    fn pair(&mut self, pieces: &[SummarizedPiece], guard: &QueryGuard) -> Result<(), Stop> {
+        let Counts { classifier: Classifier { classes, .. }, calls, .. } = &mut self.counts;
+        let mut pairing = Pairing::begin(calls, classes);
+        for table in [Table::OpenParents, Table::OpenInbound] {
+            let is_wanted = if table == Table::OpenParents {
+                pairing.wants_parents()
+            } else {
+                pairing.wants_inbound_parents(classes)
+            };
+            for piece in pieces.iter().filter(|_| is_wanted) {
+                let table = piece.table(table.number(), guard)?.ok_or(UNUSABLE_SUMMARY)?;
+                pairing.offer_table(&table.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
+            }
+        }
+        pairing.finish(classes);
+        Ok(())
+    }
+
+    /// Makes the reservation as large as the counts are.
+    fn charge(&mut self) -> Result<(), Stop> {
+        let bytes = self.counts.memory_bytes();
+        self.memory.shrink_to(bytes);
+        if self.memory.try_grow_to(bytes) { Ok(()) } else { Err(Stop::OUT_OF_MEMORY) }
+    }
+
+    /// The names of the services. Without a filter the counts have exactly those of the range.
+    pub(crate) fn names(&self, selection: Selection<'_>, guard: &QueryGuard) -> ServiceNames {
+        if *selection.filter != Filter::All {
+            return Senders::of(selection.snapshot, selection.range, guard).names;
+        }
+        let classes = self.counts.classes();
+        (0..).take(classes.len()).map(|class| &classes[class].service).collect()
+    }
+
+    /// Gives up the counts, and keeps their memory for what is made of them.
+    pub(crate) fn into_memory(self) -> Reservation {
+        self.memory
+    }
+}
+
+/// The extra memory of a class or a link when it is shown, as JSON and as text. Span names that contain an id make as many classes
+/// as there are spans.
+const SHOWN_BYTES: u64 = 1_024;
+
+impl Counts {
+    fn new(wanted: Wanted<'_>, share: Share) -> Counts {
+        let (names, width) = match wanted {
+            Wanted::Requests | Wanted::Calls => (Names::None, 1),
+            Wanted::Operations(_) => (Names::All, 1),
+            Wanted::Courses(width) => (Names::Frequent, width),
+        };
+        Counts {
+            classifier: Classifier::new(Detail { names, has_attributes: wanted == Wanted::Calls }),
+            totals: Totals::default(),
+            courses: Courses::new(width),
+            calls: Calls::new(share),
+        }
+    }
+
+    /// The classes that the counts refer to.
+    pub(crate) fn classes(&self) -> &Classes {
+        &self.classifier.classes
+    }
+
+    fn absorb(&mut self, other: Counts) {
+        let numbers = self.classifier.classes.absorb(other.classes());
+        self.totals.absorb(&other.totals, &numbers);
+        self.courses.absorb(&other.courses, &numbers);
+        self.calls.absorb(other.calls, &numbers);
+    }
+
+    fn memory_bytes(&self) -> u64 {
+        let counts = self.totals.memory_bytes() + self.courses.memory_bytes() + self.calls.memory_bytes();
+        counts + self.classifier.memory_bytes() + (self.classes().len() + self.calls.link_count()) as u64 * SHOWN_BYTES
+    }
+}
+
+/// Counts the spans that one worker reads.
+struct Reader<'a> {
+    counts: Counts,
+    wanted: Wanted<'a>,
+    /// Later shares only pair spans.
+    is_first: bool,
+    held: u64,
+}
+
+impl ParallelAccumulator for Reader<'_> {
+    type Output = Counts;
+
+    fn finish(self) -> Counts {
+        self.counts
+    }
+}
+
+impl Accumulator for Reader<'_> {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        self.counts.classifier.touch(columns);
+        match self.wanted {
+            Wanted::Calls => Calls::touch(columns),
+            Wanted::Courses(_) => Courses::touch(columns),
+            Wanted::Requests | Wanted::Operations(_) => {}
+        }
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
+        guard.spend(matches.count() * 64)?;
+        let (columns, Counts { classifier, totals, courses, calls }) = (matches.columns(), &mut self.counts);
+        let rows = classifier.classify(columns, matches.rows());
+        match self.wanted {
+            Wanted::Courses(_) => courses.add(columns, &classifier.classes, &rows),
+            Wanted::Requests | Wanted::Calls | Wanted::Operations(_) if self.is_first => totals.add(columns, &rows),
+            Wanted::Requests | Wanted::Calls | Wanted::Operations(_) => {}
+        }
+        if self.wanted == Wanted::Calls {
+            calls.add(columns, &classifier.classes, &rows);
+        }
+        // Charged after each slice, which has too few spans to overshoot by much.
+        let more = self.counts.memory_bytes().saturating_sub(self.held);
+        self.held += more;
+        held.take(more)
+    }
+}
+
+/// The senders of the batches and parts that have records in a range, whatever a filter selects of them.
+#[derive(Debug, Default)]
+pub(crate) struct Senders {
+    pub(crate) names: ServiceNames,
+    pub(crate) has_proxies: bool,
+    pub(crate) ids: HashSet<model::ServiceId>,
+}
+
+impl Senders {
+    pub(crate) fn of(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard) -> Senders {
+        let mut senders = Senders::default();
+        for_each_stream(snapshot, range, guard, &mut |stream| {
+            senders.has_proxies |= stream.proxy().is_some();
+            let id = stream.service_id();
+            senders.names.add(&id);
+            senders.ids.insert(id);
+        });
+        senders
+    }
+}
+
+/// Calls `each` with the streams of the batches and parts that have records in a range. Some come more than once.
+pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard, each: &mut dyn FnMut(&Arc<Stream>)) {
+    let mut seen = HashSet::new();
+    for batch in snapshot.batches().iter().filter(|batch| !batch.extent().intersect(range).is_empty()) {
+        batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut *each);
+    }
+    let parts = snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty());
+    for (part, _) in executor::engine::prefetching(parts, guard).filter(|(_, is_in_time)| *is_in_time) {
+        // The scan reports a part that cannot be opened, or not in time.
+        part.part().streams().iter().flat_map(|streams| streams.iter()).for_each(&mut *each);
+    }
+}

@@ -1,0 +1,119 @@
+//! Reads the operations of one service from summaries, and applies a filter to their classes.
+
+use super::UNUSABLE_SUMMARY;
+use model::{Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
+use executor::QueryGuard;
+use executor::engine::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
+use record_store::RecordColumns;
+use record_store::traffic::{Classes, KEY_TEXT_BYTES_MAX, Table, Total, Totals};
+use std::collections::BTreeSet;
+
+/// A filter, and its verdict on each class so far.
+#[derive(Debug)]
+pub(crate) struct OperationTables {
+    filter: Filter,
+    verdicts: Vec<bool>,
+}
+
+impl OperationTables {
+    /// The filter selects spans of one service.
+    pub(crate) fn new(filter: Filter) -> OperationTables {
+        OperationTables { filter, verdicts: Vec::new() }
+    }
+
+    /// The totals of the matching classes of a piece; `None` when its spans must be read instead. `service` is the label
+    /// that the filter asks for, and `classes` is the same in every call.
+    pub(crate) fn read(
+        &mut self,
+        piece: &SummarizedPiece,
+        service: &str,
+        classes: &mut Classes,
+        guard: &QueryGuard,
+    ) -> Result<Option<Vec<(u32, Total)>>, Stop> {
+        if !is_about_classes(&self.filter) || service.len() >= KEY_TEXT_BYTES_MAX - 3 {
+            return Ok(None);
+        }
+        // A label is a name, which may have dots itself, followed by namespaces.
+        let names = service.match_indices('.').map(|(at, _)| &service[..at]).chain([service]);
+        let mut totals = Totals::default();
+        for number in names.map(|name| Table::Operations(name).number()).collect::<BTreeSet<usize>>() {
+            let Some(table) = piece.table(number, guard)? else { return Ok(None) };
+            totals.absorb_table(&table.bytes, classes).ok_or(UNUSABLE_SUMMARY)?;
+        }
+        let lacks_names = totals.iter().map(|(class, _)| &classes[class]).any(|class| {
+            class.name.is_none() && (*class.service.name == *service || class.service.has_qualified_name(service))
+        });
+        if lacks_names {
+            return Ok(None);
+        }
+        self.judge(classes, guard)?;
+        Ok(Some(totals.into_totals().filter(|(class, _)| self.verdicts[*class as usize]).collect()))
+    }
+
+    /// Applies the filter to the classes that are new.
+    fn judge(&mut self, classes: &Classes, guard: &QueryGuard) -> Result<(), Stop> {
+        if self.verdicts.len() == classes.len() {
+            return Ok(());
+        }
+        let spans = classes.as_spans(self.verdicts.len());
+        let scan = scan_all(&spans, &self.filter, TimeRange::ALL, guard, || Ok(MatchingTimes::default()));
+        // The scan of the stored spans has compiled this filter, so only a cancellation is left.
+        let scan = scan.map_err(|_| Stop::Cancelled)?;
+        scan.cut_short.map_or(Ok(()), |reason| Err(Stop::CutShort(reason)))?;
+        self.verdicts.resize(classes.len(), false);
+        for time in scan.outputs.into_iter().flatten() {
+            self.verdicts[usize::try_from(time - 1).expect("the time of a class is its number plus one")] = true;
+        }
+        Ok(())
+    }
+}
+
+/// True when a filter has the same verdict on all spans of a class. Only calls have their peers in their class, and only
+/// proxies their facts.
+fn is_about_classes(filter: &Filter) -> bool {
+    let conditions = if let Filter::And(all) = filter { &all[..] } else { std::slice::from_ref(filter) };
+    let demands = |wanted: Field, is_it: fn(&str) -> bool| {
+        conditions.iter().any(|one| matches!(one, Filter::Equals { field, value } if *field == wanted && is_it(value)))
+    };
+    let is_call = demands(Field::Record(RecordField::Kind), |kind| matches!(kind, "client" | "producer"));
+    let is_proxy = demands(Field::Attribute(PROXY_ROLE_KEY.into()), |_| true);
+    uses_only(filter, &|field| match field {
+        Field::Service | Field::Body | Field::Record(RecordField::Kind | RecordField::Name) => true,
+        Field::Attribute(key) if PEER_KEYS.contains(&&**key) => is_call && !Peer::is_particular(key),
+        Field::Attribute(key) => **key == *PROXY_ROLE_KEY || (is_proxy && PROXY_KEYS.contains(&&**key)),
+        _ => false,
+    })
+}
+
+fn uses_only(filter: &Filter, is_known: &dyn Fn(&Field) -> bool) -> bool {
+    match filter {
+        Filter::All => true,
+        Filter::And(all) | Filter::Or(all) => all.iter().all(|filter| uses_only(filter, is_known)),
+        Filter::Not(filter) => uses_only(filter, is_known),
+        Filter::Equals { field, .. } | Filter::OneOf { field, .. } | Filter::Exists(field) => is_known(field),
+        _ => false,
+    }
+}
+
+#[derive(Default)]
+struct MatchingTimes(Vec<i64>);
+
+impl ParallelAccumulator for MatchingTimes {
+    type Output = Vec<i64>;
+
+    fn finish(self) -> Vec<i64> {
+        self.0
+    }
+}
+
+impl Accumulator for MatchingTimes {
+    fn touch(&self, columns: RecordColumns<'_>) {
+        columns.batch().times();
+    }
+
+    fn add(&mut self, matches: &Matches<'_>, _held: &mut Held<'_>, _guard: &QueryGuard) -> Result<(), Stop> {
+        let times = matches.columns().batch().times();
+        self.0.extend(matches.rows().map(|row| times[row]));
+        Ok(())
+    }
+}

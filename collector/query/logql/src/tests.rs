@@ -1,0 +1,202 @@
+//! Stages, the division of queries, and mistakes. `executor` tests what filters find.
+
+use crate::fuzz::record;
+use crate::{Entry, Grouping, Keys, LabelKind, LabelSource, LogQuery, LogqlError, MetricQuery, Query, Step};
+use model::Field;
+use testkit::fuzz_corpus::{Effort, replay};
+
+fn parse(text: &str) -> Result<Query, LogqlError> {
+    crate::parse(text, |expression| Ok(expression.to_owned())).map(|parsed| parsed.query)
+}
+
+fn logs(text: &str) -> LogQuery {
+    let Query::Logs(logs) = parse(text).unwrap() else { panic!("{text} asks for numbers") };
+    logs
+}
+
+fn metric(text: &str) -> MetricQuery {
+    let Query::Metric(metric) = parse(text).unwrap() else { panic!("{text} asks for lines") };
+    metric
+}
+
+/// `want` is the parsed labels, and the line after `=>` if it has changed.
+#[track_caller]
+fn check(stages: &str, line: &str, want: &str) {
+    let record = record(line);
+    let mut entry = Entry::of(&record);
+    for step in logs(&format!("{{}} {stages}")).plan(&Keys::default()).steps {
+        let Step::Change(change) = step else { panic!("{stages} has a filter") };
+        change.apply::<()>(&mut entry, &|_| Ok(())).unwrap();
+    }
+    let parsed = entry.labels().filter(|(name, _, kind)| *kind == LabelKind::Parsed && *name != "__error_details__");
+    let mut got: Vec<String> = parsed.map(|(name, value, _)| format!("{name}={value}")).collect();
+    got.extend((entry.line != line).then(|| format!("=> {}", entry.line)));
+    assert_eq!(got.join(" "), want, "{stages} on {line}");
+}
+
+#[test]
+fn json_makes_a_label_of_each_scalar_or_of_the_chosen_paths() {
+    let line = r#"{"a.b":1.10,"c":{"d":"x\ny","e":[{"f g":true}]},"n":null,"service_name":"s","a_b":2}"#;
+    check("| json", line, "a_b=1.10 c_d=x\ny service_name_extracted=s");
+    check(r#"| json x="c.e[0][\"f g\"]", y="c.e", a_b, z="no""#, line, r#"a_b=2 x=true y=[{"f g":true}]"#);
+    check("| json", r#"{"a":1"#, "__error__=JSONParserErr");
+    check("| json | logfmt | drop __error__, __error_details__", "a=1", "a=1");
+}
+
+#[test]
+fn logfmt_takes_the_pairs_of_any_line() {
+    let line = r#"got "GET /" took=5ms msg="a \"b\"" bare e= x.y=1 took=6ms é="""#;
+    check("| logfmt", line, r#"msg=a "b" took=5ms x_y=1"#);
+    check(r#"| logfmt --keep-empty t="took", msg"#, line, r#"msg=a "b" t=5ms"#);
+    check("| logfmt --strict", line, "__error__=LogfmtParserErr");
+}
+
+#[test]
+fn regexp_and_pattern_make_labels_of_their_captures() {
+    check(r"| regexp `(?P<verb>\w+) (?P<no>x)?(/\w+)`", "GET /a", "verb=GET");
+    check("| pattern `<ip> <<_>> \"<verb> <path>`", "1.2.3.4 <x> \"GET /a b", "ip=1.2.3.4 path=/a b verb=GET");
+    check("| pattern `at <place>`", "not at home", "");
+}
+
+#[test]
+fn templates_format_lines_and_labels() {
+    check("| logfmt | line_format `{{.a}}: {{ .b | upper }} {{- default \"-\" .c }}`", "a=1 b=x", "a=1 b=x => 1: X-");
+    check("| label_format has=`{{ contains \"4bf9\" __line__ }}`", "trace 4bf9", "has=true");
+    check("| logfmt | label_format b=a, c=\"{{.a}}{{.b}}\", d=no", "a=1 b=2 d=3", "b=1 c=12 d=3");
+    check("| logfmt | drop a, b=\"3\", c=~\"[0-9]\"", "a=1 b=2 c=3", "b=2");
+    check("| logfmt | keep a, b!=\"2\"", "a=1 b=2 c=3", "a=1");
+    check("| decolorize", "\x1b[1;31mred\x1b[0m!", "=> red!");
+}
+
+#[test]
+fn a_template_takes_the_first_branch_whose_condition_holds() {
+    let stages = "| logfmt | line_format `{{ if eq .a \"1\" }}one{{ if .b }}+{{else}}-{{ end }}{{ else if .b -}} \
+                  {{ .b | trunc 2 }}{{ trunc -1 .b }}{{ else }}none{{end}}.` | keep none";
+    for (line, want) in [("a=1 b=false", "one+."), ("a=1", "one-."), ("a=2 b=häufig", "häg."), ("a=2", "none.")] {
+        check(stages, line, &format!("=> {want}"));
+    }
+}
+
+#[test]
+fn stages_that_multiply_a_line_end_with_an_error() {
+    let tenfold = format!("| line_format `{}`", "{{__line__}}".repeat(10));
+    check(&tenfold.repeat(5), "x", &format!("__error__=TooLargeErr => {}", "x".repeat(1_000)));
+    let stages = "| line_format `{{__line__}}{{__line__}}{{__line__}}`".repeat(60);
+    crate::fuzz::logql(format!("{{}} {stages}\0x").as_bytes());
+    let keys: Vec<String> = (0..10_000).map(|key| format!("\"{key}\":1")).collect();
+    let line = format!("{{\"{}\":{{{}}}}}", "k".repeat(100_000), keys.join(","));
+    check("| json | keep none", &line, "__error__=TooLargeErr");
+}
+
+#[test]
+fn conditions_go_to_the_store_unless_a_stage_may_have_changed_their_subject() {
+    let filter_steps = |stages: &str| {
+        let steps = logs(&format!("{{}} {stages}")).plan(&Keys::default()).steps;
+        steps.iter().filter(|step| matches!(step, Step::Filter(_))).count()
+    };
+    assert_eq!(filter_steps(r#"| a="1" | json != "x" | detected_level="error" | drop b"#), 0);
+    assert_eq!(filter_steps(r#"| drop b | a="1" | b="1""#), 1);
+    assert_eq!(filter_steps(r#"| json | a="1" | line_format "x" |= "x""#), 2);
+    assert_eq!(filter_steps(r#"| keep a | service_name="cart""#), 1);
+}
+
+#[test]
+fn a_label_finds_every_key_that_is_written_like_it() {
+    let mut keys = Keys::of(["a_b_c", "level_extracted", "_5xx", "user"]);
+    ["a.b_c", "a-b/c", "a.b_c", "a.b", "level", "5xx"].into_iter().for_each(|key| keys.note(key));
+    let fields = |keys: &[&str]| LabelSource::Fields(keys.iter().map(|key| Field::Attribute((*key).into())).collect());
+    assert_eq!(keys.source("a_b_c"), fields(&["a.b_c", "a-b/c"]));
+    assert_eq!(keys.source("level_extracted"), fields(&["level"]));
+    assert_eq!(keys.source("_5xx"), fields(&["5xx"]));
+    assert_eq!(keys.source("user"), fields(&["user"]));
+}
+
+#[test]
+fn a_sum_passes_its_grouping_to_the_range_aggregation_that_is_all_it_holds() {
+    let by = |names: &[&str]| Grouping::By(names.iter().map(|name| (*name).into()).collect());
+    let all = Grouping::Without(Vec::new());
+    for (text, want) in [
+        ("sum by (a, b.c) (rate({}[1m]))", by(&["a", "b_c"])),
+        ("topk(3, SUM(rate({}[1m] |= `x`)) by (a))", by(&["a"])),
+        ("sum(rate(({} | json)[1m] offset 1h))", by(&[])),
+        ("sum without (a) (rate({}[1m]))", Grouping::Without(vec!["a".into()])),
+        ("sum(rate({}[1m]) > 5)", all.clone()),
+        ("sum(2 * rate({}[1m]))", all.clone()),
+        ("max by (a) (rate({}[1m]))", all.clone()),
+        ("sum(quantile_over_time(0.9, {} | unwrap a [1m]))", all.clone()),
+        ("sum(max_over_time({} | unwrap a [1m]))", all),
+        ("sum(max_over_time({} | unwrap a [1m]) by (b))", by(&["b"])),
+    ] {
+        assert_eq!(metric(text).ranges[0].grouping, want, "{text}");
+    }
+    let ratio = metric("sum(rate({a=`b`}[1m])) / on (x) sum(rate({}[1m])) # all");
+    assert_eq!(ratio.promql, "sum(_0               ) / on(x)  sum(_1          )");
+}
+
+#[test]
+fn a_mistake_has_its_position_and_says_what_to_do() {
+    let deep = format!("{{}} | {}a=1{}", "(".repeat(40), ")".repeat(40));
+    for (text, position, words) in [
+        ("", (1, 1), "a selector such as"),
+        ("timeout", (1, 1), "/api/v1/logs/search"),
+        ("{a=\"b\"\n c}", (2, 2), "`,` or `}`"),
+        ("{a=\"\\d\"}", (1, 4), "use backquotes"),
+        ("{a=~\"(+\"}", (1, 5), "invalid regular expression"),
+        ("{} | unpack", (1, 6), "/api/v1/logs/query"),
+        ("{} | a > b", (1, 10), "a duration such as 250ms"),
+        ("{} |> `<a>`", (1, 7), "write <_>"),
+        ("{} | line_format `{{ range .a }}x{{ end }}`", (1, 18), "`range` in a template is not supported"),
+        ("{} | line_format `{{ if .a }}x`", (1, 18), "{{ end }}"),
+        ("{} | line_format `{{ else }}`", (1, 18), "{{ end }}"),
+        ("rate_counter({} | unwrap a [1m])", (1, 1), "stats p95(took)"),
+        ("quantile_over_time(95, {} | unwrap a [1m])", (1, 20), "from 0 to 1"),
+        ("sum(up)", (1, 5), "count_over_time"),
+        ("sum_over_time({}[1m])", (1, 1), "needs a label to unwrap"),
+        ("rate({}[1m]) by (a)", (1, 1), "takes no grouping"),
+        ("rate({}[$__auto])", (1, 9), "variable of Grafana"),
+        (&deep, (1, 39), "nested at most"),
+    ] {
+        let mistake = parse(text).unwrap_err();
+        assert!((mistake.line, mistake.column) == position && mistake.message.contains(words), "{text}: {mistake}");
+    }
+}
+
+#[test]
+fn the_seeds_of_the_fuzz_target_and_their_neighbours_are_handled() {
+    replay("logql", Effort::default(), crate::fuzz::logql);
+}
+
+#[test]
+fn a_range_may_have_years() {
+    let range = |text| metric(&format!("rate({{}}[{text}])")).ranges[0].range;
+    assert_eq!((range("1y"), range("2y1w")), (range("365d"), range("737d")));
+    assert!(parse("rate({}[1y1y])").is_err());
+}
+
+#[test]
+fn a_stage_with_a_costly_regular_expression_can_be_stopped() {
+    let record = record(&format!("a={}", "ab".repeat(50_000)));
+    for stage in ["regexp `(?P<x>a)[ab]{1000}c`", "drop a=~`.*a[ab]{1000}c`", "keep a!~`.*a[ab]{1000}c`"] {
+        let mut entry = Entry::of(&record);
+        let steps = logs(&format!("{{}} | logfmt | {stage}")).plan(&Keys::default()).steps;
+        let applied = steps.iter().map(|step| {
+            let Step::Change(change) = step else { panic!("{stage} is a filter") };
+            change.apply(&mut entry, &|_| Err(()))
+        });
+        assert_eq!(applied.collect::<Vec<_>>(), [Ok(()), Err(())], "{stage}");
+    }
+}
+
+#[test]
+fn json_reports_the_work_of_each_path() {
+    let line = format!(r#"{{"a":{{"b":"{}"}}}}"#, "x".repeat(1_000));
+    let plan = logs(r#"{} | json one="a.c", two="a.d""#).plan(&Keys::default());
+    let [Step::Change(change)] = &plan.steps[..] else { panic!("{plan:?}") };
+    let (record, work) = (record(&line), std::cell::Cell::new(0));
+    let spend = |more: usize| {
+        work.set(work.get() + more);
+        Ok::<(), ()>(())
+    };
+    change.apply(&mut Entry::of(&record), &spend).unwrap();
+    assert_eq!(work.get(), 4 * line.len());
+}

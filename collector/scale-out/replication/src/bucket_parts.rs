@@ -1,0 +1,42 @@
+//! Reads the parts of one collector and signal from the bucket, through the cache on the local disk.
+
+use crate::keys::Folder;
+use basics::DiskFile;
+use bucket::{Fetch, FileCache};
+use model::Telemetry;
+use engine::{RemoteFile, RemoteParts};
+use std::io;
+
+/// The parts of one store in the bucket.
+pub struct BucketParts {
+    cache: FileCache,
+    folder: Folder,
+    signal: Telemetry,
+}
+
+impl BucketParts {
+    /// The parts of `signal` in `folder`.
+    pub fn new(cache: FileCache, folder: Folder, signal: Telemetry) -> BucketParts {
+        BucketParts { cache, folder, signal }
+    }
+}
+
+impl RemoteParts for BucketParts {
+    fn open(&self, file: &RemoteFile) -> io::Result<Box<dyn DiskFile>> {
+        self.cache.file(&self.folder.part_file(self.signal, file), file.bytes, fetch_of(file))
+    }
+
+    fn prefetch(&self, files: &[RemoteFile]) {
+        for file in files {
+            self.cache.prefetch(&self.folder.part_file(self.signal, file), file.bytes, fetch_of(file));
+        }
+    }
+
+    fn forget(&self, files: &[RemoteFile]) {
+        files.iter().for_each(|file| self.cache.forget(&self.folder.part_file(self.signal, file), file.bytes));
+    }
+}
+
+fn fetch_of(file: &RemoteFile) -> Fetch {
+    if file.is_index { Fetch::Whole } else { Fetch::Ranges }
+}

@@ -1,0 +1,255 @@
+//! Creates the log objects of a run: entries, samples, heartbeats, and the states that are offered.
+//!
+//! Start at [`run`].
+
+use super::claim::claim;
+use super::{Offer, PublishError, Shared, Work};
+use crate::format::{LogObject, State, StateName};
+use crate::limits::{
+    HEARTBEAT_INTERVAL, KEPT_OBJECTS_MAX, LOG_BYTES, LOG_BYTES_MIN, LONG_SLEEP, SAMPLES_BYTES, WAITERS_INTERVAL,
+};
+use crate::published::{LogEnd, read_log, read_state};
+use basics::{Reservation, Timestamp};
+use bucket::Created;
+use bytes::Bytes;
+use pipeline::OutboxEntries;
+use metric_store::Changes;
+use model::Telemetry;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// An entry is in memory as it was read, and compressed.
+const COPIES: u64 = 2;
+
+struct LogWriter<'a> {
+    shared: &'a Shared,
+    /// The first log object of this run.
+    first: u64,
+    /// The last one.
+    number: u64,
+    written_at: Timestamp,
+    /// When the last one was begun.
+    begun: Duration,
+    in_force: (StateName, Arc<State>),
+    /// The objects that the state in force needs, oldest first.
+    kept: VecDeque<KeptObject>,
+    /// Taken from the store of metrics, and not yet published.
+    samples: Changes,
+    /// The last object was full.
+    has_more: bool,
+}
+
+/// What decides how long a log object is needed.
+struct KeptObject {
+    number: u64,
+    positions_end: u64,
+    /// `None` without samples.
+    samples_base: Option<u64>,
+}
+
+/// Publishes until the last object of the run exists.
+pub(super) async fn run(shared: &Shared) -> Result<(), PublishError> {
+    let LogEnd { number, last, state } = claim(shared).await?;
+    shared.outbox.confirm(last.positions.end);
+    tracing::info!(collector = &**shared.folder.name(), number, "publishing to the bucket");
+    // The objects of earlier runs count as one.
+    let earlier = KeptObject {
+        number: state.first_log,
+        positions_end: last.positions.end,
+        samples_base: Some(last.samples_base),
+    };
+    let inbox_next = state.inbox_next;
+    let mut writer = LogWriter {
+        shared,
+        first: number,
+        number,
+        written_at: last.written_at,
+        begun: shared.data.clock.monotonic(),
+        in_force: (last.state, Arc::new(state)),
+        kept: VecDeque::from([earlier]),
+        samples: Changes { is_only_own: true, ..Changes::default() },
+        has_more: true,
+    };
+    {
+        let mut progress = shared.progress();
+        (progress.in_force, progress.inbox_next) = (Some(writer.in_force.clone()), Some(inbox_next));
+    }
+    loop {
+        writer.wait_until_due().await;
+        if writer.publish().await? {
+            return Ok(());
+        }
+    }
+}
+
+impl LogWriter<'_> {
+    async fn wait_until_due(&mut self) {
+        let Shared { outbox, settings, data, wake, files_ended, .. } = self.shared;
+        let (interval, waiters_interval) = (settings.log_interval, settings.log_interval.min(WAITERS_INTERVAL));
+        while !self.has_more && !files_ended.is_requested() {
+            let since = data.clock.monotonic().saturating_sub(self.begun);
+            let is_awaited = outbox.has_waiters() && !outbox.ready().is_empty();
+            if since >= HEARTBEAT_INTERVAL
+                || (since >= waiters_interval && is_awaited)
+                || (since >= interval && self.has_news())
+            {
+                return;
+            }
+            let due = if is_awaited { waiters_interval } else { interval };
+            let pause = due.checked_sub(since).unwrap_or(interval).min(HEARTBEAT_INTERVAL - since);
+            tokio::select! {
+                () = tokio::time::sleep(pause) => {}
+                () = wake.notified() => {}
+                () = files_ended.requested() => {}
+            }
+        }
+    }
+
+    /// True when more than the process's own telemetry is unpublished.
+    fn has_news(&mut self) -> bool {
+        let (outbox, ready) = (&self.shared.outbox, self.shared.outbox.ready());
+        self.take_samples();
+        (outbox.has_sent_data() && !ready.is_empty())
+            || !self.samples.is_only_own
+            || self.samples.has_more
+            || self.offer_within(ready.end).is_some()
+    }
+
+    fn take_samples(&mut self) {
+        let Some(room) = SAMPLES_BYTES.checked_sub(self.samples.bytes.len()) else {
+            self.samples.has_more = true;
+            return;
+        };
+        let Changes { bytes, base, has_more, is_only_own } = self.shared.data.metrics.take_changes(room);
+        self.samples.bytes.extend(bytes);
+        (self.samples.base, self.samples.has_more) = (base, has_more);
+        self.samples.is_only_own &= is_only_own;
+    }
+
+    /// The offered manifests, unless they are ahead of the log: an adoption needs the entries of the other stores up to there.
+    fn offer_within(&self, next: u64) -> Option<Arc<Offer>> {
+        let offer = self.shared.progress().offer.clone();
+        offer.filter(|offer| offer.stores.iter().all(|store| store.manifest.reached() <= next))
+    }
+
+    /// Creates the next object. True when it was the last of the run.
+    async fn publish(&mut self) -> Result<bool, PublishError> {
+        let shared = self.shared;
+        let Shared { outbox, data, settings, .. } = shared;
+        let (number, is_ending) = (self.number + 1, shared.files_ended.is_requested());
+        self.begun = data.clock.monotonic();
+        let ready_end = outbox.ready().end;
+        let (bytes_max, _memory) = self.reserve();
+        let OutboxEntries { positions, entries } =
+            shared.retry(Work::Log, async || Ok(outbox.read(bytes_max)?)).await?;
+        // After the entries, so that their samples and their tenants are included.
+        self.take_samples();
+        let samples = std::mem::replace(&mut self.samples, Changes { is_only_own: true, ..Changes::default() });
+        self.has_more = samples.has_more || positions.end < ready_end;
+        self.keep(number, positions.end, &samples);
+        let offer = self.offer_within(positions.end);
+        let new_state = self.new_state(offer.as_deref(), number);
+        let state_bytes = new_state.as_ref().map(State::encode);
+        if let Some(state) = new_state {
+            self.in_force = (StateName { number, run: shared.run }, Arc::new(state));
+        }
+        let (is_last, next) = (is_ending && !self.has_more, positions.end);
+        let acknowledged_end = match (is_last, settings.senders_wait) {
+            (true, _) => Some(data.ingest.log().kept().end),
+            (false, true) => Some(outbox.opened_with().end),
+            (false, false) => None,
+        };
+        let object = LogObject {
+            run: shared.run,
+            collector: data.collector,
+            written_at: data.clock.now(),
+            state: self.in_force.0,
+            is_complete: acknowledged_end.is_some_and(|end| next >= end) && !self.in_force.1.is_partial,
+            is_last,
+            positions,
+            entries: Vec::new(),
+            samples_base: samples.base,
+            samples: samples.bytes.into(),
+        };
+        let (written_at, bytes) = (object.written_at, object.encode_with(&entries));
+        drop((object, entries));
+        shared.retry(Work::Log, async || self.create(number, state_bytes.clone(), bytes.clone()).await).await?;
+        (self.number, self.written_at) = (number, written_at);
+        outbox.confirm(next);
+        let mut progress = shared.progress();
+        (progress.in_force, progress.owned_at) = (Some(self.in_force.clone()), self.begun);
+        if offer.is_some() {
+            progress.offer = None;
+        }
+        if !self.has_more {
+            progress.caught_up_at = self.begun;
+        }
+        Ok(is_last)
+    }
+
+    /// How many bytes of entries the next object may hold, and their memory. It never waits for memory: publishing frees some.
+    fn reserve(&self) -> (u64, Option<Reservation>) {
+        let Shared { outbox, data, .. } = self.shared;
+        let bytes = outbox.ready_bytes().min(LOG_BYTES).min(data.budget.free_bytes() / (2 * COPIES)).max(LOG_BYTES_MIN);
+        (bytes, data.budget.try_reserve(bytes * COPIES))
+    }
+
+    fn keep(&mut self, number: u64, positions_end: u64, samples: &Changes) {
+        let samples_base = (!samples.bytes.is_empty()).then_some(samples.base);
+        let is_full = self.kept.len() >= KEPT_OBJECTS_MAX;
+        match self.kept.back_mut().filter(|_| is_full) {
+            Some(last) => {
+                (last.positions_end, last.samples_base) = (positions_end, last.samples_base.max(samples_base))
+            }
+            None => self.kept.push_back(KeptObject { number, positions_end, samples_base }),
+        }
+    }
+
+    /// The state for log object `number`, if there is an offer or a new tenant.
+    fn new_state(&mut self, offer: Option<&Offer>, number: u64) -> Option<State> {
+        let tenants = self.shared.data.ingest.tenants();
+        if offer.is_none() && tenants.count() == self.in_force.1.tenants.len() {
+            return None;
+        }
+        let mut state = State { tenants: tenants.all(), ..State::clone(&self.in_force.1) };
+        if let Some(&Offer { ref stores, first_position, inbox_next, is_partial }) = offer {
+            state = State { stores: stores.clone(), first_position, inbox_next, is_partial, ..state };
+            let sealed = state.store(Telemetry::Metrics).manifest.sealed();
+            let is_spent = |kept: &mut KeptObject| {
+                kept.positions_end <= first_position && kept.samples_base.is_none_or(|base| base < sealed)
+            };
+            while self.kept.pop_front_if(is_spent).is_some() {}
+            state.first_log = self.kept.front().map_or(number, |kept| kept.number);
+        }
+        Some(state)
+    }
+
+    async fn create(&self, number: u64, state: Option<Bytes>, object: Bytes) -> Result<(), PublishError> {
+        let Shared { bucket, folder, data, run, .. } = self.shared;
+        if let Some(state) = state {
+            bucket.put(&folder.state(self.in_force.0), state).await?;
+        }
+        if let Created::Taken(other) = bucket.create(&folder.log(number), object).await? {
+            return Err(self.why_taken(&other).await);
+        }
+        // The whole folder, with the object that would have stopped this run, is removed when an adopted collector has expired.
+        let has_slept = data.clock.now().since(self.written_at) >= LONG_SLEEP;
+        if has_slept && read_log(bucket, folder, self.first).await?.is_none_or(|first| first.run != *run) {
+            return Err(PublishError::Replaced { name: self.shared.name() });
+        }
+        Ok(())
+    }
+
+    async fn why_taken(&self, other: &[u8]) -> PublishError {
+        let (Shared { bucket, folder, .. }, name) = (self.shared, self.shared.name());
+        let state = match LogObject::decode(other) {
+            Ok(other) => read_state(bucket, folder, other.state).await.ok(),
+            Err(_) => None,
+        };
+        match state.and_then(|state| state.adopter) {
+            Some(adopter) => PublishError::Adopted { name, adopter },
+            None => PublishError::Replaced { name },
+        }
+    }
+}

@@ -1,0 +1,488 @@
+//! The series of all tenants, and their position in the write-ahead log.
+
+mod forget;
+mod replay;
+
+use crate::collector_label::with_label;
+use crate::counted::{LateService, Overflow, WithHistory};
+use crate::exposition::{Format, Scrape, lock};
+use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
+use crate::snapshot::{self, SnapshotContent};
+use crate::table::{Culprit, Family, Table};
+use crate::writers::TwoWriters;
+use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contain_panic};
+use model::{DecodedMetrics, DecodedRecords, SeriesSink};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, OnceLock};
+use codecs::remote_write::{MetricType, WrittenMetadata};
+
+/// What an operator may set.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FleetSettings {
+    /// Most series of a tenant.
+    pub series_max: u32,
+    /// The attributes of resources that become labels of each series sent by OTLP.
+    pub resource_labels: Vec<Box<str>>,
+}
+
+impl Default for FleetSettings {
+    fn default() -> Self {
+        FleetSettings { series_max: SERIES_MAX, resource_labels: Vec::new() }
+    }
+}
+
+/// The newest values of all series. One thread adds points; any thread may scrape.
+#[derive(Debug)]
+pub struct FleetMetrics {
+    settings: FleetSettings,
+    seed: u64,
+    budget: MemoryBudget,
+    /// Estimate of what the tables take.
+    bytes: AtomicU64,
+    /// The series of the largest table, or more until the next eviction.
+    most_series: AtomicU64,
+    /// See [`FleetMetrics::set_replay_budget`]; 0 outside a replay.
+    replay_budget_bytes: AtomicU64,
+    /// What the tables took after they were last shed.
+    shed_bytes: AtomicU64,
+    /// What is reserved for the tables.
+    memory: Mutex<Option<Reservation>>,
+    tables: Mutex<BTreeMap<TenantId, Arc<Mutex<Table>>>>,
+    /// The position of the write-ahead log after the last request that was added. Locked while points are added, so
+    /// that a snapshot ends at one position.
+    next: Mutex<u64>,
+    counting_panics: AtomicU64,
+    /// The name of this collector, if it is one of several.
+    collector: OnceLock<Arc<str>>,
+    peers: OnceLock<Box<dyn PeerFamilies>>,
+}
+
+/// The metadata that senders gave to other collectors.
+pub trait PeerFamilies: std::fmt::Debug + Send + Sync {
+    /// Those of a tenant whose names are wanted, in any order.
+    fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView>;
+}
+
+/// Figures for operators.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct FleetStats {
+    /// Series in memory.
+    pub series: u64,
+    /// Estimate of what they take.
+    pub memory_bytes: u64,
+    /// Points of new series that were refused at a limit.
+    pub over_limit: u64,
+    /// Points whose metric has the name of another kind of metric.
+    pub conflicting: u64,
+    /// Points whose start time showed that they come from a further writer of their series.
+    pub further_writer_points: u64,
+    /// Spans, calls and log records that were counted as [`OTHER`](crate::OTHER).
+    pub overflowed: u64,
+}
+
+/// How a request of spans or log records came in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Arrival {
+    /// The tenant.
+    pub tenant: TenantId,
+    /// When it was first received.
+    pub received: Timestamp,
+    /// True when an earlier run of the process received it.
+    pub is_replayed: bool,
+}
+
+/// The metadata of a metric.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FamilyView {
+    /// Its name in Prometheus.
+    pub name: Box<str>,
+    /// `counter`, `gauge`, `histogram` or `summary`; from remote write also the other types of OpenMetrics.
+    pub kind: &'static str,
+    /// The word that the name ends with; empty for none.
+    pub unit: Box<str>,
+    /// Its help text.
+    pub help: Box<str>,
+}
+
+impl FamilyView {
+    /// A `kind` that OpenMetrics does not have becomes `unknown`.
+    pub fn new(name: &str, kind: &str, unit: &str, help: &str) -> FamilyView {
+        let kinds = (1..).map(MetricType::from_number).take_while(|known| *known != MetricType::Unknown);
+        let kind = kinds.map(MetricType::name).find(|known| *known == kind).unwrap_or(MetricType::Unknown.name());
+        FamilyView { name: name.into(), kind, unit: unit.into(), help: help.into() }
+    }
+}
+
+/// A tenant has reached its limit of series.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LimitReached {
+    /// The tenant.
+    pub tenant: TenantId,
+    /// The metric with the most series.
+    pub metric: Box<str>,
+    /// Its label with most values.
+    pub label: Box<str>,
+    /// How many values that has.
+    pub values: u64,
+}
+
+impl FleetMetrics {
+    /// Starts without any series. `seed` must be hard to guess: it keeps attackers from choosing names whose hashes
+    /// collide.
+    pub fn new(settings: FleetSettings, budget: MemoryBudget, seed: u64) -> FleetMetrics {
+        FleetMetrics {
+            settings,
+            seed,
+            budget,
+            bytes: AtomicU64::new(0),
+            most_series: AtomicU64::new(0),
+            replay_budget_bytes: AtomicU64::new(0),
+            shed_bytes: AtomicU64::new(0),
+            memory: Mutex::default(),
+            tables: Mutex::default(),
+            next: Mutex::default(),
+            counting_panics: AtomicU64::new(0),
+            collector: OnceLock::new(),
+            peers: OnceLock::new(),
+        }
+    }
+
+    /// Gives the label `collector` to the totals that are added up here, in the history. Otherwise the totals of several
+    /// collectors would overwrite each other. Call it before the first point.
+    pub fn label_totals(&self, collector: &str) {
+        self.collector.get_or_init(|| collector.into());
+    }
+
+    /// Includes the metadata of other collectors in [`FleetMetrics::families`].
+    pub fn include_families(&self, peers: Box<dyn PeerFamilies>) {
+        self.peers.get_or_init(|| peers);
+    }
+
+    /// Adds points, and passes the resulting samples to `sink`. Returns the rows that were dropped at a limit of the
+    /// tables or of `sink`. Call it within [`FleetMetrics::advance`].
+    pub fn take(
+        &self,
+        tenant: TenantId,
+        received: Timestamp,
+        batch: DecodedMetrics,
+        sink: Option<&mut dyn SeriesSink>,
+    ) -> Vec<usize> {
+        let labels = (&*self.settings.resource_labels, self.collector.get());
+        self.change(&self.table(tenant), |table| table.take(batch, labels, received, sink))
+    }
+
+    /// How many series any tenant may still add. It never waits for a writer.
+    pub fn room_series(&self) -> u64 {
+        u64::from(self.settings.series_max).saturating_sub(self.most_series.load(Ordering::Relaxed))
+    }
+
+    /// The memory that any tenant may still take for new series. It never waits for a writer.
+    pub fn room_bytes(&self) -> u64 {
+        let limit = self.share_bytes();
+        SharedBytes { limit, used: self.bytes.load(Ordering::Relaxed) }.room_for(limit)
+    }
+
+    /// Keeps the metadata of a remote write request. Call it within [`FleetMetrics::advance`].
+    pub fn describe(&self, tenant: TenantId, received: Timestamp, metadata: &[WrittenMetadata<'_>]) {
+        if !metadata.is_empty() {
+            self.change(&self.table(tenant), |table| metadata.iter().for_each(|sent| table.describe(sent, received)));
+        }
+    }
+
+    /// Runs `work` for the request at `position`. A freeze sees all of it or nothing.
+    pub fn advance<T>(&self, position: u64, work: impl FnOnce() -> T) -> T {
+        let mut next = lock(&self.next);
+        let result = work();
+        *next = (*next).max(position + 1);
+        result
+    }
+
+    /// Adds spans to the rates, errors and durations of their services. Late ones go to `history` at once. Call it within
+    /// [`FleetMetrics::advance`].
+    pub fn count_spans(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
+        let history: WithHistory<'_> = &mut |write| history(&mut |sink| with_label(self.collector.get(), sink, write));
+        self.count(&self.table(arrival.tenant), |table| {
+            table.begin_counting(arrival.received, arrival.is_replayed, history);
+            table.count_spans(batch, arrival.received, history);
+        });
+    }
+
+    /// Like [`FleetMetrics::count_spans`], for log records.
+    pub fn count_logs(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
+        let history: WithHistory<'_> = &mut |write| history(&mut |sink| with_label(self.collector.get(), sink, write));
+        self.count(&self.table(arrival.tenant), |table| {
+            table.begin_counting(arrival.received, arrival.is_replayed, history);
+            table.count_logs(batch, arrival.received, history);
+        });
+    }
+
+    /// Call it after the last replayed request, and before the first new one. Until then scrapers see no counted series.
+    pub fn end_replay(&self, now: Timestamp, sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
+        self.write_all(sink_of, |table, sink| {
+            with_label(self.collector.get(), sink, &mut |sink| table.end_replay(now, sink))
+        });
+    }
+
+    /// Passes the totals of counted series, and the information about sources, to the history. Call it about every
+    /// [`RECORD_EVERY`](crate::limits::RECORD_EVERY).
+    pub fn record_own(&self, now: Timestamp, sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink))) {
+        self.write_all(sink_of, |table, sink| {
+            with_label(self.collector.get(), sink, &mut |sink| table.record_counted(now, sink));
+            table.record_sources(now, sink);
+        });
+    }
+
+    fn write_all(
+        &self,
+        mut sink_of: impl FnMut(TenantId, &mut dyn FnMut(&mut dyn SeriesSink)),
+        write: impl Fn(&mut Table, &mut dyn SeriesSink),
+    ) {
+        self.still(|| {
+            for (tenant, table) in self.tables() {
+                sink_of(tenant, &mut |sink| self.count(&table, |table| write(table, sink)));
+            }
+        });
+    }
+
+    /// The services of a tenant that had data counted as [`OTHER`](crate::OTHER) within the last hour, the largest count first.
+    pub fn overflows(&self, tenant: TenantId) -> Vec<Overflow> {
+        lock(&self.table(tenant)).counting.shares.overflows()
+    }
+
+    /// The overflows that began since the last call.
+    pub fn find_overflows(&self, now: Timestamp) -> Vec<(TenantId, Overflow)> {
+        let find = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
+            let new = lock(&table).counting.shares.new_overflows(now);
+            new.into_iter().map(move |overflow| (tenant, overflow))
+        };
+        self.tables().into_iter().flat_map(find).collect()
+    }
+
+    /// The services that were found to stay late since the last call.
+    pub fn new_late_services(&self) -> Vec<(TenantId, LateService)> {
+        let news = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
+            let new = std::mem::take(&mut lock(&table).counting.lags.late_services);
+            new.into_iter().map(move |late| (tenant, late))
+        };
+        self.tables().into_iter().flat_map(news).collect()
+    }
+
+    /// Begins a scrape. `scraper` identifies a recurring client, which first sees 0 for each series that started since
+    /// its previous scrape.
+    pub fn scrape(&self, tenant: TenantId, format: Format, scraper: Option<&str>, now: Timestamp) -> Scrape {
+        let table = self.table(tenant);
+        let before = scraper.and_then(|scraper| lock(&table).note_scrape(scraper, now));
+        Scrape::new(table, format, now, before)
+    }
+
+    /// The metadata that senders gave for their metrics, by name.
+    pub fn families(&self, tenant: TenantId) -> Vec<FamilyView> {
+        self.families_named(tenant, &|_| true)
+    }
+
+    /// Like [`FleetMetrics::families`], for some names. The texts of the others are not copied while ingestion waits.
+    pub fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
+        let mut families = self.own_families_named(tenant, is_wanted);
+        families.extend(self.peers.get().into_iter().flat_map(|peers| peers.families_named(tenant, is_wanted)));
+        first_of_each_name(families)
+    }
+
+    /// The metadata that senders gave to this collector, for each tenant.
+    pub fn own_families(&self) -> Vec<(TenantId, Vec<FamilyView>)> {
+        let of_tenant = |(tenant, _)| (tenant, first_of_each_name(self.own_families_named(tenant, &|_| true)));
+        self.tables().into_iter().map(of_tenant).collect()
+    }
+
+    /// Those of OTLP come first, so that they win where remote write has the same name.
+    fn own_families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
+        let table = self.table(tenant);
+        let table = lock(&table);
+        let view = |family: &Family| FamilyView {
+            name: family.name.clone(),
+            kind: family.kind.name(),
+            unit: family.unit.clone(),
+            help: family.help.clone(),
+        };
+        let sent = table.families.iter().map(|(_, family)| family).filter(|family| is_wanted(&family.name));
+        let mut families: Vec<FamilyView> = sent.map(view).collect();
+        let written = table.described.iter().filter(|(name, _)| is_wanted(name));
+        families.extend(written.map(|(name, described)| FamilyView {
+            name: name.clone(),
+            kind: described.kind.name(),
+            unit: described.unit.clone(),
+            help: described.help.clone(),
+        }));
+        families
+    }
+
+    /// Evicts idle series, and returns the tenants that have reached the ceiling since the last call.
+    pub fn tend(&self, now: Timestamp) -> Vec<LimitReached> {
+        let mut reached = Vec::new();
+        let most_series = self.tables().iter().map(|(_, table)| lock(table).series.len()).max();
+        self.most_series.store(most_series.unwrap_or(0) as u64, Ordering::Relaxed);
+        for (tenant, table) in self.tables() {
+            self.change(&table, |table| {
+                table.sweep(now);
+                let culprit = table.find_culprit().cloned();
+                reached.extend(culprit.map(|culprit| LimitReached {
+                    tenant,
+                    metric: culprit.metric,
+                    label: culprit.label,
+                    values: culprit.values,
+                }));
+            });
+        }
+        reached
+    }
+
+    /// The jobs of a tenant whose replicas write the same series.
+    pub fn two_writers(&self, tenant: TenantId) -> Vec<TwoWriters> {
+        lock(&self.table(tenant)).writers.jobs().cloned().collect()
+    }
+
+    /// Those of all tenants that no earlier call has returned.
+    pub fn new_two_writers(&self) -> Vec<(TenantId, TwoWriters)> {
+        let news = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
+            lock(&table).writers.news().into_iter().map(move |found| (tenant, found))
+        };
+        self.tables().into_iter().flat_map(news).collect()
+    }
+
+    /// The largest metric of a tenant, while its new series are being left out.
+    pub fn limit_reached(&self, tenant: TenantId) -> Option<LimitReached> {
+        let Culprit { metric, label, values } = lock(&self.table(tenant)).culprit.clone()?;
+        Some(LimitReached { tenant, metric, label, values })
+    }
+
+    /// Figures over all tenants.
+    pub fn stats(&self) -> FleetStats {
+        let mut stats = FleetStats::default();
+        for (_, table) in self.tables() {
+            let table = lock(&table);
+            stats.series += table.series.len() as u64;
+            stats.memory_bytes += table.bytes;
+            stats.over_limit += table.left_out.over_limit;
+            stats.conflicting += table.left_out.conflicting;
+            stats.further_writer_points += table.writers.points;
+            stats.overflowed += table.counting.shares.overflowed;
+        }
+        stats
+    }
+
+    /// The position of the write-ahead log after the last request that was added.
+    pub fn next(&self) -> u64 {
+        *lock(&self.next)
+    }
+
+    /// Runs `work`, which writes samples that belong to no request, and blocks freezes meanwhile.
+    pub fn still<T>(&self, work: impl FnOnce() -> T) -> T {
+        let _next = lock(&self.next);
+        work()
+    }
+
+    /// Calls `freeze` with the current position of the write-ahead log, and a function that serialises all that senders
+    /// sent up to there.
+    pub fn freeze<T>(&self, freeze: impl FnOnce(u64, &dyn Fn() -> Vec<u8>) -> T) -> T {
+        let next = lock(&self.next);
+        let newest = || snapshot::write(*next, self.tables().iter().map(|(tenant, table)| (*tenant, lock(table))));
+        freeze(*next, &newest)
+    }
+
+    /// Restores the bytes that [`FleetMetrics::freeze`] produced in an earlier run. Returns their position.
+    ///
+    /// # Errors
+    /// What is wrong with the bytes; nothing is restored then.
+    pub fn restore(&self, bytes: &[u8]) -> Result<u64, &'static str> {
+        let SnapshotContent { position, tables } = snapshot::read(bytes, self.seed, self.settings.series_max)?;
+        let mut next = lock(&self.next);
+        let tables = tables.into_iter().map(|(tenant, table)| (tenant, Arc::new(Mutex::new(table))));
+        *lock(&self.tables) = tables.collect();
+        let bytes = self.tables().iter().map(|(_, table)| lock(table).bytes).sum();
+        self.bytes.store(bytes, Ordering::Relaxed);
+        *next = position;
+        Ok(position)
+    }
+
+    fn table(&self, tenant: TenantId) -> Arc<Mutex<Table>> {
+        let new = || Arc::new(Mutex::new(Table::new(self.seed, self.settings.series_max)));
+        lock(&self.tables).entry(tenant).or_insert_with(new).clone()
+    }
+
+    fn tables(&self) -> Vec<(TenantId, Arc<Mutex<Table>>)> {
+        lock(&self.tables).iter().map(|(tenant, table)| (*tenant, table.clone())).collect()
+    }
+
+    /// Like [`FleetMetrics::change`], for counts. A panic costs the rest of them, never the process or the records that were counted.
+    fn count(&self, table: &Mutex<Table>, count: impl FnOnce(&mut Table)) {
+        self.change(table, |table| {
+            if contain_panic(|| count(table)).is_none() {
+                self.counting_panics.fetch_add(1, Ordering::Relaxed);
+            }
+        });
+    }
+
+    /// How often counting has panicked since the last call, and left counts out.
+    pub fn new_counting_panics(&self) -> u64 {
+        self.counting_panics.swap(0, Ordering::Relaxed)
+    }
+
+    /// Changes a table, and tells it how much memory there is for new series.
+    fn change<T>(&self, table: &Mutex<Table>, change: impl FnOnce(&mut Table) -> T) -> T {
+        let share = self.share_bytes();
+        let limit = if self.may_grow() { share } else { 0 };
+        let mut table = lock(table);
+        let before = table.bytes;
+        let used = self.bytes.load(Ordering::Relaxed);
+        table.bytes_max = before + SharedBytes { limit, used }.room_for(before);
+        // A lowered scale stays, so a moment in which requests hold all memory is no reason for it.
+        table.growth_bytes_max = before + SharedBytes { limit: share + share / GROWTH_SHARE, used }.room_for(before);
+        table.share_bytes = share;
+        let replay_limit = self.replay_limit_bytes();
+        table.is_replaying = replay_limit.is_some();
+        if let Some(limit) = replay_limit {
+            table.bytes_max = before + limit.saturating_sub(used);
+            table.growth_bytes_max = table.bytes_max;
+        }
+        let result = change(&mut table);
+        self.most_series.fetch_max(table.series.len() as u64, Ordering::Relaxed);
+        if table.bytes >= before {
+            self.bytes.fetch_add(table.bytes - before, Ordering::Relaxed);
+        } else {
+            self.bytes.fetch_sub(before - table.bytes, Ordering::Relaxed);
+        }
+        result
+    }
+
+    /// The memory for the series of all tenants.
+    fn share_bytes(&self) -> u64 {
+        self.budget.limit_bytes() / SHARE_OF_BUDGET
+    }
+
+    /// Charges the memory of the tables, and returns whether they may grow.
+    fn may_grow(&self) -> bool {
+        // Totals from a run with more memory stay uncharged beyond this, or they would leave nothing for requests.
+        let charged_max = self.share_bytes() + self.share_bytes() / GROWTH_SHARE;
+        let wanted = self.bytes.load(Ordering::Relaxed).min(charged_max) + RESERVE_BYTES;
+        let mut memory = lock(&self.memory);
+        match &mut *memory {
+            Some(held) if held.bytes() >= wanted => {
+                if held.bytes() > wanted + 4 * RESERVE_BYTES {
+                    held.shrink_to(wanted);
+                }
+                true
+            }
+            Some(held) => held.try_grow_to(wanted + RESERVE_BYTES),
+            None => {
+                *memory = self.budget.try_reserve(wanted + RESERVE_BYTES);
+                memory.is_some()
+            }
+        }
+    }
+}
+
+fn first_of_each_name(mut families: Vec<FamilyView>) -> Vec<FamilyView> {
+    families.sort_by(|one, other| one.name.cmp(&other.name));
+    families.dedup_by(|later, earlier| later.name == earlier.name);
+    families
+}

@@ -1,0 +1,49 @@
+//! The history of series: recent samples in memory, all others in parts on disk.
+//!
+//! A series is identified by its labels. Its samples are packed in memory as they arrive. Every few minutes they are sealed into
+//! parts, together with their position in the write-ahead log. Merges then join the samples of each series, up to a day. The life
+//! cycle of parts is `engine::Store`; this crate has only what is specific to series.
+//!
+//! Always true:
+//! - a float or histogram is returned bit for bit, including stale markers, other NaNs and the sign of zero;
+//! - of two samples of one series and time, the later arrival wins, wherever the two are stored. Two deltas add up;
+//! - corrections ([`model::Sample::CORRECTION_START_MS`]) are the exception to both: a read applies them to their series;
+//! - a deleted sample is in no later snapshot, also after a crash;
+//! - a [`SeriesSnapshot`] finds each label set once, and always returns the same samples for a series that it has found;
+//! - every acknowledged sample is in parts, or in the write-ahead log from [`MetricStore::sealed`] on. The file of newest values
+//!   ([`MetricStore::read_newest`]) belongs to exactly that position;
+//! - an unreadable part fails only the queries that need it, with [`model::SeriesError::Damaged`].
+//!
+//! With a bucket, a snapshot also holds the series of the other collectors (`changes.rs`, `replica.rs`).
+//!
+//! Not done here: the write-ahead log, protocols, PromQL. The caller provides the threads: one writes, one seals and expires, one
+//! merges, and any number run queries.
+//!
+//! Start at [`MetricStore`], then `head.rs` and `snapshot.rs`.
+
+mod changes;
+mod classic;
+mod delete;
+mod error;
+mod head;
+pub mod limits;
+mod newest_file;
+mod open_samples;
+mod replica;
+mod seal;
+mod series_kind;
+mod snapshot;
+mod store;
+
+pub use changes::{Changes, MetricDescription};
+pub use classic::ClassicView;
+pub use delete::{FreezeNow, SeriesDelete};
+pub use error::MetricStoreError;
+pub use head::HeadStats;
+pub use engine::series::stored_hash;
+pub use replica::{MetricReplica, fuzz_changes};
+pub use snapshot::{SeriesSnapshot, metric_of};
+pub use store::{MetricStore, MetricStoreSettings};
+
+#[cfg(test)]
+mod tests;

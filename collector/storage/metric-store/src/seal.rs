@@ -1,0 +1,157 @@
+//! Writes a frozen head as parts: one for each tenant and day, with the series sorted by their labels.
+
+use crate::head::Slot;
+use basics::{Disk, TenantId};
+use model::{Exemplar, LabelSet, Samples};
+use engine::series::{LabelTexts, RowKinds, SeriesColumns, SeriesSettings, SeriesWriter, WrittenSeries, compare_labels};
+use engine::{PartError, SealWriter, StoreError};
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::hash::{BuildHasherDefault, Hasher};
+use std::ops::Range;
+use std::path::Path;
+use std::sync::Arc;
+
+const MILLIS_PER_DAY: i64 = 86_400_000;
+
+/// A series of the head: its slot, and its birth, which tells whether the slot was reused.
+pub(crate) struct SortedSeries {
+    place: u32,
+    birth: u32,
+}
+
+/// Writes the samples of all slots, which came from `positions` of the write-ahead log. Updates `order`, the sorted series of the
+/// previous seal.
+pub(crate) fn write_slots(
+    slots: &[Slot],
+    order: &mut Vec<SortedSeries>,
+    positions: &Range<u64>,
+    settings: SeriesSettings,
+    out: &mut SealWriter<'_>,
+) -> Result<(), StoreError> {
+    *order = in_order(slots, std::mem::take(order));
+    let mut tenants: BTreeMap<TenantId, Vec<&Slot>> = BTreeMap::new();
+    for slot in order.iter().map(|ordered| &slots[ordered.place as usize]).filter(|slot| slot.open.is_some()) {
+        tenants.entry(slot.tenant).or_default().push(slot);
+    }
+    for (tenant, series) in tenants {
+        for day in days(&series) {
+            out.write_part(tenant, day, &mut |disk, dir| {
+                let written = write_day(disk, dir, &series, day, settings)?;
+                Ok(written.map(|written| written.into_part(positions.clone())))
+            })?;
+        }
+    }
+    Ok(())
+}
+
+fn write_day(
+    disk: &dyn Disk,
+    dir: &Path,
+    series: &[&Slot],
+    day: i32,
+    settings: SeriesSettings,
+) -> Result<Option<WrittenSeries>, PartError> {
+    let start = i64::from(day) * MILLIS_PER_DAY;
+    let range = (start, start + MILLIS_PER_DAY - 1);
+    let of_day = series.iter().filter_map(|slot| Some((&slot.labels, slot.open.as_deref()?)));
+    let of_day = of_day.filter(|(_, open)| open.meets(RowKinds::ALL, range));
+    let columns = of_day.clone().map(|(_, open)| open.columns()).max().unwrap_or(SeriesColumns::Basic);
+    let mut writer = SeriesWriter::create(disk, dir, settings, columns)?;
+    let (mut texts, mut labels, mut slice) = (TextNumbers::default(), Vec::new(), Samples::default());
+    for (label_set, open) in of_day {
+        labels.clear();
+        texts.number(writer.texts(), label_set, &mut labels);
+        open.unpack(range, &mut slice, &mut |samples| writer.push(&labels, samples, 0..samples.times_ms.len()))?;
+        writer.push_exemplars(&labels, &open.exemplars(range).cloned().collect::<Vec<Exemplar>>())?;
+    }
+    writer.finish(disk)
+}
+
+/// Sorts the series as a part stores them. Only new series are sorted into `order`, the result of the previous seal: comparing all
+/// labels again would cost as much as packing the samples.
+fn in_order(slots: &[Slot], order: Vec<SortedSeries>) -> Vec<SortedSeries> {
+    let mut is_known = vec![false; slots.len()];
+    let mut known = order;
+    known.retain(|ordered| {
+        let is_same =
+            slots.get(ordered.place as usize).is_some_and(|slot| slot.birth == ordered.birth && !slot.is_free);
+        if is_same {
+            is_known[ordered.place as usize] = true;
+        }
+        is_same
+    });
+    let new = (0u32..).zip(slots).zip(&is_known).filter(|((_, slot), is_known)| !**is_known && slot.open.is_some());
+    let mut new: Vec<SortedSeries> = new.map(|((place, slot), _)| SortedSeries { place, birth: slot.birth }).collect();
+    let compare = |one: &SortedSeries, other: &SortedSeries| {
+        let (one, other) = (&slots[one.place as usize], &slots[other.place as usize]);
+        one.tenant.cmp(&other.tenant).then_with(|| compare_labels(&one.labels, &other.labels))
+    };
+    if new.is_empty() {
+        return known;
+    }
+    new.sort_unstable_by(compare);
+    let mut all = Vec::with_capacity(known.len() + new.len());
+    let mut known = known.into_iter().peekable();
+    for new in new {
+        while let Some(earlier) = known.next_if(|known| compare(known, &new) == Ordering::Less) {
+            all.push(earlier);
+        }
+        all.push(new);
+    }
+    all.extend(known);
+    all
+}
+
+/// The days that the series have samples or exemplars of.
+fn days(series: &[&Slot]) -> BTreeSet<i32> {
+    let mut days = BTreeSet::new();
+    for open in series.iter().filter_map(|slot| slot.open.as_deref()) {
+        let (first, last) = (day_of(open.times_ms.0), day_of(open.times_ms.1));
+        match last.saturating_sub(first) {
+            0 | 1 => days.extend([first, last]),
+            // The days between two distant samples may have none.
+            _ => days.extend(open.each_time().map(day_of)),
+        }
+        days.extend(open.exemplars((i64::MIN, i64::MAX)).map(|exemplar| day_of(exemplar.time_ms)));
+    }
+    days
+}
+
+fn day_of(time_ms: i64) -> i32 {
+    let day = time_ms.div_euclid(MILLIS_PER_DAY);
+    i32::try_from(day).unwrap_or(if day < 0 { i32::MIN } else { i32::MAX })
+}
+
+/// The numbers of label texts, by address. The head interns them, so equal texts have one address.
+#[derive(Default)]
+struct TextNumbers(HashMap<usize, u32, BuildHasherDefault<AddressHasher>>);
+
+impl TextNumbers {
+    fn number(&mut self, texts: &mut LabelTexts, labels: &LabelSet, numbers: &mut Vec<(u32, u32)>) {
+        let mut number = |text: &Arc<str>| *self.0.entry(text.as_ptr().addr()).or_insert_with(|| texts.number(text));
+        numbers.extend(labels.iter().map(|(name, value)| (number(name), number(value))));
+    }
+}
+
+/// One multiplication spreads addresses well.
+#[derive(Default)]
+struct AddressHasher(u64);
+
+impl Hasher for AddressHasher {
+    fn write(&mut self, bytes: &[u8]) {
+        bytes.iter().for_each(|byte| self.write_u64(u64::from(*byte)));
+    }
+
+    fn write_usize(&mut self, address: usize) {
+        self.write_u64(address as u64);
+    }
+
+    fn write_u64(&mut self, number: u64) {
+        self.0 = (self.0 ^ number).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    }
+
+    fn finish(&self) -> u64 {
+        self.0 ^ self.0 >> 32
+    }
+}

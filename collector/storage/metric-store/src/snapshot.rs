@@ -1,0 +1,404 @@
+//! The series of one tenant at one moment: which there are, and their samples.
+//!
+//! Series are found in the parts, oldest first, then in the heads; equal label sets are one series. The unsealed samples of a series
+//! are copied when it is first found, so repeated reads return the same samples.
+//!
+//! Start at [`SeriesSnapshot::find`] and [`SeriesSnapshot::read`], which are those of [`SeriesSource`].
+
+mod corrections;
+mod labels;
+mod read;
+mod series_table;
+
+use crate::head::{Head, Moment, Slot};
+use crate::limits::PARTS_AHEAD;
+use crate::open_samples::OpenSamples;
+use crate::series_kind::{LiveSeriesPart, SeriesKind};
+use basics::{TenantId, TextHash, error_chain};
+use model::{
+    FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
+    SeriesSource,
+};
+use engine::manifest::PartEntry;
+use engine::series::{FoundRow, GroupFinder, PartDeletes, RowKinds};
+use engine::{PartError, SeriesTombstones, TenantView};
+use series_table::SeriesTable;
+use std::cmp::Ordering;
+use std::collections::hash_map::{Entry, HashMap};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+
+/// The series of one tenant at one moment.
+#[derive(Default)]
+pub struct SeriesSnapshot {
+    /// The heads of all collectors, each with its number for the tenant and the mark of what the snapshot contains.
+    heads: Vec<(Arc<Head>, TenantId, Moment)>,
+    /// For each head, the deletes that its collector has not applied yet.
+    head_deletes: Vec<PartDeletes>,
+    /// Collector by collector, in order of arrival.
+    parts: Vec<Arc<LiveSeriesPart>>,
+    /// The tombstones of each collector, after the number of its first part, and the deletes that it has not applied yet.
+    deleted_series: Vec<(usize, SeriesTombstones, PartDeletes)>,
+    pub(crate) quarantined: Vec<Arc<PartEntry>>,
+    taken: Mutex<HashMap<(usize, u32), Arc<OpenSamples>>>,
+    found: RwLock<Vec<Arc<Sources>>>,
+    /// Where the corrections of a metric's series are after a time.
+    later: Mutex<HashMap<MetricAfter, Arc<SourcesByLabels>>>,
+    damage: Option<Mutex<Vec<String>>>,
+}
+
+/// Where the samples of a series are.
+#[derive(Default)]
+pub(crate) struct Sources {
+    /// Part, row group and row.
+    rows: Vec<(u32, u32, u32)>,
+    open: Vec<Arc<OpenSamples>>,
+}
+
+/// The name of a metric, and a time in milliseconds.
+type MetricAfter = (Box<str>, i64);
+type SourcesByLabels = HashMap<LabelSet, Sources>;
+
+/// Takes the number of a head, a slot's place in it, the slot, and its samples.
+type EachOpen<'e> = &'e mut dyn FnMut(usize, u32, &Slot, &OpenSamples) -> Result<(), SeriesError>;
+
+/// Takes the number of a part, its finder, and the rows that were found in one row group.
+type EachGroup<'e> = &'e mut dyn FnMut(u32, &mut GroupFinder<'_>, &[FoundRow]) -> Result<(), SeriesError>;
+
+/// The results of a regular expression, by the address of the interned text. Holding the text keeps its address from being reused.
+type RegexResults = HashMap<usize, (Arc<str>, bool), TextHash>;
+
+/// The approximate memory of one found series during a query, without its samples.
+const FOUND_BYTES: isize = 160;
+
+/// An entry of [`RegexResults`], including its share of the table's free space.
+const KNOWN_BYTES: usize = 64;
+
+fn signed(bytes: usize) -> isize {
+    isize::try_from(bytes).unwrap_or(isize::MAX)
+}
+
+fn hold(watch: &dyn QuestionWatch, series: usize) -> Result<(), SeriesError> {
+    watch.holds(signed(series).saturating_mul(FOUND_BYTES))
+}
+
+impl SeriesSnapshot {
+    /// False when the tenant has no series at all.
+    pub fn has_samples(&self) -> bool {
+        !self.parts.is_empty() || self.heads.iter().any(|(head, tenant, _)| head.has_tenant(*tenant))
+    }
+
+    /// Adds the data of one collector, which has this number for the tenant.
+    pub(crate) fn add<H>(
+        &mut self,
+        tenant: TenantId,
+        heads: impl IntoIterator<Item = (Moment, Arc<Head>)>,
+        view: TenantView<SeriesKind, H>,
+        requested: PartDeletes,
+    ) {
+        self.heads.extend(heads.into_iter().map(|(moment, head)| (head, tenant, moment)));
+        self.head_deletes.resize(self.heads.len(), requested.clone());
+        self.deleted_series.push((self.parts.len(), view.deleted_series, requested));
+        self.parts.extend(view.parts.iter().cloned());
+        self.quarantined.extend(view.quarantined);
+    }
+
+    /// The tombstones that may hide samples of a part.
+    fn deletes_of(&self, part: u32) -> PartDeletes {
+        let part = part as usize;
+        let owner = self.deleted_series.iter().rfind(|(first, ..)| *first <= part);
+        let (_, tombstones, requested) = owner.expect("the first collector's parts begin at 0");
+        tombstones.of_part(&self.parts[part]).with(requested)
+    }
+
+    /// What deletes have left of a range in one series of a head. `None` when they have removed none.
+    fn left_in_head(&self, head: usize, slot: &Slot, range: (i64, i64)) -> Option<Vec<(i64, i64)>> {
+        self.head_deletes[head].left_of(slot.labels.iter().map(|(name, value)| (&**name, &**value)), range)
+    }
+
+    /// Skips damaged parts instead of failing the query. [`SeriesSnapshot::damage`] then says what is missing.
+    #[must_use]
+    pub fn past_damage(self) -> SeriesSnapshot {
+        SeriesSnapshot { damage: Some(Mutex::default()), ..self }
+    }
+
+    /// Describes what was skipped so far.
+    pub fn damage(&self) -> Vec<String> {
+        self.damage.as_ref().map(|damage| lock(damage).clone()).unwrap_or_default()
+    }
+
+    /// Fails the query, or notes what is missing.
+    fn miss(&self, what: String) -> Result<(), SeriesError> {
+        let Some(damage) = &self.damage else { return Err(SeriesError::Damaged(what)) };
+        let mut damage = lock(damage);
+        if !damage.contains(&what) {
+            damage.push(what);
+        }
+        Ok(())
+    }
+
+    fn miss_part(&self, part: &LiveSeriesPart, error: &PartError) -> Result<(), SeriesError> {
+        part.report_damage(error);
+        // The error names objects of the bucket, and says nothing about the part.
+        if matches!(error, PartError::Disk { .. }) && part.is_remote() {
+            let what = missing(part.entry(), "could not be fetched from the bucket; try again");
+            return if self.damage.is_some() { self.miss(what) } else { Err(SeriesError::Stopped(what)) };
+        }
+        self.miss(missing(part.entry(), &format!("cannot be read: {}", without_paths(error))))
+    }
+
+    /// The parts that may have samples in a range. Reports the quarantined parts of that range as missing.
+    fn parts_in(
+        &self,
+        selection: &SeriesSelection,
+    ) -> Result<impl Iterator<Item = (u32, &LiveSeriesPart)>, SeriesError> {
+        let SeriesSelection { first_ms, last_ms, .. } = *selection;
+        let meets = move |entry: &PartEntry| {
+            millis(entry.time_min.0) <= last_ms && millis(entry.time_max.0) >= first_ms && first_ms <= last_ms
+        };
+        for entry in self.quarantined.iter().filter(|entry| meets(entry)) {
+            self.miss(missing(entry, "were damaged and are in quarantine"))?;
+        }
+        let parts = (0u32..).zip(self.parts.iter().map(|part| &**part));
+        Ok(parts.filter(move |(_, part)| meets(part.entry())))
+    }
+
+    /// Matches the values of a label against a regular expression. That may be slow and the writer waits for the head's lock, so the
+    /// values are copied out first.
+    fn match_texts(
+        &self,
+        (head, tenant, moment): &(Arc<Head>, TenantId, Moment),
+        selection: &SeriesSelection,
+        place: usize,
+        known: &mut RegexResults,
+        watch: &dyn QuestionWatch,
+    ) -> Result<(), SeriesError> {
+        let matcher = &selection.matchers[place];
+        if !matches!(matcher.test, LabelTest::Pattern(_)) {
+            return Ok(());
+        }
+        let metric = selection.matchers.iter().find_map(metric_of);
+        let mut texts: HashMap<usize, Arc<str>, TextHash> = HashMap::default();
+        head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |_, slot| {
+            if let Some(value) = slot.labels.value(&matcher.name) {
+                let place = value.as_ptr().addr();
+                if !known.contains_key(&place) {
+                    texts.entry(place).or_insert_with(|| value.clone());
+                }
+            }
+            Ok(())
+        })?;
+        watch.holds(signed(texts.len() * KNOWN_BYTES))?;
+        for (place, text) in texts {
+            watch.worked(text.len())?;
+            let fits = matcher.matches_reporting(&text, &|work| watch.worked(work))?;
+            known.insert(place, (text, fits));
+        }
+        Ok(())
+    }
+
+    /// Calls `each` for the matching series in memory that may have something of these kinds in the range.
+    fn each_open(
+        &self,
+        selection: &SeriesSelection,
+        kinds: RowKinds,
+        watch: &dyn QuestionWatch,
+        each: EachOpen<'_>,
+    ) -> Result<(), SeriesError> {
+        let metric = selection.matchers.iter().find_map(metric_of);
+        let mut known: Vec<RegexResults> = vec![HashMap::default(); selection.matchers.len()];
+        for (number, of_head @ (head, tenant, moment)) in self.heads.iter().enumerate() {
+            for (place, known) in known.iter_mut().enumerate() {
+                self.match_texts(of_head, selection, place, known, watch)?;
+            }
+            head.each_series(*tenant, metric, *moment, &|| watch.worked(0), &mut |place, slot| {
+                let Some(open) = &slot.open else { return Ok(()) };
+                let range = (selection.first_ms, selection.last_ms);
+                let is_deleted = || {
+                    let left = self.left_in_head(number, slot, range);
+                    left.is_some_and(|left| !left.iter().any(|range| open.meets(kinds, *range)))
+                };
+                let fits = |(matcher, known): (&LabelMatcher, &RegexResults)| {
+                    let value = slot.labels.value(&matcher.name);
+                    let told = value.and_then(|value| known.get(&value.as_ptr().addr()));
+                    told.map_or_else(|| matcher.matches(value.map_or("", |value| value)), |(_, fits)| *fits)
+                };
+                match open.meets(kinds, range) && selection.matchers.iter().zip(&known).all(fits) && !is_deleted() {
+                    true => each(number, place, slot, open),
+                    false => Ok(()),
+                }
+            })?;
+        }
+        watch.holds(-signed(known.iter().map(HashMap::len).sum::<usize>() * KNOWN_BYTES))
+    }
+
+    /// Calls `each` with the matching rows of parts, one row group at a time.
+    fn each_group(
+        &self,
+        selection: &SeriesSelection,
+        kinds: RowKinds,
+        watch: &dyn QuestionWatch,
+        each: EachGroup<'_>,
+    ) -> Result<(), SeriesError> {
+        let mut found = Vec::new();
+        let parts: Vec<_> = self.parts_in(selection)?.collect();
+        let mut ahead = parts.iter().map(|(_, part)| part);
+        ahead.by_ref().take(PARTS_AHEAD).for_each(|part| part.prefetch_remote());
+        for (number, part) in parts.iter().copied() {
+            ahead.by_ref().take(1).for_each(|part| part.prefetch_remote());
+            let mut finder = match part.part().finder(selection, kinds, self.deletes_of(number)) {
+                Ok(finder) => finder,
+                Err(error) => {
+                    self.miss_part(part, &error)?;
+                    continue;
+                }
+            };
+            for group in 0..finder.groups() {
+                watch.worked(0)?;
+                match finder.find(group, &mut found, &|bytes| watch.worked(bytes)) {
+                    Ok(searched) => searched?,
+                    Err(error) => {
+                        self.miss_part(part, &error)?;
+                        break;
+                    }
+                }
+                each(number, &mut finder, &found)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The matching series that have something of these kinds, and where that is. With `among`, only the series of that table.
+    fn collect(
+        &self,
+        selection: &SeriesSelection,
+        kinds: RowKinds,
+        among: Option<SeriesTable>,
+        watch: &dyn QuestionWatch,
+    ) -> Result<SeriesTable, SeriesError> {
+        let (may_add, mut table) = (among.is_none(), among.unwrap_or_default());
+        table.sources.fill_with(Sources::default);
+        self.each_group(selection, kinds, watch, &mut |part, finder, found| {
+            // Reserve before allocating.
+            hold(watch, found.len())?;
+            let before = table.sources.len();
+            for row in found {
+                let hash = finder.hash(row);
+                let known = table.find(hash, &|labels| finder.has_labels(row, labels));
+                if let Some(series) = known.or_else(|| may_add.then(|| table.add(hash, finder.labels(row)))) {
+                    table.sources[series].rows.push((part, row.group, row.row));
+                }
+            }
+            // Series that an earlier part had were reserved then.
+            let known = found.len() - (table.sources.len() - before);
+            watch.holds(-signed(known).saturating_mul(FOUND_BYTES))
+        })?;
+        self.each_open(selection, kinds, watch, &mut |head, place, slot, open| {
+            let series = match table.find(slot.hash, &|labels| *labels == slot.labels) {
+                Some(series) => series,
+                None if may_add => hold(watch, 1).map(|()| table.add(slot.hash, slot.labels.clone()))?,
+                None => return Ok(()),
+            };
+            let taken = match lock(&self.taken).entry((head, place)) {
+                Entry::Occupied(taken) => taken.get().clone(),
+                Entry::Vacant(free) => {
+                    watch.holds(signed(size_of::<OpenSamples>() + open.heap_bytes()))?;
+                    let left = self.left_in_head(head, slot, (i64::MIN, i64::MAX));
+                    free.insert(Arc::new(left.map_or_else(|| open.clone(), |left| open.within(&left)))).clone()
+                }
+            };
+            table.sources[series].open.push(taken);
+            Ok(())
+        })?;
+        Ok(table)
+    }
+
+    /// Keeps the sources of the series for [`SeriesSource::read`].
+    fn keep(&self, table: SeriesTable) -> Vec<FoundSeries> {
+        let mut all = self.found.write().unwrap_or_else(PoisonError::into_inner);
+        let first = all.len() as u64;
+        all.extend(table.sources.into_iter().map(Arc::new));
+        drop(all);
+        let mut series: Vec<FoundSeries> =
+            (first..).zip(table.labels).map(|(place, labels)| FoundSeries { labels, place }).collect();
+        // The series from parts, which are most, are sorted already.
+        series.sort_by(|one, other| compare(&one.labels, &other.labels));
+        series
+    }
+
+    /// The labels of the matching series that may have samples or exemplars in the range, in any order.
+    pub(crate) fn stored_series(
+        &self,
+        selection: &SeriesSelection,
+        watch: &dyn QuestionWatch,
+    ) -> Result<Vec<LabelSet>, SeriesError> {
+        Ok(self.collect(selection, RowKinds::ALL, None, watch)?.labels)
+    }
+
+    /// Like [`SeriesSource::find`], for the series that may have histograms in the range. Reading them returns their floats too.
+    pub fn find_histograms(
+        &self,
+        selection: &SeriesSelection,
+        watch: &dyn QuestionWatch,
+    ) -> Result<Vec<FoundSeries>, SeriesError> {
+        let table = self.collect(selection, RowKinds::HISTOGRAMS, None, watch)?;
+        if table.labels.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.keep(self.collect(selection, RowKinds::SAMPLES, Some(table), watch)?))
+    }
+}
+
+impl SeriesSource for SeriesSnapshot {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+        Ok(self.keep(self.collect(selection, RowKinds::SAMPLES, None, watch)?))
+    }
+
+    fn read(
+        &self,
+        selection: &SeriesSelection,
+        series: &[FoundSeries],
+        watch: &dyn QuestionWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        self.read_samples(selection, series, watch, each)
+    }
+}
+
+/// Orders label sets. Skips the comparison of texts that have one address.
+fn compare(one: &LabelSet, other: &LabelSet) -> Ordering {
+    let text =
+        |one: &Arc<str>, other: &Arc<str>| if Arc::ptr_eq(one, other) { Ordering::Equal } else { one.cmp(other) };
+    let pairs = one.iter().zip(other.iter());
+    let mut orders = pairs.map(|(one, other)| text(&one.0, &other.0).then_with(|| text(&one.1, &other.1)));
+    orders.find(|order| order.is_ne()).unwrap_or_else(|| one.len().cmp(&other.len()))
+}
+
+/// The metric that a matcher selects, if it selects exactly one.
+pub fn metric_of(matcher: &LabelMatcher) -> Option<&str> {
+    match &matcher.test {
+        LabelTest::Equal(name) if *matcher.name == *NAME_LABEL && !matcher.is_negated => Some(name),
+        LabelTest::Equal(_) | LabelTest::Pattern(_) => None,
+    }
+}
+
+/// Names times and no paths, because the text goes to the client.
+fn missing(entry: &PartEntry, how: &str) -> String {
+    format!("{} samples from {} to {} {how}", entry.records, entry.time_min, entry.time_max)
+}
+
+fn without_paths(error: &PartError) -> String {
+    match error {
+        PartError::Disk { source, .. } => error_chain(source),
+        PartError::Checksum { .. } => "their checksum does not match".to_owned(),
+        PartError::Version { .. } => "a newer program wrote them".to_owned(),
+        PartError::Malformed { .. } | PartError::Parquet { .. } => "they are damaged".to_owned(),
+    }
+}
+
+fn millis(nanos: i64) -> i64 {
+    nanos.div_euclid(1_000_000)
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

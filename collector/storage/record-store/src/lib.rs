@@ -1,0 +1,36 @@
+//! Log records and spans as columns of `engine`. Turns decoded requests into batches of the head, and reads those columns back for
+//! queries. Each signal has one file, which defines its columns and how they are filled.
+//!
+//! Always true:
+//! - a record's time is the one sent, else the observed one, else the time of receipt; the same after a replay;
+//! - a record's sequence is its request's position in the write-ahead log and its ordinal in the request, so it is
+//!   unique among the records of its tenant and collector, and the same after a replay;
+//! - nothing of a record is lost or retyped: [`RecordColumns::record`] gives back what was sent;
+//! - records that [`RecordStore::append`] took are in every snapshot taken after it returned.
+//!
+//! Not done here: deciding what matches (`executor`), making requests durable before they are acknowledged (`pipeline`), deciding when the head
+//! is sealed (`collector`).
+//!
+//! Start at [`RecordStore::append`] for writing, at [`RecordStore::seal`] for what moves to disk, at [`RecordColumns`] for
+//! reading, and at `logs.rs` for what a signal is.
+
+mod assemble;
+mod columns;
+mod logs;
+mod patterns;
+mod snapshot;
+mod spans;
+mod store;
+mod streams;
+pub mod traffic;
+
+pub use assemble::{NewRecords, batches_of, first_sequence_of};
+pub use columns::{AddedColumn, RecordColumns, SpanView};
+pub use engine::retention::{DaysLeft, RetentionRule, RetentionRules, RetentionSettings};
+pub use engine::{
+    LivePart, Missing, MissingData, PartId, PartSettings, PartStats, Peer, RebuildReport, SealReport, StoreBackup,
+    StoreCheck, StoreError,
+};
+pub use patterns::{PatternSummary, PatternText, RowPattern, RowPatterns, SlotCount, is_plain_shape, message_of};
+pub use snapshot::{CollectorView, Snapshot};
+pub use store::{DELETE_RECORDS_MAX, RecordStore, days_left};

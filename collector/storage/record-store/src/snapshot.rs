@@ -1,0 +1,121 @@
+//! The records of one tenant at one moment: those of this collector, and those of its peers.
+//!
+//! Sequences and the ids of parts are unique within one collector only. Each batch and part therefore names its collector,
+//! and everything that is kept by sequence is kept for each collector, in a [`CollectorView`].
+
+use crate::assemble::first_sequence_of;
+use basics::Timestamp;
+use model::{CollectorId, Signal};
+use engine::manifest::PartEntry;
+use engine::{Batch, HiddenSequences, LivePart, Peer};
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+/// The resolution of an [`ArrivalLog`].
+const ARRIVAL_STEP: Duration = Duration::from_millis(250);
+/// Most notes of an [`ArrivalLog`]: a quarter of an hour of steady arrivals. The oldest is then forgotten.
+const ARRIVAL_NOTES_MAX: usize = 3_600;
+
+/// The records of one tenant at one moment. Clones share it.
+#[derive(Debug, Clone)]
+pub struct Snapshot {
+    pub(crate) signal: Signal,
+    pub(crate) batches: Arc<[Arc<Batch>]>,
+    pub(crate) parts: Arc<[Arc<LivePart>]>,
+    pub(crate) collectors: Arc<[CollectorView]>,
+    pub(crate) quarantined: Arc<[(CollectorId, Arc<PartEntry>)]>,
+    pub(crate) is_replaying: bool,
+}
+
+/// What a snapshot knows about one collector.
+#[derive(Debug, Clone)]
+pub struct CollectorView {
+    /// The id in the positions of its records.
+    pub id: CollectorId,
+    /// `None` for the collector of this process.
+    pub peer: Option<Arc<Peer>>,
+    /// Its deleted records. Batches and parts may still hold them; answers must not.
+    pub hidden: Arc<HiddenSequences>,
+    /// Its log is still being read, so old records may yet appear.
+    pub is_catching_up: bool,
+    pub(crate) arrivals: Arc<ArrivalLog>,
+}
+
+/// When the latest requests of a store were received, each with its position in the write-ahead log; the oldest first.
+#[derive(Debug, Default)]
+pub(crate) struct ArrivalLog(Mutex<VecDeque<(Timestamp, u64)>>);
+
+impl Snapshot {
+    /// What its records are.
+    pub fn signal(&self) -> Signal {
+        self.signal
+    }
+
+    /// A snapshot of some of its batches and parts. Deleted records stay hidden; the state of the rest is not reported.
+    pub fn restricted_to(&self, batches: &[Arc<Batch>], parts: &[Arc<LivePart>]) -> Snapshot {
+        let (batches, parts) = (batches.into(), parts.into());
+        Snapshot { batches, parts, quarantined: Arc::default(), is_replaying: false, ..self.clone() }
+    }
+
+    /// The same snapshot with only some of its parts.
+    pub fn with_parts(&self, is_kept: impl Fn(&LivePart) -> bool) -> Snapshot {
+        Snapshot { parts: self.parts.iter().filter(|part| is_kept(part)).cloned().collect(), ..self.clone() }
+    }
+
+    /// The batches in memory; those of one collector in the order of their arrival. Their times may overlap.
+    pub fn batches(&self) -> &[Arc<Batch>] {
+        &self.batches
+    }
+
+    /// The parts. Their times may overlap.
+    pub fn parts(&self) -> &[Arc<LivePart>] {
+        &self.parts
+    }
+
+    /// This collector, and then its peers.
+    pub fn collectors(&self) -> &[CollectorView] {
+        &self.collectors
+    }
+
+    /// The deleted records of the collector that one of its batches or parts names.
+    pub fn hidden(&self, collector: CollectorId) -> &HiddenSequences {
+        let view = self.collectors.iter().find(|view| view.id == collector);
+        &view.expect("a snapshot lists the collector of each batch and part").hidden
+    }
+
+    /// The parts in quarantine, whose records are missing.
+    pub fn quarantined(&self) -> &[(CollectorId, Arc<PartEntry>)] {
+        &self.quarantined
+    }
+
+    /// True when records of this collector's previous run may be missing.
+    pub fn is_replaying(&self) -> bool {
+        self.is_replaying
+    }
+}
+
+impl CollectorView {
+    /// Tells which sequences the collector gave out from a time on, as far as this process saw them arrive.
+    ///
+    /// Returns the lowest of them, and whether the process also saw an earlier request. If it did not, parts may hold
+    /// lower ones.
+    pub fn first_received_since(&self, time: Timestamp) -> (Option<u64>, bool) {
+        let notes = self.arrivals.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let first = notes.partition_point(|(received, _)| received.saturating_add(ARRIVAL_STEP) <= time);
+        (notes.get(first).map(|(_, position)| first_sequence_of(*position)), first > 0)
+    }
+}
+
+impl ArrivalLog {
+    /// Notes a request, unless the previous note covers it.
+    pub(crate) fn note(&self, received: Timestamp, position: u64) {
+        let mut notes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if notes.back().is_none_or(|(time, last)| position > *last && received >= time.saturating_add(ARRIVAL_STEP)) {
+            if notes.len() == ARRIVAL_NOTES_MAX {
+                notes.pop_front();
+            }
+            notes.push_back((received, position));
+        }
+    }
+}

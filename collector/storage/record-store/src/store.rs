@@ -1,0 +1,315 @@
+//! The store of one signal: one thread appends, another seals, and any thread takes snapshots.
+
+mod replica;
+
+use crate::assemble::{NewRecords, assemble, position_of};
+use crate::columns::layout;
+use crate::snapshot::{ArrivalLog, CollectorView, Snapshot};
+use crate::streams::StreamTable;
+use basics::{Disk, MemoryBudget, TenantId, Timestamp};
+use model::{CollectorId, Signal};
+use engine::retention::{DaysLeft, RetentionSettings};
+use engine::{
+    DeletedRecords, HeadStats, HiddenSequences, PartSettings, PartStats, PartStore, RebuildReport, Replicas,
+    SealReport, StoreBackup, StoreCheck, StoreError,
+};
+use std::collections::HashMap;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// Most records of one delete.
+pub const DELETE_RECORDS_MAX: usize = engine::limits::HIDDEN_PER_DELETE_MAX;
+
+/// All records of one signal, of all tenants.
+#[derive(Debug)]
+pub struct RecordStore {
+    signal: Signal,
+    parts: PartStore,
+    /// Held by the writer while it appends, and briefly while the head is frozen.
+    writing: Mutex<Writing>,
+    is_replaying: AtomicBool,
+    arrivals: Arc<ArrivalLog>,
+    replicas: Replicas<RecordStore>,
+    requested: Mutex<HashMap<TenantId, RequestedDeletes>>,
+}
+
+/// What only the writer knows.
+#[derive(Debug, Default)]
+struct Writing {
+    streams: HashMap<TenantId, StreamTable>,
+    /// The position of the write-ahead log after the last appended request.
+    next: u64,
+}
+
+/// Deletes that the owner of a replica has been asked for, and has not published yet.
+#[derive(Debug, Clone)]
+struct RequestedDeletes {
+    sequences: Arc<[u64]>,
+    /// The owner's deleted records when they were last read, and their union with `sequences`.
+    union: Option<[Arc<HiddenSequences>; 2]>,
+}
+
+impl RecordStore {
+    /// An empty store that keeps all records in memory.
+    pub fn new(signal: Signal) -> RecordStore {
+        RecordStore::with(signal, PartStore::in_memory(layout(signal)))
+    }
+
+    /// Opens the store of a directory, and creates it when there is none.
+    pub fn open(signal: Signal, disk: Arc<dyn Disk>, dir: &Path) -> Result<RecordStore, StoreError> {
+        RecordStore::open_with(signal, disk, dir, PartSettings::SEALED)
+    }
+
+    /// Like [`RecordStore::open`], with other settings for parts.
+    pub fn open_with(
+        signal: Signal,
+        disk: Arc<dyn Disk>,
+        dir: &Path,
+        settings: PartSettings,
+    ) -> Result<RecordStore, StoreError> {
+        RecordStore::open_for(CollectorId::default(), signal, disk, dir, settings)
+    }
+
+    /// Like [`RecordStore::open_with`], for the records that `collector` took in.
+    pub fn open_for(
+        collector: CollectorId,
+        signal: Signal,
+        disk: Arc<dyn Disk>,
+        dir: &Path,
+        settings: PartSettings,
+    ) -> Result<RecordStore, StoreError> {
+        Ok(RecordStore::with(signal, PartStore::open(disk, dir, layout(signal).taken_in_by(collector), settings)?))
+    }
+
+    /// Rebuilds the damaged indexes of a store that is not in use; `None` when there is none. See [`RebuildReport::run`].
+    pub fn rebuild_indexes(
+        signal: Signal,
+        disk: &Arc<dyn Disk>,
+        dir: &Path,
+    ) -> Result<Option<RebuildReport>, StoreError> {
+        RebuildReport::run(disk, dir, layout(signal), PartSettings::SEALED)
+    }
+
+    /// Checks a store that is not in use; `None` when there is none. See [`StoreCheck::run`].
+    pub fn check(signal: Signal, disk: &Arc<dyn Disk>, dir: &Path) -> Result<Option<StoreCheck>, StoreError> {
+        StoreCheck::run(disk, dir, layout(signal))
+    }
+
+    /// Charges the buffers of its seals and merges to `budget`.
+    #[must_use]
+    pub fn charging(self, budget: &MemoryBudget) -> RecordStore {
+        RecordStore { parts: self.parts.charging(budget), ..self }
+    }
+
+    fn with(signal: Signal, parts: PartStore) -> RecordStore {
+        let writing = Writing { streams: HashMap::new(), next: parts.sealed() };
+        RecordStore {
+            signal,
+            parts,
+            writing: Mutex::new(writing),
+            is_replaying: AtomicBool::new(false),
+            arrivals: Arc::default(),
+            replicas: Replicas::default(),
+            requested: Mutex::default(),
+        }
+    }
+
+    /// What its records are.
+    pub fn signal(&self) -> Signal {
+        self.signal
+    }
+
+    /// The collector that took its records in.
+    pub fn collector(&self) -> CollectorId {
+        self.parts.layout().collector()
+    }
+
+    /// Makes records searchable, in the order given, which is that of their positions.
+    pub fn append(&self, records: Vec<NewRecords>) {
+        let mut writing = self.writing();
+        for new in records {
+            let (tenant, position) = (new.tenant, new.position);
+            self.arrivals.note(new.received, position);
+            let table = writing.streams.entry(tenant).or_default();
+            for (batch, reservation) in assemble(self.signal, self.parts.layout(), table, new) {
+                self.parts.append(tenant, batch, reservation);
+            }
+            writing.next = writing.next.max(position + 1);
+        }
+    }
+
+    /// Ends the head after the last request, so that it can be sealed. False when it is empty, or the previous
+    /// head is not sealed yet.
+    pub fn freeze(&self) -> bool {
+        let writing = self.writing();
+        self.parts.freeze(writing.next)
+    }
+
+    /// True while a frozen head is being sealed and the active one has reached `head_bytes`.
+    ///
+    /// False after a failed seal: a sender would then wait for a broken disk, not for work in progress.
+    pub fn is_sealing_behind(&self, head_bytes: u64) -> bool {
+        self.parts.is_sealing() && self.parts.active_stats().memory_bytes >= head_bytes
+    }
+
+    /// The records and their parts.
+    pub fn parts(&self) -> &PartStore {
+        &self.parts
+    }
+
+    /// Turns the frozen head into parts; see [`PartStore::seal`].
+    pub fn seal(&self) -> Result<Option<SealReport>, StoreError> {
+        self.parts.lifecycle().seal()
+    }
+
+    /// Deletes records that a snapshot of this tenant showed: no later snapshot has them. `times` are those of the oldest
+    /// and the newest of them. Returns how many were hidden; see [`PartStore::hide`].
+    pub fn hide(
+        &self,
+        tenant: TenantId,
+        sequences: Vec<u64>,
+        times: (Timestamp, Timestamp),
+        now: Timestamp,
+    ) -> Result<u64, StoreError> {
+        let next = sequences.iter().max().map_or(0, |last| position_of(*last) + 1);
+        self.parts.hide(DeletedRecords { tenant, sequences, time_min: times.0, time_max: times.1, next, now })
+    }
+
+    /// The position of the write-ahead log after the last appended request.
+    pub fn appended(&self) -> u64 {
+        self.writing().next
+    }
+
+    /// Seals all records that were appended before the call, and possibly later ones.
+    pub fn seal_all(&self) -> Result<(), StoreError> {
+        let appended = self.appended();
+        loop {
+            self.seal()?;
+            if self.sealed() >= appended || self.stats().records == 0 {
+                return Ok(());
+            }
+            // If another thread freezes it first, the next iteration seals it anyway.
+            self.freeze();
+        }
+    }
+
+    /// Makes a copy of all parts; see [`PartStore::backup`].
+    pub fn backup(&self, dir: &Path) -> Result<StoreBackup, StoreError> {
+        self.parts.backup(dir)
+    }
+
+    /// Where a replay of the write-ahead log begins: everything before this position is in parts.
+    pub fn sealed(&self) -> u64 {
+        self.parts.sealed()
+    }
+
+    /// The records of a tenant, with those of all replicas. A tenant that never sent anything has none.
+    pub fn snapshot(&self, tenant: TenantId) -> Snapshot {
+        let (mut batches, mut parts, mut quarantined) = (Vec::new(), Vec::new(), Vec::new());
+        let mut collectors: Vec<CollectorView> = Vec::new();
+        let replicas = self.replicas.all();
+        let of_peers = replicas.iter().map(|(peer, replica)| (&**replica, Some(peer), peer.tenant(tenant)));
+        for (store, peer, tenant) in std::iter::once((self, None, Some(tenant))).chain(of_peers) {
+            let id = store.collector();
+            // Two names with one id are copies of one data directory. Their records cannot be told apart.
+            if collectors.iter().any(|known| known.id == id) {
+                continue;
+            }
+            // Read before the head: a replay that ends in between is then reported needlessly, but never missed.
+            let is_catching_up = store.is_replaying();
+            let mut hidden = Arc::default();
+            if let Some(tenant) = tenant {
+                // Also read first: a request is forgotten only after the store hides its records.
+                let requested = store.requested().get(&tenant).cloned();
+                let snapshot = store.parts.snapshot(tenant);
+                batches.extend(snapshot.batches().cloned());
+                parts.extend(snapshot.parts().iter().cloned());
+                quarantined.extend(snapshot.quarantined().iter().map(|part| (id, part.clone())));
+                hidden = store.hidden_with(tenant, snapshot.hidden(), requested);
+            }
+            let (peer, arrivals) = (peer.cloned(), store.arrivals.clone());
+            collectors.push(CollectorView { id, peer, hidden, is_catching_up, arrivals });
+        }
+        Snapshot {
+            signal: self.signal,
+            batches: batches.into(),
+            parts: parts.into(),
+            is_replaying: collectors[0].is_catching_up,
+            collectors: collectors.into(),
+            quarantined: quarantined.into(),
+        }
+    }
+
+    /// The stores of the other collectors, whose records are in every snapshot. A replica is marked as replaying until it
+    /// has caught up for the first time.
+    pub fn replicas(&self) -> &Replicas<RecordStore> {
+        &self.replicas
+    }
+
+    /// Hides records of a replica that its owner has been asked to delete, in place of those of the previous call. The
+    /// tenants are numbered as the owner numbers them.
+    pub fn hide_requested(&self, requested: HashMap<TenantId, Vec<u64>>) {
+        let of_tenant = |sequences: Vec<u64>| RequestedDeletes { sequences: sequences.into(), union: None };
+        *self.requested() = requested.into_iter().map(|(tenant, sequences)| (tenant, of_tenant(sequences))).collect();
+    }
+
+    fn hidden_with(
+        &self,
+        tenant: TenantId,
+        hidden: &Arc<HiddenSequences>,
+        requested: Option<RequestedDeletes>,
+    ) -> Arc<HiddenSequences> {
+        let Some(RequestedDeletes { sequences, union }) = requested else { return hidden.clone() };
+        if let Some([_, union]) = union.filter(|[known, _]| Arc::ptr_eq(known, hidden) || known == hidden) {
+            return union;
+        }
+        let union = Arc::new(hidden.with(&sequences));
+        if let Some(same) = self.requested().get_mut(&tenant).filter(|now| Arc::ptr_eq(&now.sequences, &sequences)) {
+            same.union = Some([hidden.clone(), union.clone()]);
+        }
+        union
+    }
+
+    fn requested(&self) -> MutexGuard<'_, HashMap<TenantId, RequestedDeletes>> {
+        self.requested.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn writing(&self) -> MutexGuard<'_, Writing> {
+        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Sets whether records of the previous run are still being replayed.
+    pub fn set_replaying(&self, is_replaying: bool) {
+        self.is_replaying.store(is_replaying, Ordering::Release);
+    }
+
+    /// True while records of the previous run may be missing.
+    pub fn is_replaying(&self) -> bool {
+        self.is_replaying.load(Ordering::Acquire)
+    }
+
+    /// What the store holds in memory, over all tenants.
+    pub fn stats(&self) -> HeadStats {
+        self.parts.head_stats()
+    }
+
+    /// What the store has on disk, over all tenants.
+    pub fn part_stats(&self) -> PartStats {
+        self.parts.part_stats()
+    }
+}
+
+/// How long the free space lasts for each of several stores on one disk; see [`PartStore::days_left`].
+pub fn days_left<'a>(
+    stores: impl Iterator<Item = (&'a RecordStore, RetentionSettings)> + Clone,
+    now: Timestamp,
+) -> Vec<Option<DaysLeft>> {
+    let alone = stores.clone().map(|(store, settings)| store.parts.days_left(settings, 0.0, now));
+    let rates: Vec<f64> = alone.map(|left| left.map_or(0.0, |left| left.bytes_per_day)).collect();
+    let all: f64 = rates.iter().sum();
+    stores.zip(rates).map(|((store, settings), own)| store.parts.days_left(settings, all - own, now)).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,233 @@
+//! Finds the class of each span of a batch.
+
+use super::ClassifiedRow;
+use super::class::{Classes, SpanFields, write_sender, write_span};
+use super::weight::Weight;
+use crate::columns::RecordColumns;
+use basics::TextHash;
+use model::{AddedAttribute, PEER_KEYS, PROXY_KEYS, Peer, ProxyRole, SpanKind, SpanStatus, Stream, Value, ValueKind};
+use engine::{AttributeColumn, Batch, RestColumn, TableWriter};
+use std::borrow::Cow;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+
+/// What tells classes apart, besides service, kind and status.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Detail {
+    /// Which names of spans do.
+    pub names: Names,
+    /// The peers of calls and the facts of proxies do.
+    pub has_attributes: bool,
+}
+
+/// Which names of spans are kept in their classes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Names {
+    /// None; their column is not read.
+    None,
+    /// The first [`NAMES_MAX`] of each service. Frequent names come early, and names that contain an id are countless.
+    Frequent,
+    /// All of them.
+    All,
+}
+
+const NAMES_MAX: usize = 256;
+/// A longer name, usually a whole SQL statement, is not a frequent one.
+const NAME_BYTES_MAX: usize = 1_024;
+/// The memory of an entry in a table, without its text.
+const ENTRY_BYTES: usize = 96;
+const KEYS: usize = PEER_KEYS.len() + PROXY_KEYS.len();
+
+/// Assigns classes to spans.
+#[derive(Debug)]
+pub struct Classifier {
+    /// The classes so far.
+    pub classes: Classes,
+    detail: Detail,
+    /// By the address of the stream.
+    senders: HashMap<usize, Sender, TextHash>,
+    /// The frequent names, by the beginning of the keys that have them.
+    names: HashMap<Vec<u8>, HashSet<Box<str>, TextHash>, TextHash>,
+    bytes: u64,
+}
+
+/// What the spans of a stream have in common.
+#[derive(Debug)]
+struct Sender {
+    /// The beginning of their keys.
+    key: Vec<u8>,
+    proxy: Option<ProxyRole>,
+    /// It is a proxy, or Traefik, whose spans are otherwise like those of a service.
+    passes_responses_on: bool,
+    /// Keeps the address from being reused.
+    _stream: Arc<Stream>,
+}
+
+impl Classifier {
+    /// A classifier without classes.
+    pub fn new(detail: Detail) -> Classifier {
+        let (senders, names) = (HashMap::default(), HashMap::default());
+        Classifier { classes: Classes::default(), detail, senders, names, bytes: 0 }
+    }
+
+    /// The memory that it holds, with the classes.
+    pub fn memory_bytes(&self) -> u64 {
+        self.bytes + self.classes.memory_bytes()
+    }
+
+    /// Reads the columns that [`Classifier::classify`] uses, and times and durations.
+    pub fn touch(&self, columns: RecordColumns<'_>) {
+        let Some(spans) = columns.spans() else { return };
+        columns.batch().times();
+        columns.batch().stream_indexes();
+        spans.durations();
+        spans.kinds();
+        spans.statuses();
+        spans.parent_span_ids();
+        spans.added(AddedAttribute::TraceState);
+        if self.detail.names != Names::None {
+            columns.body();
+        }
+        if self.detail.has_attributes {
+            ClassAttributes::of(columns.batch());
+        }
+    }
+
+    /// The classes of these rows. A batch of log records has none.
+    pub fn classify(&mut self, columns: RecordColumns<'_>, rows: impl Iterator<Item = usize>) -> Vec<ClassifiedRow> {
+        let Some(spans) = columns.spans() else { return Vec::new() };
+        let Classifier { classes, detail, senders, names, bytes } = self;
+        let batch = columns.batch();
+        let (streams, stream_indexes) = (batch.streams(), batch.stream_indexes());
+        let (kinds, statuses, parents) = (spans.kinds(), spans.statuses(), spans.parent_span_ids());
+        let span_names = (detail.names != Names::None).then(|| columns.body());
+        let attributes = detail.has_attributes.then(|| ClassAttributes::of(batch));
+        let trace_states = spans.added(AddedAttribute::TraceState);
+        let mut key = TableWriter::default();
+        let classified = rows.map(|row| {
+            let stream = &streams[stream_indexes[row] as usize];
+            let sender = senders.entry(Arc::as_ptr(stream).addr()).or_insert_with(|| Sender::of(stream, bytes));
+            let mut span = SpanFields {
+                kind: SpanKind::from_number(kinds[row].into()),
+                is_root: parents.value(row) == [0; 8],
+                is_error: statuses[row] == SpanStatus::Error.number(),
+                is_not_found: false,
+                weight: trace_states.text(row).map_or(Weight::ONE, Weight::of),
+                name: span_names.map(|names| names.value(row)),
+            };
+            if span.is_error && span.kind.is_call() && sender.passes_responses_on {
+                span.is_not_found = attributes.as_ref().is_some_and(|attributes| attributes.is_not_found(row));
+            }
+            let write = |key: &mut TableWriter, span: SpanFields<'_>| {
+                key.0.clear();
+                key.0.extend_from_slice(&sender.key);
+                match &attributes {
+                    Some(attributes) => attributes.write(key, span, sender.proxy, row),
+                    None => write_span(key, span, std::iter::empty()),
+                }
+            };
+            write(&mut key, span);
+            if let Some(class) = classes.known(&key.0) {
+                return (row, class);
+            }
+            if let Some(name) = span.name.filter(|_| detail.names == Names::Frequent)
+                && !is_frequent(names.entry(sender.key.clone()).or_default(), name, bytes)
+            {
+                span.name = None;
+                write(&mut key, span);
+            }
+            (row, classes.number_of(&key.0).expect("the key was just written"))
+        });
+        classified.collect()
+    }
+}
+
+impl Sender {
+    fn of(stream: &Arc<Stream>, bytes: &mut u64) -> Sender {
+        let (service, proxy) = (stream.service_id(), stream.proxy());
+        let mut key = TableWriter::default();
+        write_sender(&mut key, &service, proxy);
+        *bytes += (2 * ENTRY_BYTES + 3 * key.0.len()) as u64;
+        let passes_responses_on =
+            proxy.is_some() || stream.scope_name.contains("traefik") || &*service.name == "traefik";
+        Sender { key: key.0, proxy, passes_responses_on, _stream: stream.clone() }
+    }
+}
+
+fn is_frequent(known: &mut HashSet<Box<str>, TextHash>, name: &str, bytes: &mut u64) -> bool {
+    if known.len() < NAMES_MAX && name.len() <= NAME_BYTES_MAX && known.insert(name.into()) {
+        *bytes += (ENTRY_BYTES + name.len()) as u64;
+    }
+    known.contains(name)
+}
+
+/// The columns of a batch that hold [`PEER_KEYS`] and [`PROXY_KEYS`].
+struct ClassAttributes<'a> {
+    /// Each with the number of its key.
+    typed: Vec<(usize, AttributeColumn<'a>)>,
+    /// The columns of [`STATUS_KEYS`].
+    statuses: Vec<AttributeColumn<'a>>,
+    rest: RestColumn<'a>,
+}
+
+/// The attributes with the status of an HTTP response.
+const STATUS_KEYS: [&str; 2] = ["http.response.status_code", "http.status_code"];
+
+fn keys() -> impl Iterator<Item = &'static str> {
+    PEER_KEYS.into_iter().chain(PROXY_KEYS)
+}
+
+impl<'a> ClassAttributes<'a> {
+    fn of(batch: &'a Batch) -> ClassAttributes<'a> {
+        let columns = |(number, key)| batch.attribute_columns(key).map(move |column| (number, column));
+        let statuses = STATUS_KEYS.into_iter().flat_map(|key| batch.attribute_columns(key)).collect();
+        ClassAttributes { typed: keys().enumerate().flat_map(columns).collect(), statuses, rest: batch.rest() }
+    }
+
+    fn is_not_found(&self, row: usize) -> bool {
+        let typed = self.statuses.iter().filter(|column| column.is_present(row)).map(|column| column.value(row));
+        let entries = self.rest.entries(row).filter(|entry| STATUS_KEYS.contains(&self.rest.key(*entry)));
+        let mut statuses = typed.chain(entries.map(|entry| self.rest.value(entry)));
+        statuses.any(|status| status == Value::Int(404) || status == Value::Str("404".into()))
+    }
+
+    /// Writes the rest of a span's key, with the attributes that matter for its kind.
+    #[inline]
+    fn write(&self, key: &mut TableWriter, span: SpanFields<'_>, proxy: Option<ProxyRole>, row: usize) {
+        let has_peer = match proxy {
+            None => span.kind.is_call() || span.kind == SpanKind::Consumer,
+            Some(role) => role != ProxyRole::Inbound,
+        };
+        let wanted = if has_peer { 0 } else { PEER_KEYS.len() }..if proxy.is_some() { KEYS } else { PEER_KEYS.len() };
+        if wanted.is_empty() {
+            return write_span(key, span, std::iter::empty());
+        }
+        // Proxies may state their facts as numbers. A peer is named by texts only.
+        let of_number = |number: usize, value: Value| match value {
+            Value::Int(value) if number >= PEER_KEYS.len() => Cow::Owned(value.to_string()),
+            _ => Cow::Borrowed(""),
+        };
+        let mut found: [Cow<'_, str>; KEYS] = [const { Cow::Borrowed("") }; KEYS];
+        for (number, column) in &self.typed {
+            if wanted.contains(number) && column.is_present(row) {
+                found[*number] = match column {
+                    AttributeColumn::Str(texts) => Cow::Borrowed(texts.value(row)),
+                    _ => of_number(*number, column.value(row)),
+                };
+            }
+        }
+        for entry in self.rest.entries(row) {
+            let name = self.rest.key(entry);
+            let number = keys().position(|key| key == name);
+            if let Some(number) = number.filter(|number| wanted.contains(number) && found[*number].is_empty()) {
+                found[number] = match self.rest.kind(entry) {
+                    ValueKind::Str => Cow::Borrowed(self.rest.text(entry)),
+                    _ => of_number(number, self.rest.value(entry)),
+                };
+            }
+        }
+        let mut values: [&str; KEYS] = std::array::from_fn(|number| &*found[number]);
+        Peer::drop_particulars(values.first_chunk_mut().expect("the keys of peers come first"));
+        write_span(key, span, keys().zip(values).filter(|(_, value)| !value.is_empty()));
+    }
+}

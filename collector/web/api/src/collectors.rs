@@ -1,0 +1,166 @@
+//! `GET /api/v1/collectors`: the collectors that share the bucket, and what each of them has.
+
+use crate::answer_text::Answer;
+use crate::error::ApiError;
+use crate::json::Time;
+use crate::question::Question;
+use crate::routes::{Access, ApiState, Routes};
+use axum::extract::State;
+use basics::{TenantId, TenantName, Timestamp};
+use model::Telemetry;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::Scope;
+use service::openapi::Operation;
+use record_store::{PartStats, RecordStore};
+use std::sync::Arc;
+
+/// The collectors of a bucket, as this process knows them.
+pub trait BucketCollectors: Send + Sync {
+    /// The name of this collector; `None` in a read-only process.
+    fn own_name(&self) -> Option<Arc<str>>;
+
+    /// The others, by name.
+    fn others(&self) -> Vec<OtherCollector>;
+}
+
+/// Another collector of the bucket.
+#[derive(Debug, Clone)]
+pub struct OtherCollector {
+    /// Its name.
+    pub name: Arc<str>,
+    /// Its state, as the API names it.
+    pub state: &'static str,
+    /// When it last wrote to the bucket.
+    pub heard_at: Option<Timestamp>,
+    /// Answers lack some of its data.
+    pub is_missing: bool,
+    /// Why, if that is known.
+    pub problem: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Collectors {
+    /// False without `collector.bucket`; the list is then empty.
+    has_bucket: bool,
+    /// This process only reads the bucket, and is not in the list.
+    is_read_only: bool,
+    /// This collector first, then the others by name.
+    collectors: Vec<Collector>,
+}
+
+/// The figures are those of all tenants with scope admin, otherwise of the caller's logs and spans.
+#[derive(Serialize, JsonSchema)]
+struct Collector {
+    name: String,
+    is_self: bool,
+    /// `stopped`: it has stopped cleanly. `silent`: it has ceased to write without that. `behind`: this process has not caught up
+    /// with it, or cannot read the bucket. `incomplete`: some of its earlier data is not in the bucket, or cannot be read.
+    #[schemars(extend("enum" = ["live", "stopped", "silent", "behind", "incomplete"]))]
+    state: &'static str,
+    /// Answers lack some of its data.
+    is_missing: bool,
+    /// Why it is behind or incomplete. Only with scope admin.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    problem: Option<String>,
+    /// When it last wrote to the bucket, by its own clock. Null for this collector, and when nothing of it was read.
+    last_heard: Option<Time>,
+    parts: u64,
+    /// Of the files of its parts.
+    bytes: u64,
+    /// Log records and spans, including those that are not in parts yet.
+    records: u64,
+    /// Those of `logs`, `spans` and `metrics` of which it has data for the caller's tenant.
+    signals: Vec<&'static str>,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/collectors", "The collectors that share the bucket")
+        .json::<Collectors>(200, "Each with its state and what it stores.")
+        .errors(&[503]);
+    routes.add(operation, show);
+}
+
+async fn show(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
+    state.ask(&access, "collectors", (access.tenant().clone(), access.allows(Scope::Admin)), list).await
+}
+
+fn list(question: &Question<'_>, (_, sees_all): (TenantName, bool)) -> Result<Answer, ApiError> {
+    let (state, tenant) = (&question.state, question.tenant);
+    let Some(known) = &state.collectors else {
+        return question.json(&Collectors { has_bucket: false, is_read_only: false, collectors: Vec::new() });
+    };
+    let (own_name, stores) = (known.own_name(), [&state.logs.store, &state.spans.store]);
+    let mut collectors = Vec::new();
+    if let Some(name) = own_name.clone() {
+        let own = OtherCollector { name, state: "live", heard_at: None, is_missing: false, problem: None };
+        let mut row = Collector { is_self: true, ..Collector::of(own, sees_all) };
+        stores.iter().for_each(|store| row.add_records(store, tenant, sees_all));
+        if let Some(series) = &state.series {
+            let has_samples = tenant.is_some_and(|tenant| series.own_snapshot(tenant).has_samples());
+            row.add_series(series.lifecycle().part_stats(), has_samples, sees_all);
+        }
+        collectors.push(row);
+    }
+    for other in known.others() {
+        let name = other.name.clone();
+        let mut row = Collector::of(other, sees_all);
+        for replicas in stores.map(|store| store.replicas().all()) {
+            for (peer, replica) in replicas.iter().filter(|(peer, _)| peer.name == name) {
+                row.add_records(replica, tenant.and_then(|tenant| peer.tenant(tenant)), sees_all);
+            }
+        }
+        let replicas = state.series.as_ref().map(|series| series.replicas().all()).unwrap_or_default();
+        for (peer, replica) in replicas.iter().filter(|(peer, _)| peer.name == name) {
+            let tenant = tenant.and_then(|tenant| peer.tenant(tenant));
+            row.add_series(replica.part_stats(), tenant.is_some_and(|tenant| replica.has_samples(tenant)), sees_all);
+        }
+        collectors.push(row);
+    }
+    question.json(&Collectors { has_bucket: true, is_read_only: own_name.is_none(), collectors })
+}
+
+impl Collector {
+    fn of(other: OtherCollector, sees_all: bool) -> Collector {
+        Collector {
+            name: other.name.to_string(),
+            is_self: false,
+            state: other.state,
+            is_missing: other.is_missing,
+            problem: other.problem.filter(|_| sees_all),
+            last_heard: other.heard_at.map(Time::of),
+            parts: 0,
+            bytes: 0,
+            records: 0,
+            signals: Vec::new(),
+        }
+    }
+
+    /// `tenant` is the caller's, as the owner of the store numbers it.
+    fn add_records(&mut self, store: &RecordStore, tenant: Option<TenantId>, sees_all: bool) {
+        let mut stats = PartStats::default();
+        if let Some(snapshot) = tenant.map(|tenant| store.parts().snapshot(tenant)) {
+            let entries = snapshot.parts().iter().map(|part| part.entry());
+            let in_memory: u64 = snapshot.batches().map(|batch| batch.len() as u64).sum();
+            stats.parts = snapshot.parts().len() as u64;
+            stats.file_bytes = entries.clone().map(|entry| entry.file_bytes()).sum();
+            stats.records = entries.map(|entry| entry.records).sum::<u64>() + in_memory;
+        }
+        self.signals.extend((stats.records > 0).then_some(store.signal().name()));
+        if sees_all {
+            stats = store.part_stats();
+            stats.records += store.stats().records;
+        }
+        self.parts += stats.parts;
+        self.bytes += stats.file_bytes;
+        self.records += stats.records;
+    }
+
+    fn add_series(&mut self, stats: PartStats, has_samples: bool, sees_all: bool) {
+        self.signals.extend(has_samples.then_some(Telemetry::Metrics.name()));
+        if sees_all {
+            self.parts += stats.parts;
+            self.bytes += stats.file_bytes;
+        }
+    }
+}

@@ -1,0 +1,207 @@
+//! `GET /api/v1/traces/{trace_id}/journey`: the path of a request, step by step, including linked traces.
+
+use crate::answer_text::Answer;
+use crate::error::ApiError;
+use crate::json::{Text, Time};
+use crate::limits::{LINKED_TRACES_MAX, TRACE_LOGS_MAX, TRACE_SPANS_MAX};
+use crate::missing::{Completeness, Lacks};
+use crate::params::{parse_filter, snapshot_of};
+use crate::question::Question;
+use crate::routes::{Access, ApiState, Routes};
+use crate::traces::{ClockSkew, parse_trace_id};
+use axum::extract::{Path, State};
+use basics::{ErrorClass, Timestamp};
+use insights::{RequestStep, journey};
+use model::{AddedAttribute, ProxyRefusal, Record, TimeRange, TraceId, Value};
+use executor::{QueryError, QueryGuard, TracesOrder, TracesRequest};
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::openapi::Operation;
+use record_store::Snapshot;
+use std::collections::BTreeSet;
+
+#[derive(Serialize, JsonSchema)]
+struct Journey {
+    traces: Vec<JourneyTrace>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JourneyTrace {
+    /// Services whose clock differs from that of the root. The steps are corrected for it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    clock_skews: Option<Vec<ClockSkew>>,
+    #[serde(flatten)]
+    cut_short: Completeness,
+    duration_nano: i64,
+    relation: Relation,
+    steps: Vec<JourneyStep>,
+    /// When its first step started.
+    time: Time,
+    trace_id: Text<TraceId>,
+}
+
+/// How a trace relates to the requested one.
+#[derive(Clone, Copy, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum Relation {
+    /// It is the requested trace.
+    Asked,
+    /// The requested trace links to it: for example, it published the message.
+    Before,
+    /// It links to the requested trace.
+    After,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JourneyStep {
+    /// From the start of the trace to the start of this step.
+    after_nano: i64,
+    /// The number of steps above it.
+    depth: u32,
+    /// From its first start to its last end.
+    duration_nano: i64,
+    /// Calls that failed.
+    errors: u32,
+    #[schemars(extend("enum" = ["service", "consumer", "cache", "database", "queue", "waiting", "external"]))]
+    kind: &'static str,
+    /// Log records of the service in the trace.
+    logs: u32,
+    /// The service, or what was called: `valkey/0`, `outrigger/orders`.
+    name: Box<str>,
+    /// The part of its duration in which it waited for no other step.
+    own_nano: i64,
+    /// What its sidecar did, or the gateway that it is.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    proxy: Option<JourneyProxy>,
+    /// `own_nano` as a share of the trace's duration.
+    share: f64,
+    /// How often it was called.
+    times: u32,
+    /// Log records of level warn or above.
+    warnings: u32,
+    /// Its first operation.
+    work: Box<str>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JourneyProxy {
+    /// The part of the step's own time that passed in the proxy and on the network behind it.
+    own_nano: i64,
+    /// Why the proxy refused a request.
+    #[schemars(extend("enum" = ["circuit_breaker", "rate_limit", "unauthorised", "no_healthy_host", "no_route"]))]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    refused: Option<&'static str>,
+    /// Attempts that it repeated.
+    retries: u32,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/traces/{trace_id}/journey", "The path of a request, step by step")
+        .json::<Journey>(200, "The traces that it links to, the trace itself, and the traces that link to it.")
+        .errors(&[400, 404, 503]);
+    routes.add(operation, show);
+}
+
+async fn show(State(state): State<ApiState>, access: Access, Path(trace_id): Path<String>) -> Result<Answer, ApiError> {
+    state.ask(&access, "journey", trace_id, follow).await
+}
+
+fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError> {
+    let (state, guard) = (&question.state, question.guard);
+    let trace_id = parse_trace_id(&trace_id)?;
+    let linking = parse_filter(&format!("links:{trace_id}"), state.present(None)?)?;
+    let (spans, logs) = (question.snapshot(), snapshot_of(&state.logs.store, question.tenant));
+    let asked = executor::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
+    if asked.records.is_empty() {
+        let message = question.lacks().after(format!("there are no spans of trace {trace_id}"));
+        return Err(ApiError::new(ErrorClass::NotFound, message));
+    }
+    let before = linked_to(&asked.records, trace_id);
+    let (first, last) = (asked.records.first(), asked.records.last());
+    let moment = |record: Option<&Record>| record.map_or(Timestamp(0), |record| record.position.time);
+    let request = TracesRequest {
+        filter: linking,
+        range: TimeRange { start: moment(first), end: moment(last).saturating_add(AFTER) },
+        order: TracesOrder::Newest,
+        limit: LINKED_TRACES_MAX,
+    };
+    let after = executor::traces(&spans, &request, guard)?.traces.into_iter().map(|trace| trace.trace_id);
+    let after: BTreeSet<TraceId> = after.filter(|id| *id != trace_id && !before.contains(id)).collect();
+    let mut shown = Vec::new();
+    for id in before {
+        shown.extend(one(&spans, &logs, id, Relation::Before, question.lacks(), guard)?);
+    }
+    shown.extend(one(&spans, &logs, trace_id, Relation::Asked, question.lacks(), guard)?);
+    for id in after {
+        shown.extend(one(&spans, &logs, id, Relation::After, question.lacks(), guard)?);
+    }
+    question.json(&Journey { traces: shown })
+}
+
+/// How far past the end of a trace to search for traces that link to it.
+const AFTER: std::time::Duration = std::time::Duration::from_secs(24 * 3_600);
+
+/// The traces that spans of this one are linked to.
+fn linked_to(spans: &[Record], own: TraceId) -> BTreeSet<TraceId> {
+    let links =
+        spans.iter().flat_map(|span| span.added_attributes()).filter(|(added, _)| *added == AddedAttribute::Links);
+    let lists = links.filter_map(|(_, value)| if let Value::Array(links) = value { Some(links) } else { None });
+    let id = |link: &Value| {
+        let Value::Map(link) = link else { return None };
+        match link.iter().find(|(name, _)| &**name == "trace_id") {
+            Some((_, Value::Str(id))) => id.parse().ok(),
+            _ => None,
+        }
+    };
+    lists.flatten().filter_map(id).filter(|id| *id != own).take(LINKED_TRACES_MAX).collect()
+}
+
+fn one(
+    spans: &Snapshot,
+    logs: &Snapshot,
+    id: TraceId,
+    relation: Relation,
+    lacks: Lacks,
+    guard: &QueryGuard,
+) -> Result<Option<JourneyTrace>, QueryError> {
+    let mut spans = executor::trace(spans, id, TRACE_SPANS_MAX, guard)?;
+    spans.correct_clocks();
+    let logs = executor::trace(logs, id, TRACE_LOGS_MAX, guard)?;
+    let steps = journey(&spans.records, &logs.records);
+    let Some(start) = steps.iter().map(|step| step.start).min() else { return Ok(None) };
+    let end = steps.iter().map(|step| step.start.0.saturating_add(step.duration_nanos)).max().unwrap_or(start.0);
+    let whole = end.saturating_sub(start.0);
+    Ok(Some(JourneyTrace {
+        clock_skews: ClockSkew::list(&spans.clock_skews),
+        cut_short: lacks.near(&spans.records).with(spans.cut_short.into_iter().chain(logs.cut_short).min()),
+        duration_nano: whole,
+        relation,
+        steps: steps.into_iter().map(|step| shown(step, start, whole)).collect(),
+        time: Time::of(start),
+        trace_id: Text(id),
+    }))
+}
+
+fn shown(step: RequestStep, start: Timestamp, whole: i64) -> JourneyStep {
+    // Durations of traces are far below 2^53 nanoseconds, which is 104 days.
+    let share = if whole > 0 { step.own_nanos as f64 / whole as f64 } else { 0.0 };
+    JourneyStep {
+        after_nano: step.start.0.saturating_sub(start.0),
+        depth: step.depth,
+        duration_nano: step.duration_nanos,
+        errors: step.errors,
+        kind: step.kind.name(),
+        logs: step.logs,
+        name: step.name,
+        own_nano: step.own_nanos,
+        proxy: step.proxy.map(|proxy| JourneyProxy {
+            own_nano: proxy.nanos,
+            refused: proxy.refusal.map(ProxyRefusal::name),
+            retries: proxy.retries,
+        }),
+        share,
+        times: step.times,
+        warnings: step.warnings,
+        work: step.work,
+    }
+}

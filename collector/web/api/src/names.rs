@@ -1,0 +1,276 @@
+//! `GET /api/v1/names`: finds anything that has a name, by its beginning and in spite of typing errors.
+//!
+//! Always true:
+//! - a tenant's index holds that tenant's names only, and topics and cache namespaces are shown only to credentials
+//!   with the scope `queue` or `cache`;
+//! - searches of one tenant wait for each other on the event loop, so no query thread waits for the index;
+//! - a bridge that is down or slow never fails a search, and delays only the one that finds it so.
+//!
+//! Start at [`find`].
+
+mod bridge_listings;
+mod indexes;
+mod queries;
+
+pub(crate) use indexes::NameIndexes;
+
+use crate::answer_text::{Answer, AnswerText};
+use crate::bridges::Bridges;
+use crate::error::ApiError;
+use crate::json;
+use crate::params::{Params, given, number};
+use crate::routes::{Access, ApiState, Routes};
+use axum::extract::State;
+use axum::http::Extensions;
+use basics::{ErrorClass, TenantName};
+use insights::{
+    FoundName, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesAnswer, NamesRequest, TenantNames,
+};
+use model::{Telemetry, TimeRange};
+use executor::{CutShort, QueryGuard};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::Scope;
+use service::openapi::Operation;
+
+const NAMES_DEFAULT: usize = 20;
+const NAMES_MAX: usize = 500;
+
+/// The parameters of a search for names.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NamesParams {
+    /// What was typed, up to 256 bytes. Without it the most frequent names are listed.
+    #[serde(default)]
+    q: String,
+    /// Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`.
+    kind: Option<String>,
+    /// Only names that occur in this signal: `logs`, `spans` or `metrics`.
+    signal: Option<String>,
+    /// Only the values of this field, the operations of this service, or the names of this bridge.
+    parent: Option<String>,
+    /// Maximum number of names, from 1 to 500; 20 by default.
+    limit: Option<String>,
+}
+
+/// The names that match, the best first.
+#[derive(Debug, Serialize, JsonSchema)]
+pub(crate) struct Names {
+    names: Vec<NameHit>,
+    /// True when more names match.
+    has_more: bool,
+    /// Why names may be missing; null when none are.
+    cut_short: Option<NamesCutShort>,
+    /// The bridges whose topics or namespaces are missing, such as `queue-bridge shop`.
+    missing_bridges: Vec<String>,
+    took_ms: f64,
+}
+
+/// Something that has a name.
+#[derive(Debug, Serialize, JsonSchema)]
+struct NameHit {
+    kind: NameHitKind,
+    /// The name. That of a field is written as a query needs it.
+    name: String,
+    /// The service of an operation, the field of a value, or the bridge of a topic or namespace.
+    parent: Option<String>,
+    /// The type of a metric, where it is known.
+    metric_type: Option<&'static str>,
+    /// The help text of a metric.
+    help: Option<String>,
+    /// How many stored records have the name: an estimate for fields and values, 0 for what is not in records.
+    records: u64,
+    /// True when the name matches only if `q` has a typing error.
+    has_typo: bool,
+    /// For each signal that has the name, a query that shows its data.
+    queries: Vec<NameQuery>,
+}
+
+/// What a name stands for.
+#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum NameHitKind {
+    Service,
+    Operation,
+    Metric,
+    Topic,
+    Namespace,
+    Field,
+    Value,
+}
+
+/// A query that shows the data of a name.
+#[derive(Debug, Serialize, JsonSchema)]
+struct NameQuery {
+    /// `logs`, `spans` or `metrics`.
+    signal: &'static str,
+    /// In the search language, or for metrics in PromQL.
+    q: String,
+}
+
+/// Why names may be missing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum NamesCutShort {
+    /// The write-ahead log is still being replayed after a restart.
+    Replaying,
+    /// A part is damaged.
+    Damaged,
+    /// A part could not be fetched from the bucket.
+    Unreachable,
+    /// There is not enough memory to index all data.
+    Memory,
+    /// Older data has not been indexed yet. Each request continues the work.
+    Indexing,
+    /// A bridge has not answered; see `missing_bridges`.
+    Bridge,
+    /// There are more names of a kind than the index holds.
+    Limit,
+    /// Data of another collector has not reached this one.
+    Missing,
+}
+
+/// Each kind with its name in parameters, and the scope that it needs.
+const KINDS: [(NameKind, &str, Scope); 7] = [
+    (NameKind::Service, "service", Scope::Query),
+    (NameKind::Operation, "operation", Scope::Query),
+    (NameKind::Metric, "metric", Scope::Query),
+    (NameKind::Topic, "topic", Scope::Queue),
+    (NameKind::Namespace, "namespace", Scope::Cache),
+    (NameKind::Field, "field", Scope::Query),
+    (NameKind::Value, "value", Scope::Query),
+];
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/names", "Finds names by their beginning, in spite of typing errors")
+        .description("Topics need the scope `queue` as well, and cache namespaces the scope `cache`.")
+        .query::<NamesParams>()
+        .json::<Names>(200, "The names that match, best first.")
+        .errors(&[400, 503]);
+    routes.add(operation, find);
+}
+
+/// Answers the request. `extensions` hold the [`Bridges`] and the credential that is shown to them.
+pub(crate) async fn find(
+    State(state): State<ApiState>,
+    access: Access,
+    extensions: Extensions,
+    params: Params<NamesParams>,
+) -> Result<Answer, ApiError> {
+    access.require(Scope::Query)?;
+    let asked = state.clock.monotonic();
+    let request = parse(given(params)?, &access)?;
+    let tenant = access.tenant().clone();
+    // A token and a certificate can have the same name, and a token can lose the scope admin.
+    let proof = extensions.get::<service::Caller>().map(|caller| caller.proof);
+    let credential = format!("{proof:?} {} {}", access.allows(Scope::Admin), access.name());
+    let entry = state.names.of(&tenant, asked);
+    let missing_bridges = match extensions.get::<Bridges>() {
+        Some(bridges) if request.signal.is_none() => {
+            entry.listings.refresh(bridges, &request.kinds, &credential, &extensions, &state.names.background).await
+        }
+        Some(_) | None => Vec::new(),
+    };
+    let mut asker = state.pool.asker(access.tenant());
+    let slot = tokio::time::timeout(asker.within, entry.index.clone().lock_owned()).await;
+    let mut slot = slot.map_err(|_| ApiError::new(ErrorClass::Overloaded, "the index of names is busy; try again"))?;
+    asker.within = asker.within.saturating_sub(state.clock.monotonic().saturating_sub(asked));
+    let pool = state.pool.clone();
+    let work = move |guard: &QueryGuard| {
+        // After a panic the slot is empty, and the index is rebuilt from the data.
+        let mut index = slot.take().unwrap_or_else(|| TenantNames::new(state.names.memory_of(&tenant)));
+        entry.listings.apply_to(&mut index, &credential);
+        let is_lacking = !state.lacks(TimeRange::ALL).is_empty();
+        let found = search(&mut index, &state, &tenant, &request, guard);
+        *slot = Some(index);
+        drop(slot);
+        let took_ms = json::milliseconds(state.clock.monotonic().saturating_sub(asked));
+        let mut answer = names_of(found?, request.signal, missing_bridges, took_ms);
+        answer.cut_short = answer.cut_short.or(is_lacking.then_some(NamesCutShort::Missing));
+        AnswerText::new(state.pool.text_memory(&tenant), guard).json(&answer)
+    };
+    pool.run(asker, work).await
+}
+
+fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError> {
+    if params.q.len() > NAME_BYTES_MAX {
+        return Err(ApiError::parameter("q", format!("q has at most {NAME_BYTES_MAX} bytes")));
+    }
+    let parse_kind = |text: &str| {
+        let (kind, _, scope) = KINDS.into_iter().find(|(_, name, _)| *name == text.trim()).ok_or_else(|| {
+            let allowed = KINDS.map(|(_, name, _)| name).join(", ");
+            ApiError::parameter("kind", format!("{text:?} is not a kind of name; allowed: {allowed}"))
+        })?;
+        access.require(scope).map(|()| kind)
+    };
+    let kinds = match &params.kind {
+        Some(text) => text.split(',').take(KINDS.len() * 2).map(parse_kind).collect::<Result<_, _>>()?,
+        None => KINDS.into_iter().filter(|(.., scope)| access.allows(*scope)).map(|(kind, ..)| kind).collect(),
+    };
+    let parse_signal = |text: &str| {
+        let signal = Telemetry::ALL.into_iter().find(|signal| signal.name() == text);
+        signal.ok_or_else(|| ApiError::parameter("signal", "signal is logs, spans or metrics"))
+    };
+    let signal = params.signal.as_deref().map(parse_signal).transpose()?;
+    let limit = number("limit", params.limit.as_deref(), 1..=NAMES_MAX, NAMES_DEFAULT)?;
+    Ok(NamesRequest { text: params.q, kinds, signal, parent: params.parent, limit })
+}
+
+fn search(
+    index: &mut TenantNames,
+    state: &ApiState,
+    tenant: &TenantName,
+    request: &NamesRequest,
+    guard: &QueryGuard,
+) -> Result<NamesAnswer, ApiError> {
+    let (clock, tenant) = (&*state.clock, state.ingest.tenants().find(tenant));
+    let records = [&state.logs, &state.spans].map(|signal| crate::params::snapshot_of(&signal.store, tenant));
+    let found = match (tenant, &state.metrics, &state.series) {
+        (Some(tenant), Some(newest), Some(history)) => {
+            let metrics = MetricSources { families: &|| newest.families(tenant), series: &|| history.snapshot(tenant) };
+            index.search(&NameSources { records: &records, metrics: Some(metrics), clock }, request, guard)
+        }
+        _ => index.search(&NameSources { records: &records, metrics: None, clock }, request, guard),
+    };
+    found.map_err(|error| ApiError::new(error.class(), error.to_string()))
+}
+
+fn names_of(found: NamesAnswer, signal: Option<Telemetry>, missing_bridges: Vec<String>, took_ms: f64) -> Names {
+    let of_data = found.cut_short.map(|reason| match reason {
+        CutShort::Replaying => NamesCutShort::Replaying,
+        CutShort::Damaged => NamesCutShort::Damaged,
+        CutShort::Unreachable => NamesCutShort::Unreachable,
+        CutShort::Memory => NamesCutShort::Memory,
+        CutShort::Deadline => NamesCutShort::Indexing,
+    });
+    let of_bridges = (!missing_bridges.is_empty()).then_some(NamesCutShort::Bridge);
+    let cut_short = of_data.or(of_bridges).or(found.is_truncated.then_some(NamesCutShort::Limit));
+    let names = found.names.iter().map(|found| hit_of(found, signal)).collect();
+    Names { names, has_more: found.has_more, cut_short, missing_bridges, took_ms }
+}
+
+fn hit_of(found: &FoundName, only: Option<Telemetry>) -> NameHit {
+    let name = &*found.name;
+    let kind = match name.kind {
+        NameKind::Service => NameHitKind::Service,
+        NameKind::Operation => NameHitKind::Operation,
+        NameKind::Metric => NameHitKind::Metric,
+        NameKind::Topic => NameHitKind::Topic,
+        NameKind::Namespace => NameHitKind::Namespace,
+        NameKind::Field => NameHitKind::Field,
+        NameKind::Value => NameHitKind::Value,
+    };
+    let unless_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
+    let signals = found.signals.iter().filter(|signal| only.is_none_or(|only| only == **signal));
+    let query = |signal: &Telemetry| Some(NameQuery { signal: signal.name(), q: queries::query_for(name, *signal)? });
+    NameHit {
+        kind,
+        name: name.text.to_string(),
+        parent: unless_empty(&name.parent),
+        metric_type: Some(name.metric_type).filter(|text| !text.is_empty()),
+        help: unless_empty(&name.help),
+        records: found.records,
+        has_typo: found.has_typo,
+        queries: signals.filter_map(query).collect(),
+    }
+}

@@ -1,0 +1,310 @@
+//! `GET /api/v1/traces/search` and `GET /api/v1/traces/{trace_id}`: traces with a matching span, and one whole trace
+//! with its logs.
+
+use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
+use crate::error::ApiError;
+use crate::json::{self, Text, Time};
+use crate::limits::{TRACE_LOGS_MAX, TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
+use crate::missing::{Completeness, Lacks};
+use crate::params::{Params, QuestionParams, flag, given, number, snapshot_of};
+use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
+use crate::render::{self, LogRecord, Source, SpanRecord};
+use crate::routes::{Access, ApiState, Routes};
+use crate::work::Effort;
+use axum::extract::{Path, State};
+use basics::ErrorClass;
+use model::{SpanId, Stream, TraceId};
+use executor::{CutShort, TraceAnswer, TracesOrder, TracesRequest};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::openapi::{Example, Operation};
+use std::collections::HashMap;
+use std::io::Write;
+use std::sync::Arc;
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TracesParams {
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// Maximum number of traces in the answer.
+    #[schemars(with = "Option<usize>", range(min = 1, max = TRACES_MAX), extend("default" = TRACES_DEFAULT))]
+    limit: Option<String>,
+    /// `slowest` returns the longest matches of the whole range.
+    #[schemars(extend("enum" = ["newest", "slowest"], "default" = "newest"))]
+    order: Option<String>,
+}
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct TraceParams {
+    /// Lists each resource and scope once, in `sources`; spans refer to them by index.
+    #[schemars(with = "Option<bool>")]
+    compact: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Traces<'a> {
+    traces: Vec<TraceSummary<'a>>,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TraceSummary<'a> {
+    /// Services whose clock differs from that of the root. The times of spans are not corrected.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    clock_skews: Option<Vec<ClockSkew>>,
+    /// From the start of its first span to the end of its last, by the clock of the root.
+    duration_nano: i64,
+    /// Spans that failed.
+    errors: u64,
+    /// Only while `root` is null: its first span, which names the trace instead.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first: Option<RootSpan<'a>>,
+    /// In a search: the spans that match the query.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    matched: Option<u64>,
+    /// Its first span without a parent; null while that is missing.
+    root: Option<RootSpan<'a>>,
+    services: Vec<TraceService<'a>>,
+    spans: u64,
+    /// When its first span started.
+    time: Time,
+    time_unix_nano: Text<i64>,
+    /// 32 hexadecimal digits.
+    trace_id: Text<TraceId>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct ClockSkew {
+    /// Such as "the clock of stock is 5 s behind".
+    message: String,
+    /// An estimate of how far the clock is ahead; negative when it is behind.
+    offset_nano: i64,
+    service: Box<str>,
+}
+
+impl ClockSkew {
+    /// `None` without any.
+    pub(crate) fn list(skews: &[executor::ClockSkew]) -> Option<Vec<ClockSkew>> {
+        let shown = |skew: &executor::ClockSkew| ClockSkew {
+            message: skew.to_string(),
+            offset_nano: skew.offset_nanos,
+            service: skew.service.clone(),
+        };
+        (!skews.is_empty()).then(|| skews.iter().map(shown).collect())
+    }
+}
+
+#[derive(Serialize, JsonSchema)]
+struct RootSpan<'a> {
+    name: &'a str,
+    service: &'a str,
+    span_id: Option<Text<SpanId>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TraceService<'a> {
+    errors: u64,
+    service: &'a str,
+    spans: u64,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `write` streams")]
+struct Trace {
+    /// Null if only log records were found.
+    trace: Option<TraceSummary<'static>>,
+    spans: Vec<SpanRecord<'static>>,
+    logs: Vec<LogRecord<'static>>,
+    /// With `compact=true`: the resources and scopes of the spans.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    sources: Option<Vec<Source<'static>>>,
+    #[serde(flatten)]
+    end: TraceEnd,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TraceEnd {
+    #[serde(flatten)]
+    cut_short: Completeness,
+    /// The oldest log records are missing.
+    has_more_logs: bool,
+    /// Spans are missing. Roots are kept first, then errors, then the longest.
+    has_more_spans: bool,
+    took_ms: f64,
+}
+
+const EXAMPLE: Example =
+    Example::new("failed", "/api/v1/traces/search?q=status:error", include_str!("examples/traces-search.json"));
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/traces/search", "Traces with a matching span")
+        .json::<Traces<'_>>(200, "The traces.")
+        .examples(&[EXAMPLE])
+        .errors(QUESTION_ERRORS);
+    add_question(routes, operation, "traces", search);
+
+    let operation = Operation::get("/api/v1/traces/{trace_id}", "One trace with its logs, whatever its age")
+        .query::<TraceParams>()
+        .json::<Trace>(200, "Its spans and log records, oldest first.")
+        .errors(&[400, 404, 503]);
+    routes.add(operation, one);
+}
+
+fn search(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
+    let Selection { filter, range, is_explained, .. } = question.select(&params.question)?;
+    let order = match params.order.as_deref() {
+        None | Some("newest") => TracesOrder::Newest,
+        Some("slowest") => TracesOrder::Slowest,
+        Some(_) => return Err(ApiError::parameter("order", "order is newest or slowest")),
+    };
+    let limit = number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?;
+    let answer = executor::traces(&question.snapshot(), &TracesRequest { filter, range, order, limit }, question.guard)?;
+    let traces = answer.traces.iter().map(|trace| TraceSummary { matched: Some(trace.matched), ..summary(trace) });
+    question.json(&Traces {
+        traces: traces.collect(),
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
+}
+
+fn summary(trace: &executor::TraceSummary) -> TraceSummary<'_> {
+    let services = trace.services.iter();
+    TraceSummary {
+        clock_skews: ClockSkew::list(&trace.clock_skews),
+        duration_nano: trace.end.0.saturating_sub(trace.start.0),
+        errors: trace.errors,
+        first: trace.first.as_ref().map(root_span),
+        matched: None,
+        root: trace.root.as_ref().map(root_span),
+        services: services
+            .map(|of| TraceService { errors: of.errors, service: &of.service, spans: of.spans })
+            .collect(),
+        spans: trace.spans,
+        time: Time::of(trace.start),
+        time_unix_nano: Text(trace.start.0),
+        trace_id: Text(trace.trace_id),
+    }
+}
+
+fn root_span(span: &executor::RootSpan) -> RootSpan<'_> {
+    RootSpan { name: &span.name, service: &span.service, span_id: span.span_id.map(Text) }
+}
+
+/// The id of a trace as people and programs write it. Some leave out zeros at its beginning.
+pub(crate) fn parse_trace_id(text: &str) -> Result<TraceId, ApiError> {
+    let digits = text.trim();
+    let padded = if digits.is_empty() { String::new() } else { format!("{digits:0>32}") };
+    padded.parse().map_err(|_| {
+        ApiError::new(ErrorClass::Invalid, format!("{text:?} is not a trace id; an id has up to 32 hexadecimal digits"))
+    })
+}
+
+/// The streams of an answer, each once.
+#[derive(Default)]
+struct Sources<'r> {
+    indexes: HashMap<*const Stream, usize>,
+    streams: Vec<&'r Stream>,
+}
+
+impl<'r> Sources<'r> {
+    fn index_of(&mut self, stream: &'r Arc<Stream>) -> usize {
+        *self.indexes.entry(Arc::as_ptr(stream)).or_insert_with(|| {
+            self.streams.push(stream);
+            self.streams.len() - 1
+        })
+    }
+}
+
+/// What belongs to a trace.
+struct WholeTrace {
+    lacks: Lacks,
+    spans: TraceAnswer,
+    logs: TraceAnswer,
+}
+
+async fn one(
+    State(state): State<ApiState>,
+    access: Access,
+    Path(trace_id): Path<String>,
+    params: Params<TraceParams>,
+) -> Result<Answer, ApiError> {
+    state.ask(&access, "trace", (trace_id, given(params)?), whole).await
+}
+
+fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> Result<Answer, ApiError> {
+    let (state, guard) = (&question.state, question.guard);
+    let is_compact = flag("compact", params.compact.as_deref())?;
+    let digits = trace_id.trim().len();
+    let trace_id = parse_trace_id(&trace_id)?;
+    let spans = executor::trace(&snapshot_of(&state.spans.store, question.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
+    let mut logs = executor::trace(&snapshot_of(&state.logs.store, question.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
+    spans.adopt_logs(&mut logs.records);
+    let lacks = question.lacks().near(spans.records.iter().chain(&logs.records));
+    let whole = WholeTrace { spans, logs, lacks };
+    if whole.spans.records.is_empty() && whole.logs.records.is_empty() && whole.cut_short().is_none() {
+        let message = match digits {
+            // Some senders have ids of half the length.
+            16 | 32 => format!(
+                "there is no trace {trace_id}: it may not have been sampled, may be older than the retention, or may \
+                 still be on its way"
+            ),
+            _ => format!("there is no such trace; an id has 32 digits, and this one has {digits}"),
+        };
+        return Err(ApiError::new(ErrorClass::NotFound, whole.lacks.after(message)));
+    }
+    write(trace_id, whole, is_compact, question.text(), || question.took_ms())
+}
+
+impl WholeTrace {
+    fn cut_short(&self) -> Option<CutShort> {
+        self.spans.cut_short.into_iter().chain(self.logs.cut_short).min()
+    }
+}
+
+/// `trace`, then `spans` and `logs` by time, then everything else.
+fn write(
+    trace_id: TraceId,
+    whole: WholeTrace,
+    is_compact: bool,
+    mut text: AnswerText<'_>,
+    took: impl FnOnce() -> f64,
+) -> Result<Answer, ApiError> {
+    let trace = executor::TraceSummary::of(trace_id, &whole.spans.records);
+    let begin = format!("{{\"trace\":{},\"spans\":[", json::text_of(&trace.as_ref().map(summary)));
+    let mut sources = Sources::default();
+    let labels = render::ServiceLabels::of(whole.spans.records.iter());
+    let spans = whole.spans.records.iter().map(|span| match is_compact {
+        true => labels.apply(span, render::compact_record(span, sources.index_of(&span.stream))),
+        false => labels.apply(span, render::record(span)),
+    });
+    put_list(&mut text, &begin, spans)?;
+    put_list(&mut text, "],\"logs\":[", whole.logs.records.iter().map(render::record))?;
+    if is_compact {
+        put_list(&mut text, "],\"sources\":[", sources.streams.into_iter().map(render::source))?;
+    }
+    let end = TraceEnd {
+        cut_short: whole.lacks.with(whole.cut_short()),
+        has_more_logs: whole.logs.has_more,
+        has_more_spans: whole.spans.has_more,
+        took_ms: took(),
+    };
+    Ok(text.into_answer(JSON, json::end_after_list(&end)))
+}
+
+/// Writes `begin`, then the items with commas between them.
+pub(crate) fn put_list(
+    text: &mut AnswerText<'_>,
+    begin: &str,
+    items: impl Iterator<Item: Serialize>,
+) -> Result<(), Stopped> {
+    text.piece(|text| text.write_all(begin.as_bytes()))?;
+    for (index, item) in items.enumerate() {
+        text.piece(|text| {
+            text.write_all(if index > 0 { b"," } else { b"" })?;
+            Ok(serde_json::to_writer(&mut *text, &item)?)
+        })?;
+    }
+    Ok(())
+}
