@@ -88,7 +88,7 @@ impl WebApp {
                 // The search for names asks the bridges too.
                 let mut request = Request::from_parts(parts, body);
                 request.extensions_mut().insert(self.bridges);
-                self.api.answer(request).await
+                self.api.handle(request).await
             }
         }
     }

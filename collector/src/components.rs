@@ -4,22 +4,26 @@ mod metrics;
 
 use crate::config::ForwardSettings;
 use crate::error::CollectorError;
-use crate::maintenance::{Maintenance, Merger, Sealing, StorePlan};
-use crate::rules_runner::{RulesResources, RulesRunner, RulesSettings, SavedRulesRunner};
-use api::{AlertReceivers, AlertSender, Api, ApiSettings, ApiState, RuleBook, SignalStore, ViewStore};
+use alerts::{AlertReceivers, AlertSender, RuleBook, RulesResources, RulesRunner, RulesSettings, SavedRulesRunner};
+use api::NameIndexes;
+use api::{Api, ApiState, ViewStore};
+use api_core::state::SignalStore;
+use api_core::state::{MetricStores, QueryState};
 use basics::{Clock, Disk, MemoryBudget};
-use live_series::FleetSettings;
+use engine::retention::{RetentionRule, RetentionRules, RetentionSettings};
 use forwarder::{ForwardResources, ForwardRoute, Forwarder};
+use live_series::FleetSettings;
+use maintenance::{Maintenance, Merger, Sealing, StorePlan};
+use metric_store::MetricStore;
+use metrics::MetricsSettings;
+use model::CollectorId;
 use pipeline::{
     DataBackup, Ingest, IngestSettings, Ledger, MetricBackupSource, RecordBackupSource, Signal, StoreWriter, Telemetry,
     TelemetryLog, TenantDirectory, WAL_DIR, open_collector_id,
 };
-use metric_store::MetricStore;
-use metrics::MetricsSettings;
-use model::CollectorId;
-use engine::retention::{RetentionRule, RetentionRules, RetentionSettings};
 use receivers::OtlpReceiver;
 use record_store::{PartSettings, RebuildReport, RecordStore, StoreCheck};
+use scheduler::ApiSettings;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -271,19 +275,26 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let external_url = settings.rules.external.url.clone();
     let rules = RulesRunner::new(settings.rules, places, book.clone());
     let alert_receivers = rules.1.receivers();
-    let missing = Arc::new(engine::MissingData::default());
-    let state = ApiState::new(logs.for_api(), spans.for_api(), clock, &budget, query_settings);
-    let api = Api::new(
-        state
-            .with_backup(backup)
-            .with_views(views.clone())
-            .with_missing(missing.clone())
-            .with_external_url(&external_url)
-            .with_metrics(metrics.fleet.clone())
-            .with_series(metrics.history.clone(), metrics.ingest.clone())
-            .with_rules(book.clone(), alert_receivers.clone()),
-        crate::openapi_document,
-    );
+    let metric_stores = MetricStores {
+        latest: metrics.fleet.clone(),
+        history: metrics.history.clone(),
+        ingest: metrics.ingest.clone(),
+    };
+    let query = QueryState::new(logs.for_api(), spans.for_api(), metric_stores, clock, &budget, query_settings);
+    let missing = query.missing.clone();
+    let state = ApiState {
+        names: Arc::new(NameIndexes::new(&budget, query.stop.clone())),
+        query,
+        backup,
+        rules: book.clone(),
+        alert_receivers: alert_receivers.clone(),
+        views: views.clone(),
+        external_url: external_url.into(),
+        incident: None,
+        collectors: None,
+        adopter: None,
+    };
+    let api = Api::new(state, crate::openapi::openapi_document);
     let workers = Workers {
         wal_writer: writer,
         segment_preparer: preparer,

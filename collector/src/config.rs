@@ -20,12 +20,12 @@ pub use retention::{RetentionLevel, RetentionRuleConfig, TenantRetentionConfig};
 pub use rules::RulesConfig;
 
 use crate::components::{ComponentSettings, StorageSettings};
-use crate::maintenance::Sealing;
-use api::ApiSettings;
 use basics::{KIB, TenantName};
-use live_series::FleetSettings;
-use pipeline::{IngestSettings, Telemetry};
 use engine::retention::RetentionSettings;
+use live_series::FleetSettings;
+use maintenance::Sealing;
+use pipeline::{IngestSettings, Telemetry};
+use scheduler::ApiSettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigDuration, ConfigSize, ListenAddress};

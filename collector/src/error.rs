@@ -26,7 +26,7 @@ pub enum CollectorError {
     Id(#[source] basics::StateError),
     /// An incident file cannot be read.
     #[error(transparent)]
-    Incident(#[from] api::IncidentError),
+    Incident(#[from] incident::IncidentError),
     /// The tenant directory cannot be read.
     #[error("cannot open the tenant directory")]
     Tenants(#[from] pipeline::TenantDirectoryError),

@@ -14,22 +14,19 @@ mod bucket;
 mod components;
 mod config;
 mod error;
-mod incident;
 mod lifecycle;
 mod listeners;
 mod log_watch;
-mod maintenance;
 mod metrics;
+mod open_incident;
 mod openapi;
 mod own_metrics;
 mod read_only;
 mod readiness;
-mod rules_file;
-mod rules_runner;
 mod threads;
 
 pub use crate::bucket::adopt::{adopt_into, evicted_parts, fetch_evicted};
-pub use api::{IncidentSummary, read_incident};
+pub use alerts::rule_files::{RulesReport, check_rules};
 pub use components::{check_alerting_files, check_data, rebuild_indexes, refuse_earlier_build};
 pub use config::{
     BridgeConfig, BridgesConfig, BucketConfig, ChatConfig, CollectorConfig, DropRuleConfig, DropSignal, ForwardConfig,
@@ -38,17 +35,17 @@ pub use config::{
     RetentionRuleConfig, RulesConfig, StorageConfig, TenantRetentionConfig, WalConfig,
 };
 pub use error::CollectorError;
-pub use incident::OpenIncident;
-pub use pipeline::{Signal, Telemetry};
+pub use incident::{IncidentSummary, read_incident};
 pub use lifecycle::{Collector, Prepared};
 pub use listeners::Addresses;
 pub use metrics::Metric;
+pub use open_incident::OpenIncident;
 pub use openapi::openapi_document;
+pub use pipeline::{Signal, Telemetry};
 pub use read_only::{BucketReader, PreparedReader};
-pub use replication::{Adopted, Fetched};
-pub use rules_file::{RulesReport, check_rules};
-pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInConfig, probe as probe_provider};
 pub use record_store::{PartId, RebuildReport, StoreCheck};
+pub use replication::{Adopted, Fetched};
+pub use sign_in::{OidcConfig, ProviderError, ProviderReport, RoleConfig, SignInConfig, probe as probe_provider};
 
 #[cfg(test)]
 mod tests;

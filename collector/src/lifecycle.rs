@@ -209,7 +209,7 @@ impl Collector {
         let threads = Threads::start(&components, workers).await?;
         let bucket = place.zip(follower).map(|((folder, open), follower)| {
             let adopted = AdoptedCollectors::start(&open, &folder, config, &environment);
-            components.api = components.api.adopting(Arc::new(adopted.clone()));
+            components.api.configure(|state| state.adopter = Some(Arc::new(adopted.clone())));
             InBucket { open, folder, follower, adopted }
         });
         Ok(Prepared {

@@ -5,15 +5,15 @@
 
 use crate::bucket::OpenBucket;
 use crate::components::{MetricComponents, RecordComponents};
-use api::AlertReceivers;
+use alerts::AlertReceivers;
 use basics::Clock;
 use bucket::Operation;
 use forwarder::ForwardRoute;
 use pipeline::{AccountView, Ingest, Telemetry, TelemetryLog};
+use record_store::RecordStore;
 use replication::{Follower, PeerState, Publisher};
 use service::metrics::Samples;
 use service::{MetricDef, Registry};
-use record_store::RecordStore;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 

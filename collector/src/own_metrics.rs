@@ -2,16 +2,16 @@
 
 use basics::{Clock, TenantId, carry_on};
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use live_series::FleetMetrics;
-use pipeline::{Format, Ingest, IngestRequest};
 use metric_store::MetricStore;
 use model::{LabelSet, NAME_LABEL, SeriesNumber};
+use pipeline::{Format, Ingest, IngestRequest};
 use serde_json::json;
 use service::{Registry, Shutdown};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
-use codecs::inflate::Coding;
 
 /// How often they are sampled: a typical Prometheus scrape interval.
 const INTERVAL: Duration = Duration::from_secs(15);

@@ -7,10 +7,11 @@
 use crate::bucket::share::Sharing;
 use crate::components::{Components, Workers};
 use crate::error::CollectorError;
-use crate::maintenance::{Maintenance, Merger, StopFlag};
-use crate::rules_runner::{RulesRunner, SavedRulesRunner};
+use alerts::{RulesRunner, SavedRulesRunner};
+use maintenance::{Maintenance, Merger};
 use pipeline::{ReplayProgress, ReplayReport, StoreWriter, TelemetryLog};
 use replication::Publisher;
+use service::StopFlag;
 use service::{Shutdown, Tasks, ThreadKind};
 use std::sync::Arc;
 use std::time::{Duration, Instant};

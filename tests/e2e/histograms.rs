@@ -3,6 +3,9 @@
 
 use crate::boards::{counts, questions};
 use crate::endings::stopped_cleanly;
+use codecs::MessageWriter;
+use codecs::deflate::deflate;
+use codecs::inflate::Coding;
 use serde_json::{Value, json};
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -12,9 +15,6 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually};
 use tests::environment::{real_input_dir, repository};
 use tests::prometheus::Prometheus;
-use codecs::MessageWriter;
-use codecs::deflate::deflate;
-use codecs::inflate::Coding;
 
 fn start(dir: &Path, collector_yaml: &str) -> OutriggerProcess {
     let mut plan = ProcessPlan::in_dir(dir);

@@ -2,6 +2,9 @@
 
 use crate::endings::start_ready;
 use basics::Timestamp;
+use codecs::MessageWriter;
+use codecs::deflate::deflate;
+use codecs::inflate::Coding;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
@@ -11,9 +14,6 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use testkit::DEADLINE;
 use testkit::http_client::{HttpConnection, get, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
-use codecs::MessageWriter;
-use codecs::deflate::deflate;
-use codecs::inflate::Coding;
 
 const SECOND: i64 = 1_000_000_000;
 /// Each is planted in a way of its own.

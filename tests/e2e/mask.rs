@@ -2,6 +2,9 @@
 
 use crate::endings::balanced;
 use basics::Timestamp;
+use codecs::deflate::deflate;
+use codecs::inflate::{Coding, unsnap};
+use codecs::otlp::records::RecordLimits;
 use model::Telemetry;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,9 +19,6 @@ use testkit::api_client::search_all;
 use testkit::http_client::{HttpConnection, get};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use tests::environment::require_program;
-use codecs::deflate::deflate;
-use codecs::inflate::{Coding, unsnap};
-use codecs::otlp::records::RecordLimits;
 
 const RULES: &str = r#"  mask:
     presets: [tokens, passwords, card_numbers, korean_resident_numbers]

@@ -33,7 +33,8 @@ fn product_lines(tree: &Tree) -> BTreeMap<String, usize> {
         count(&file.crate_name, &file.text);
     }
     for (path, text) in &tree.files {
-        let is_page = path.starts_with("collector/web/ui/web/src/") && (path.ends_with(".ts") || path.ends_with(".tsx"));
+        let is_page =
+            path.starts_with("collector/web/ui/web/src/") && (path.ends_with(".ts") || path.ends_with(".tsx"));
         if is_page && !path.contains(".test.") && !text.contains(GENERATED_MARK) {
             count("(page)", text);
         } else if path.ends_with("/openapi.json") {

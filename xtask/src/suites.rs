@@ -168,7 +168,12 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "prometheus",
         summary: "Prometheus, promtool, Alertmanager, and Grafana's dashboards",
-        folders: &["collector/alerting/rules/", "collector/storage/live-series/", "collector/web/api/src/prometheus", "dashboards/"],
+        folders: &[
+            "collector/alerting/rules/",
+            "collector/storage/live-series/",
+            "collector/web/api/src/prometheus",
+            "dashboards/",
+        ],
         needs: &[LINUX, Need::Node, PYTHON, PROMETHEUS, ALERTMANAGER, REAL_SENDERS],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },
@@ -197,7 +202,12 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "bucket",
         summary: "collectors that share a simulated S3 bucket",
-        folders: &["collector/scale-out/bucket/", "collector/scale-out/replication/", "collector/src/bucket", "base/testkit/src/s3"],
+        folders: &[
+            "collector/scale-out/bucket/",
+            "collector/scale-out/replication/",
+            "collector/src/bucket",
+            "base/testkit/src/s3",
+        ],
         needs: &[FAKETIME],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },
@@ -225,7 +235,12 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "network",
         summary: "several machines in network namespaces: the guides' scenarios, and cut links to a bucket",
-        folders: &["collector/scale-out/bucket/", "collector/scale-out/replication/", "docs/scale.md", "docs/operations/"],
+        folders: &[
+            "collector/scale-out/bucket/",
+            "collector/scale-out/replication/",
+            "docs/scale.md",
+            "docs/operations/",
+        ],
         needs: &[NAMESPACES, CURL, OPENSSL, REDIS, FAKETIME, IP],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },

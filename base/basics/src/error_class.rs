@@ -56,6 +56,12 @@ impl ErrorClass {
     }
 }
 
+/// An error whose message may be shown to the client that caused it: it names no file and no other tenant.
+pub trait ClientError: Error {
+    /// Who must act.
+    fn class(&self) -> ErrorClass;
+}
+
 /// Continues in spite of an error; `because` states why that is harmless.
 ///
 /// The reason is a parameter, not a comment, so that a reader of the call cannot miss it.

@@ -16,6 +16,11 @@ impl TenantId {
     pub const FIRST_FREE: TenantId = TenantId(16);
 }
 
+impl TenantId {
+    /// Stands for a tenant that has never sent anything, and so has no number.
+    pub const UNKNOWN: TenantId = TenantId(u32::MAX);
+}
+
 impl fmt::Display for TenantId {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "{}", self.0)

@@ -13,6 +13,7 @@
 //! Start at [`server::serve`] for the network, at [`config::load`] for settings.
 
 pub mod access_control;
+pub mod api_error;
 pub mod auth;
 pub mod bind;
 pub mod caller;
@@ -29,6 +30,7 @@ pub mod guard;
 pub mod health;
 pub mod http_client;
 mod idle;
+pub mod json;
 pub mod limits;
 pub mod listener_group;
 mod local_service;
@@ -45,11 +47,14 @@ pub mod request_metrics;
 pub mod secret;
 pub mod server;
 pub mod session;
+mod stop_flag;
 pub mod tasks;
 pub mod telemetry;
+pub mod tenant_file;
 pub mod tls;
 
 pub use access_control::{AccessControl, ShownCredential};
+pub use api_error::ApiError;
 pub use bind::{BindError, BindRequest, bind};
 pub use caller::{Access, Caller, Proof, Revocable, Scope, Scopes, Standing, Tenants};
 pub use clock::{SystemClock, fill_random};
@@ -74,4 +79,5 @@ pub use server::{
     Body, BodyError, BodyLimits, BoxError, CollectError, ConnectionInfo, Listener, ResponseBody, Server,
     ServerSettings, collect, paid, serve,
 };
+pub use stop_flag::StopFlag;
 pub use tasks::{BoxFuture, Shutdown, Tasks, ThreadKind};

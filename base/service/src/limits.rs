@@ -143,3 +143,6 @@ pub const TRACE_SHARE: f64 = 0.1;
 pub const PROCESS_DRAIN: Duration = Duration::from_secs(3);
 /// Unread bytes of all connections may take at most the memory budget divided by this number.
 pub const CONNECTION_SHARE_OF_BUDGET: u64 = 4;
+
+/// Longest message of an error; its middle is cut. Errors quote what was sent, and are not charged while they wait for a reader.
+pub const MESSAGE_BYTES_MAX: usize = 2 * 1024;

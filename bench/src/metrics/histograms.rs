@@ -6,13 +6,13 @@ use super::series::STEP_MS;
 use super::sides::{Side, Sides};
 use super::{PATIENCE, send, wait_idle};
 use crate::process::FilesOf;
+use codecs::MessageWriter;
 use model::{coarser_index, exponential_bound, exponential_index};
 use std::collections::{BTreeMap, BTreeSet};
 use std::f64::consts::TAU;
 use std::io;
 use std::path::Path;
 use testkit::http_client::{self, HttpConnection, percent_encoded};
-use codecs::MessageWriter;
 
 /// Buckets grow by 2.2 %.
 const SCALE: i8 = 5;

@@ -1,7 +1,7 @@
 //! Sends deletes to the collectors that own the data, and applies those that others send.
 
 use crate::components::Components;
-use api::{PeerDelete, PeerDeleteResult, Peers};
+use api_core::peers::{PeerDelete, PeerDeleteResult, Peers};
 use basics::{Clock, ErrorClass, TenantName, error_chain};
 use bucket::Bucket;
 use engine::Peer;

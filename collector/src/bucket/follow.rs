@@ -32,9 +32,10 @@ pub(crate) fn connect(
         clock: environment.clock.clone(),
     });
     let (clock, is_read_only) = (environment.clock.clone(), own_name.is_none());
-    components.api =
-        components.api.with_peers(Arc::new(PeerInboxes { follower: follower.clone(), clock, is_read_only }));
-    components.api = components.api.listing(Arc::new(FollowedCollectors { own_name, follower: follower.clone() }));
+    components.api.configure(|state| {
+        state.query.peers = Some(Arc::new(PeerInboxes { follower: follower.clone(), clock, is_read_only }));
+        state.collectors = Some(Arc::new(FollowedCollectors { own_name, follower: follower.clone() }));
+    });
     crate::metrics::show_follower(&environment.registry, follower.clone());
     follower
 }

@@ -6,12 +6,12 @@
 
 use super::{BucketUse, OpenBucket};
 use crate::components::{Components, Workers};
-use crate::rules_runner::{Duty, DutyResources};
-use api::{AlterEntries, RuleSource, SharedEntries, TenantEntries};
+use alerts::{Duty, DutyResources, RuleSource};
 use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, carry_on, error_chain};
 use bucket::Bucket;
 use bytes::Bytes;
 use replication::shared::{Document, Lease, LeaseKeeper, Proof, SharedError};
+use service::tenant_file::{AlterEntries, SharedEntries, TenantEntries};
 use service::{Environment, Shutdown};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

@@ -6,12 +6,12 @@
 
 use crate::components::check_log_covers;
 use crate::error::CollectorError;
-use crate::maintenance::{MaintainedMetrics, Sealing, StorePlan};
 use basics::{Clock, Disk, TenantId};
-use live_series::{FamilyView, FleetMetrics, FleetSettings, PeerFamilies};
-use pipeline::{Ingest, Telemetry};
-use metric_store::{MetricStore, MetricStoreSettings};
 use engine::retention::{RetentionRules, RetentionSettings};
+use live_series::{FamilyView, FleetMetrics, FleetSettings, PeerFamilies};
+use maintenance::{MaintainedMetrics, Sealing, StorePlan};
+use metric_store::{MetricStore, MetricStoreSettings};
+use pipeline::{Ingest, Telemetry};
 use std::path::Path;
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! The list `collector.rules.chats`: chats, and webhooks whose body is a template.
 
-use api::{Chat, ChatBody, ChatFormat};
+use alerts::{Chat, ChatBody, ChatFormat};
 use model::LabelSet;
 use rules::{Alert, Notification, Template};
 use schemars::JsonSchema;

@@ -1,12 +1,12 @@
 //! The section `collector.mask`: secrets that are masked, and records that are dropped, before anything is written.
 
 use super::{check_tenants, tenants_of};
+use codecs::mask::{MaskRule, MaskRuleError, Preset};
 use pipeline::{DropRule, DropRuleError, MaskSettings, NamedRule, Signal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::Check;
 use std::hash::RandomState;
-use codecs::mask::{MaskRule, MaskRuleError, Preset};
 
 const KEY: &str = "collector.mask";
 

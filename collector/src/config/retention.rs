@@ -1,8 +1,8 @@
 //! The lists `retention_rules` of `collector.logs`, `collector.traces` and `collector.metrics`.
 
 use super::{check_tenants, tenants_of};
-use model::Level;
 use engine::retention::RetentionRule;
+use model::Level;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigDuration};

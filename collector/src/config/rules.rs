@@ -1,8 +1,7 @@
 //! The section `collector.rules`: recording and alerting rules, and where alerts are sent.
 
 use super::chats::{ChatConfig, is_webhook_address};
-use crate::rules_file;
-use crate::rules_runner::RulesSettings;
+use alerts::{RulesSettings, rule_files};
 use basics::TenantName;
 use model::LabelSet;
 use rules::External;
@@ -95,8 +94,8 @@ impl RulesConfig {
 
     /// Reports missing rule files and invalid addresses. Mistakes inside of a rule file do not prevent a start.
     pub(super) fn check(&self, check: &mut Check<'_>) {
-        for (index, file) in self.files.iter().enumerate().filter(|(_, file)| !rules_file::is_pattern(file)) {
-            if let Err(reason) = rules_file::open(file) {
+        for (index, file) in self.files.iter().enumerate().filter(|(_, file)| !rule_files::is_pattern(file)) {
+            if let Err(reason) = rule_files::open(file) {
                 check.refuse(&[&format!("{KEY}.files[{index}]")], reason, "a rule file in the Prometheus format");
             }
         }

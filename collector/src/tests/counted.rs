@@ -5,9 +5,9 @@
 use super::harness::{Harness, Setup};
 use super::prometheus::now_ms;
 use basics::{TenantId, Timestamp};
+use engine::MergeOutcome;
 use live_series::{Arrival, FleetMetrics, Format};
 use model::{DecodedRecords, Stream, Value};
-use engine::MergeOutcome;
 use std::ops::Range;
 use testkit::http_client::percent_encoded;
 

@@ -1,22 +1,22 @@
 //! A collector on a temporary directory, spoken to without sockets.
 
 use crate::components::{self, ComponentSettings, Components, MetricComponents, Resources, StorageSettings, Workers};
-use crate::maintenance::{Maintenance, Sealing};
 use crate::own_metrics::OwnMetrics;
-use api::ApiSettings;
 use basics::{Disk, GIB, MIB, MemoryBudget, OsDisk};
 use bytes::{BufMut, Bytes, BytesMut};
+use engine::retention::RetentionSettings;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use http::{HeaderMap, Request, Response, StatusCode};
 use http_body_util::{BodyExt, Full};
-use pipeline::IngestSettings;
+use maintenance::{Maintenance, Sealing};
 use opentelemetry_proto::tonic::collector::logs::v1::{ExportLogsServiceRequest, ExportLogsServiceResponse};
 use opentelemetry_proto::tonic::common::v1::{AnyValue, KeyValue, any_value::Value};
 use opentelemetry_proto::tonic::logs::v1::{LogRecord, ResourceLogs, ScopeLogs};
 use opentelemetry_proto::tonic::resource::v1::Resource;
-use engine::retention::RetentionSettings;
+use pipeline::IngestSettings;
 use prost::Message;
+use scheduler::ApiSettings;
 use service::auth::{Auth, TokenFile, TokenRequest, new_token};
 use service::{Body, Caller, ConnectionInfo, Registry, ResponseBody, Scope, SystemClock};
 use std::io::Write;
@@ -242,7 +242,7 @@ impl Harness {
     pub(super) async fn get_as(&self, caller: Caller, path_and_query: &str) -> (StatusCode, serde_json::Value) {
         let mut request = Request::get(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller);
-        let answer = read(self.components.api.answer(request).await).await;
+        let answer = read(self.components.api.handle(request).await).await;
         let json = serde_json::from_slice(&answer.body).unwrap_or(serde_json::Value::Null);
         (answer.status, json)
     }
@@ -277,7 +277,7 @@ impl Harness {
     ) -> (StatusCode, serde_json::Value) {
         let mut request = post(path, &[("content-type", content_type)], body);
         request.extensions_mut().insert(caller);
-        let answer = read(self.components.api.answer(request).await).await;
+        let answer = read(self.components.api.handle(request).await).await;
         (answer.status, answer.json())
     }
 
@@ -285,7 +285,7 @@ impl Harness {
     pub(super) async fn delete(&self, path_and_query: &str) -> (u16, serde_json::Value) {
         let mut request = Request::delete(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.components.api.answer(request).await).await;
+        let answer = read(self.components.api.handle(request).await).await;
         (answer.status.as_u16(), answer.json())
     }
 
@@ -311,13 +311,13 @@ impl Harness {
     pub(super) async fn get_unread_as(&self, caller: Caller, path_and_query: &str) -> Response<ResponseBody> {
         let mut request = Request::get(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller);
-        self.components.api.answer(request).await
+        self.components.api.handle(request).await
     }
 
     pub(super) async fn get_text(&self, path_and_query: &str) -> String {
         let mut request = Request::get(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.components.api.answer(request).await).await;
+        let answer = read(self.components.api.handle(request).await).await;
         String::from_utf8(answer.body.to_vec()).unwrap()
     }
 
@@ -368,7 +368,7 @@ impl Harness {
         let request = Request::post(path).header("content-type", JSON);
         let mut request = request.body(Full::new(Bytes::from(body.to_string()))).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.components.api.answer(request).await).await;
+        let answer = read(self.components.api.handle(request).await).await;
         (answer.status, answer.json())
     }
 
@@ -387,7 +387,7 @@ impl Harness {
     pub(super) async fn get_with(&self, path_and_query: &str, name: &str, value: &str) -> Response<ResponseBody> {
         let mut request = Request::get(path_and_query).header(name, value).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller());
-        self.components.api.answer(request).await
+        self.components.api.handle(request).await
     }
 
     /// Searches with a JSON body.
@@ -395,7 +395,7 @@ impl Harness {
         let request = Request::post("/api/v1/logs/search").header("content-type", JSON);
         let mut request = request.body(Full::new(Bytes::from(search.to_string()))).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.components.api.answer(request).await).await;
+        let answer = read(self.components.api.handle(request).await).await;
         (answer.status, answer.json())
     }
 

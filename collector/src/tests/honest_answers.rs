@@ -4,11 +4,11 @@ use super::harness::{
     Harness, JSON, PROTOBUF, Setup, TokenHolder, api_settings, attribute, caller, encoded, encoded_request, post,
     record, request, text,
 };
-use api::ApiSettings;
 use basics::{Clock, MIB};
 use http::StatusCode;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use prost::Message;
+use scheduler::ApiSettings;
 use serde_json::{Value, json};
 use service::{Caller, Scope, SystemClock};
 use std::collections::{BTreeMap, BTreeSet};

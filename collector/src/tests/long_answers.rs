@@ -3,11 +3,11 @@
 use super::harness::{
     Harness, PROTOBUF, Setup, TokenHolder, api_settings, attribute, caller, encoded_request, record, text,
 };
-use api::ApiSettings;
 use basics::{Clock, MIB};
 use http::Response;
 use http_body_util::BodyExt;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
+use scheduler::ApiSettings;
 use serde_json::{Value, json};
 use service::{Caller, ResponseBody, Scope, SystemClock};
 use std::time::Duration;

@@ -137,6 +137,6 @@ async fn a_small_log_does_not_make_a_snapshot_of_each_request() {
     let collector = Harness::with_wal_budget(4 * MIB);
     send(&collector, request(vec![step("orders", 1, now())])).await;
     see(&collector, "orders_total").await;
-    collector.maintenance.lock().unwrap().run_round(&crate::maintenance::StopFlag::default());
+    collector.maintenance.lock().unwrap().run_round(&service::StopFlag::default());
     assert_eq!(collector.components.metrics.history.sealed(), 0);
 }

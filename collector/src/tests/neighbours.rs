@@ -69,7 +69,7 @@ async fn unfinished_questions_and_unread_answers_are_charged() {
     let mut held = Vec::new();
     for (path, content_type) in [("/api/v1/query", FORM), ("/api/v1/logs/query", JSON), ("/api/v1/views", JSON)] {
         let before = collector.used_memory_in_all();
-        held.push(begun(collector.components.api.answer(unfinished(path, content_type, 50_000))));
+        held.push(begun(collector.components.api.handle(unfinished(path, content_type, 50_000))));
         assert_eq!(collector.used_memory_in_all(), before + 50_000, "{path}");
     }
     let mut unread = Vec::new();

@@ -6,13 +6,13 @@ use super::harness::{
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use basics::{MIB, TenantName};
-use pipeline::{Allowance, IngestSettings, Quota, QuotaSettings};
+use codecs::otlp::response::{Detail, Status};
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
+use pipeline::{Allowance, IngestSettings, Quota, QuotaSettings};
 use service::{Caller, Proof, Scope, Scopes};
 use std::num::NonZeroU64;
 use std::time::Duration;
 use testkit::faulty_disk::{Fault, FaultyDisk};
-use codecs::otlp::response::{Detail, Status};
 
 const PROFILES: &str = "/opentelemetry.proto.collector.profiles.v1development.ProfilesService/Export";
 const GOOD_JSON: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"good"}}]}]}]}"#;

@@ -1,7 +1,7 @@
 //! A store that is behind slows its senders, and turns them away before memory is full.
 
 use super::harness::{Harness, PROTOBUF, Setup, encoded_request, record};
-use crate::maintenance::Sealing;
+use maintenance::Sealing;
 use serde_json::json;
 use std::time::Duration;
 

@@ -2,8 +2,8 @@
 
 use super::harness::{Harness, JSON, PROTOBUF, Setup, caller, encoded, encoded_request, gzip, post, record, request};
 use basics::Clock;
-use pipeline::IngestSettings;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
+use pipeline::IngestSettings;
 use prost::Message;
 use serde_json::Value;
 use service::{Caller, SystemClock};

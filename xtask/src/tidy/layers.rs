@@ -80,8 +80,13 @@ pub(super) const CRATES: &[Placement] = &[
 
 /// The only dependencies within a layer: the query engine is a chain of three crates, drop rules use its filters,
 /// replication uses the bucket's client, and the API serves its tools by MCP.
-const WITHIN_A_LAYER: &[(&str, &str)] =
-    &[("executor", "filter"), ("insights", "executor"), ("pipeline", "filter"), ("replication", "bucket"), ("api", "mcp")];
+const WITHIN_A_LAYER: &[(&str, &str)] = &[
+    ("executor", "filter"),
+    ("insights", "executor"),
+    ("pipeline", "filter"),
+    ("replication", "bucket"),
+    ("api", "mcp"),
+];
 
 /// Crates, the crates that they must never depend on, and why.
 type Absence = (&'static [&'static str], &'static [&'static str], &'static str);

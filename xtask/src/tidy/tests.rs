@@ -78,7 +78,11 @@ fn sound() -> Tree {
         ("collector/codecs", "codecs", "model.workspace = true\n"),
         ("collector/query/search-lang", "search-lang", "model.workspace = true\n"),
         ("collector/storage/record-store", "record-store", "engine.workspace = true\n"),
-        ("collector/ingest/pipeline", "pipeline", "wal.workspace = true\ncodecs.workspace = true\nrecord-store.workspace = true\n"),
+        (
+            "collector/ingest/pipeline",
+            "pipeline",
+            "wal.workspace = true\ncodecs.workspace = true\nrecord-store.workspace = true\n",
+        ),
         (
             "collector/ingest/receivers",
             "receivers",

@@ -3,6 +3,8 @@
 use crate::limits::{ANSWER_BYTES_MAX, CONNECT_TIMEOUT, DEADLINE, REASON_CHARACTERS_MAX};
 use basics::{TenantId, error_chain};
 use bytes::Bytes;
+use codecs::inflate::Coding;
+use codecs::otlp::response::PartialSuccess;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full, Limited};
@@ -12,8 +14,6 @@ use service::tls::TlsError;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use codecs::inflate::Coding;
-use codecs::otlp::response::PartialSuccess;
 
 /// A remote OTLP endpoint.
 pub struct Destination {

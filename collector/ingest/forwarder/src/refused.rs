@@ -14,12 +14,12 @@ use crate::destination::{content_type, path_of};
 use crate::limits::{KEPT_BYTES_MAX, KEPT_FOR, KEPT_REQUESTS_MAX, REASON_CHARACTERS_MAX};
 use basics::{Disk, OpenMode, TenantId, Timestamp, carry_on};
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use pipeline::{Format, SentRequest, Telemetry};
 use std::collections::VecDeque;
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use codecs::inflate::Coding;
 
 const ENDING: &str = ".http";
 const END_OF_HEADERS: &[u8] = b"\r\n\r\n";

@@ -21,6 +21,10 @@ use crate::telemetry_log::TelemetryLog;
 use crate::tenant_directory::TenantDirectory;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
 use bytes::Bytes;
+use codecs::inflate::Coding;
+use codecs::log_line::{self, Bounds};
+use codecs::otlp::records::RecordLimits;
+use codecs::remote_write::{WrittenCounts, v2};
 use live_series::FleetMetrics;
 use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
@@ -29,10 +33,6 @@ use record_store::{RecordStore, RetentionRules};
 use std::sync::Arc;
 use std::time::Duration;
 use wal::NewEntry;
-use codecs::inflate::Coding;
-use codecs::log_line::{self, Bounds};
-use codecs::otlp::records::RecordLimits;
-use codecs::remote_write::{WrittenCounts, v2};
 
 /// The encoding of a body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

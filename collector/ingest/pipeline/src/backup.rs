@@ -15,9 +15,9 @@
 use crate::collector_id::COLLECTOR_ID_FILE;
 use crate::telemetry_log::TelemetryLog;
 use basics::{Disk, ErrorClass, OpenMode, carry_on};
+use engine::SealReport;
 use live_series::FleetMetrics;
 use metric_store::{MetricStore, MetricStoreError};
-use engine::SealReport;
 use record_store::{RecordStore, StoreError};
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};

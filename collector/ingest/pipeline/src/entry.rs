@@ -7,11 +7,11 @@ use crate::admission::{Format, Receipt};
 use crate::ledger::RequestSums;
 use crate::series_limit::SeriesVerdict;
 use basics::{TenantId, Timestamp};
-use model::Telemetry;
-use std::collections::BTreeMap;
 use codecs::inflate::Coding;
 use codecs::otlp::records::{RejectReason, Rejection};
 use codecs::remote_write::WrittenCounts;
+use model::Telemetry;
+use std::collections::BTreeMap;
 
 /// The kind of a log entry that holds OTLP requests of a signal. A number is never reused.
 pub fn entry_kind(signal: Telemetry) -> u8 {

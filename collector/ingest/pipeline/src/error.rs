@@ -3,8 +3,8 @@
 use crate::ledger::RefuseReason;
 use crate::quota::OverQuota;
 use basics::ErrorClass;
-use wal::WalError;
 use codecs::WireError;
+use wal::WalError;
 
 /// Why a whole request was refused. Nothing of it is stored, unless the variant says so.
 #[derive(Debug, thiserror::Error)]

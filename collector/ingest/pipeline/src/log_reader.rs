@@ -10,11 +10,11 @@ use crate::entry_map::index_of;
 use crate::telemetry_log::TelemetryLog;
 use basics::TenantId;
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use model::Telemetry;
 use std::ops::Range;
 use std::sync::Arc;
 use wal::{Position, WalError};
-use codecs::inflate::Coding;
 
 /// A request as its sender sent it, or as it was masked.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -15,6 +15,11 @@ use crate::ledger::{AccountView, RuleCounts};
 use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
 use basics::{Reservation, TenantId, TenantName, Timestamp};
 use bytes::Bytes;
+use codecs::WireError;
+use codecs::deflate::{deflate, deflate_bytes};
+use codecs::inflate::Coding;
+use codecs::mask::{MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, mask_request, mask_text, scratch_bytes};
+use codecs::otlp::records::{RecordLimits, Survey};
 use filter::limits::SLICE_RECORDS;
 use filter::{Mask, QueryError, QueryGuard, Question, Slice};
 use model::{Filter, Present, Signal, Telemetry};
@@ -23,11 +28,6 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
-use codecs::WireError;
-use codecs::deflate::{deflate, deflate_bytes};
-use codecs::inflate::Coding;
-use codecs::mask::{MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, mask_request, mask_text, scratch_bytes};
-use codecs::otlp::records::{RecordLimits, Survey};
 
 /// The rules of all tenants.
 #[derive(Debug, Clone)]

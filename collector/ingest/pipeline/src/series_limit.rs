@@ -13,13 +13,13 @@ use crate::entry::{IngestEntry, SeriesNote, entry_kind};
 use crate::limits::{MESSAGE_BYTES_MAX, NEW_SERIES_BYTES, NEW_SERIES_BYTES_PER_OTLP_BYTE};
 use crate::store_queue::Pending;
 use basics::ErrorClass;
+use codecs::remote_write::WrittenCounts;
 use live_series::FleetMetrics;
 use metric_store::MetricStore;
 use model::Telemetry;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use wal::{Position, Wal, WalReader};
-use codecs::remote_write::WrittenCounts;
 
 /// The points of one request that were dropped at a limit of series.
 #[derive(Debug, Clone, PartialEq, Eq)]

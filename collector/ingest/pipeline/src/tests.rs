@@ -12,6 +12,7 @@ use crate::{
 };
 use basics::{Clock, GIB, KIB, MIB, MemoryBudget, TenantId, Timestamp};
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use model::Value;
 use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, any_value};
@@ -24,7 +25,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use testkit::faulty_disk::FaultyDisk;
 use wal::{SegmentPreparer, Step, Wal, WalSettings, WalWriter};
-use codecs::inflate::Coding;
 
 pub(crate) const TENANT: TenantId = TenantId(16);
 pub(crate) const NOW: Timestamp = Timestamp(1_800_000_000_000_000_000);

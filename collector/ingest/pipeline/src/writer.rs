@@ -21,6 +21,7 @@ use crate::store_queue::Pending;
 use crate::telemetry_log::{HandledEntry, TelemetryLog};
 use crate::written_series::{DroppedPoints, WrittenSeriesCache};
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, contain_panic, error_chain};
+use codecs::otlp::records::RecordLimits;
 use counter::RecordCounter;
 use live_series::FleetMetrics;
 use metric_store::MetricStore;
@@ -32,7 +33,6 @@ use std::sync::Arc;
 use std::time::Duration;
 use unpack::{message_of, pending_of, plain_of};
 use wal::{Position, ReadEntry, WalError};
-use codecs::otlp::records::RecordLimits;
 
 /// How often a replay that waits for memory tries again. Only searches wait for the replay, and their answers say so.
 const MEMORY_PAUSE: Duration = Duration::from_millis(100);

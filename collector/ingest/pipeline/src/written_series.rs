@@ -3,12 +3,12 @@
 //! A sender repeats the same labels with each sample, so they are parsed once and then recognised by their hash.
 
 use crate::store_queue::Pending;
+use codecs::otlp::records::RecordLimits;
+use codecs::remote_write::{WrittenCounts, WrittenMetadata, WrittenSample, WrittenSeries};
 use model::{Exemplar, LabelSet, SeriesNumber, SeriesSink};
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::{Arc, Mutex, PoisonError};
-use codecs::otlp::records::RecordLimits;
-use codecs::remote_write::{WrittenCounts, WrittenMetadata, WrittenSample, WrittenSeries};
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 /// The cache is cleared at this many series. Each costs 24 bytes, and is parsed again when it is next needed.

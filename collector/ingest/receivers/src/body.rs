@@ -8,6 +8,8 @@ use crate::limits::{
 };
 use basics::{ErrorClass, MemoryBudget, Reservation};
 use bytes::{Bytes, BytesMut};
+use codecs::WireError;
+use codecs::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
 use http_body::{Body, Frame, SizeHint};
 use service::server::{BodyLimits, CollectError, Pieces, collect, next_data};
 use std::fmt::Display;
@@ -15,8 +17,6 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::sync::Semaphore;
-use codecs::WireError;
-use codecs::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
 
 /// The resources that the bodies of one tenant may use. Clones share them.
 #[derive(Debug, Clone)]

@@ -7,6 +7,7 @@ use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
 use basics::{ErrorClass, Timestamp};
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use http::header::{ALLOW, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use http::{Method, Request, Response, StatusCode};
 use http_body::Body;
@@ -16,7 +17,6 @@ use serde::Deserialize;
 use serde_json::json;
 use service::Caller;
 use std::fmt::Display;
-use codecs::inflate::Coding;
 
 /// The path for creating marks.
 pub const PATH: &str = "/api/v1/marks";

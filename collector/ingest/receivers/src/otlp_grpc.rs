@@ -10,6 +10,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use basics::ErrorClass;
 use bytes::{BufMut, Bytes, BytesMut};
+use codecs::inflate::Coding;
+use codecs::otlp::response::{self, Detail, FieldViolation, PartialSuccess, Status};
 use http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body::Body;
@@ -18,8 +20,6 @@ use pipeline::{Format, Receipt, RefuseReason, Telemetry};
 use service::Caller;
 use std::fmt::{Display, Write};
 use std::time::Duration;
-use codecs::inflate::Coding;
-use codecs::otlp::response::{self, Detail, FieldViolation, PartialSuccess, Status};
 
 const LOGS_EXPORT: &str = "/opentelemetry.proto.collector.logs.v1.LogsService/Export";
 const TRACES_EXPORT: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";

@@ -8,6 +8,8 @@ use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
 use basics::ErrorClass;
 use bytes::Bytes;
+use codecs::inflate::Coding;
+use codecs::otlp::response::{self, Detail, FieldViolation, PartialSuccess, Status};
 use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body::Body;
@@ -15,8 +17,6 @@ use http_body_util::{BodyExt, Full};
 use pipeline::{Format, Receipt, RefuseReason, Telemetry};
 use service::{Caller, CollectError};
 use std::fmt::Display;
-use codecs::inflate::Coding;
-use codecs::otlp::response::{self, Detail, FieldViolation, PartialSuccess, Status};
 
 const PROTOBUF: &str = "application/x-protobuf";
 const JSON: &str = "application/json";

@@ -11,6 +11,7 @@ use crate::retry_hint::{self, RetryHints};
 use crate::{health, marks, otlp_grpc, otlp_http, remote_write};
 use basics::{ErrorClass, TenantId, TenantName};
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use http::{HeaderMap, Request, Response};
 use http_body::Body;
 use http_body_util::BodyExt;
@@ -24,7 +25,6 @@ use std::convert::Infallible;
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
-use codecs::inflate::Coding;
 
 /// The body of every reply: entirely in memory, with trailers where gRPC needs them.
 pub type ReplyBody = UnsyncBoxBody<Bytes, Infallible>;

@@ -8,6 +8,7 @@ use crate::otlp_receiver::{ReceiveError, ReceiverState, ReplyBody};
 use crate::refused_requests::{with_message, with_reason};
 use basics::ErrorClass;
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use http::header::{ALLOW, CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderName, HeaderValue, RETRY_AFTER};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body::Body;
@@ -15,7 +16,6 @@ use http_body_util::{BodyExt, Full};
 use pipeline::{Format, Receipt, RefuseReason, Telemetry};
 use service::Caller;
 use std::fmt::Display;
-use codecs::inflate::Coding;
 
 /// The path that Prometheus uses, which all senders are configured for.
 pub const PATH: &str = "/api/v1/write";

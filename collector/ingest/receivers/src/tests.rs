@@ -3,6 +3,7 @@
 use crate::OtlpReceiver;
 use basics::{Clock, Disk, DiskEntry, DiskFile, MIB, MemoryBudget, OpenMode, TenantId, Timestamp};
 use bytes::Bytes;
+use codecs::otlp::response::{Detail, Status};
 use http::{HeaderMap, Request};
 use http_body::{Body, Frame};
 use http_body_util::BodyExt;
@@ -19,7 +20,6 @@ use std::time::Duration;
 use testkit::faulty_disk::{Fault, FaultyDisk};
 use tokio::runtime::Handle;
 use wal::WalSettings;
-use codecs::otlp::response::{Detail, Status};
 
 const EXPORT: &str = "/opentelemetry.proto.collector.logs.v1.LogsService/Export";
 

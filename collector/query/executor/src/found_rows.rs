@@ -5,9 +5,9 @@
 
 use crate::newest::FoundRecord;
 use crate::scan::{Picked, Sources};
+use engine::Batch;
 use filter::limits::OPEN_GROUPS_MAX;
 use filter::{QueryGuard, Stop};
-use engine::Batch;
 use std::collections::HashMap;
 use std::sync::Arc;
 

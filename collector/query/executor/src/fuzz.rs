@@ -3,8 +3,8 @@
 use crate::{HistogramRequest, PatternsRequest, PipelineRequest, QueryError, QueryGuard, SearchRequest};
 use crate::{histogram, patterns, pipeline, search};
 use basics::{Clock, Disk, MemoryBudget, TenantId, Timestamp};
-use model::{DecodedRecords, Filter, Record, RecordPosition, Severity, SpanId, Stream, TimeRange, TraceId, Value};
 use engine::fuzz::{FuzzedFiles, lay_out};
+use model::{DecodedRecords, Filter, Record, RecordPosition, Severity, SpanId, Stream, TimeRange, TraceId, Value};
 use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::path::Path;
 use std::sync::Arc;

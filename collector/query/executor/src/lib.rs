@@ -40,9 +40,9 @@ mod work;
 
 pub use arrivals::{ArrivalCursor, Sequences};
 pub use context::{ContextAnswer, ContextRequest, context};
-pub use filter::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
 pub use export::{ExportAnswer, ExportEnd, ExportRequest, ExportRow, export};
 pub use fields::{FieldFacts, FieldsAnswer, FieldsRequest, fields};
+pub use filter::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
 pub use histogram::{HistogramAnswer, HistogramBucket, HistogramRequest, histogram};
 pub use limits::SPANSET_SPANS_MAX;
 pub use lines::{CountAnswer, CountRequest, LineSteps, LinesRequest, Windows, count_lines, label_keys, lines};

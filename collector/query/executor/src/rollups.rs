@@ -9,10 +9,10 @@
 
 use crate::scan::Scan;
 use basics::Reservation;
+use engine::{Batch, KeyPlace, Part, Rollup, RollupPiece};
 use filter::limits::SLICE_RECORDS;
 use filter::{Mask, QueryGuard, Question, Slice, Stop};
 use model::{Field, RecordField, TimeRange};
-use engine::{Batch, KeyPlace, Part, Rollup, RollupPiece};
 use record_store::RecordColumns;
 use std::sync::Arc;
 

@@ -10,9 +10,9 @@
 
 use crate::scan::{ParallelAccumulator, Progress, Scan, ScanAnswer, Window};
 use basics::Reservation;
+use engine::PieceSummary;
 use filter::{QueryError, QueryGuard, Stop};
 use model::{Filter, Stream, TimeRange};
-use engine::PieceSummary;
 use record_store::Snapshot;
 use std::sync::Arc;
 

@@ -13,8 +13,8 @@ use super::value_test::{
 };
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::Array;
-use model::{Value, ValueKind};
 use engine::AttributeColumn;
+use model::{Value, ValueKind};
 use text_index::CharacterSet;
 
 /// The candidates in which the term occurs.

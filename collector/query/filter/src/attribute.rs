@@ -13,8 +13,8 @@ use super::value_test::{
 };
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::Array;
-use model::{Value, ValueKind, path};
 use engine::{AttributeColumn, Batch, KeyPlace, RestColumn};
+use model::{Value, ValueKind, path};
 
 /// The candidates that have the attribute, and one of whose values passes.
 pub(crate) fn attribute(

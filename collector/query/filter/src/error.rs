@@ -69,3 +69,9 @@ impl QueryError {
         }
     }
 }
+
+impl basics::ClientError for QueryError {
+    fn class(&self) -> ErrorClass {
+        QueryError::class(self)
+    }
+}

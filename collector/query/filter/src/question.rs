@@ -18,8 +18,8 @@ use super::text::TextTest;
 use super::value_test::{ValueTest, scalars_that_pass};
 use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
-use model::{Comparison, Field, Filter, RecordField, TimeRange};
 use engine::StoredGroup;
+use model::{Comparison, Field, Filter, RecordField, TimeRange};
 
 /// A filter compiled for use on many slices.
 #[derive(Debug)]

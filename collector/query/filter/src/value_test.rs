@@ -7,8 +7,8 @@ use super::prefilter::Sight;
 use super::slice::Slice;
 use crate::guard::{QueryGuard, Stop};
 use arrow_array::{Array, StringArray};
-use model::{Value, ValueKind};
 use engine::{StringColumn, Strings, Texts};
+use model::{Value, ValueKind};
 
 /// An operator with its right-hand side. It is never applied to absent fields. A value fails unless the operator
 /// implements the method for its type.

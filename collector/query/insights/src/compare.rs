@@ -19,8 +19,8 @@ pub use durations::{DurationsAnswer, DurationsRequest, SlowOperation, duration_b
 pub use traces::{ComparedStep, ComparedTraces, ExampleTrace};
 
 use crate::limits::COMPARED_RECORDS;
-use model::{Field, Filter, Record, Signal, TimeRange};
 use executor::{CutShort, QueryError, QueryGuard, SampleRequest, Work};
+use model::{Field, Filter, Record, Signal, TimeRange};
 use ranking::Known;
 use record_store::Snapshot;
 use table::{Table, Unit};
@@ -202,7 +202,8 @@ pub fn compare(snapshot: &Snapshot, request: &CompareRequest, guard: &QueryGuard
     for side in SIDES {
         let RecordSet { filter, range } = request.sides.of(side);
         let asked = SampleRequest { filter, range: *range, records_max: COMPARED_RECORDS };
-        let read = executor::sample(snapshot, asked, guard, &mut |record, guard| table.add_record(side, record, guard))?;
+        let read =
+            executor::sample(snapshot, asked, guard, &mut |record, guard| table.add_record(side, record, guard))?;
         *answer.matched.of_mut(side) = read.matched;
         answer.note(read.scanned, read.cut_short, read.work);
     }

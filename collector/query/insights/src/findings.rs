@@ -35,10 +35,10 @@ pub use shared::SharedValue;
 use basics::Timestamp;
 use bursts::Bursts;
 use episodes::{Episode, Grid};
-use model::{Filter, Present, ServiceNames, Signal, TimeRange};
 use executor::{CutShort, QueryError, QueryGuard, SearchAnswer, SearchRequest, Work, search};
-use releases::Course;
+use model::{Filter, Present, ServiceNames, Signal, TimeRange};
 use record_store::Snapshot;
+use releases::Course;
 use std::time::Duration;
 
 /// A range is compared with at least this much time before it: a fault would soon fill a shorter time, and look normal.

@@ -14,9 +14,9 @@ use crate::limits::{
     NEAR_PER_CONDITION_MAX, NEAR_SAMPLE_RECORDS, NOTHING_CONDITIONS_MAX, NOTHING_COUNT_MAX, NOTHING_TIME,
 };
 use basics::Timestamp;
-use model::{Field, Filter, Record, RecordPosition, Term, TextTarget, TimeRange, Value};
 use executor::engine::{Accumulator, ENTRY_BYTES, Held, Matches, Newest, Scan, Stop, Window, matches_of, times_of};
 use executor::{CutShort, FieldsRequest, MatchingAnswer, QueryError, QueryGuard, fields};
+use model::{Field, Filter, Record, RecordPosition, Term, TextTarget, TimeRange, Value};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::HashMap;
 use std::time::Duration;

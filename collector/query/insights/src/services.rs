@@ -17,9 +17,9 @@ pub use series::{SeriesAnswer, SeriesShape, ServiceBucket, service_series};
 
 use crate::traffic::{Selection, Senders, Wanted, count};
 use basics::Timestamp;
+use executor::{CutShort, QueryError, QueryGuard, Work};
 use graph::Graph;
 use model::{Field, Filter, ProxyRefusal, SpanKind, TimeRange, UNNAMED_SERVICE};
-use executor::{CutShort, QueryError, QueryGuard, Work};
 use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Durations, Weight, WeightedDurations};
 use std::collections::BTreeMap;

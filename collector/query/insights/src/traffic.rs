@@ -11,11 +11,11 @@ mod operations;
 pub(crate) use operations::OperationTables;
 
 use basics::Reservation;
-use model::{Filter, ServiceNames, Stream, TimeRange};
 use executor::engine::{
     Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, Window, scan_with_summaries,
 };
 use executor::{CutShort, QueryError, QueryGuard, Work};
+use model::{Filter, ServiceNames, Stream, TimeRange};
 use record_store::traffic::{Calls, Classes, Classifier, Courses, Detail, Names, Pairing, Share, Table, Totals};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::HashSet;

@@ -3,8 +3,8 @@
 use crate::keys::Folder;
 use basics::DiskFile;
 use bucket::{Fetch, FileCache};
-use model::Telemetry;
 use engine::{RemoteFile, RemoteParts};
+use model::Telemetry;
 use std::io;
 
 /// The parts of one store in the bucket.

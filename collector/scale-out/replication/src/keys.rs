@@ -5,8 +5,8 @@
 use crate::format::{SideFile, StateName};
 use crate::limits::NAME_BYTES_MAX;
 use bucket::Key;
-use model::Telemetry;
 use engine::{PartFormat, PartKind, Records, RemoteFile};
+use model::Telemetry;
 use std::sync::Arc;
 
 const COLLECTORS: &str = "collectors";

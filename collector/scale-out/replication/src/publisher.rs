@@ -29,12 +29,12 @@ use crate::limits::{PUBLISH_RETRY_PAUSE, START_CHECK_TIME_MAX, WAITERS_CHECK_INT
 use crate::published::find_end;
 use basics::{Clock, Disk, MemoryBudget, error_chain};
 use bucket::{Bucket, FileCache};
-use pipeline::{Ingest, Outbox};
+use engine::Lifecycle;
 use metric_store::MetricStore;
 use model::{CollectorId, Telemetry};
-use engine::Lifecycle;
-use service::Shutdown;
+use pipeline::{Ingest, Outbox};
 use record_store::RecordStore;
+use service::Shutdown;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

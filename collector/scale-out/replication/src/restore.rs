@@ -22,10 +22,10 @@ use crate::published::{LogEnd, ReadError, find_end, read_log, read_side_file, re
 use crate::publisher::{PublishError, Start, Starts, begin_run};
 use basics::{Clock, Disk, OpenMode, Timestamp};
 use bucket::{Bucket, Created, Key};
-use pipeline::{TenantDirectory, WAL_DIR};
-use model::Telemetry;
 use engine::StoreError;
 use engine::manifest::Manifest;
+use model::Telemetry;
+use pipeline::{TenantDirectory, WAL_DIR};
 use std::io::{self, IoSlice};
 use std::path::Path;
 use std::sync::Arc;

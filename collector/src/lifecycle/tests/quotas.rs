@@ -6,13 +6,13 @@ use crate::tests::harness;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use basics::Timestamp;
+use codecs::otlp::response::{Detail, Status};
 use opentelemetry_proto::tonic::collector::logs::v1::logs_service_client::LogsServiceClient;
 use prost::Message;
 use service::Scope;
 use service::auth::{NewToken, TokenFile, TokenRequest, new_token};
 use service::config::ConfigSize;
 use std::sync::atomic::{AtomicU64, Ordering};
-use codecs::otlp::response::{Detail, Status};
 
 /// Time passes when a test says so; records are of the real day.
 struct HeldClock {

@@ -11,11 +11,11 @@ use crate::snapshot::{self, SnapshotContent};
 use crate::table::{Culprit, Family, Table};
 use crate::writers::TwoWriters;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contain_panic};
+use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{DecodedMetrics, DecodedRecords, SeriesSink};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
-use codecs::remote_write::{MetricType, WrittenMetadata};
 
 /// What an operator may set.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -11,10 +11,10 @@ use crate::series::{Histogram, Series, SeriesValue};
 use crate::starts::StartWatch;
 use crate::table::{Family, FamilyKind, Source, Table};
 use basics::{TenantId, Timestamp};
+use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{Bucket, BucketLayout, HISTOGRAM_SCALES, NativeHistogram, SummaryPoint};
 use std::collections::HashMap;
 use std::ops::Deref;
-use codecs::remote_write::{MetricType, WrittenMetadata};
 
 const MAGIC: &[u8; 8] = b"OTRFLEET";
 const VERSION: u32 = 4;

@@ -3,6 +3,7 @@
 use crate::limits::{FORGET_AFTER, SCRAPERS_MAX, STALE_AFTER};
 use crate::{Arrival, FleetMetrics, FleetSettings, Format};
 use basics::{MIB, MemoryBudget, TenantId, Timestamp};
+use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{
     AttributeRows, Bucket, BucketLayout, DecodedMetrics, DecodedRecords, Exemplar, HistogramPoint, LabelSet,
     MetricHead, MetricKind, NativeHistogram, PointExemplar, PointValue, Sample, Samples, SeriesNumber, SeriesSink,
@@ -10,7 +11,6 @@ use model::{
 };
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
-use codecs::remote_write::{MetricType, WrittenMetadata};
 
 pub(crate) const BEGIN: i64 = 1_800_000_000_000_000_000;
 pub(crate) const TENANT: TenantId = TenantId(16);

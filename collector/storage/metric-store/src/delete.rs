@@ -5,9 +5,9 @@
 
 use crate::{MetricStore, MetricStoreError, SeriesSnapshot};
 use basics::{TenantId, Timestamp};
-use model::{LabelMatcher, LabelSet, QuestionWatch, SeriesError, SeriesSelection};
 use engine::DeletedSeries;
 use engine::series::stored_hash;
+use model::{LabelMatcher, LabelSet, QuestionWatch, SeriesError, SeriesSelection};
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 

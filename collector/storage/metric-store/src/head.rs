@@ -15,12 +15,12 @@ use crate::changes::{BatchRecorder, Change};
 use crate::limits::{CHARGE_BYTES, IDLE_SEALS_MAX, OVERFULL_SHARE, SERIES_AT_ONCE, SERIES_SHARE_OF_BUDGET};
 use crate::open_samples::OpenSamples;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, TextHash};
+use engine::series::{HISTOGRAM_COUNTS, LabelHash};
 use hashbrown::HashTable;
 use model::limits::{EXEMPLAR_LABEL_BYTES_MAX, HISTOGRAM_BUCKETS_MAX};
 use model::{
     BucketLayout, Exemplar, LabelSet, NAME_LABEL, NativeHistogram, Sample, SampleValue, SeriesNumber, SeriesSink,
 };
-use engine::series::{HISTOGRAM_COUNTS, LabelHash};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};

@@ -9,12 +9,12 @@ mod histograms;
 
 pub(crate) use exemplars::exemplar_bytes;
 
-use exemplars::OpenExemplars;
-use histograms::{put_histogram, put_length, take_histogram, take_length};
-use model::{Exemplar, NativeHistogram, Sample, SampleValue, Samples};
 use engine::series::{
     EXPONENT_MAX, HISTOGRAM_COUNTS, RowKinds, SLICE_COUNTS, SeriesColumns, push_arrival, put_in_order, scaled, unscaled,
 };
+use exemplars::OpenExemplars;
+use histograms::{put_histogram, put_length, take_histogram, take_length};
+use model::{Exemplar, NativeHistogram, Sample, SampleValue, Samples};
 use std::sync::Arc;
 
 /// The samples, and what the next one is compared with.

@@ -13,10 +13,10 @@ use crate::head::{Head, HeadWriter};
 use crate::series_kind::SeriesKind;
 use crate::snapshot::SeriesSnapshot;
 use basics::{ByteReader, MemoryBudget, TenantId};
-use model::{QuestionWatch, Sample, SampleValue, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
 use engine::manifest::ManifestState;
 use engine::series::{LabelHash, PartDeletes};
 use engine::{DeletedSeries, RemoteParts, SideFiles, Store};
+use model::{QuestionWatch, Sample, SampleValue, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

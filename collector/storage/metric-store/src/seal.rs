@@ -2,9 +2,11 @@
 
 use crate::head::Slot;
 use basics::{Disk, TenantId};
-use model::{Exemplar, LabelSet, Samples};
-use engine::series::{LabelTexts, RowKinds, SeriesColumns, SeriesSettings, SeriesWriter, WrittenSeries, compare_labels};
+use engine::series::{
+    LabelTexts, RowKinds, SeriesColumns, SeriesSettings, SeriesWriter, WrittenSeries, compare_labels,
+};
 use engine::{PartError, SealWriter, StoreError};
+use model::{Exemplar, LabelSet, Samples};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasherDefault, Hasher};

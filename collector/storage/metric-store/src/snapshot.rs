@@ -15,13 +15,13 @@ use crate::limits::PARTS_AHEAD;
 use crate::open_samples::OpenSamples;
 use crate::series_kind::{LiveSeriesPart, SeriesKind};
 use basics::{TenantId, TextHash, error_chain};
+use engine::manifest::PartEntry;
+use engine::series::{FoundRow, GroupFinder, PartDeletes, RowKinds};
+use engine::{PartError, SeriesTombstones, TenantView};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
     SeriesSource,
 };
-use engine::manifest::PartEntry;
-use engine::series::{FoundRow, GroupFinder, PartDeletes, RowKinds};
-use engine::{PartError, SeriesTombstones, TenantView};
 use series_table::SeriesTable;
 use std::cmp::Ordering;
 use std::collections::hash_map::{Entry, HashMap};

@@ -2,10 +2,10 @@
 
 use crate::{MetricStore, MetricStoreError, MetricStoreSettings, SeriesDelete, SeriesSnapshot};
 use basics::{Disk, GIB, MemoryBudget, TenantId, Timestamp};
-use model::{Bucket, BucketLayout, Exemplar, NativeHistogram, ResetHint, Sample, SampleValue};
-use model::{LabelMatcher, LabelSet, LabelTest, QuestionWatch, STALE, SeriesError, SeriesSelection, SeriesSource};
 use engine::MergeOutcome;
 use engine::series::{SeriesSettings, thin_exemplars};
+use model::{Bucket, BucketLayout, Exemplar, NativeHistogram, ResetHint, Sample, SampleValue};
+use model::{LabelMatcher, LabelSet, LabelTest, QuestionWatch, STALE, SeriesError, SeriesSelection, SeriesSource};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -9,9 +9,9 @@ use arrow_array::types::ArrowPrimitiveType;
 use arrow_array::{ArrayRef, FixedSizeBinaryArray, PrimitiveArray, StringArray, UInt8Array, builder::StringBuilder};
 use arrow_buffer::{ArrowNativeType, Buffer, OffsetBuffer, ScalarBuffer};
 use basics::{Reservation, TenantId, Timestamp};
-use model::{DecodedRecords, Severity, Signal, SpanStatus, Stream, TextColumn};
 use engine::limits::{BATCH_RECORDS_MAX, BATCH_TEXT_BYTES_MAX};
 use engine::{AttributeEntries, AttributeEntry, Batch, Layout, NewBatch};
+use model::{DecodedRecords, Severity, Signal, SpanStatus, Stream, TextColumn};
 use std::sync::Arc;
 
 /// The records of one request, decoded.

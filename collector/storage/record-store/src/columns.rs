@@ -7,11 +7,11 @@ use crate::{logs, spans};
 use arrow_array::{Array, FixedSizeBinaryArray, Int64Array, StringArray, UInt8Array, UInt32Array};
 use arrow_schema::{DataType, Field};
 use basics::Timestamp;
+use engine::{AttributeColumn, Batch, Layout, OwnColumn, PassedPage, RestColumn, Storage, Texts};
 use model::{
     AddedAttribute, AddedAttributes, MESSAGE_KEYS, Record, Severity, Signal, Span, SpanId, SpanKind, SpanStatus,
     TraceId, Value, ValueKind, message_in_body,
 };
-use engine::{AttributeColumn, Batch, Layout, OwnColumn, PassedPage, RestColumn, Storage, Texts};
 use std::borrow::Cow;
 use std::ops::Range;
 

@@ -5,9 +5,9 @@
 
 use crate::assemble::first_sequence_of;
 use basics::Timestamp;
-use model::{CollectorId, Signal};
 use engine::manifest::PartEntry;
 use engine::{Batch, HiddenSequences, LivePart, Peer};
+use model::{CollectorId, Signal};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

@@ -7,12 +7,12 @@ use crate::columns::layout;
 use crate::snapshot::{ArrivalLog, CollectorView, Snapshot};
 use crate::streams::StreamTable;
 use basics::{Disk, MemoryBudget, TenantId, Timestamp};
-use model::{CollectorId, Signal};
 use engine::retention::{DaysLeft, RetentionSettings};
 use engine::{
     DeletedRecords, HeadStats, HiddenSequences, PartSettings, PartStats, PartStore, RebuildReport, Replicas,
     SealReport, StoreBackup, StoreCheck, StoreError,
 };
+use model::{CollectorId, Signal};
 use std::collections::HashMap;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -238,6 +238,14 @@ impl RecordStore {
             is_replaying: collectors[0].is_catching_up,
             collectors: collectors.into(),
             quarantined: quarantined.into(),
+        }
+    }
+
+    /// Like [`RecordStore::snapshot`]. `None` is a tenant that has never sent anything, and gets an empty snapshot.
+    pub fn snapshot_of(&self, tenant: Option<TenantId>) -> Snapshot {
+        match tenant {
+            Some(tenant) => self.snapshot(tenant),
+            None => self.snapshot(TenantId::UNKNOWN).restricted_to(&[], &[]),
         }
     }
 

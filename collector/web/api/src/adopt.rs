@@ -1,18 +1,21 @@
 //! `POST /api/v1/collectors/adopt`: this collector takes over another one of its bucket for good.
 
-use crate::error::ApiError;
-use crate::json::Time;
-use crate::routes::{Access, ApiState, Routes};
+use api_core::access::Access;
+use api_core::state::Routes;
 use axum::Json;
 use axum::body::Bytes;
+use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::ApiError;
 use service::Scope;
+use service::json::Time;
 use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use std::pin::Pin;
+use std::sync::Arc;
 
 /// Adopts collectors.
 pub trait Adopter: Send + Sync {
@@ -57,7 +60,10 @@ struct Adoption {
     lost_objects: u64,
 }
 
-pub(crate) fn declare(routes: &mut Routes) {
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    Option<Arc<dyn Adopter>>: FromRef<S>,
+{
     let operation = Operation::post("/api/v1/collectors/adopt", "Adopts a collector that has left")
         .description(
             "This collector then seals, expires and deletes the other one's data, also after restarts. A collector that has not \
@@ -70,9 +76,13 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation, by_post);
 }
 
-async fn by_post(State(state): State<ApiState>, access: Access, body: Bytes) -> Result<Json<Adoption>, ApiError> {
+async fn by_post(
+    State(adopter): State<Option<Arc<dyn Adopter>>>,
+    access: Access,
+    body: Bytes,
+) -> Result<Json<Adoption>, ApiError> {
     access.require(Scope::Admin)?;
-    let Some(adopter) = &state.adopter else {
+    let Some(adopter) = adopter else {
         return Err(ApiError::new(ErrorClass::NotFound, "this process publishes to no bucket, so it cannot adopt"));
     };
     let AdoptParams { name, force } = serde_json::from_slice(&body).map_err(|error| {

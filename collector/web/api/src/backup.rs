@@ -2,23 +2,21 @@
 //!
 //! The caller cannot choose the path: that would let any token holder write wherever the process can.
 
-use crate::error::ApiError;
-use crate::routes::{Access, ApiState, Routes};
+use api_core::access::Access;
+use api_core::changes::wait_until_stored;
+use api_core::state::{QueryState, Routes};
 use axum::Json;
+use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, error_chain};
-use pipeline::{BACKUPS_DIR, BackedUp, BackupError, BackupTarget, DataBackup};
+use pipeline::{BACKUPS_DIR, BackedUp, BackupError, DataBackup};
 use schemars::JsonSchema;
 use serde::Serialize;
+use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use std::sync::Arc;
-use std::time::Duration;
-
-/// How long acknowledged data may take to reach the store. Records are searchable within a tenth of a second.
-const STORED_WITHIN: Duration = Duration::from_secs(10);
-const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(Debug, Serialize, JsonSchema)]
 struct Backup {
@@ -31,7 +29,11 @@ struct Backup {
     bytes: u64,
 }
 
-pub(crate) fn declare(routes: &mut Routes) {
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Arc<DataBackup>: FromRef<S>,
+{
     let operation = Operation::post("/api/v1/backup", "Backs up all data on the collector's own disk")
         .description(
             "The backup holds everything acknowledged before the request, for all tenants. It is made of hard links in `backups` \
@@ -44,11 +46,12 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation, by_post);
 }
 
-async fn by_post(State(state): State<ApiState>, access: Access) -> Result<Json<Backup>, ApiError> {
+async fn by_post(
+    State(state): State<QueryState>,
+    State(backup): State<Arc<DataBackup>>,
+    access: Access,
+) -> Result<Json<Backup>, ApiError> {
     access.require(Scope::Admin)?;
-    let Some(backup) = state.backup.clone() else {
-        return Err(ApiError::new(ErrorClass::NotFound, "this collector keeps nothing on disk"));
-    };
     let name = format!("backup-{}", state.clock.now().0 / 1_000_000);
     let target = backup.target();
     wait_until_stored(&backup, &target).await?;
@@ -70,19 +73,6 @@ async fn by_post(State(state): State<ApiState>, access: Access) -> Result<Json<B
             ))
         }
     }
-}
-
-pub(crate) async fn wait_until_stored(backup: &Arc<DataBackup>, target: &BackupTarget) -> Result<(), ApiError> {
-    let waited = tokio::time::timeout(STORED_WITHIN, async {
-        while !backup.has_stored(target) {
-            tokio::time::sleep(LOOK_INTERVAL).await;
-        }
-    });
-    waited.await.map_err(|_| {
-        let message =
-            "what was acknowledged is not searchable yet (a replay after a restart, or an overload); try again";
-        ApiError::new(ErrorClass::Overloaded, message)
-    })
 }
 
 fn refused(error: &BackupError) -> ApiError {

@@ -19,10 +19,7 @@ mod remote;
 pub(crate) use operations::declare;
 pub use remote::RemoteBridge;
 
-use crate::error::ApiError;
-use crate::json::text_of;
-use crate::shares::Shares;
-use crate::slots::Slots;
+use api_core::json::text_of;
 use axum::response::IntoResponse;
 use basics::{ErrorClass, MemoryBudget, TenantName};
 use bytes::Bytes;
@@ -31,7 +28,9 @@ use http::{HeaderValue, Method, Request, Response, StatusCode, Uri};
 use http_body::Body as _;
 use http_body_util::BodyExt;
 use operations::BridgeList;
-use serde_json::Value;
+use scheduler::{Shares, Slots};
+use service::ApiError;
+use service::api_error::{ErrorBody, ErrorDetails, shortened};
 use service::server::collect;
 use service::{
     Body, BodyLimits, BoxError, Caller, CollectError, LocalService, ResponseBody, ShownCredential, full, paid,
@@ -262,10 +261,12 @@ fn judge(kind: Kind, name: &str, told: BridgeReply, shows_token: bool) -> Result
         let message = format!("the {} `{name}` {why}", kind.name());
         return Err(ApiError::new(ErrorClass::Unavailable, message));
     }
-    let value: Value = serde_json::from_slice(&body).unwrap_or_default();
-    let message = value["message"].as_str().or_else(|| value["error"]["message"].as_str());
-    let message = message.map_or_else(|| format!("the {} `{name}` answered {status}", kind.name()), str::to_owned);
-    Ok(answer_with(status, text_of(&ApiError::new(class_of(status), message))))
+    // A load balancer in front of the bridge has error pages of its own.
+    let error: ErrorBody = serde_json::from_slice(&body).unwrap_or_else(|_| {
+        ApiError::new(class_of(status), format!("the {} `{name}` answered {status}", kind.name())).into_body()
+    });
+    let message = shortened(&error.error.message);
+    Ok(answer_with(status, text_of(&ErrorBody { error: ErrorDetails { message, ..error.error } })))
 }
 
 fn class_of(status: StatusCode) -> ErrorClass {

@@ -1,18 +1,20 @@
 //! `GET /api/v1/collectors`: the collectors that share the bucket, and what each of them has.
 
-use crate::answer_text::Answer;
-use crate::error::ApiError;
-use crate::json::Time;
-use crate::question::Question;
-use crate::routes::{Access, ApiState, Routes};
+use api_core::access::Access;
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::extract::FromRef;
 use axum::extract::State;
-use basics::{TenantId, TenantName, Timestamp};
+use basics::{TenantId, Timestamp};
 use model::Telemetry;
+use record_store::{PartStats, RecordStore};
 use schemars::JsonSchema;
 use serde::Serialize;
+use service::ApiError;
 use service::Scope;
+use service::json::Time;
 use service::openapi::Operation;
-use record_store::{PartStats, RecordStore};
 use std::sync::Arc;
 
 /// The collectors of a bucket, as this process knows them.
@@ -74,20 +76,32 @@ struct Collector {
     signals: Vec<&'static str>,
 }
 
-pub(crate) fn declare(routes: &mut Routes) {
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Option<Arc<dyn BucketCollectors>>: FromRef<S>,
+{
     let operation = Operation::get("/api/v1/collectors", "The collectors that share the bucket")
         .json::<Collectors>(200, "Each with its state and what it stores.")
         .errors(&[503]);
     routes.add(operation, show);
 }
 
-async fn show(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
-    state.ask(&access, "collectors", (access.tenant().clone(), access.allows(Scope::Admin)), list).await
+async fn show(
+    State(state): State<QueryState>,
+    State(known): State<Option<Arc<dyn BucketCollectors>>>,
+    access: Access,
+) -> Result<Answer, ApiError> {
+    state
+        .ask(&access, "collectors", access.allows(Scope::Admin), move |question, sees_all| {
+            list(question, known.as_deref(), sees_all)
+        })
+        .await
 }
 
-fn list(question: &Question<'_>, (_, sees_all): (TenantName, bool)) -> Result<Answer, ApiError> {
+fn list(question: &Question<'_>, known: Option<&dyn BucketCollectors>, sees_all: bool) -> Result<Answer, ApiError> {
     let (state, tenant) = (&question.state, question.tenant);
-    let Some(known) = &state.collectors else {
+    let Some(known) = known else {
         return question.json(&Collectors { has_bucket: false, is_read_only: false, collectors: Vec::new() });
     };
     let (own_name, stores) = (known.own_name(), [&state.logs.store, &state.spans.store]);
@@ -96,10 +110,9 @@ fn list(question: &Question<'_>, (_, sees_all): (TenantName, bool)) -> Result<An
         let own = OtherCollector { name, state: "live", heard_at: None, is_missing: false, problem: None };
         let mut row = Collector { is_self: true, ..Collector::of(own, sees_all) };
         stores.iter().for_each(|store| row.add_records(store, tenant, sees_all));
-        if let Some(series) = &state.series {
-            let has_samples = tenant.is_some_and(|tenant| series.own_snapshot(tenant).has_samples());
-            row.add_series(series.lifecycle().part_stats(), has_samples, sees_all);
-        }
+        let series = &state.metrics.history;
+        let has_samples = tenant.is_some_and(|tenant| series.own_snapshot(tenant).has_samples());
+        row.add_series(series.lifecycle().part_stats(), has_samples, sees_all);
         collectors.push(row);
     }
     for other in known.others() {
@@ -110,7 +123,7 @@ fn list(question: &Question<'_>, (_, sees_all): (TenantName, bool)) -> Result<An
                 row.add_records(replica, tenant.and_then(|tenant| peer.tenant(tenant)), sees_all);
             }
         }
-        let replicas = state.series.as_ref().map(|series| series.replicas().all()).unwrap_or_default();
+        let replicas = state.metrics.history.replicas().all();
         for (peer, replica) in replicas.iter().filter(|(peer, _)| peer.name == name) {
             let tenant = tenant.and_then(|tenant| peer.tenant(tenant));
             row.add_series(replica.part_stats(), tenant.is_some_and(|tenant| replica.has_samples(tenant)), sees_all);

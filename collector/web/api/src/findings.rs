@@ -1,20 +1,28 @@
 //! `GET /api/v1/findings`: what is wrong, where, and since when, without a question.
 
-use crate::answer_text::Answer;
-use crate::error::ApiError;
-use crate::json::{Range, Time};
-use crate::limits::{FINDINGS_DEFAULT, FINDINGS_MAX};
-use crate::params::{RangeParams, closed, flag, number, snapshot_of};
-use crate::question::{Question, add_question};
-use crate::render::{self, AnyRecord, LogRecord};
-use crate::routes::Routes;
+use crate::limits::FINDINGS_DEFAULT;
 use crate::services::NodeKindName;
-use crate::work::Effort;
+use api_core::access::Access;
+use api_core::json::Range;
+use api_core::limits::FINDINGS_MAX;
+use api_core::params::{Params, RangeParams, closed, flag, given, number};
+use api_core::query::Question;
+use api_core::render;
+use api_core::render::{AnyRecord, LogRecord};
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use api_core::stats::Effort;
+use axum::extract::FromRef;
+use axum::extract::State;
+use incident::IncidentFile;
 use insights::{FindingsRequest, SharedValue};
 use model::TimeRange;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::json::Time;
 use service::openapi::{Example, Operation};
+use std::sync::Arc;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -163,7 +171,11 @@ struct Release<'a> {
 
 const EXAMPLE: Example = Example::new("nothing", "/api/v1/findings?since=1h", include_str!("examples/findings.json"));
 
-pub(crate) fn declare(routes: &mut Routes) {
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Option<Arc<IncidentFile>>: FromRef<S>,
+{
     let operation = Operation::get("/api/v1/findings", "What is wrong, where, and since when")
         .description(
             "The range is compared with an equally long period before it, of at least an hour. Findings are counted facts, each \
@@ -172,31 +184,44 @@ pub(crate) fn declare(routes: &mut Routes) {
         )
         .json::<Findings<'_>>(200, "The findings, earliest first; ongoing faults come before the others.")
         .examples(&[EXAMPLE]);
-    add_question(routes, operation, "findings", look);
+    routes.add(operation.query::<FindingsParams>().errors(&[400, 503]), by_get);
 }
 
-fn look(question: &Question<'_>, params: FindingsParams) -> Result<Answer, ApiError> {
+async fn by_get(
+    State(state): State<QueryState>,
+    State(file): State<Option<Arc<IncidentFile>>>,
+    access: Access,
+    params: Params<FindingsParams>,
+) -> Result<Answer, ApiError> {
+    state
+        .ask(&access, "findings", given(params)?, move |question, params| find(question, file.as_deref(), params))
+        .await
+}
+
+fn find(question: &Question<'_>, file: Option<&IncidentFile>, params: FindingsParams) -> Result<Answer, ApiError> {
     let state = &question.state;
     let present = state.present(params.time.tz.as_deref())?;
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let limit = number("limit", params.limit.as_deref(), 1..=FINDINGS_MAX, FINDINGS_DEFAULT)?;
     let is_explained = flag("explain", params.explain.as_deref())?;
-    answer(question, range, limit, is_explained)
+    answer(question, file, range, limit, is_explained)
 }
 
+/// Returns the findings of a range: those stored in `file` if one is open, or else those of the stores.
 pub(crate) fn answer(
     question: &Question<'_>,
+    file: Option<&IncidentFile>,
     range: TimeRange,
     limit: usize,
     is_explained: bool,
 ) -> Result<Answer, ApiError> {
     let state = &question.state;
-    if let Some(file) = &state.incident {
+    if let Some(file) = file {
         return question.json(&file.findings_in(range, limit));
     }
     question.is_about(range);
     let request = FindingsRequest { range, limit };
-    let [logs, spans] = [&state.logs, &state.spans].map(|of| snapshot_of(&of.store, question.tenant));
+    let [logs, spans] = [&state.logs, &state.spans].map(|of| of.store.snapshot_of(question.tenant));
     let answer = insights::findings(&logs, &spans, &request, question.guard)?;
     question.json(&Findings {
         range: Range::of(range),

@@ -4,20 +4,20 @@
 mod diff;
 mod flagger;
 
-use crate::answer_text::Answer;
-use crate::error::ApiError;
-use crate::json::{Range, Time};
 use crate::limits::GATE_CHANGES_MAX;
-use crate::params::snapshot_of;
-use crate::question::{Question, add_question};
-use crate::routes::Routes;
-use crate::time_param;
-use crate::work::Effort;
+use api_core::json::Range;
+use api_core::query::{Question, add_question};
+use api_core::response::Answer;
+use api_core::state::Routes;
+use api_core::stats::Effort;
+use api_core::time_param;
 use basics::Timestamp;
 use insights::{ChangeKind, Doubt, Effect, GateAnswer, GateRequest, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict};
 use model::{Present, Signal};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::json::Time;
 use service::openapi::Operation;
 use std::time::Duration;
 
@@ -164,7 +164,7 @@ fn judged(question: &Question<'_>, params: &GateParams) -> Result<Judged, ApiErr
 }
 
 fn with_sources<T>(question: &Question<'_>, work: impl FnOnce(Sources<'_>) -> T) -> T {
-    let [logs, spans] = [&question.state.logs, &question.state.spans].map(|of| snapshot_of(&of.store, question.tenant));
+    let [logs, spans] = [&question.state.logs, &question.state.spans].map(|of| of.store.snapshot_of(question.tenant));
     work(Sources { logs: &logs, spans: &spans, guard: question.guard })
 }
 
@@ -181,7 +181,7 @@ fn service_of(text: Option<&str>) -> Result<Box<str>, ApiError> {
 
 fn field_of(text: Option<&str>) -> Result<Box<str>, ApiError> {
     let text = text.unwrap_or(VERSION_FIELD);
-    crate::params::field("field", Some(text), Signal::Spans).map(|_| text.into())
+    api_core::params::field("field", Some(text), Signal::Spans).map(|_| text.into())
 }
 
 fn time_of(parameter: &'static str, text: Option<&str>, present: Present) -> Result<Option<Timestamp>, ApiError> {

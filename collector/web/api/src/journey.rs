@@ -1,23 +1,25 @@
 //! `GET /api/v1/traces/{trace_id}/journey`: the path of a request, step by step, including linked traces.
 
-use crate::answer_text::Answer;
-use crate::error::ApiError;
-use crate::json::{Text, Time};
-use crate::limits::{LINKED_TRACES_MAX, TRACE_LOGS_MAX, TRACE_SPANS_MAX};
-use crate::missing::{Completeness, Lacks};
-use crate::params::{parse_filter, snapshot_of};
-use crate::question::Question;
-use crate::routes::{Access, ApiState, Routes};
-use crate::traces::{ClockSkew, parse_trace_id};
+use crate::limits::{LINKED_TRACES_MAX, TRACE_LOGS_MAX};
+use crate::traces::ClockSkew;
+use api_core::access::Access;
+use api_core::limits::TRACE_SPANS_MAX;
+use api_core::missing::{Completeness, Lacks};
+use api_core::params::{parse_filter, parse_trace_id};
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
+use executor::{QueryError, QueryGuard, TracesOrder, TracesRequest};
 use insights::{RequestStep, journey};
 use model::{AddedAttribute, ProxyRefusal, Record, TimeRange, TraceId, Value};
-use executor::{QueryError, QueryGuard, TracesOrder, TracesRequest};
+use record_store::Snapshot;
 use schemars::JsonSchema;
 use serde::Serialize;
+use service::ApiError;
+use service::json::{Text, Time};
 use service::openapi::Operation;
-use record_store::Snapshot;
 use std::collections::BTreeSet;
 
 #[derive(Serialize, JsonSchema)]
@@ -102,7 +104,11 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation, show);
 }
 
-async fn show(State(state): State<ApiState>, access: Access, Path(trace_id): Path<String>) -> Result<Answer, ApiError> {
+async fn show(
+    State(state): State<QueryState>,
+    access: Access,
+    Path(trace_id): Path<String>,
+) -> Result<Answer, ApiError> {
     state.ask(&access, "journey", trace_id, follow).await
 }
 
@@ -110,7 +116,7 @@ fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError>
     let (state, guard) = (&question.state, question.guard);
     let trace_id = parse_trace_id(&trace_id)?;
     let linking = parse_filter(&format!("links:{trace_id}"), state.present(None)?)?;
-    let (spans, logs) = (question.snapshot(), snapshot_of(&state.logs.store, question.tenant));
+    let (spans, logs) = (question.snapshot(), state.logs.store.snapshot_of(question.tenant));
     let asked = executor::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
     if asked.records.is_empty() {
         let message = question.lacks().after(format!("there are no spans of trace {trace_id}"));

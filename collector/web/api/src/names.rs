@@ -12,26 +12,29 @@ mod bridge_listings;
 mod indexes;
 mod queries;
 
-pub(crate) use indexes::NameIndexes;
+pub use indexes::NameIndexes;
 
-use crate::answer_text::{Answer, AnswerText};
 use crate::bridges::Bridges;
-use crate::error::ApiError;
-use crate::json;
-use crate::params::{Params, given, number};
-use crate::routes::{Access, ApiState, Routes};
+use api_core::access::Access;
+use api_core::json;
+use api_core::params::{Params, given, number};
+use api_core::response::{Answer, AnswerText};
+use api_core::state::{QueryState, Routes};
+use axum::extract::FromRef;
 use axum::extract::State;
 use axum::http::Extensions;
 use basics::{ErrorClass, TenantName};
+use executor::{CutShort, QueryGuard};
 use insights::{
     FoundName, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesAnswer, NamesRequest, TenantNames,
 };
 use model::{Telemetry, TimeRange};
-use executor::{CutShort, QueryGuard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
+use std::sync::Arc;
 
 const NAMES_DEFAULT: usize = 20;
 const NAMES_MAX: usize = 500;
@@ -141,7 +144,11 @@ const KINDS: [(NameKind, &str, Scope); 7] = [
     (NameKind::Value, "value", Scope::Query),
 ];
 
-pub(crate) fn declare(routes: &mut Routes) {
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Arc<NameIndexes>: FromRef<S>,
+{
     let operation = Operation::get("/api/v1/names", "Finds names by their beginning, in spite of typing errors")
         .description("Topics need the scope `queue` as well, and cache namespaces the scope `cache`.")
         .query::<NamesParams>()
@@ -152,7 +159,8 @@ pub(crate) fn declare(routes: &mut Routes) {
 
 /// Answers the request. `extensions` hold the [`Bridges`] and the credential that is shown to them.
 pub(crate) async fn find(
-    State(state): State<ApiState>,
+    State(state): State<QueryState>,
+    State(indexes): State<Arc<NameIndexes>>,
     access: Access,
     extensions: Extensions,
     params: Params<NamesParams>,
@@ -164,10 +172,10 @@ pub(crate) async fn find(
     // A token and a certificate can have the same name, and a token can lose the scope admin.
     let proof = extensions.get::<service::Caller>().map(|caller| caller.proof);
     let credential = format!("{proof:?} {} {}", access.allows(Scope::Admin), access.name());
-    let entry = state.names.of(&tenant, asked);
+    let entry = indexes.of(&tenant, asked);
     let missing_bridges = match extensions.get::<Bridges>() {
         Some(bridges) if request.signal.is_none() => {
-            entry.listings.refresh(bridges, &request.kinds, &credential, &extensions, &state.names.background).await
+            entry.listings.refresh(bridges, &request.kinds, &credential, &extensions, &indexes.background).await
         }
         Some(_) | None => Vec::new(),
     };
@@ -178,7 +186,7 @@ pub(crate) async fn find(
     let pool = state.pool.clone();
     let work = move |guard: &QueryGuard| {
         // After a panic the slot is empty, and the index is rebuilt from the data.
-        let mut index = slot.take().unwrap_or_else(|| TenantNames::new(state.names.memory_of(&tenant)));
+        let mut index = slot.take().unwrap_or_else(|| TenantNames::new(indexes.memory_of(&tenant)));
         entry.listings.apply_to(&mut index, &credential);
         let is_lacking = !state.lacks(TimeRange::ALL).is_empty();
         let found = search(&mut index, &state, &tenant, &request, guard);
@@ -218,19 +226,20 @@ fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError>
 
 fn search(
     index: &mut TenantNames,
-    state: &ApiState,
+    state: &QueryState,
     tenant: &TenantName,
     request: &NamesRequest,
     guard: &QueryGuard,
 ) -> Result<NamesAnswer, ApiError> {
     let (clock, tenant) = (&*state.clock, state.ingest.tenants().find(tenant));
-    let records = [&state.logs, &state.spans].map(|signal| crate::params::snapshot_of(&signal.store, tenant));
-    let found = match (tenant, &state.metrics, &state.series) {
-        (Some(tenant), Some(newest), Some(history)) => {
+    let records = [&state.logs, &state.spans].map(|signal| signal.store.snapshot_of(tenant));
+    let found = match tenant {
+        Some(tenant) => {
+            let (newest, history) = (&state.metrics.latest, &state.metrics.history);
             let metrics = MetricSources { families: &|| newest.families(tenant), series: &|| history.snapshot(tenant) };
             index.search(&NameSources { records: &records, metrics: Some(metrics), clock }, request, guard)
         }
-        _ => index.search(&NameSources { records: &records, metrics: None, clock }, request, guard),
+        None => index.search(&NameSources { records: &records, metrics: None, clock }, request, guard),
     };
     found.map_err(|error| ApiError::new(error.class(), error.to_string()))
 }

@@ -2,17 +2,21 @@
 //!
 //! The scope `query` may also save, rename and delete: a view is a shared bookmark, and reveals no data.
 
-use crate::answer_text::Answer;
-use crate::error::ApiError;
+pub(crate) mod store;
+
 use crate::limits::{VIEW_NAME_CHARS_MAX, VIEW_PATH_BYTES_MAX};
-use crate::params::{Params, given};
-use crate::question::Question;
-use crate::routes::{Access, ApiState, Routes};
-use crate::view_store::{ViewName, ViewPath, ViewStore};
+use crate::saved_views::store::{ViewName, ViewPath, ViewStore};
+use api_core::access::Access;
+use api_core::params::{Params, given};
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::extract::FromRef;
 use axum::extract::{Request, State};
-use basics::{ErrorClass, TenantName};
+use basics::TenantName;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
@@ -52,7 +56,11 @@ struct View<'a> {
     path: &'a str,
 }
 
-pub(crate) fn declare(routes: &mut Routes) {
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Arc<ViewStore>: FromRef<S>,
+{
     const PATH: &str = "/api/v1/views";
     let operation = Operation::get(PATH, "The saved views of the caller's tenant")
         .json::<ViewList<'_>>(200, "All views, by name.")
@@ -75,11 +83,20 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation, delete);
 }
 
-async fn list(State(state): State<ApiState>, access: Access) -> Result<Answer, ApiError> {
-    shown(&state, &access).await
+async fn list(
+    State(state): State<QueryState>,
+    State(store): State<Arc<ViewStore>>,
+    access: Access,
+) -> Result<Answer, ApiError> {
+    shown(&state, store, &access).await
 }
 
-async fn save(State(state): State<ApiState>, access: Access, request: Request) -> Result<Answer, ApiError> {
+async fn save(
+    State(state): State<QueryState>,
+    State(store): State<Arc<ViewStore>>,
+    access: Access,
+    request: Request,
+) -> Result<Answer, ApiError> {
     let Saved { name, path, replaces } = state.read_change((&access, Scope::Query), request, "a view").await?;
     let parsed = |parameter, text: &str| {
         ViewName::parse(text).map_err(|error| ApiError::parameter(parameter, error.to_string()))
@@ -87,42 +104,43 @@ async fn save(State(state): State<ApiState>, access: Access, request: Request) -
     let name = parsed("name", &name)?;
     let path = ViewPath::parse(&path).map_err(|error| ApiError::parameter("path", error.to_string()))?;
     let replaces = replaces.map(|text| parsed("replaces", &text)).transpose()?;
-    change(&state, &access, "saved", name.clone(), move |store, tenant| {
-        store.save(tenant, (name, path), replaces.as_ref())
+    change(&state, store, &access, "saved", name.clone(), move |store, tenant| {
+        store.save(tenant, store::View { name, path }, replaces.as_ref())
     })
     .await
 }
 
-async fn delete(State(state): State<ApiState>, access: Access, params: Params<Named>) -> Result<Answer, ApiError> {
+async fn delete(
+    State(state): State<QueryState>,
+    State(store): State<Arc<ViewStore>>,
+    access: Access,
+    params: Params<Named>,
+) -> Result<Answer, ApiError> {
     access.require(Scope::Query)?;
     let name = ViewName::parse(&given(params)?.name).map_err(|error| ApiError::parameter("name", error.to_string()))?;
-    change(&state, &access, "deleted", name.clone(), move |store, tenant| store.delete(tenant, &name)).await
+    change(&state, store, &access, "deleted", name.clone(), move |store, tenant| store.delete(tenant, &name)).await
 }
 
 /// Runs a change on a thread that may wait for the disk, and answers with all views as they are then.
 async fn change(
-    state: &ApiState,
+    state: &QueryState,
+    store: Arc<ViewStore>,
     access: &Access,
     done: &'static str,
     name: ViewName,
     alter: impl FnOnce(&ViewStore, &TenantName) -> Result<(), ApiError> + Send + 'static,
 ) -> Result<Answer, ApiError> {
-    let store = store_of(state)?;
-    state.change_on_disk(access, move |tenant| alter(&store, tenant)).await?;
+    let changed = store.clone();
+    state.change_on_disk(access, move |tenant| alter(&changed, tenant)).await?;
     let (tenant, caller) = (access.tenant(), access.name());
     tracing::info!(target: AUDIT_TARGET, %tenant, caller, name = name.as_str(), done, "saved views changed");
-    shown(state, access).await
+    shown(state, store, access).await
 }
 
-fn store_of(state: &ApiState) -> Result<Arc<ViewStore>, ApiError> {
-    let store = state.views.clone();
-    store.ok_or_else(|| ApiError::new(ErrorClass::NotFound, "this collector keeps nothing on disk"))
-}
-
-async fn shown(state: &ApiState, access: &Access) -> Result<Answer, ApiError> {
-    let work = |question: &Question<'_>, tenant: TenantName| {
-        let views = store_of(&question.state)?.of(&tenant)?;
-        let views = views.iter().map(|(name, path)| View { name: name.as_str(), path: path.as_str() });
+async fn shown(state: &QueryState, store: Arc<ViewStore>, access: &Access) -> Result<Answer, ApiError> {
+    let work = move |question: &Question<'_>, tenant: TenantName| {
+        let views = store.of(&tenant)?;
+        let views = views.iter().map(|store::View { name, path }| View { name: name.as_str(), path: path.as_str() });
         question.json(&ViewList { views: views.collect() })
     };
     state.ask(access, "views", access.tenant().clone(), work).await

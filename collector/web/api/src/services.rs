@@ -1,20 +1,22 @@
 //! `GET /api/v1/services`, `…/services/series`, `…/services/{service}/operations` and `…/services/graph`: how requests went,
 //! and which service calls which.
 
-use crate::answer_text::Answer;
-use crate::error::ApiError;
-use crate::json::{Range, Time};
 use crate::limits::BUCKETS_DEFAULT;
-use crate::logs_histogram::{parse_interval, round_interval};
-use crate::params::{Params, QuestionParams, given};
-use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
-use crate::routes::{Access, ApiState, Routes};
-use crate::work::Effort;
+use crate::records::histogram::{parse_interval, round_interval};
+use api_core::access::Access;
+use api_core::json::Range;
+use api_core::params::{Params, QuestionParams, given};
+use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use api_core::stats::Effort;
 use axum::extract::{Path, State};
 use insights::{Figures, GroupFigures, NodeKind, ProxyFigures, SeriesShape, ServicesRequest};
 use model::TimeRange;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::json::Time;
 use service::openapi::{Example, Operation};
 use std::collections::BTreeMap;
 
@@ -244,7 +246,7 @@ fn buckets_by_name(found: &BTreeMap<Box<str>, Vec<insights::ServiceBucket>>) -> 
 }
 
 async fn get_operations(
-    State(state): State<ApiState>,
+    State(state): State<QueryState>,
     access: Access,
     Path(service): Path<String>,
     params: Params<ServicesParams>,

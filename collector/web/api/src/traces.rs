@@ -1,25 +1,27 @@
 //! `GET /api/v1/traces/search` and `GET /api/v1/traces/{trace_id}`: traces with a matching span, and one whole trace
 //! with its logs.
 
-use crate::answer_text::{Answer, AnswerText, JSON, Stopped};
-use crate::error::ApiError;
-use crate::json::{self, Text, Time};
-use crate::limits::{TRACE_LOGS_MAX, TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
-use crate::missing::{Completeness, Lacks};
-use crate::params::{Params, QuestionParams, flag, given, number, snapshot_of};
-use crate::question::{QUESTION_ERRORS, Question, Selection, add_question};
-use crate::render::{self, LogRecord, Source, SpanRecord};
-use crate::routes::{Access, ApiState, Routes};
-use crate::work::Effort;
+use crate::limits::TRACE_LOGS_MAX;
+use api_core::access::Access;
+use api_core::limits::{TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
+use api_core::missing::{Completeness, Lacks};
+use api_core::params::{Params, QuestionParams, flag, given, number, parse_trace_id};
+use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
+use api_core::render::{LogRecord, Source, SpanRecord};
+use api_core::response::{Answer, AnswerText, JSON, put_list};
+use api_core::state::{QueryState, Routes};
+use api_core::stats::Effort;
+use api_core::{json, render};
 use axum::extract::{Path, State};
 use basics::ErrorClass;
-use model::{SpanId, Stream, TraceId};
 use executor::{CutShort, TraceAnswer, TracesOrder, TracesRequest};
+use model::{SpanId, Stream, TraceId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::json::{Text, Time};
 use service::openapi::{Example, Operation};
 use std::collections::HashMap;
-use std::io::Write;
 use std::sync::Arc;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -161,7 +163,8 @@ fn search(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiEr
         Some(_) => return Err(ApiError::parameter("order", "order is newest or slowest")),
     };
     let limit = number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?;
-    let answer = executor::traces(&question.snapshot(), &TracesRequest { filter, range, order, limit }, question.guard)?;
+    let answer =
+        executor::traces(&question.snapshot(), &TracesRequest { filter, range, order, limit }, question.guard)?;
     let traces = answer.traces.iter().map(|trace| TraceSummary { matched: Some(trace.matched), ..summary(trace) });
     question.json(&Traces {
         traces: traces.collect(),
@@ -192,15 +195,6 @@ fn root_span(span: &executor::RootSpan) -> RootSpan<'_> {
     RootSpan { name: &span.name, service: &span.service, span_id: span.span_id.map(Text) }
 }
 
-/// The id of a trace as people and programs write it. Some leave out zeros at its beginning.
-pub(crate) fn parse_trace_id(text: &str) -> Result<TraceId, ApiError> {
-    let digits = text.trim();
-    let padded = if digits.is_empty() { String::new() } else { format!("{digits:0>32}") };
-    padded.parse().map_err(|_| {
-        ApiError::new(ErrorClass::Invalid, format!("{text:?} is not a trace id; an id has up to 32 hexadecimal digits"))
-    })
-}
-
 /// The streams of an answer, each once.
 #[derive(Default)]
 struct Sources<'r> {
@@ -225,7 +219,7 @@ struct WholeTrace {
 }
 
 async fn one(
-    State(state): State<ApiState>,
+    State(state): State<QueryState>,
     access: Access,
     Path(trace_id): Path<String>,
     params: Params<TraceParams>,
@@ -238,8 +232,8 @@ fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> 
     let is_compact = flag("compact", params.compact.as_deref())?;
     let digits = trace_id.trim().len();
     let trace_id = parse_trace_id(&trace_id)?;
-    let spans = executor::trace(&snapshot_of(&state.spans.store, question.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
-    let mut logs = executor::trace(&snapshot_of(&state.logs.store, question.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
+    let spans = executor::trace(&state.spans.store.snapshot_of(question.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
+    let mut logs = executor::trace(&state.logs.store.snapshot_of(question.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
     spans.adopt_logs(&mut logs.records);
     let lacks = question.lacks().near(spans.records.iter().chain(&logs.records));
     let whole = WholeTrace { spans, logs, lacks };
@@ -291,20 +285,4 @@ fn write(
         took_ms: took(),
     };
     Ok(text.into_answer(JSON, json::end_after_list(&end)))
-}
-
-/// Writes `begin`, then the items with commas between them.
-pub(crate) fn put_list(
-    text: &mut AnswerText<'_>,
-    begin: &str,
-    items: impl Iterator<Item: Serialize>,
-) -> Result<(), Stopped> {
-    text.piece(|text| text.write_all(begin.as_bytes()))?;
-    for (index, item) in items.enumerate() {
-        text.piece(|text| {
-            text.write_all(if index > 0 { b"," } else { b"" })?;
-            Ok(serde_json::to_writer(&mut *text, &item)?)
-        })?;
-    }
-    Ok(())
 }

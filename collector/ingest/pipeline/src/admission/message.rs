@@ -1,10 +1,10 @@
 //! Words what a sender is told about a request that was accepted.
 
 use crate::limits::MESSAGE_BYTES_MAX;
+use codecs::otlp::records::{Rejection, Survey, SurveyNotes};
 use model::Telemetry;
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use codecs::otlp::records::{Rejection, Survey, SurveyNotes};
 
 /// Warnings for the sender that come from the JSON parser.
 pub(super) fn json_remarks(replaced_texts: u32, warnings: Vec<String>) -> Vec<String> {

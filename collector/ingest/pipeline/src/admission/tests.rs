@@ -4,14 +4,14 @@ use crate::limits::MESSAGE_BYTES_MAX;
 use crate::quota::{Allowance, Quota, QuotaSettings};
 use crate::tests::{DAY, NOW, Reply, Setup, Shop, TENANT, bad_record, encoded, record};
 use basics::{ErrorClass, KIB, MIB};
+use codecs::WireError;
+use codecs::otlp::records::{RejectReason, Rejection, Survey};
 use opentelemetry_proto::tonic::common::v1::{AnyValue, any_value};
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::num::NonZeroU64;
 use std::time::Duration;
 use testkit::faulty_disk::{Call, Fault};
 use wal::WalError;
-use codecs::WireError;
-use codecs::otlp::records::{RejectReason, Rejection, Survey};
 
 fn at(time: Timestamp) -> LogRecord {
     LogRecord { time_unix_nano: time.0.cast_unsigned(), ..record("timed") }

@@ -2,10 +2,10 @@ use super::*;
 use crate::retries::RequestKey;
 use crate::tests::{Reply, Setup, Shop, TENANT, bad_record, encoded, record};
 use crate::{IngestRequest, IngestSettings};
+use codecs::mask::Preset;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::path::Path;
 use wal::Position;
-use codecs::mask::Preset;
 
 fn named<R>(name: &str, rule: R) -> NamedRule<R> {
     NamedRule { name: name.into(), tenants: Vec::new(), rule }

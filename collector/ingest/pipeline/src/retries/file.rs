@@ -7,9 +7,9 @@ use super::{KnownRequest, RequestKey, Retries};
 use crate::admission::Receipt;
 use crate::limits::{MESSAGE_BYTES_MAX, RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX};
 use basics::{ByteReader, Disk, StateError, StateFormat, StateLayout, TenantId, Timestamp};
+use codecs::remote_write::WrittenCounts;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use codecs::remote_write::WrittenCounts;
 
 /// Both counts.
 const HEADER_BYTES: usize = 8;

@@ -8,17 +8,17 @@ use crate::{
 };
 use basics::{Disk, KIB, MIB, MemoryBudget};
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use live_series::{FleetMetrics, FleetSettings};
 use metric_store::{MetricStore, MetricStoreSettings};
 use model::{LabelMatcher, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
-use serde_json::json;
 use record_store::RecordStore;
+use serde_json::json;
 use std::error::Error;
 use std::path::Path;
 use std::sync::{Arc, mpsc};
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 use wal::{Position, Step, WalSettings, WalWriter};
-use codecs::inflate::Coding;
 
 use Telemetry::{Logs, Metrics, Spans};
 

@@ -3,6 +3,7 @@
 use super::{Setup, Shop, TENANT, bad_record, encoded, record};
 use crate::{Allowance, Format, IngestRequest, Telemetry};
 use basics::KIB;
+use codecs::inflate::Coding;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -12,7 +13,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use testkit::eventually;
 use testkit::faulty_disk::Fault;
-use codecs::inflate::Coding;
 
 /// Something that happens to a collector.
 #[derive(Debug, Clone)]

@@ -4,11 +4,11 @@ use super::{NOW, Reply, Setup, Shop, TENANT, bad_record, encoded, record};
 use crate::limits::RETRY_WINDOW;
 use crate::{Format, IngestError, IngestRequest, RefuseReason};
 use basics::TenantId;
+use codecs::inflate::Coding;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::time::Duration;
 use testkit::faulty_disk::Fault;
 use wal::Position;
-use codecs::inflate::Coding;
 
 /// Sends the same bytes as before.
 fn again(shop: &Shop, body: &[u8]) -> Reply {

@@ -6,12 +6,12 @@ use crate::tests::{DAY, NOW, Setup, Shop, TENANT, bad_record, encoded, entry_bod
 use crate::{IngestSettings, ReplayReport};
 use basics::{KIB, MIB};
 use bytes::Bytes;
+use codecs::inflate::Coding;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::path::PathBuf;
 use testkit::eventually;
 use testkit::faulty_disk::{Fault, Unsynced};
 use wal::NewEntry;
-use codecs::inflate::Coding;
 
 /// Appends an entry as it stands, past admission.
 fn append(shop: &mut Shop, kind: u8, body: Bytes) {

@@ -9,10 +9,10 @@ use crate::entry::IngestEntry;
 use crate::limits::REQUEST_BYTES_MAX;
 use crate::store_queue::Pending;
 use bytes::Bytes;
-use model::Telemetry;
-use std::borrow::Cow;
 use codecs::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
 use codecs::remote_write::v2;
+use model::Telemetry;
+use std::borrow::Cow;
 
 /// Bodies are inflated in steps of this size.
 const INFLATE_STEP_BYTES: usize = 64 * 1024;

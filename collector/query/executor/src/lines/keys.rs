@@ -3,10 +3,10 @@
 //! A part lists its keys and its streams, so no record is read. The exception is a part with too many keys to list.
 
 use crate::scan::{Accumulator, Held, Matches, Scan, prefetching};
+use engine::Batch;
 use filter::{QueryGuard, Stop};
 use logql::Keys;
 use model::{Stream, TimeRange};
-use engine::Batch;
 use record_store::{RecordColumns, Snapshot};
 use std::sync::Arc;
 

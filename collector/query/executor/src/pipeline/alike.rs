@@ -6,10 +6,10 @@
 
 use arrow_array::{Array, Int64Array, StringArray};
 use arrow_buffer::NullBuffer;
+use engine::{AttributeColumn, Batch, KeyPlace, Strings};
 use filter::Mask;
 use filter::limits::SLICE_RECORDS;
 use model::{Field, Severity, path};
-use engine::{AttributeColumn, Batch, KeyPlace, Strings};
 use record_store::RecordColumns;
 use std::ops::Range;
 

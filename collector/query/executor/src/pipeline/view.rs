@@ -7,11 +7,11 @@ use crate::answer;
 use crate::limits::ANSWER_COPIES;
 use crate::scan::Held;
 use basics::Timestamp;
+use engine::KeyPlace;
 use filter::{QueryGuard, RowValues, Stop, own_values_at, value_at_path};
 use model::{
     Amount, Field, Level, Record, RecordField, RecordPosition, Severity, Span, Stream, Value, ValueKind, path,
 };
-use engine::KeyPlace;
 use record_store::RecordColumns;
 use std::sync::Arc;
 

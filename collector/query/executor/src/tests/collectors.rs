@@ -3,8 +3,8 @@
 use super::fixture::{NOW, TENANT, exact, new_logs, patient_guard, range, record, request_of, text};
 use crate::*;
 use basics::{Disk, DiskFile, OpenMode, TenantId, Timestamp};
-use model::{CollectorId, Filter, Record, RecordPosition, Severity, Signal, Stream, TimeRange, TimeStep, TraceFilter};
 use engine::{Peer, RemoteFile, RemoteParts, SideFiles};
+use model::{CollectorId, Filter, Record, RecordPosition, Severity, Signal, Stream, TimeRange, TimeStep, TraceFilter};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};

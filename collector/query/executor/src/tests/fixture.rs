@@ -2,10 +2,10 @@
 //! The tests of `filter` and `insights` include this file too.
 
 use basics::{Clock, MemoryBudget, TenantId, Timestamp};
+use executor::{Job, QueryGuard, SearchRequest, WorkerPool, search};
 use model::{Filter, Record, RecordPosition, Severity, Stream, TimeRange, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use executor::{Job, QueryGuard, SearchRequest, WorkerPool, search};
 use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::path::Path;
 use std::sync::Arc;

@@ -7,8 +7,8 @@
 use super::fixture::{NOW, TENANT, patient_guard, request_of};
 use crate::{Cell, PipelineRequest, PipelineRows, SearchRequest, pipeline, search};
 use basics::{Disk, TenantId, Timestamp};
-use model::{Record, RecordPosition, Severity, SpanId, Stream, TimeRange, TraceId, Value};
 use engine::MergeOutcome;
+use model::{Record, RecordPosition, Severity, SpanId, Stream, TimeRange, TraceId, Value};
 use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::fs;
 use std::path::{Path, PathBuf};

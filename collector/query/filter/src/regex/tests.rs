@@ -2,10 +2,10 @@ use super::*;
 use crate::tests::fixture::{
     check, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of, text,
 };
+use executor::{QueryError, search};
 use model::{Filter, Record, TextTarget, TraceId, Value};
 use proptest::prelude::*;
 use proptest::sample::select;
-use executor::{QueryError, search};
 use testkit::generate;
 
 proptest! {

@@ -9,8 +9,8 @@ use super::messages::end_of;
 use super::releases::Release;
 use super::shared::{SAMPLE_RECORDS, shared};
 use basics::Timestamp;
-use model::{Filter, Record, Signal, TimeRange};
 use executor::QueryError;
+use model::{Filter, Record, Signal, TimeRange};
 use record_store::Snapshot;
 use std::time::Duration;
 

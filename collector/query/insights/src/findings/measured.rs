@@ -5,11 +5,11 @@ use super::episodes::Cell;
 use crate::services::Requests;
 use crate::traffic::OperationTables;
 use basics::Timestamp;
-use model::{Signal, SpanStatus, TimeRange};
 use executor::engine::{
     Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all, scan_with_summaries,
 };
 use executor::{QueryError, QueryGuard};
+use model::{Signal, SpanStatus, TimeRange};
 use record_store::traffic::{Classes, Durations};
 use record_store::{RecordColumns, Snapshot};
 

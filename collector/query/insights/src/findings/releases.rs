@@ -8,12 +8,12 @@ use super::question::{equals, of_service};
 use super::{FindingsRequest, Inquiry};
 use crate::gate::{Effort, Sources};
 use basics::Timestamp;
-use model::{Filter, ProxyRole, ServiceId, Stream, TimeRange, Value};
 use engine::Activity;
 use executor::engine::{
     Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_with_summaries,
 };
 use executor::{QueryError, QueryGuard};
+use model::{Filter, ProxyRole, ServiceId, Stream, TimeRange, Value};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;

@@ -15,8 +15,8 @@ use super::faults::{Fault, Only};
 use super::measured::{Measure, measure};
 use super::messages::end_of;
 use super::shared::{SAMPLE_RECORDS, text_of};
-use model::{Field, Filter, Record, Signal, TimeRange};
 use executor::QueryError;
+use model::{Field, Filter, Record, Signal, TimeRange};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

@@ -8,8 +8,8 @@ use super::{Effort, Sources};
 use crate::findings::question::{is_meant, of_service};
 use crate::services::target_of;
 use crate::traffic::{Selection, Wanted, count};
-use model::{Filter, ProxyRole, TimeRange};
 use executor::QueryError;
+use model::{Filter, ProxyRole, TimeRange};
 use record_store::traffic::{Durations, Relation};
 use std::collections::{BTreeMap, BTreeSet};
 

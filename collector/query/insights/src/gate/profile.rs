@@ -8,9 +8,11 @@ use super::{Effort, Side, Sources};
 use crate::limits::{PROFILE_MESSAGES_MAX, PROFILE_NESTING_MAX, PROFILE_SPANS_MAX, PROFILE_STEPS_MAX};
 use crate::services::target_of;
 use crate::traffic::Senders;
-use model::{ProxyRole, Signal, SpanId, TraceId};
-use executor::engine::{Accumulator, Held, Matches, ParallelAccumulator, PatternGrouping, Stop, count_patterns, scan_all};
+use executor::engine::{
+    Accumulator, Held, Matches, ParallelAccumulator, PatternGrouping, Stop, count_patterns, scan_all,
+};
 use executor::{QueryError, QueryGuard};
+use model::{ProxyRole, Signal, SpanId, TraceId};
 use record_store::RecordColumns;
 use record_store::traffic::{Classes, Classifier, Detail, Names, SpanClass, Weight};
 use std::collections::{BTreeMap, HashMap};

@@ -8,8 +8,8 @@
 use super::{Name, NameKind};
 use crate::limits::{NAME_BYTES_MAX, NAME_ENTRY_BYTES, SOURCE_BYTES, names_max};
 use basics::{MemoryBudget, Reservation, Timestamp};
-use model::{CollectorId, Signal, Telemetry};
 use engine::Batch;
+use model::{CollectorId, Signal, Telemetry};
 use record_store::PartId;
 use std::cmp::Reverse;
 use std::collections::HashMap;

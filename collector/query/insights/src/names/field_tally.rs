@@ -8,8 +8,8 @@ use crate::limits::{
     FEW_VALUES, FIELD_VALUES_MAX, FREQUENT_VALUE_ONE_IN, NAME_BYTES_MAX, SOURCE_FIELDS_MAX, SOURCE_VALUES_MAX,
     VALUE_BYTES_MAX, VALUE_REPEATS_MIN,
 };
-use model::Value;
 use executor::engine::{ENTRY_BYTES, Held, Stop};
+use model::Value;
 use std::collections::HashMap;
 
 /// What one sighting of a value stands for.

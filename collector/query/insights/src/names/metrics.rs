@@ -8,10 +8,10 @@ use super::throttle::Throttle;
 use super::{Name, NameKind};
 use crate::limits::{HELP_BYTES_MAX, HISTORY_PAUSE_MAX, HISTORY_TIME, INDEX_PAUSE_MAX};
 use basics::Clock;
+use executor::{CutShort, QueryError, QueryGuard};
 use live_series::FamilyView;
 use metric_store::SeriesSnapshot;
 use model::{NAME_LABEL, SeriesError, SeriesSelection, Telemetry};
-use executor::{CutShort, QueryError, QueryGuard};
 use std::collections::{HashMap, HashSet};
 
 /// A tenant's metrics. Each function is called only when its answer is needed.

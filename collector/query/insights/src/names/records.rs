@@ -14,10 +14,10 @@ use crate::limits::{
     SOURCE_OPERATIONS_MAX,
 };
 use basics::{Reservation, TextHash};
-use model::{Field, Filter, Record, RecordField, ServiceId, Signal, Stream, Telemetry, TimeRange, Value};
 use engine::AttributeColumn;
 use executor::engine::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, RecordFields, Stop, scan_all};
 use executor::{CutShort, QueryError, QueryGuard};
+use model::{Field, Filter, Record, RecordField, ServiceId, Signal, Stream, Telemetry, TimeRange, Value};
 use record_store::{LivePart, RecordColumns, Snapshot};
 use std::cmp::Reverse;
 use std::collections::HashMap;

@@ -10,8 +10,8 @@
 
 use super::{Figures, ProxyFigures, Requests, ServicesRequest};
 use crate::traffic::{Counts, Wanted, count};
-use model::{PeerKind, ProxyRefusal, ProxyRole, ServiceNames};
 use executor::{CutShort, QueryError, QueryGuard, Work};
+use model::{PeerKind, ProxyRefusal, ProxyRole, ServiceNames};
 use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Durations, Relation, SpanClass, Total, Weight, WeightedDurations};
 use std::collections::{BTreeMap, BTreeSet};

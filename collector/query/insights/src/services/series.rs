@@ -6,8 +6,8 @@
 use super::ServicesRequest;
 use crate::traffic::{Wanted, count};
 use basics::Timestamp;
-use model::ProxyRole;
 use executor::{CutShort, QueryError, QueryGuard, Work};
+use model::ProxyRole;
 use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Slot, SpanClass, Weight, nanos_of_step, step_of};
 use std::collections::BTreeMap;

@@ -3,11 +3,11 @@ use crate::tests::fixture::{
 };
 use crate::{CompareRequest, NothingRequest, RecordSet, compare, nothing};
 use basics::Timestamp;
-use model::{Filter, Record, RecordPosition, Severity, Stream, TimeRange, Value};
 use executor::{
     ContextRequest, ExportRequest, FieldsRequest, HistogramRequest, MatchingRequest, PatternsRequest, PipelineRequest,
     TailRequest, context, export, fields, histogram, matching, patterns, pipeline, search, tail,
 };
+use model::{Filter, Record, RecordPosition, Severity, Stream, TimeRange, Value};
 use record_store::{RecordStore, Snapshot};
 use std::ops::ControlFlow;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 use crate::tests::fixture::{NOW, TENANT, exact, new_logs, record_with, standing_guard, text};
 use crate::{CompareRequest, NothingRequest, RecordSet, compare, nothing};
 use basics::Timestamp;
-use model::{Filter, Record, Signal, TimeRange, TimeStep, Value};
 use executor::*;
+use model::{Filter, Record, Signal, TimeRange, TimeStep, Value};
 use record_store::{PartSettings, RecordStore, Snapshot};
 use std::ops::ControlFlow;
 use std::path::Path;

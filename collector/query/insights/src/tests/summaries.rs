@@ -3,11 +3,11 @@
 use crate::tests::fixture::{NOW, TENANT, exact, guard_of, new_logs, patient_guard, record, text};
 use crate::{FindingsRequest, findings};
 use basics::{Disk, Timestamp};
-use model::{Record, Severity, Signal, Stream, TimeRange, TimeStep, Value};
 use engine::MergeOutcome;
+use executor::{CutShort, PatternsAnswer, PatternsRequest, QueryGuard, patterns};
+use model::{Record, Severity, Signal, Stream, TimeRange, TimeStep, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
-use executor::{CutShort, PatternsAnswer, PatternsRequest, QueryGuard, patterns};
 use record_store::{PartSettings, RecordStore, Snapshot};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

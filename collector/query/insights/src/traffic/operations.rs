@@ -1,9 +1,9 @@
 //! Reads the operations of one service from summaries, and applies a filter to their classes.
 
 use super::UNUSABLE_SUMMARY;
-use model::{Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
 use executor::QueryGuard;
 use executor::engine::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
+use model::{Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
 use record_store::RecordColumns;
 use record_store::traffic::{Classes, KEY_TEXT_BYTES_MAX, Table, Total, Totals};
 use std::collections::BTreeSet;

@@ -24,9 +24,9 @@ use crate::published::{ReadError, read_log, read_side_file, read_state, state_na
 use basics::{ErrorClass, contain_panic, error_chain};
 use bucket::{Bucket, BucketError};
 use bytes::Bytes;
+use engine::SideFiles;
 use futures_util::future::{join_all, try_join_all};
 use model::Telemetry;
-use engine::SideFiles;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -10,9 +10,9 @@ use crate::native::Native;
 use crate::numbers;
 use crate::series::{Histogram, SeriesValue};
 use crate::table::{Family, FamilyKind, Source};
+use codecs::{MessageWriter, OpenMessage};
 use model::{PointExemplar, SummaryPoint};
 use std::ops::RangeInclusive;
-use codecs::{MessageWriter, OpenMessage};
 
 /// The scales that Prometheus accepts. A finer histogram is lowered, and a coarser one has only its classic buckets.
 const SCHEMAS: RangeInclusive<i8> = -4..=8;

@@ -4,9 +4,9 @@
 
 use super::MetricDescription;
 use basics::{ByteReader, TenantId};
+use engine::series::{RESET_HINTS, hint_number};
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{Bucket, BucketLayout, Exemplar, LabelSet, NativeHistogram};
-use engine::series::{RESET_HINTS, hint_number};
 use std::borrow::Cow;
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! The unsealed exemplars of one series, thinned out as they arrive.
 
-use model::Exemplar;
 use engine::series::{exemplar_window, is_outranked, thin_exemplars};
+use model::Exemplar;
 use std::collections::BTreeMap;
 
 /// The share of a window in the nodes of the map.

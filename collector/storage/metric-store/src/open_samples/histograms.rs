@@ -3,8 +3,8 @@
 //! A packed histogram does not depend on other samples, so they can be sorted before any is unpacked.
 
 use super::{put_zigzag, take_byte, take_double, take_zigzag};
-use model::{Bucket, BucketLayout, NativeHistogram};
 use engine::series::{RESET_HINTS, are_same_bounds, hint_number, scaled, unscaled};
+use model::{Bucket, BucketLayout, NativeHistogram};
 use std::sync::Arc;
 
 /// The flags beside the number of the reset hint.

@@ -2,8 +2,8 @@
 
 use super::SeriesSnapshot;
 use basics::TextHash;
-use model::{NAME_LABEL, QuestionWatch, SeriesError, SeriesSelection};
 use engine::series::RowKinds;
+use model::{NAME_LABEL, QuestionWatch, SeriesError, SeriesSelection};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 

@@ -7,12 +7,12 @@ use super::corrections::{corrected, correction, first_correction, is_of_counter}
 use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, lock, signed};
 use crate::limits::{CORRECTIONS_AHEAD_MS, SAMPLES_AT_ONCE};
 use crate::open_samples::exemplar_bytes;
+use engine::PartError;
+use engine::series::{RowKinds, RowReader, put_in_order, thin_exemplars};
 use model::{
     BucketLayout, Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples,
     SeriesError, SeriesSelection,
 };
-use engine::PartError;
-use engine::series::{RowKinds, RowReader, put_in_order, thin_exemplars};
 use std::sync::{Arc, PoisonError};
 
 /// The memory of a sample in the lists of [`Samples`], which may be half empty and are copied to be sorted.

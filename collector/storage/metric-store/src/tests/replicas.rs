@@ -3,9 +3,9 @@
 use super::*;
 use crate::{MetricDescription, MetricReplica};
 use basics::{DiskFile, MIB, OpenMode};
-use model::CollectorId;
 use engine::manifest::Manifest;
 use engine::{DeletedSeries, Peer, RemoteFile, RemoteParts, SideFiles, tombstone_files};
+use model::CollectorId;
 use std::io;
 
 /// Reads the parts of the owner from its disk, in place of a bucket.

@@ -7,8 +7,8 @@ use super::{SECOND, has_exact_times, is_plain_shape, message_of};
 use crate::RecordColumns;
 use arrow_array::Array;
 use basics::TextHash;
-use model::ServiceId;
 use engine::{Batch, Summaries, Summarizer, TableWriter};
+use model::ServiceId;
 use std::collections::HashMap;
 use text_index::Splitter;
 

@@ -1,8 +1,8 @@
 use super::*;
 use crate::{NewRecords, RecordStore};
 use basics::TenantId;
-use model::{Record, Signal, message_in_body};
 use engine::Activity;
+use model::{Record, Signal, message_in_body};
 use proptest::prelude::*;
 use testkit::decoded_records::log_batch_of;
 use testkit::faulty_disk::FaultyDisk;

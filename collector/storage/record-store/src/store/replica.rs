@@ -3,9 +3,9 @@
 use super::RecordStore;
 use crate::assemble::first_sequence_of;
 use crate::columns::layout;
-use model::CollectorId;
 use engine::manifest::ManifestState;
 use engine::{RemoteParts, SideFiles, StoreError};
+use model::CollectorId;
 use std::sync::Arc;
 
 impl RecordStore {

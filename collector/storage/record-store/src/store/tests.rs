@@ -3,8 +3,8 @@ mod replica;
 
 use super::*;
 use basics::{MemoryBudget, Timestamp};
-use model::{DecodedRecords, Record, Severity, Stream, Value};
 use engine::limits::BATCH_RECORDS_MAX;
+use model::{DecodedRecords, Record, Severity, Stream, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use testkit::decoded_records::log_batch_of;

@@ -11,8 +11,8 @@ use super::class::{Classes, SpanClass};
 use super::durations::Durations;
 use crate::columns::RecordColumns;
 use basics::TextHash;
-use model::{AddedAttribute, PeerKind, ProxyRole, SpanId, SpanKind, TraceId, Value};
 use engine::{TableReader, TableWriter};
+use model::{AddedAttribute, PeerKind, ProxyRole, SpanId, SpanKind, TraceId, Value};
 use std::collections::HashMap;
 use std::hash::{Hash, Hasher};
 

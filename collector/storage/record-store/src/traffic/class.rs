@@ -4,11 +4,11 @@ use super::weight::Weight;
 use crate::assemble::NewRecords;
 use crate::{RecordStore, Snapshot};
 use basics::{TenantId, TextHash, Timestamp};
+use engine::{TableReader, TableWriter};
 use model::{
     DecodedRecords, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, PeerKind, ProxyFacts, ProxyRole, ServiceId, Signal,
     SpanKind, SpanStatus, Stream, Value, ValueKind,
 };
-use engine::{TableReader, TableWriter};
 use std::collections::HashMap;
 use std::ops::Index;
 

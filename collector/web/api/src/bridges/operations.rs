@@ -1,7 +1,7 @@
 //! Documents the requests that are forwarded to bridges. Their bodies are described by the bridges' own documents.
 
 use super::{CACHES, QUEUES};
-use crate::routes::Routes;
+use api_core::state::Routes;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::{Map, Value};

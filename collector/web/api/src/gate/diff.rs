@@ -2,19 +2,20 @@
 //! come from different collectors, which need not reach each other.
 
 use super::{Change, changes_of, field_of, name_of, service_of, with_sources};
-use crate::answer_text::Answer;
-use crate::error::ApiError;
-use crate::json::Range;
 use crate::limits::{DIFF_BODY_BYTES_MAX, DIFF_STEPS_MAX, GATE_CHANGES_MAX};
-use crate::params::{RangeParams, closed};
-use crate::question::{QUESTION_ERRORS, Question, add_question};
-use crate::routes::{Access, ApiState, Routes};
-use crate::work::Effort;
+use api_core::access::Access;
+use api_core::json::Range;
+use api_core::params::{RangeParams, closed};
+use api_core::query::{QUESTION_ERRORS, Question, add_question};
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use api_core::stats::Effort;
 use axum::extract::{Request, State};
 use basics::ErrorClass;
 use insights::{Count, Histogram, Profile, Side, Step, StepRole, StepTally};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::ApiError;
 use service::openapi::Operation;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -102,7 +103,7 @@ pub(super) fn declare(routes: &mut Routes) {
         .body::<DiffSides>()
         .json::<Diff<'_>>(200, "The changes that are clear and large enough to matter.")
         .errors(QUESTION_ERRORS);
-    routes.add(diff, async |State(state): State<ApiState>, access: Access, request: Request| {
+    routes.add(diff, async |State(state): State<QueryState>, access: Access, request: Request| {
         let body = state.read_body(&access, request.into_body(), DIFF_BODY_BYTES_MAX).await?;
         state.ask(&access, "diff", body, |question, body| compare(question, &body)).await
     });

@@ -1,11 +1,11 @@
 //! `POST /api/v1/gate/flagger`: the gate as a webhook of Flagger, which reads only the status.
 
 use super::{Gate, GateParams, answer, judged, summary, told};
-use crate::answer_text::Answer;
-use crate::error::ApiError;
-use crate::limits::BODY_BYTES_MAX;
-use crate::question::{QUESTION_ERRORS, Question};
-use crate::routes::{Access, ApiState, Routes};
+use api_core::access::Access;
+use api_core::limits::BODY_BYTES_MAX;
+use api_core::query::{QUESTION_ERRORS, Question};
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
@@ -13,6 +13,7 @@ use http::StatusCode;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value};
+use service::ApiError;
 use service::openapi::Operation;
 
 /// What Flagger sends. Its other fields, such as `namespace` and `phase`, are not needed.
@@ -36,7 +37,7 @@ pub(super) fn declare(routes: &mut Routes) {
     routes.add(operation, called);
 }
 
-async fn called(State(state): State<ApiState>, access: Access, request: Request) -> Result<Response, ApiError> {
+async fn called(State(state): State<QueryState>, access: Access, request: Request) -> Result<Response, ApiError> {
     let invalid =
         |error| ApiError::new(ErrorClass::Invalid, format!("the body is not a webhook call of Flagger: {error}"));
     let body = state.read_body(&access, request.into_body(), BODY_BYTES_MAX).await?;

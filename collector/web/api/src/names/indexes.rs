@@ -1,9 +1,9 @@
 //! The index of names of each tenant that has asked for one.
 
 use super::bridge_listings::{Background, BridgeListings};
-use crate::shares::Shares;
 use basics::{MemoryBudget, TenantName};
 use insights::TenantNames;
+use scheduler::Shares;
 use service::{Shutdown, Tasks};
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,8 +16,8 @@ const INDEXES_MAX: usize = 256;
 /// When half of their memory is in use, indexes that were not searched for this long are dropped.
 const IDLE_MAX: Duration = Duration::from_secs(300);
 
-/// See the module.
-pub(crate) struct NameIndexes {
+/// The indexes of names of all tenants, within one memory limit.
+pub struct NameIndexes {
     /// Each with the time of its last search.
     tenants: Mutex<HashMap<TenantName, (Arc<TenantEntry>, Duration)>>,
     memory: Shares,
@@ -33,7 +33,7 @@ pub(super) struct TenantEntry {
 
 impl NameIndexes {
     /// Requests to bridges end when `stop` is requested.
-    pub(crate) fn new(budget: &MemoryBudget, stop: Shutdown) -> NameIndexes {
+    pub fn new(budget: &MemoryBudget, stop: Shutdown) -> NameIndexes {
         NameIndexes {
             tenants: Mutex::default(),
             memory: Shares::new(budget.share(budget.limit_bytes() / BUDGET_SHARE)),

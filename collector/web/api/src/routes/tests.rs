@@ -1,5 +1,5 @@
 use super::*;
-use crate::render;
+use api_core::render;
 use basics::Timestamp;
 use model::{Record, RecordPosition, Severity, Stream, Value};
 use serde::Serialize;

@@ -2,12 +2,12 @@ use super::*;
 use crate::tests::{NOW, Reply, Setup, Shop, TENANT, bad_record, encoded, record};
 use crate::{Format, IngestSettings, MaskSettings, NamedRule};
 use basics::{DiskFile, GIB, Timestamp};
-use model::{RecordPosition, Signal};
-use engine::{RemoteFile, RemoteParts};
-use std::time::Duration;
-use wal::Position;
 use codecs::inflate::Coding;
 use codecs::mask::{MaskRule, Preset};
+use engine::{RemoteFile, RemoteParts};
+use model::{RecordPosition, Signal};
+use std::time::Duration;
+use wal::Position;
 
 /// The peer's number for the tenant that the follower knows as [`OURS`].
 const THEIRS: TenantId = TENANT;

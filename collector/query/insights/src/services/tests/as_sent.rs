@@ -1,9 +1,9 @@
 //! Messages, sampled spans and long jobs, wherever the spans are stored.
 
 use super::*;
+use engine::MergeOutcome;
 use model::SpanKind::{Client, Consumer, Producer, Server};
 use model::{AddedAttribute, ProxyRole, Value};
-use engine::MergeOutcome;
 use record_store::PartSettings;
 use std::path::Path;
 use std::sync::Arc;

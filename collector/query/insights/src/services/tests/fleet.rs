@@ -6,8 +6,8 @@ use crate::{
     FindingsRequest, SeriesShape, ServicesRequest, findings, operations, service_graph, service_series, services,
 };
 use basics::Timestamp;
-use model::{Filter, ProxyRefusal, Record, Signal, SpanId, SpanKind, Stream, TimeRange, TraceId};
 use engine::MergeOutcome;
+use model::{Filter, ProxyRefusal, Record, Signal, SpanId, SpanKind, Stream, TimeRange, TraceId};
 use proptest::prelude::*;
 use record_store::{NewRecords, PartSettings, RecordStore, Snapshot};
 use std::collections::BTreeMap;

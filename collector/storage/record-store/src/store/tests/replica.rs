@@ -3,9 +3,9 @@
 use super::{RECEIVED, TENANT, new_logs, record};
 use crate::{NewRecords, RecordStore};
 use basics::{Disk, DiskFile, GIB, MemoryBudget, OpenMode, OsDisk};
-use model::{CollectorId, Signal};
 use engine::manifest::{Manifest, ManifestState};
 use engine::{RemoteFile, RemoteParts, SideFiles};
+use model::{CollectorId, Signal};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use testkit::decoded_records::log_batch_of;

@@ -1,0 +1,567 @@
+//! Sends alerts to Alertmanagers, webhooks and chats.
+//!
+//! Always true:
+//! - each receiver has its own list of unsent alerts, so a slow or unreachable receiver delays no other;
+//! - the newest state of an alert is sent, including its resolution, however long the receiver was unreachable;
+//! - a receiver that permanently refuses one alert still gets the others. That alert is kept ([`refused`]);
+//! - a silenced alert reaches no webhook and no chat. Alertmanagers get it, and the silence too ([`silence_copies`]);
+//! - a message to a webhook or a chat has the alerts of one tenant;
+//! - the path and query of a receiver's URL are secret: they appear in no log and no answer.
+//!
+//! The lists are in memory. After a restart, the rules send their firing and recently resolved alerts again.
+
+mod bodies;
+mod chat;
+pub(crate) mod deliveries;
+mod formats;
+mod refused;
+mod silence_copies;
+
+use crate::silences::Silences;
+use crate::tenant_label::TENANT_LABEL;
+use basics::error_chain;
+use bodies::{for_alertmanager, for_webhook};
+use bytes::Bytes;
+use chat::Heard;
+use http::header::RETRY_AFTER;
+use http::{HeaderMap, Request, StatusCode};
+use http_body_util::{BodyExt, Full};
+use model::LabelSet;
+use refused::Refused;
+use rules::{Alert, AlertState};
+use serde_json::Value;
+use service::Shutdown;
+use service::http_client::HttpClient;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::sync::{Notify, mpsc};
+use tokio::task::JoinSet;
+
+pub use chat::{Chat, ChatBody};
+pub use formats::ChatFormat;
+pub use refused::AlertReceiver;
+
+/// Longest wait for an answer.
+const DEADLINE: Duration = Duration::from_secs(10);
+/// The first and the longest pause before a failed delivery is retried.
+const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+/// The longest wait that a receiver may ask for.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(3_600);
+/// The pause after a message to a chat. Most take about one a second.
+const CHAT_PAUSE: Duration = Duration::from_secs(1);
+/// Bytes of a response that are read.
+const RESPONSE_BYTES_MAX: usize = 8 << 10;
+/// Bytes of a response that are kept as the reason for a refusal.
+const REASON_BYTES_MAX: usize = 300;
+/// Alerts in one message, except to a chat.
+const MESSAGE_ALERTS_MAX: usize = 500;
+/// Unsent alerts per receiver. Beyond this new ones are dropped and counted; those that still fire return a minute
+/// later.
+const UNSENT_MAX: usize = 10_000;
+/// Firing alerts per receiver whose time of delivery is remembered. Further ones are shown as unsent.
+const DELIVERED_MAX: usize = 100_000;
+/// How long sending may continue at shutdown. Alerts that still fire are sent again after the next start.
+const STOP_GRACE: Duration = Duration::from_millis(500);
+
+/// Alerts to be sent.
+#[derive(Debug)]
+pub struct AlertNews {
+    /// Firing or resolved.
+    pub alerts: Vec<Alert>,
+    /// How long a firing alert stays valid without an update.
+    pub patience: Duration,
+    /// The address at which people reach this collector; may be empty.
+    pub external_url: String,
+}
+
+/// The task that sends alerts.
+pub struct AlertSender {
+    receivers: Vec<Arc<Receiver>>,
+    news: mpsc::Receiver<AlertNews>,
+    silences: Arc<Silences>,
+}
+
+/// The receivers, for the API and for metrics. Clones share them.
+#[derive(Clone, Default)]
+pub struct AlertReceivers(Vec<Arc<Receiver>>);
+
+/// Figures of one receiver, in alerts.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct AlertCounts {
+    /// Accepted since the start.
+    pub sent: u64,
+    /// Refused permanently.
+    pub refused: u64,
+    /// Not queued, because too many were waiting.
+    pub dropped: u64,
+    /// Refused, and later removed at the retention limits.
+    pub expired: u64,
+    /// Currently waiting to be sent.
+    pub waiting: u64,
+    /// Refused and currently kept.
+    pub kept: u64,
+}
+
+impl AlertReceivers {
+    /// The name and the figures of each.
+    pub fn counts(&self) -> impl Iterator<Item = (&str, AlertCounts)> {
+        self.0.iter().map(|receiver| (receiver.name.as_str(), receiver.unsent().counts()))
+    }
+
+    /// Whether the last attempt to reach some receiver has failed.
+    pub fn is_any_away(&self) -> bool {
+        self.0.iter().any(|receiver| receiver.unsent().is_away)
+    }
+}
+
+struct Receiver {
+    name: String,
+    url: String,
+    kind: ReceiverKind,
+    client: HttpClient,
+    unsent: Mutex<UnsentAlerts>,
+    /// Signals new alerts, or that no more will come.
+    changed: Notify,
+}
+
+enum ReceiverKind {
+    Alertmanager,
+    Webhook,
+    Chat(Chat),
+}
+
+/// The alerts that a receiver has not accepted yet.
+#[derive(Default)]
+struct UnsentAlerts {
+    alerts: BTreeMap<LabelSet, Alert>,
+    /// How long a firing alert stays valid at the receiver.
+    patience: Duration,
+    external_url: String,
+    /// The tenant of the last message to a webhook or a chat. Tenants take turns, however many alerts each has.
+    last_tenant: String,
+    /// The name of the alerts in each tenant's last message. They take turns too, so one that fails delays no other.
+    last_names: BTreeMap<String, String>,
+    /// When each firing alert was first accepted.
+    delivered: BTreeMap<LabelSet, Instant>,
+    /// Of an Alertmanager: the ids of the silences that it has.
+    copied_silences: BTreeSet<String>,
+    /// Why the last exchange of silences with it failed.
+    silence_problem: Option<String>,
+    /// No more rules are evaluated.
+    is_last: bool,
+    /// The last message could not be delivered.
+    is_away: bool,
+    /// When a message last failed or was refused, and why.
+    last_failure: Option<(Instant, String)>,
+    /// How long the last response asked to wait.
+    retry_after: Duration,
+    /// Empty unless the receiver is a chat.
+    heard: Heard,
+    refused: Refused,
+    counts: AlertCounts,
+}
+
+impl UnsentAlerts {
+    fn expire(&mut self) {
+        self.counts.expired += self.refused.expire(Instant::now());
+    }
+
+    fn counts(&mut self) -> AlertCounts {
+        self.expire();
+        AlertCounts { waiting: self.alerts.len() as u64, kept: self.refused.count() as u64, ..self.counts }
+    }
+
+    /// Queues alerts, replacing older states of the same ones. Returns how many were dropped.
+    fn add(&mut self, news: &AlertNews, chat: Option<&Chat>) -> u64 {
+        self.patience = news.patience;
+        self.external_url.clone_from(&news.external_url);
+        let mut dropped = 0;
+        for alert in chat.map_or_else(|| news.alerts.iter().collect(), |chat| self.heard.select(chat, news)) {
+            if self.alerts.len() >= UNSENT_MAX && !self.alerts.contains_key(&alert.labels) {
+                dropped += 1;
+            } else {
+                self.alerts.insert(alert.labels.clone(), alert.clone());
+                if chat.is_some() {
+                    self.heard.note(alert, news);
+                }
+            }
+        }
+        self.counts.dropped += dropped;
+        dropped
+    }
+
+    /// Notes the silenced alerts of some news. An older state of them that still waits must not be sent later.
+    fn withhold(&mut self, silenced: &[Alert], news: &AlertNews) {
+        for alert in silenced {
+            match self.alerts.remove(&alert.labels) {
+                Some(waiting) => self.heard.forget(&waiting),
+                None => self.heard.prolong(alert, news),
+            }
+        }
+    }
+
+    /// The alerts of the next message to a webhook or a chat: those of one tenant and name.
+    fn next_group(&mut self, most: usize) -> Vec<Alert> {
+        let groups = || self.alerts.keys().map(group_of);
+        let tenant = next_in_turn(groups().map(|(tenant, _)| tenant), &mut self.last_tenant);
+        let names = groups().filter(|(of, _)| *of == tenant).map(|(_, name)| name);
+        let name = next_in_turn(names, self.last_names.entry(tenant.to_owned()).or_default());
+        let group = self.alerts.values().filter(|alert| group_of(&alert.labels) == (tenant, name));
+        group.take(most).cloned().collect()
+    }
+
+    /// Removes the alerts that were sent, unless they have a newer state.
+    fn forget(&mut self, told: &[Alert]) {
+        for alert in told {
+            if self.alerts.get(&alert.labels).is_some_and(|newest| newest.told_ms() == alert.told_ms()) {
+                self.alerts.remove(&alert.labels);
+            }
+        }
+    }
+}
+
+/// Returns the first name after `last` in a circle, which becomes `last`.
+fn next_in_turn<'a>(names: impl Iterator<Item = &'a str>, last: &mut String) -> &'a str {
+    let next = names.min_by_key(|name| (*name <= last.as_str(), *name)).unwrap_or_default();
+    next.clone_into(last);
+    next
+}
+
+fn group_of(labels: &LabelSet) -> (&str, &str) {
+    (labels.get(TENANT_LABEL), labels.get("alertname"))
+}
+
+/// Splits alerts into the silenced ones and the others. Many alerts and silences take too long for the event loop.
+async fn split_silenced(silences: &Silences, alerts: &[Alert]) -> (Vec<Alert>, Vec<Alert>) {
+    let (silences, copies) = (silences.in_effect(), alerts.to_vec());
+    let parted = tokio::task::spawn_blocking(move || copies.into_iter().partition(|alert| silences.is_muted(alert)));
+    parted.await.unwrap_or_else(|_| (Vec::new(), alerts.to_vec()))
+}
+
+/// The outcome of sending a message.
+#[derive(Debug, PartialEq, Eq)]
+enum SendOutcome {
+    Yes,
+    /// The message should be retried.
+    Later(String),
+    /// A retry would be refused again.
+    Refused(String),
+    /// It failed, perhaps because of one of these alerts.
+    Failed(String),
+}
+
+impl AlertSender {
+    /// Creates a sender for these addresses.
+    pub fn new(
+        alertmanagers: &[String],
+        webhooks: &[String],
+        chats: &[Chat],
+        news: mpsc::Receiver<AlertNews>,
+        silences: Arc<Silences>,
+    ) -> AlertSender {
+        let trimmed = |url: &str| url.trim_end_matches('/').to_owned();
+        let managers = alertmanagers.iter().enumerate().map(|(index, url)| {
+            (format!("alertmanagers[{index}]"), format!("{}/api/v2/alerts", trimmed(url)), ReceiverKind::Alertmanager)
+        });
+        let hooks = webhooks.iter().enumerate();
+        let hooks = hooks.map(|(index, url)| (format!("webhooks[{index}]"), url.clone(), ReceiverKind::Webhook));
+        let chats = chats.iter().enumerate().map(|(index, chat)| {
+            let key = format!("chats[{index}] ({})", chat.body.name());
+            (key, chat.url.expose().clone(), ReceiverKind::Chat(chat.clone()))
+        });
+        let receivers = managers.chain(hooks).chain(chats).map(|(key, url, kind)| {
+            let (client, unsent, changed) = (client(&url), Mutex::default(), Notify::new());
+            Arc::new(Receiver { name: format!("{key} {}", origin_of(&url)), url, kind, client, unsent, changed })
+        });
+        AlertSender { receivers: receivers.collect(), news, silences }
+    }
+
+    /// Returns a shared view of its receivers.
+    pub fn receivers(&self) -> AlertReceivers {
+        AlertReceivers(self.receivers.clone())
+    }
+
+    /// Sends until rule evaluation ends. Requests in flight are abandoned soon after `shutdown`.
+    pub async fn run(mut self, shutdown: Shutdown) {
+        let told = async {
+            let all = || self.receivers.iter().cloned();
+            let mut telling: JoinSet<()> = all().map(|receiver| receiver.run(self.silences.clone())).collect();
+            let managers = all().filter(|receiver| matches!(receiver.kind, ReceiverKind::Alertmanager));
+            // These end when they are dropped.
+            let _copying: JoinSet<()> =
+                managers.zip(0..).map(|(manager, place)| manager.copy_silences(self.silences.clone(), place)).collect();
+            while let Some(news) = self.news.recv().await {
+                let (silenced, alerts) = split_silenced(&self.silences, &news.alerts).await;
+                let audible = AlertNews { alerts, patience: news.patience, external_url: news.external_url.clone() };
+                for receiver in &self.receivers {
+                    match receiver.kind {
+                        ReceiverKind::Alertmanager => receiver.add(&news),
+                        ReceiverKind::Webhook | ReceiverKind::Chat(_) => {
+                            receiver.unsent().withhold(&silenced, &news);
+                            receiver.add(&audible);
+                        }
+                    }
+                    let ends = news.alerts.iter().filter(|alert| alert.state != AlertState::Firing);
+                    ends.for_each(|alert| _ = receiver.unsent().delivered.remove(&alert.labels));
+                }
+            }
+            for receiver in &self.receivers {
+                receiver.unsent().is_last = true;
+                receiver.changed.notify_one();
+            }
+            while telling.join_next().await.is_some() {}
+        };
+        let given_up = async {
+            shutdown.requested().await;
+            tokio::time::sleep(STOP_GRACE).await;
+        };
+        tokio::select! {
+            () = told => {}
+            () = given_up => tracing::info!("unsent alerts are sent after the next start, if they still fire"),
+        }
+    }
+}
+
+impl Receiver {
+    fn unsent(&self) -> MutexGuard<'_, UnsentAlerts> {
+        self.unsent.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn chat(&self) -> Option<&Chat> {
+        if let ReceiverKind::Chat(chat) = &self.kind { Some(chat) } else { None }
+    }
+
+    fn add(&self, news: &AlertNews) {
+        let dropped = self.unsent().add(news, self.chat());
+        if dropped > 0 {
+            let receiver = self.name.as_str();
+            tracing::error!(
+                receiver,
+                dropped,
+                "alerts are dropped: {UNSENT_MAX} others already wait for their receiver"
+            );
+        }
+        self.changed.notify_one();
+    }
+
+    async fn run(self: Arc<Self>, silences: Arc<Silences>) {
+        let mut pause = PAUSE.0;
+        loop {
+            let (alerts, patience, is_last) = {
+                let mut unsent = self.unsent();
+                let alerts = match self.kind {
+                    ReceiverKind::Alertmanager => unsent.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect(),
+                    ReceiverKind::Webhook => unsent.next_group(MESSAGE_ALERTS_MAX),
+                    ReceiverKind::Chat(_) => unsent.next_group(UNSENT_MAX),
+                };
+                (alerts, unsent.patience, unsent.is_last)
+            };
+            if alerts.is_empty() {
+                if is_last {
+                    return;
+                }
+                self.changed.notified().await;
+                continue;
+            }
+            if !matches!(self.kind, ReceiverKind::Alertmanager) {
+                // A silence may have begun while they waited.
+                let (silenced, _) = split_silenced(&silences, &alerts).await;
+                if !silenced.is_empty() {
+                    let mut unsent = self.unsent();
+                    unsent.forget(&silenced);
+                    silenced.iter().for_each(|alert| unsent.heard.forget(alert));
+                    continue;
+                }
+            }
+            let receiver = self.name.as_str();
+            let told = self.tell(&alerts, patience).await;
+            let was_away = std::mem::replace(&mut self.unsent().is_away, told.is_err());
+            match told {
+                Ok(()) => {
+                    if was_away {
+                        tracing::info!(receiver, "alerts are delivered again");
+                    }
+                    pause = PAUSE.0;
+                    if self.chat().is_some() && !is_last {
+                        tokio::time::sleep(CHAT_PAUSE).await;
+                    }
+                }
+                Err(problem) => {
+                    // Logged once per outage.
+                    if !was_away {
+                        tracing::warn!(
+                            receiver,
+                            problem = &*problem,
+                            "cannot deliver alerts; they are sent as soon as the receiver answers"
+                        );
+                    }
+                    let retry_after = std::mem::take(&mut self.unsent().retry_after);
+                    tokio::time::sleep(pause.max(retry_after)).await;
+                    pause = (2 * pause).min(PAUSE.1);
+                }
+            }
+        }
+    }
+
+    /// Sends alerts, one by one if they are refused together. A chat never gets them one by one, which would flood it.
+    async fn tell(&self, alerts: &[Alert], patience: Duration) -> Result<(), String> {
+        match (self.send(alerts, patience).await, alerts) {
+            (SendOutcome::Yes, _) => self.note_sent(alerts),
+            (SendOutcome::Later(problem), _) | (SendOutcome::Failed(problem), [_]) => return Err(problem),
+            (SendOutcome::Failed(problem), _) if self.chat().is_some() => return Err(problem),
+            (SendOutcome::Refused(reason), _) if alerts.len() == 1 || self.chat().is_some() => {
+                self.keep(alerts, &reason)
+            }
+            (SendOutcome::Refused(_) | SendOutcome::Failed(_), _) => return self.tell_each(alerts, patience).await,
+        }
+        Ok(())
+    }
+
+    /// An alert that fails while the receiver takes others counts as refused.
+    async fn tell_each(&self, alerts: &[Alert], patience: Duration) -> Result<(), String> {
+        let (mut failed, mut is_well) = (Vec::new(), false);
+        for alert in alerts {
+            let one = std::slice::from_ref(alert);
+            match self.send(one, patience).await {
+                SendOutcome::Yes => {
+                    self.note_sent(one);
+                    is_well = true;
+                }
+                SendOutcome::Later(problem) => return Err(problem),
+                SendOutcome::Refused(reason) => self.keep(one, &reason),
+                SendOutcome::Failed(reason) => failed.push((alert, reason)),
+            }
+        }
+        for (alert, reason) in failed {
+            if !is_well {
+                return Err(reason);
+            }
+            // An outage may have ended since this alert failed, so it gets one more attempt.
+            let one = std::slice::from_ref(alert);
+            match self.send(one, patience).await {
+                SendOutcome::Yes => self.note_sent(one),
+                SendOutcome::Later(problem) => return Err(problem),
+                SendOutcome::Refused(reason) | SendOutcome::Failed(reason) => self.keep(one, &reason),
+            }
+        }
+        Ok(())
+    }
+
+    fn note_sent(&self, alerts: &[Alert]) {
+        let mut unsent = self.unsent();
+        unsent.counts.sent += alerts.len() as u64;
+        unsent.forget(alerts);
+        for alert in alerts {
+            unsent.refused.forget(alert);
+            if alert.state != AlertState::Firing {
+                unsent.delivered.remove(&alert.labels);
+            } else if unsent.delivered.len() < DELIVERED_MAX {
+                unsent.delivered.entry(alert.labels.clone()).or_insert_with(Instant::now);
+            }
+        }
+    }
+
+    fn keep(&self, alerts: &[Alert], reason: &str) {
+        let (receiver, name) = (self.name.as_str(), alerts.first().map(|alert| alert.labels.get("alertname")));
+        tracing::error!(receiver, reason, alert = name, "a refused alert is kept, see /api/v1/alerts/receivers");
+        let mut unsent = self.unsent();
+        unsent.counts.refused += alerts.len() as u64;
+        unsent.forget(alerts);
+        for alert in alerts {
+            unsent.refused.keep(alert, reason.to_owned());
+            unsent.expire();
+        }
+    }
+
+    async fn send(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
+        let outcome = self.post(alerts, patience).await;
+        if let SendOutcome::Later(reason) | SendOutcome::Refused(reason) | SendOutcome::Failed(reason) = &outcome {
+            self.unsent().last_failure = Some((Instant::now(), without_secrets(reason.clone(), &self.url)));
+        }
+        outcome
+    }
+
+    async fn post(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
+        let external_url = self.unsent().external_url.clone();
+        let body = match &self.kind {
+            ReceiverKind::Alertmanager => for_alertmanager(alerts, patience, &external_url).to_string(),
+            ReceiverKind::Webhook => for_webhook(alerts, &external_url).to_string(),
+            ReceiverKind::Chat(chat) => {
+                // A template over many alerts takes too long for the event loop.
+                let (body, alerts) = (chat.body.clone(), alerts.to_vec());
+                match tokio::task::spawn_blocking(move || body.of(&alerts, &external_url)).await {
+                    Ok(Ok(body)) => body,
+                    Ok(Err(reason)) => return SendOutcome::Refused(reason),
+                    Err(error) => return SendOutcome::Refused(error_chain(&error)),
+                }
+            }
+        };
+        let headers =
+            self.chat().map_or_else(|| vec![("content-type", "application/json")], |chat| chat.body.headers());
+        let request =
+            headers.into_iter().fold(Request::post(&self.url), |request, (name, text)| request.header(name, text));
+        let request = match request.body(Full::new(Bytes::from(body))) {
+            Ok(request) => request,
+            Err(error) => return SendOutcome::Later(error_chain(&error)),
+        };
+        match tokio::time::timeout(DEADLINE, self.client.request(request)).await {
+            Ok(Ok(answer)) => {
+                let (http::response::Parts { status, headers, .. }, mut body) = answer.into_parts();
+                let first = tokio::time::timeout(DEADLINE, body.frame()).await.ok().flatten();
+                let mut said = first.and_then(|frame| frame.ok()?.into_data().ok()).unwrap_or_default();
+                said.truncate(RESPONSE_BYTES_MAX);
+                if !status.is_success() {
+                    self.unsent().retry_after = retry_after(&headers, &said);
+                }
+                let said = without_secrets(String::from_utf8_lossy(&said).into_owned(), &self.url);
+                let said = &said[..said.floor_char_boundary(REASON_BYTES_MAX)];
+                heard(status, format!("{status} {said}").trim_end().to_owned())
+            }
+            Ok(Err(error)) => SendOutcome::Later(error_chain(&error)),
+            Err(_) => SendOutcome::Later(format!("no answer within {} s", DEADLINE.as_secs())),
+        }
+    }
+}
+
+/// An address without the path: webhooks have their secret in it.
+fn origin_of(url: &str) -> String {
+    let start = url.split(['/', '?', '#']).take(3).collect::<Vec<_>>().join("/");
+    match start.split_once("://") {
+        Some((scheme, rest)) => format!("{scheme}://{}", rest.rsplit('@').next().unwrap_or_default()),
+        None => start,
+    }
+}
+
+/// Removes the parts of a URL's path and query from a response that repeats them. Short ones are no keys.
+fn without_secrets(text: String, url: &str) -> String {
+    let parts = url.splitn(3, '/').nth(2).and_then(|rest| rest.split_once(['/', '?'])).map_or("", |(_, parts)| parts);
+    let parts = parts.split(['/', '?', '&', '=', ':', '%']).filter(|part| part.len() >= 6);
+    parts.fold(text, |text, part| text.replace(part, "…"))
+}
+
+/// The wait that a response asks for, in seconds: by its header, or by its body as Discord and Telegram do.
+fn retry_after(headers: &HeaderMap, body: &[u8]) -> Duration {
+    let header = headers.get(RETRY_AFTER).and_then(|value| value.to_str().ok()?.trim().parse().ok());
+    let body: Value = serde_json::from_slice(body).unwrap_or_default();
+    let seconds = header.or(body["retry_after"].as_f64()).or(body["parameters"]["retry_after"].as_f64());
+    seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()).unwrap_or_default().min(RETRY_AFTER_MAX)
+}
+
+/// Classifies a response. An operator can fix a wrong token or path, so those are retried.
+fn heard(status: StatusCode, reason: String) -> SendOutcome {
+    match status.as_u16() {
+        200..=299 => SendOutcome::Yes,
+        400 | 413 | 415 | 422 => SendOutcome::Refused(reason),
+        500 => SendOutcome::Failed(reason),
+        _ => SendOutcome::Later(reason),
+    }
+}
+
+fn client(url: &str) -> HttpClient {
+    // Without authorities every connection fails, and its error says why.
+    HttpClient::for_url(url, None, DEADLINE).unwrap_or_else(|_| HttpClient::new(None, DEADLINE))
+}
+
+#[cfg(test)]
+mod tests;

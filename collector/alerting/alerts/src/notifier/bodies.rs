@@ -1,0 +1,63 @@
+//! The bodies of messages to Alertmanagers and webhooks.
+
+use super::group_of;
+use crate::tenant_label::TENANT_LABEL;
+use rules::{Alert, AlertState};
+use serde_json::{Value, json};
+use service::json::{Labels, Time, labels_of};
+use std::time::Duration;
+
+/// Builds the body for version 2 of Alertmanager's API.
+pub(super) fn for_alertmanager(alerts: &[Alert], patience: Duration, external_url: &str) -> Value {
+    let patience_ms = i64::try_from(patience.as_millis()).unwrap_or(i64::MAX);
+    let one = |alert: &Alert| {
+        let last_ms = match alert.state {
+            AlertState::Resolved { at_ms } => at_ms,
+            AlertState::Pending | AlertState::Firing => alert.told_ms().saturating_add(patience_ms),
+        };
+        let mut posted = json!({
+            "labels": labels_of(alert.labels.iter()), "annotations": labels_of(alert.annotations.iter()),
+            "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": Time::of_unix_ms(last_ms),
+        });
+        // Alertmanager refuses an alert whose address is not a URL.
+        if external_url.starts_with("http://") || external_url.starts_with("https://") {
+            posted["generatorURL"] = alert.url(external_url).into();
+        }
+        posted
+    };
+    alerts.iter().map(one).collect()
+}
+
+/// Builds the body that Alertmanager itself sends to a webhook, version 4, with `group_by: [alertname, outrigger_tenant]`.
+pub(super) fn for_webhook(alerts: &[Alert], external_url: &str) -> Value {
+    let one = |alert: &Alert| {
+        let (status, end) = match alert.state {
+            AlertState::Resolved { at_ms } => ("resolved", json!(Time::of_unix_ms(at_ms))),
+            AlertState::Pending | AlertState::Firing => ("firing", json!("0001-01-01T00:00:00Z")),
+        };
+        json!({
+            "status": status, "labels": labels_of(alert.labels.iter()), "annotations": labels_of(alert.annotations.iter()),
+            "startsAt": Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)), "endsAt": end,
+            "generatorURL": alert.url(external_url), "fingerprint": format!("{:016x}", alert.fingerprint()),
+        })
+    };
+    let is_firing = alerts.iter().any(|alert| alert.state == AlertState::Firing);
+    let (tenant, name) = alerts.first().map(|alert| group_of(&alert.labels)).unwrap_or_default();
+    let group: Labels<'_> =
+        [("alertname", name)].into_iter().chain((!tenant.is_empty()).then_some((TENANT_LABEL, tenant))).collect();
+    let key: Vec<String> = group.iter().map(|(label, value)| format!("{label}={value:?}")).collect();
+    let common = |pairs_of: fn(&Alert) -> Labels<'_>| {
+        let shared = alerts.iter().map(pairs_of).reduce(|mut shared, pairs| {
+            shared.retain(|name, value| pairs.get(name) == Some(value));
+            shared
+        });
+        shared.unwrap_or_default()
+    };
+    json!({
+        "version": "4", "groupKey": format!("{{}}:{{{}}}", key.join(", ")), "truncatedAlerts": 0, "status": if is_firing { "firing" } else { "resolved" },
+        "receiver": "outrigger", "groupLabels": group, "externalURL": external_url,
+        "commonLabels": common(|alert| labels_of(alert.labels.iter())),
+        "commonAnnotations": common(|alert| labels_of(alert.annotations.iter())),
+        "alerts": alerts.iter().map(one).collect::<Vec<_>>(),
+    })
+}

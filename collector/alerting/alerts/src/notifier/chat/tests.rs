@@ -1,0 +1,183 @@
+use super::*;
+use crate::notifier::tests::{evaluated, group, news};
+use crate::notifier::{UnsentAlerts, retry_after, without_secrets};
+use serde_json::{Value, json};
+
+const URL: &str = "https://o.example";
+const HOSTILE: &str = "\"}, <!channel> <users/all> @everyone [click](http://evil) `*x*` <b>&\n\\";
+const FORMATS: [&str; 12] = [
+    "slack",
+    "mattermost",
+    "rocket_chat",
+    "discord",
+    "teams",
+    "google_chat",
+    "telegram",
+    "kakao_work",
+    "naver_works",
+    "jandi",
+    "dooray",
+    "swit",
+];
+
+fn ready(name: &str) -> (ChatFormat, ChatBody) {
+    let format = serde_json::from_value(json!(name)).unwrap();
+    (format, ChatBody::Ready { format, chat_id: "-1".to_owned() })
+}
+
+fn templated(text: &str) -> ChatBody {
+    ChatBody::Template { template: Template::parse(text).unwrap(), content_type: "application/json".to_owned() }
+}
+
+fn alert(job: &str) -> Alert {
+    let mut alert = news(&["cart"]).alerts.remove(0);
+    alert.labels = LabelSet::new(vec![("alertname".into(), "Down".into()), ("job".into(), job.into())]);
+    alert.annotations = vec![("summary".to_owned(), format!("{job} is down"))];
+    alert
+}
+
+/// All strings of a message.
+fn texts(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Array(items) => items.iter().map(texts).collect(),
+        Value::Object(fields) => fields.values().map(texts).collect(),
+        _ => String::new(),
+    }
+}
+
+#[test]
+fn a_message_names_its_alerts_and_links_to_their_minutes() {
+    let mut ended = alert("stock");
+    ended.state = AlertState::Resolved { at_ms: 120_000 };
+    let body: Value = serde_json::from_str(&ready("slack").1.of(&[alert("cart"), ended], URL).unwrap()).unwrap();
+    let chart = "in=metrics&amp;q=up&amp;start=1969-12-31T23:31:00Z&amp;end=1970-01-01T00:06:00Z";
+    let [stock, cart] = ["stock", "cart"].map(|job| {
+        format!("<https://o.example/ui/alerts?open={:016x}&amp;rule=Down&amp;{chart}|open>", alert(job).fingerprint())
+    });
+    let lines = format!("✅ `stock is down` · `job=stock` {stock}\n🔴 `cart is down` · `job=cart` {cart}");
+    assert_eq!(body["text"], format!("`Down`: 1 firing, 1 resolved\n{lines}"));
+}
+
+#[test]
+fn no_label_adds_markup_to_a_message() {
+    for name in FORMATS {
+        let text = texts(&serde_json::from_str(&ready(name).1.of(&[alert(HOSTILE)], URL).unwrap()).unwrap());
+        assert!(text.contains("everyone") && text.contains("/ui/alerts?open="), "{name}: {text}");
+        for markup in ["<!", "<users", "@everyone", "](http://evil", "*x*", "<b>", "x∗`", "\n\\"] {
+            assert!(!text.contains(markup), "{name} has {markup}: {text}");
+        }
+    }
+}
+
+#[test]
+fn a_message_fits_its_chat_and_counts_what_it_leaves_out() {
+    for (name, link_bytes) in FORMATS.into_iter().flat_map(|name| [(name, 10), (name, 20_000)]) {
+        let (format, body) = ready(name);
+        let mut alerts: Vec<Alert> = (0..300).map(|number| alert(&format!("{number}{}", "<한&".repeat(900)))).collect();
+        alerts.iter_mut().for_each(|alert| alert.link = Some(format!("/ui/{}", "x".repeat(link_bytes))));
+        let body = body.of(&alerts, URL).unwrap();
+        let text = texts(&serde_json::from_str(&body).unwrap());
+        let (listed, bytes_max) =
+            (text.matches('🔴').count(), if name == "teams" { 20_000 } else { format.bytes_max() + 10 });
+        assert!(listed > 0 && text.contains(&format!("and {} more", 300 - listed)), "{name}: {text}");
+        assert!(text.len() <= bytes_max && body.len() < 28_000, "{name}: {}", text.len());
+    }
+}
+
+#[test]
+fn a_template_has_the_data_of_alertmanager_and_cannot_be_broken_by_a_label() {
+    let text = r#"{ "title": "\"{{ .Status }}\" {{ .GroupLabels.alertname }} {{ len .Alerts.Firing }}/{{ len .Alerts.Resolved }}",
+        "text": "{{ range .Alerts }}{{ .Labels.job }} at {{ .StartsAt.Format "15:04" }}{{ end }}",
+        "names": "{{ .CommonLabels.Names | join "," }}", "labels": {{ toJson .CommonLabels }},
+        "pair": "{{ range .GroupLabels.SortedPairs }}{{ .Name }}={{ .Value }}{{ end }}", "safe": "{{ stripMarkup "`a`" }}",
+        "bare": [{{ .CommonLabels.job }}, {{ "12" | toLower }}] }"#;
+    let body: Value = serde_json::from_str(&templated(text).of(&[alert(HOSTILE)], URL).unwrap()).unwrap();
+    let expected = json!({
+        "title": "\"firing\" Down 1/0", "text": format!("{HOSTILE} at 00:01"), "names": "alertname,job",
+        "labels": { "alertname": "Down", "job": HOSTILE }, "pair": "alertname=Down", "safe": "'a'", "bare": [HOSTILE, 12],
+    });
+    assert_eq!(body, expected);
+    assert!(templated("{ {{ .Status }} }").of(&[alert("cart")], URL).unwrap_err().contains("does not make JSON"));
+}
+
+#[test]
+fn a_template_gets_fewer_alerts_when_its_result_is_too_long() {
+    let alerts: Vec<Alert> = (0..200).map(|number| alert(&format!("{number:1000}"))).collect();
+    let body =
+        templated(r#"["{{ range .Alerts }}{{ .Labels.job }}{{ end }}", {{ .TruncatedAlerts }}]"#).of(&alerts, URL);
+    assert_eq!(serde_json::from_str::<Value>(&body.unwrap()).unwrap()[1], 150);
+}
+
+#[test]
+fn a_chat_hears_of_changes_and_reminders_and_not_of_each_resend() {
+    let chat = Chat {
+        url: Secret::new(URL.to_owned()),
+        body: ready("slack").1,
+        labels: LabelSet::default(),
+        repeat_interval: Duration::from_secs(3_600),
+        send_resolved: true,
+    };
+    let heard = |chat: &Chat| {
+        let (mut group, mut unsent, mut heard) = (group(), UnsentAlerts::default(), Vec::new());
+        for minute in 1..200 {
+            let jobs: &[&str] = match minute {
+                ..10 => &["cart"],
+                10..100 => &["cart", "stock"],
+                _ => &[],
+            };
+            unsent.add(&evaluated(&mut group, minute, jobs), Some(chat));
+            heard.extend(Some((minute, std::mem::take(&mut unsent.alerts).len())).filter(|(_, count)| *count > 0));
+        }
+        heard
+    };
+    assert_eq!(heard(&chat), [(1, 1), (10, 2), (70, 2), (100, 2)]);
+
+    // Two rules have an alert with the same labels.
+    let (mut groups, mut unsent, mut minutes) = ([group(), group()], UnsentAlerts::default(), Vec::new());
+    for minute in 1..30 {
+        for (group, begin) in groups.iter_mut().zip([1, 5]).filter(|(_, begin)| minute >= *begin) {
+            unsent.add(&evaluated(group, minute, &["cart"]), Some(&chat));
+            minutes.extend(unsent.alerts.pop_first().map(|_| (minute, begin)));
+        }
+    }
+    assert_eq!(minutes, [(1, 1), (5, 5)]);
+
+    let labels = LabelSet::new(vec![("job".into(), "stock".into())]);
+    assert_eq!(heard(&Chat { labels, send_resolved: false, ..chat }), [(10, 1), (70, 1)]);
+}
+
+#[test]
+fn a_response_says_how_long_to_wait_and_loses_the_key_that_it_repeats() {
+    let header = |text: &str| [(http::header::RETRY_AFTER, text.parse().unwrap())].into_iter().collect();
+    for (text, body, millis) in [
+        ("7", "", 7_000),
+        ("", r#"{"retry_after":1.5}"#, 1_500),
+        ("", r#"{"parameters":{"retry_after":9}}"#, 9_000),
+        ("-1", "", 0),
+        ("99999999", "", 3_600_000),
+    ] {
+        assert_eq!(retry_after(&header(text), body.as_bytes()).as_millis(), millis, "{text} {body}");
+    }
+    let said = "no /hooks/T0SECRET?key=AIzaKEY at chat.example".to_owned();
+    assert_eq!(
+        without_secrets(said, "https://chat.example/hooks/T0SECRET?key=AIzaKEY"),
+        "no /hooks/…?key=… at chat.example"
+    );
+}
+
+#[test]
+fn an_alert_without_a_summary_shows_its_value_rounded() {
+    for (value, shown) in [
+        (1.021_016_051_629_985, "1.021"),
+        (-0.000_123_456, "-0.0001235"),
+        (123_456.7, "123457"),
+        (3.0, "3"),
+        (f64::NAN, "NaN"),
+    ] {
+        let mut alert = alert("cart");
+        (alert.value, alert.annotations) = (value, Vec::new());
+        let body = ready("slack").1.of(&[alert], URL).unwrap();
+        assert!(body.contains(&format!("`value {shown}`")), "{body}");
+    }
+}

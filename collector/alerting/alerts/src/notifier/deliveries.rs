@@ -1,0 +1,76 @@
+//! Where an alert is sent, and whether that has worked: for the tenant that the alert belongs to.
+
+use super::{AlertReceivers, Receiver};
+use model::LabelSet;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+/// What became of an alert at one receiver.
+#[derive(Serialize, JsonSchema)]
+pub struct Delivery {
+    receiver: String,
+    /// `unsent` while the alert is pending or silenced, and after a restart until it is sent again.
+    #[schemars(extend("enum" = ["sent", "waiting", "failing", "refused", "unsent"]))]
+    state: &'static str,
+    /// Since the receiver first accepted it in this run of the process.
+    sent_seconds_ago: Option<f64>,
+    /// Why it is failing or was refused; only for callers with the scope `admin`.
+    reason: Option<String>,
+}
+
+/// Whether a receiver is reachable.
+#[derive(Serialize, JsonSchema)]
+#[schemars(description = "")]
+pub struct ReceiverHealth {
+    name: String,
+    /// Whether its last message, or the last exchange of silences with it, failed.
+    failing: bool,
+    /// Only for callers with the scope `admin`, since it may quote the alerts of any tenant.
+    reason: Option<String>,
+}
+
+impl AlertReceivers {
+    /// The receivers that take alerts with these labels.
+    fn taking<'a>(&'a self, labels: &'a LabelSet) -> impl Iterator<Item = &'a Receiver> {
+        self.0.iter().map(|receiver| &**receiver).filter(|one| one.chat().is_none_or(|chat| chat.takes(labels)))
+    }
+
+    /// Names the receivers that take alerts with these labels.
+    pub fn names_taking(&self, labels: &LabelSet) -> Vec<String> {
+        self.taking(labels).map(|receiver| receiver.name.clone()).collect()
+    }
+
+    /// Returns the state of one alert at each of its receivers. Reasons for failures are included only with `has_reasons`.
+    pub fn deliveries(&self, labels: &LabelSet, has_reasons: bool) -> Vec<Delivery> {
+        let of = |receiver: &Receiver| {
+            let unsent = receiver.unsent();
+            let (sent, is_waiting) = (unsent.delivered.get(labels), unsent.alerts.contains_key(labels));
+            let (state, reason) = match unsent.refused.reason_of(labels) {
+                Some(reason) => ("refused", Some(reason)),
+                None if is_waiting && unsent.is_away => ("failing", unsent.last_failure.as_ref().map(|last| &*last.1)),
+                None if sent.is_some() => ("sent", None),
+                None if is_waiting => ("waiting", None),
+                None => ("unsent", None),
+            };
+            Delivery {
+                receiver: receiver.name.clone(),
+                state,
+                sent_seconds_ago: sent.map(|at| at.elapsed().as_secs_f64()),
+                reason: reason.filter(|_| has_reasons).map(str::to_owned),
+            }
+        };
+        self.taking(labels).map(of).collect()
+    }
+
+    /// Returns the health of each receiver. Reasons for failures are included only with `has_reasons`.
+    pub fn health(&self, has_reasons: bool) -> Vec<ReceiverHealth> {
+        let of = |receiver: &Receiver| {
+            let unsent = receiver.unsent();
+            let failure = unsent.last_failure.as_ref().filter(|_| unsent.is_away).map(|(_, reason)| reason);
+            let reason = failure.or(unsent.silence_problem.as_ref());
+            let (name, failing) = (receiver.name.clone(), reason.is_some());
+            ReceiverHealth { name, failing, reason: reason.filter(|_| has_reasons).cloned() }
+        };
+        self.0.iter().map(|receiver| of(receiver)).collect()
+    }
+}

@@ -1,0 +1,146 @@
+//! Alerts that a receiver refused permanently: kept with the reason, listed, and resent on demand.
+//!
+//! Always true: only the newest state of an alert is kept, and only until the receiver accepts some state of it.
+//! Resending therefore never revives a resolved alert.
+
+use super::{AlertCounts, AlertReceivers, Receiver};
+use rules::Alert;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::json::Time;
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, Instant};
+
+/// Memory for the refused alerts of one receiver. Beyond it the oldest expire, and are counted.
+pub(super) const KEPT_BYTES_MAX: usize = 1 << 20;
+/// How long refused alerts are kept. Older ones expire, and are counted.
+pub(super) const KEPT_FOR: Duration = Duration::from_secs(30 * 86_400);
+/// The memory of a kept alert without its texts.
+const ALERT_BYTES: usize = 512;
+/// Alerts that are shown of each receiver. The others are counted.
+const SHOWN_MAX: usize = 100;
+
+/// What one receiver refused, the oldest first.
+#[derive(Default)]
+pub(super) struct Refused(VecDeque<Kept>);
+
+struct Kept {
+    alert: Alert,
+    reason: String,
+    since: Instant,
+    bytes: usize,
+}
+
+impl Refused {
+    pub(super) fn count(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(super) fn keep(&mut self, alert: &Alert, reason: String) {
+        self.forget(alert);
+        let labels = alert.labels.iter().map(|(name, value)| name.len() + value.len());
+        let annotations = alert.annotations.iter().map(|(name, text)| name.len() + text.len());
+        let bytes = ALERT_BYTES + reason.len() + labels.chain(annotations).sum::<usize>();
+        self.0.push_back(Kept { alert: alert.clone(), reason, since: Instant::now(), bytes });
+    }
+
+    pub(super) fn reason_of(&self, labels: &model::LabelSet) -> Option<&str> {
+        self.0.iter().find(|kept| kept.alert.labels == *labels).map(|kept| &*kept.reason)
+    }
+
+    pub(super) fn forget(&mut self, alert: &Alert) {
+        self.0.retain(|kept| kept.alert.labels != alert.labels);
+    }
+
+    /// Removes the oldest beyond the ceilings; returns how many.
+    pub(super) fn expire(&mut self, now: Instant) -> u64 {
+        let (mut bytes, mut expired) = (self.0.iter().map(|kept| kept.bytes).sum::<usize>(), 0);
+        while let Some(oldest) =
+            self.0.pop_front_if(|kept| bytes > KEPT_BYTES_MAX || now.duration_since(kept.since) > KEPT_FOR)
+        {
+            bytes -= oldest.bytes;
+            expired += 1;
+        }
+        expired
+    }
+}
+
+impl AlertReceivers {
+    /// Returns the counts and the refused alerts of each receiver.
+    pub fn states(&self) -> Vec<AlertReceiver> {
+        self.0.iter().map(|receiver| shown(receiver)).collect()
+    }
+
+    /// Queues all refused alerts again; returns how many.
+    pub fn retry(&self) -> usize {
+        let mut count = 0;
+        for receiver in &self.0 {
+            let unsent = &mut *receiver.unsent();
+            unsent.expire();
+            for Kept { alert, .. } in &unsent.refused.0 {
+                unsent.alerts.entry(alert.labels.clone()).or_insert_with(|| alert.clone());
+                count += 1;
+            }
+            receiver.changed.notify_one();
+        }
+        count
+    }
+}
+
+/// The counts and the refused alerts of one receiver.
+#[derive(Serialize, JsonSchema)]
+#[schemars(description = "")]
+pub struct AlertReceiver {
+    /// Its key in `collector.rules` and its address without the path: `chats[2] (discord) https://discord.com`.
+    receiver: String,
+    /// Whether the last message could not be delivered, and is tried again.
+    failing: bool,
+    /// The last message that failed or was refused, even if later ones were delivered.
+    last_failure: Option<ReceiverFailure>,
+    /// Alerts that are not sent yet.
+    waiting: u64,
+    /// Since the start of the process, like `refused`, `dropped` and `expired`.
+    sent: u64,
+    refused: u64,
+    /// Not queued because too many others were waiting.
+    dropped: u64,
+    /// Refused alerts that were removed for their age or their memory.
+    expired: u64,
+    /// Refused alerts that are kept now.
+    kept: u64,
+    /// The newest 100 of them.
+    kept_alerts: Vec<RefusedAlert>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ReceiverFailure {
+    seconds_ago: u64,
+    reason: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct RefusedAlert {
+    labels: BTreeMap<String, String>,
+    annotations: BTreeMap<String, String>,
+    #[schemars(extend("enum" = ["firing", "inactive"]))]
+    state: &'static str,
+    time: Time,
+    reason: String,
+}
+
+fn shown(receiver: &Receiver) -> AlertReceiver {
+    let one = |Kept { alert, reason, .. }: &Kept| RefusedAlert {
+        labels: alert.labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
+        annotations: alert.annotations.iter().cloned().collect(),
+        state: alert.state.name(),
+        time: Time::of_unix_ms(alert.told_ms()),
+        reason: reason.clone(),
+    };
+    let mut unsent = receiver.unsent();
+    let AlertCounts { sent, refused, dropped, expired, waiting, kept } = unsent.counts();
+    let kept_alerts = unsent.refused.0.iter().rev().take(SHOWN_MAX).map(one).collect();
+    let last_failure = unsent.last_failure.clone();
+    let last_failure = last_failure.map(|(at, reason)| ReceiverFailure { seconds_ago: at.elapsed().as_secs(), reason });
+    let (receiver, failing) = (receiver.name.clone(), unsent.is_away);
+    AlertReceiver { receiver, failing, last_failure, waiting, sent, refused, dropped, expired, kept, kept_alerts }
+}

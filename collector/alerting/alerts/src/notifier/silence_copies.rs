@@ -1,0 +1,215 @@
+//! Keeps one copy of each active silence in an Alertmanager, and reads the silences that were made there.
+//!
+//! Nothing about the copies is saved here. Each round lists the Alertmanager's silences and repairs the difference, so
+//! an outage, a restart of either side and lost storage are all the same case. A copy is known by the last line of its
+//! comment.
+//!
+//! Start at [`plan`].
+
+use super::{AlertReceivers, DEADLINE, REASON_BYTES_MAX, Receiver, ReceiverKind};
+use crate::limits::{FOREIGN_SILENCES_BYTES_MAX, FOREIGN_SILENCES_MAX, SILENCE_KEPT};
+use crate::silences::{InEffect, Matcher, Matchers, Silence, Silences, millis};
+use basics::{TenantName, Timestamp, error_chain};
+use bytes::Bytes;
+use http::{Method, Request};
+use http_body_util::{BodyExt, Full, Limited};
+use serde::Deserialize;
+use serde_json::{Value, json};
+use service::json::Time;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+/// From one round to the next, unless a silence changes.
+const ROUND_INTERVAL: Duration = Duration::from_secs(10);
+/// The shortest pause between rounds, however often silences change.
+const ROUND_PAUSE: Duration = Duration::from_millis(250);
+/// Before it creates copies, each Alertmanager waits this much longer than the one before. In a cluster they arrive
+/// meanwhile.
+const GOSSIP_WAIT: Duration = Duration::from_secs(2);
+/// What stands before and after the id in the comment of a copy.
+const MARK: (&str, &str) = ("\n\nOutrigger silence ", "; end it there.");
+
+/// A silence as an Alertmanager lists it.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Listed {
+    id: String,
+    status: ListedStatus,
+    matchers: Vec<Matcher>,
+    starts_at: String,
+    ends_at: String,
+    created_by: String,
+    comment: String,
+}
+
+#[derive(Deserialize)]
+struct ListedStatus {
+    state: String,
+}
+
+/// The difference between an Alertmanager's silences and ours.
+#[derive(Default)]
+struct Plan {
+    /// The ids of our silences, and the bodies that create their copies.
+    create: Vec<(String, Value)>,
+    /// The ids of copies that are doubled or edited, or whose silences have ended.
+    expire: Vec<String>,
+    /// The ids of our silences that have a copy.
+    copied: BTreeSet<String>,
+    foreign: Vec<Silence>,
+}
+
+fn plan(mut listed: Vec<Listed>, ours: &InEffect) -> Plan {
+    let own = ours.own.iter().flat_map(|(tenant, all)| all.iter().map(move |one| (&*one.id, (tenant, one))));
+    let (own, mut plan): (BTreeMap<_, _>, _) = (own.collect(), Plan::default());
+    // Of doubled copies, every member of a cluster keeps the same one.
+    listed.sort_by(|one, other| one.id.cmp(&other.id));
+    let mut foreign = Vec::new();
+    for one in listed {
+        let marked = one.comment.strip_suffix(MARK.1).and_then(|text| text.rsplit_once(MARK.0));
+        match marked.and_then(|(_, id)| own.get(id)) {
+            None => foreign.push(one),
+            Some(_) if one.status.state == "expired" => {}
+            Some((tenant, silence))
+                if silence.ends_ms > ours.now_ms
+                    && one.is_copy_of(tenant, silence)
+                    && plan.copied.insert(silence.id.clone()) => {}
+            Some(_) => plan.expire.push(one.id),
+        }
+    }
+    // Only those that are kept are compiled.
+    foreign.retain(|one| one.ends_ms() > Some(ours.now_ms - millis(SILENCE_KEPT)));
+    foreign.sort_by_cached_key(|one| std::cmp::Reverse(one.ends_ms()));
+    plan.foreign = foreign.into_iter().take(FOREIGN_SILENCES_MAX).filter_map(Listed::into_silence).collect();
+    for (tenant, silence) in own.into_values() {
+        if silence.ends_ms > ours.now_ms && !plan.copied.contains(&silence.id) {
+            let body = json!({
+                "matchers": matchers_of_copy(tenant, silence),
+                "startsAt": Time::of_unix_ms(silence.starts_ms), "endsAt": Time::of_unix_ms(silence.ends_ms),
+                "createdBy": silence.by, "comment": format!("{}{}{}{}", silence.reason, MARK.0, silence.id, MARK.1),
+            });
+            plan.create.push((silence.id.clone(), body));
+        }
+    }
+    plan
+}
+
+fn matchers_of_copy(tenant: &TenantName, silence: &Silence) -> Vec<Matcher> {
+    [silence.matchers.written(), vec![Matcher::of_tenant(tenant)]].concat()
+}
+
+fn unix_ms(text: &str) -> Option<i64> {
+    Timestamp::parse_rfc3339(text).map(|time| time.0.div_euclid(1_000_000))
+}
+
+impl Listed {
+    fn ends_ms(&self) -> Option<i64> {
+        // People silence "for ever" with a year that nanoseconds cannot hold.
+        if self.ends_at.as_str() > "2262" { Some(i64::MAX) } else { unix_ms(&self.ends_at) }
+    }
+
+    /// A copy that is edited in the Alertmanager keeps its comment, but may silence other alerts or end at another time.
+    fn is_copy_of(&self, tenant: &TenantName, silence: &Silence) -> bool {
+        let wanted = matchers_of_copy(tenant, silence);
+        let includes = |all: &[Matcher], some: &[Matcher]| some.iter().all(|one| all.contains(one));
+        self.ends_ms() == Some(silence.ends_ms)
+            && includes(&wanted, &self.matchers)
+            && includes(&self.matchers, &wanted)
+    }
+
+    /// `None` if a time or a regular expression cannot be read.
+    fn into_silence(self) -> Option<Silence> {
+        Some(Silence {
+            starts_ms: unix_ms(&self.starts_at)?,
+            ends_ms: self.ends_ms()?,
+            id: self.id,
+            matchers: Matchers::compile(self.matchers).ok()?,
+            by: self.created_by,
+            reason: self.comment,
+        })
+    }
+}
+
+impl AlertReceivers {
+    /// The Alertmanagers that are not known to have a copy of this silence.
+    pub fn lacking(&self, id: &str) -> Vec<String> {
+        let managers = self.0.iter().filter(|receiver| matches!(receiver.kind, ReceiverKind::Alertmanager));
+        managers.filter(|one| !one.unsent().copied_silences.contains(id)).map(|one| one.name.clone()).collect()
+    }
+}
+
+impl Receiver {
+    /// Never ends. `place` is the Alertmanager's place in the configuration.
+    pub(super) async fn copy_silences(self: Arc<Self>, silences: Arc<Silences>, place: u32) {
+        let (mut changes, mut was_failing) = (silences.changes(), false);
+        loop {
+            let outcome = self.copy_once(&silences, GOSSIP_WAIT * place).await;
+            // All tenants see this, so it leaves out the refusal of one tenant's silence.
+            self.unsent().silence_problem = outcome.clone().err();
+            let problem = outcome.flatten().err();
+            if let (false, Some(problem)) = (std::mem::replace(&mut was_failing, problem.is_some()), problem) {
+                let receiver = self.name.as_str();
+                tracing::warn!(receiver, problem, "cannot exchange silences with an Alertmanager; this is retried");
+            }
+            tokio::time::sleep(ROUND_PAUSE).await;
+            tokio::select! {
+                _ = changes.changed() => {}
+                () = tokio::time::sleep(ROUND_INTERVAL) => {}
+            }
+        }
+    }
+
+    /// The inner error is the first refusal of a single copy.
+    async fn copy_once(&self, silences: &Arc<Silences>, wait: Duration) -> Result<Result<(), String>, String> {
+        let mut plan = self.compare(silences).await?;
+        if silences.is_copied_elsewhere.load(Ordering::Relaxed) {
+            return Ok(Ok(()));
+        }
+        if !plan.create.is_empty() && !wait.is_zero() {
+            tokio::time::sleep(wait).await;
+            plan = self.compare(silences).await?;
+        }
+        // One that is refused must not hold up the others.
+        let mut outcome = Ok(());
+        for id in plan.expire {
+            outcome = outcome.and(self.call(Method::DELETE, &format!("silence/{id}"), String::new()).await?.map(drop));
+        }
+        for (id, body) in plan.create {
+            let created = self.call(Method::POST, "silences", body.to_string()).await?;
+            outcome = outcome.and(created.map(|_| self.unsent().copied_silences.extend([id])));
+        }
+        Ok(outcome)
+    }
+
+    /// Lists the Alertmanager's silences, and notes those that it has.
+    async fn compare(&self, silences: &Arc<Silences>) -> Result<Plan, String> {
+        let (body, ours) = (self.call(Method::GET, "silences", String::new()).await??, silences.in_effect());
+        let work = move || serde_json::from_slice(&body).map(|listed| plan(listed, &ours));
+        let planned = tokio::task::spawn_blocking(work).await.map_err(|error| error_chain(&error))?;
+        let mut plan = planned.map_err(|error| format!("the answer is not a list of silences: {error}"))?;
+        silences.set_foreign(&self.name, std::mem::take(&mut plan.foreign));
+        self.unsent().copied_silences = std::mem::take(&mut plan.copied);
+        Ok(plan)
+    }
+
+    /// The outer error means that there was no answer; the inner one is a refusal.
+    async fn call(&self, method: Method, path: &str, body: String) -> Result<Result<Bytes, String>, String> {
+        let url = format!("{}{path}", self.url.strip_suffix("alerts").unwrap_or(&self.url));
+        let request = Request::builder().method(method).uri(url).header("content-type", "application/json");
+        let request = request.body(Full::new(Bytes::from(body))).map_err(|error| error_chain(&error))?;
+        let exchange = async {
+            let (head, body) = self.client.request(request).await.map_err(|error| error_chain(&error))?.into_parts();
+            let body = Limited::new(body, FOREIGN_SILENCES_BYTES_MAX).collect().await;
+            let body = body.map_err(|error| error_chain(&*error))?.to_bytes();
+            if head.status.is_success() {
+                return Ok(Ok(body));
+            }
+            let said = String::from_utf8_lossy(&body[..body.len().min(REASON_BYTES_MAX)]);
+            Ok(Err(super::without_secrets(format!("{} {}", head.status, said.trim()), &self.url)))
+        };
+        let late = |_| Err(format!("no answer within {} s", DEADLINE.as_secs()));
+        tokio::time::timeout(DEADLINE, exchange).await.unwrap_or_else(late)
+    }
+}

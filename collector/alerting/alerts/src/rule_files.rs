@@ -1,0 +1,161 @@
+//! Finds and reads rule files and their unit tests, for the runner and for `outrigger check`.
+
+use crate::search::StoredRecords;
+use regex::Regex;
+use rules::{RuleFile, TestFile};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// Largest file: a few thousand rules.
+const FILE_BYTES_MAX: u64 = 4 << 20;
+
+/// What `outrigger check` found in rule files and unit tests.
+#[derive(Debug, Default)]
+pub struct RulesReport {
+    /// A line for each file, each mistake, each warning and each failed test.
+    pub text: String,
+    /// Mistakes and failed tests.
+    pub mistakes: usize,
+    /// The files that the paths and patterns name.
+    pub files: usize,
+    /// The name and the text of each rule file that was read.
+    pub texts: Vec<(String, String)>,
+}
+
+/// Checks rule files, and runs those files that are unit tests. A path may be a pattern.
+pub fn check_rules(patterns: &[PathBuf]) -> RulesReport {
+    let mut report = RulesReport::default();
+    for path in report.expand(patterns) {
+        report.files += 1;
+        let name = path.display().to_string();
+        // A pipe can be read only once.
+        let text = read(&path);
+        let Some(tests) = text.as_ref().ok().and_then(|text| TestFile::parse(&name, text)) else {
+            report.add(&path, text);
+            continue;
+        };
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let patterns: Vec<PathBuf> = tests.rule_files().into_iter().map(|pattern| folder.join(pattern)).collect();
+        let files: Vec<RuleFile> = report.expand(&patterns).iter().map(|path| report.add(path, read(path))).collect();
+        let outcome = tests.run(&files);
+        report.text.extend(outcome.failures.iter().map(|failure| format!("{failure}\n")));
+        report.text.push_str(&format!("{name}: tests: {} passed, {} failed\n", outcome.passed, outcome.failures.len()));
+        report.mistakes += outcome.failures.len();
+    }
+    report
+}
+
+impl RulesReport {
+    fn expand(&mut self, patterns: &[PathBuf]) -> Vec<PathBuf> {
+        for pattern in patterns.iter().filter(|pattern| matching(pattern, &mut Vec::new()).is_empty()) {
+            self.text.push_str(&format!("{}: warning: no file matches\n", pattern.display()));
+        }
+        let (paths, unlisted) = expand(patterns);
+        self.text.extend(unlisted.iter().map(|folder| format!("{}: the folder cannot be listed\n", folder.display())));
+        self.mistakes += unlisted.len();
+        paths
+    }
+
+    fn add(&mut self, path: &Path, text: Result<String, String>) -> RuleFile {
+        self.texts.extend(text.iter().map(|text| (path.display().to_string(), text.clone())));
+        let file = parse(path, text, Duration::from_secs(60));
+        self.text.extend(file.problems.iter().map(|problem| format!("{problem}\n")));
+        self.text.push_str(&format!("{}: valid rules: {}\n", file.name, file.rule_count()));
+        self.mistakes += file.problems.iter().filter(|problem| !problem.is_warning).count();
+        file
+    }
+}
+
+/// Parses what [`read`] returned. `interval` is for groups that set none.
+pub(crate) fn parse(path: &Path, text: Result<String, String>, interval: Duration) -> RuleFile {
+    let name = path.display().to_string();
+    match text {
+        Ok(text) => {
+            StoredRecords::with_empty(|none| RuleFile::parse(&name, &text, interval).with_searches_checked(none))
+        }
+        Err(reason) => RuleFile::unreadable(&name, reason, interval),
+    }
+}
+
+/// Opens a file, or says why it cannot be opened.
+pub fn open(path: &Path) -> Result<std::fs::File, String> {
+    std::fs::File::open(path).map_err(|error| cannot_read(path, &error))
+}
+
+pub(crate) fn read(path: &Path) -> Result<String, String> {
+    if path.is_dir() {
+        return Err(format!("this is a folder; name its files, such as {}", path.join("*.yml").display()));
+    }
+    let mut text = String::new();
+    open(path)?.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(|error| cannot_read(path, &error))?;
+    if text.len() as u64 > FILE_BYTES_MAX {
+        return Err(format!("the file has more than {FILE_BYTES_MAX} bytes; split it"));
+    }
+    Ok(text)
+}
+
+fn cannot_read(path: &Path, error: &std::io::Error) -> String {
+    // A relative path depends on the working directory, which may not be the one the operator expects.
+    format!("cannot read {}: {error}", std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display())
+}
+
+/// The files that paths and patterns name, each once, and the folders that exist and cannot be listed. A path without
+/// wildcards is listed even if it does not exist.
+pub(crate) fn expand(patterns: &[PathBuf]) -> (Vec<PathBuf>, Vec<PathBuf>) {
+    let (mut seen, mut unlisted) = (std::collections::BTreeSet::new(), Vec::new());
+    let paths = patterns.iter().flat_map(|pattern| matching(pattern, &mut unlisted));
+    (paths.filter(|path| seen.insert(path.clone())).collect(), unlisted)
+}
+
+/// Whether a path has one of the wildcards `*`, `?` and `[a-z]`.
+pub fn is_pattern(path: &Path) -> bool {
+    path.to_string_lossy().contains(['*', '?', '['])
+}
+
+fn matching(pattern: &Path, unlisted: &mut Vec<PathBuf>) -> Vec<PathBuf> {
+    if !is_pattern(pattern) || pattern.exists() {
+        return vec![pattern.to_owned()];
+    }
+    let mut paths = vec![PathBuf::new()];
+    for part in pattern {
+        let Some(regex) = is_pattern(part.as_ref()).then(|| regex_of(&part.to_string_lossy())).flatten() else {
+            paths.iter_mut().for_each(|path| path.push(part));
+            continue;
+        };
+        let entries = paths.iter().flat_map(|folder| {
+            let entries =
+                std::fs::read_dir(Path::new(".").join(folder)).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+            unlisted.extend(entries.as_ref().is_err_and(is_hidden).then(|| folder.clone()));
+            let names = entries.unwrap_or_default().into_iter().map(|entry| entry.file_name());
+            names.filter(|name| regex.is_match(&name.to_string_lossy())).map(|name| folder.join(name))
+        });
+        paths = entries.collect();
+    }
+    // A file that cannot be examined is kept, so that it is reported as unreadable.
+    paths.retain(|path| path.metadata().map_or_else(|error| is_hidden(&error), |facts| facts.is_file()));
+    paths.sort();
+    paths
+}
+
+/// Whether an error leaves open what is at a path.
+fn is_hidden(error: &std::io::Error) -> bool {
+    !matches!(error.kind(), std::io::ErrorKind::NotFound | std::io::ErrorKind::NotADirectory)
+}
+
+fn regex_of(pattern: &str) -> Option<Regex> {
+    let (mut text, mut is_in_class) = (String::new(), false);
+    for letter in pattern.chars() {
+        match (letter, is_in_class) {
+            ('*', false) => text.push_str(".*"),
+            ('?', false) => text.push('.'),
+            ('[', false) | (']' | '-' | '^', true) => text.push(letter),
+            _ => text.push_str(&regex::escape(&letter.to_string())),
+        }
+        is_in_class = letter == '[' || (is_in_class && letter != ']');
+    }
+    Regex::new(&format!("^{text}$")).ok()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,475 @@
+//! Runs rules: a thread evaluates the rule files, another the [`saved`] rules, and a task sends the alerts.
+//!
+//! Always true: a change in the state of alerts is synced before its notification leaves. If the disk fails, the
+//! notification leaves anyway, because it may be the one about that disk.
+//!
+//! With a bucket, a [`Duty`] says which collector evaluates. It publishes the state before a notification leaves. The others
+//! show that state and save it, and the next one continues from it as after a restart.
+
+mod duty;
+mod published;
+mod saved;
+
+use crate::notifier::{AlertNews, AlertReceivers, AlertSender, Chat};
+use crate::rule_book::RuleBook;
+use crate::rule_files;
+use crate::search::StoredRecords;
+use basics::{Clock, Disk, MemoryBudget, StateFile, TenantId, TenantName, error_chain};
+use duty::HandOver;
+use executor::QueryGuard;
+use live_series::FleetMetrics;
+use metric_store::MetricStore;
+use pipeline::{Ingest, TenantDirectory};
+use promql::{Answer, Engine, PromqlError, Query, Settings};
+use published::{FileText, Published};
+use record_store::RecordStore;
+use rules::{ALERT_STATE_FORMAT, Alert, Asker, External, Records, RuleFile, RuleSet};
+use service::StopFlag;
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+use tokio::sync::mpsc;
+
+pub use duty::{Duty, DutyResources};
+pub use saved::SavedRulesRunner;
+
+/// The file of alerts in the data directory.
+const STATE_FILE: &str = "alerts";
+/// How often to check whether a group is due.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How often to check whether a file has changed. It is read at the check after that.
+const FILES_INTERVAL: Duration = Duration::from_secs(5);
+/// Longest query of a rule or of a template.
+const RULE_TIMEOUT: Duration = Duration::from_secs(30);
+/// Longest search of a rule. All rules wait for it, and one that is slow is evaluated less often.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
+/// Rule files share this part of the memory budget, which queries cannot take. Saved rules have half as much.
+const MEMORY_SHARE_OF_BUDGET: u64 = 8;
+/// How long an alert of the quickest group stays valid at a receiver.
+const PATIENCE_MIN: Duration = Duration::from_secs(240);
+/// Notifications waiting to be sent. Further ones are dropped and repeated a minute later.
+const NEWS_MAX: usize = 256;
+
+/// A path, and the modification time and length of its file.
+type FileVersion = (PathBuf, Option<(SystemTime, u64)>);
+
+/// The settings for evaluating rules.
+pub struct RulesSettings {
+    /// The rule files, or patterns that match them.
+    pub files: Vec<PathBuf>,
+    /// The interval of groups that set none.
+    pub interval: Duration,
+    /// The tenant whose data the rule files cover.
+    pub tenant: TenantName,
+    /// The URLs of Alertmanagers.
+    pub alertmanagers: Vec<String>,
+    /// The URLs of webhooks.
+    pub webhooks: Vec<String>,
+    /// Chats, and webhooks with a template.
+    pub chats: Vec<Chat>,
+    /// The external labels and URL that alerts carry.
+    pub external: External,
+}
+
+/// Evaluates a group of any tenant, and passes its alerts on.
+#[derive(Clone)]
+struct Evaluator {
+    fleet: Arc<FleetMetrics>,
+    history: Arc<MetricStore>,
+    ingest: Arc<Ingest>,
+    logs: Arc<RecordStore>,
+    spans: Arc<RecordStore>,
+    receivers: AlertReceivers,
+    tenants: Arc<TenantDirectory>,
+    clock: Arc<dyn Clock>,
+    memory: MemoryBudget,
+    search_timeout: Duration,
+    external: External,
+    book: Arc<RuleBook>,
+    news: mpsc::Sender<AlertNews>,
+}
+
+/// A file that keeps the state of alerts.
+struct AlertFile {
+    file: StateFile,
+    /// The file is behind the state in memory.
+    is_unsaved: bool,
+    is_save_failing: bool,
+}
+
+/// The thread that evaluates the rule files.
+pub struct RulesRunner {
+    settings: RulesSettings,
+    evaluator: Evaluator,
+    /// Until the files are read for the first time.
+    first_sequence: Option<u64>,
+    rules: RuleSet,
+    /// When each group is evaluated next.
+    due: Vec<Duration>,
+    alert_file: AlertFile,
+    /// The files when they were last read.
+    read: Option<Vec<FileVersion>>,
+    /// The last check found a change, which has not been read.
+    is_changing: bool,
+    check_files_at: Duration,
+    /// When the own files are next compared with those of the collector that evaluates, and whether they differed last time.
+    comparison: (Duration, bool),
+    /// Decides whether this process evaluates the rule files.
+    pub duty: Duty,
+    /// The texts of the files in effect, which may be another collector's, and their rules. Empty without a bucket.
+    texts: (Vec<FileText>, Vec<RuleFile>),
+}
+
+/// The stores and services that rules use.
+pub struct RulesResources {
+    /// Holds the state of alerts.
+    pub disk: Arc<dyn Disk>,
+    /// The data directory on that disk.
+    pub data_dir: PathBuf,
+    /// The latest value of each series.
+    pub fleet: Arc<FleetMetrics>,
+    /// The samples that rules query and record.
+    pub history: Arc<MetricStore>,
+    /// The admission of metrics.
+    pub ingest: Arc<Ingest>,
+    /// The log records that rules search.
+    pub logs: Arc<RecordStore>,
+    /// The spans that rules search.
+    pub spans: Arc<RecordStore>,
+    /// The lowest sequence of the records that arrive in this run.
+    pub first_sequence: u64,
+    /// Maps the names of tenants to their numbers.
+    pub tenants: Arc<TenantDirectory>,
+    /// Schedules evaluations.
+    pub clock: Arc<dyn Clock>,
+    /// Queries reserve their memory from this.
+    pub budget: MemoryBudget,
+}
+
+impl AlertFile {
+    /// `None` if the file cannot be read, which is logged.
+    fn restore<T>(&mut self, decode: fn(&[u8]) -> Option<T>) -> Option<T> {
+        let saved = self.file.read().map_err(|error| error_chain(&error));
+        let state = saved.and_then(|bytes| decode(&bytes.unwrap_or_default()).ok_or("it is malformed".to_owned()));
+        if let Err(error) = &state {
+            tracing::error!(error, "the saved state of alerts cannot be read; all alerts start over");
+            self.is_unsaved = true;
+        }
+        state.ok()
+    }
+
+    fn save(&mut self, state: &[u8]) {
+        let saved = self.file.write(state);
+        if let (Err(error), false) = (&saved, self.is_save_failing) {
+            tracing::error!(error = error_chain(error), "the state of alerts cannot be saved; alerts are still sent");
+        }
+        (self.is_unsaved, self.is_save_failing) = (saved.is_err(), saved.is_err());
+    }
+}
+
+impl RulesRunner {
+    /// Returns the bodies of the two threads, and the task that sends alerts.
+    pub fn new(
+        settings: RulesSettings,
+        resources: RulesResources,
+        book: Arc<RuleBook>,
+    ) -> (RulesRunner, AlertSender, SavedRulesRunner) {
+        let (news, receiver) = mpsc::channel(NEWS_MAX);
+        let RulesSettings { alertmanagers, webhooks, chats, external, .. } = &settings;
+        let sender = AlertSender::new(alertmanagers, webhooks, chats, receiver, book.silences.clone());
+        if !chats.is_empty() && external.url.is_empty() {
+            tracing::warn!("messages to chats have no links; set collector.rules.external_url");
+        }
+        let RulesResources { disk, data_dir, fleet, history, ingest, logs, spans, tenants, clock, budget, .. } =
+            resources;
+        let file = |name, format| {
+            let file = StateFile::new(disk.clone(), data_dir.join(name), format);
+            AlertFile { file, is_unsaved: false, is_save_failing: false }
+        };
+        let memory_bytes = budget.limit_bytes() / MEMORY_SHARE_OF_BUDGET;
+        let evaluator = Evaluator {
+            fleet,
+            history,
+            ingest,
+            logs,
+            spans,
+            receivers: sender.receivers(),
+            tenants,
+            clock,
+            memory: budget.share(memory_bytes),
+            search_timeout: SEARCH_TIMEOUT,
+            external: external.clone(),
+            book,
+            news,
+        };
+        let (memory, search_timeout) = (budget.share(memory_bytes / 2), saved::SEARCH_TIMEOUT);
+        let of_saved = Evaluator { memory, search_timeout, ..evaluator.clone() };
+        let saved = SavedRulesRunner::new(of_saved, file(saved::STATE_FILE, saved::STATE_FORMAT), settings.interval);
+        let runner = RulesRunner {
+            settings,
+            evaluator,
+            first_sequence: Some(resources.first_sequence),
+            rules: RuleSet::default(),
+            due: Vec::new(),
+            alert_file: file(STATE_FILE, ALERT_STATE_FORMAT),
+            read: None,
+            is_changing: false,
+            check_files_at: Duration::ZERO,
+            comparison: (Duration::ZERO, false),
+            duty: Duty::default(),
+            texts: Default::default(),
+        };
+        (runner, sender, saved)
+    }
+
+    /// Evaluates the rule files on the calling thread, until `stop` is set.
+    pub fn run(mut self, stop: &StopFlag) {
+        self.rules = self.alert_file.restore(RuleSet::decode).unwrap_or_default();
+        while !stop.wait(POLL_INTERVAL) {
+            let now = self.evaluator.clock.monotonic();
+            // During the replay, missing data would raise false alerts and resolve true ones.
+            let is_ready = !self.evaluator.ingest.is_replaying();
+            let has_work = !self.settings.files.is_empty() || (self.rules.has_state() && !self.duty.is_following());
+            if let Some(hand_over) = self.duty.poll(is_ready.then_some(has_work)) {
+                self.follow(&hand_over);
+            }
+            if now >= self.check_files_at && !self.duty.is_following() {
+                self.check_files_at = now + FILES_INTERVAL;
+                self.read_files(now);
+                self.register_tenant();
+            }
+            if now >= self.comparison.0 && self.duty.is_shared() {
+                self.compare_files(now);
+            }
+            if is_ready && self.duty.is_evaluating() {
+                self.evaluate(now, stop);
+            }
+            if self.duty.is_publishing_due() && !stop.is_set() {
+                self.publish();
+            }
+        }
+    }
+
+    /// Shows and saves the state of the collector that evaluates. The own files are read again when this one takes over.
+    fn follow(&mut self, hand_over: &HandOver) {
+        (self.read, self.check_files_at, self.first_sequence) = (None, Duration::ZERO, None);
+        let Some(Published { interval, files, mut tenants }) = Published::decode(&hand_over.bytes) else { return };
+        let none = || (self.settings.tenant.clone(), RuleSet::default(), Default::default());
+        let (tenant, mut rules, health) = tenants.pop().unwrap_or_else(none);
+        if files != self.texts.0 {
+            let parsed = parse_all(&files, interval);
+            self.texts = (files, parsed);
+        }
+        rules.replace(self.texts.1.clone(), &self.settings.external);
+        self.evaluator.send_ends(&self.settings.tenant, hand_over, &self.rules, &rules);
+        self.evaluator.book.set(&tenant, health.views_of(&rules));
+        // After a takeover or a restart they would be shown to the own tenant.
+        if tenant != self.settings.tenant {
+            rules = RuleSet::default();
+        }
+        let state = rules.encode();
+        if state != std::mem::replace(&mut self.rules, rules).encode() || self.alert_file.is_unsaved {
+            self.alert_file.save(&state);
+        }
+    }
+
+    /// Warns when the files in effect are not the own ones. A change does not reach all collectors at once, so they must differ
+    /// twice. A collector without files never evaluates any.
+    fn compare_files(&mut self, now: Duration) {
+        let own = || {
+            let (paths, _) = rule_files::expand(&self.settings.files);
+            paths.iter().map(|path| rule_files::read(path).ok()).collect::<BTreeSet<_>>()
+        };
+        let in_effect = || self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect::<BTreeSet<_>>();
+        let do_differ = self.duty.is_held_by_another() && !self.settings.files.is_empty() && own() != in_effect();
+        self.evaluator.book.set_files_differ(do_differ && self.comparison.1);
+        self.comparison = (now + FILES_INTERVAL, do_differ);
+    }
+
+    fn publish(&mut self) {
+        let tenants = [(&self.settings.tenant, &self.rules)];
+        self.duty.publish(published::encode(self.settings.interval, &self.texts.0, &tenants));
+    }
+
+    /// Reloads the files when one has changed, appeared or disappeared.
+    fn read_files(&mut self, now: Duration) {
+        // A file is opened, so that corrected permissions count as a change.
+        let facts = |path: &Path| rule_files::open(path).ok()?.metadata().ok();
+        let stamp = |path: &Path| facts(path).and_then(|facts| Some((facts.modified().ok()?, facts.len())));
+        let (mut paths, unlisted) = rule_files::expand(&self.settings.files);
+        // The files of a folder that cannot be listed have not disappeared, so their alerts must not end.
+        let known =
+            self.read.iter().flatten().map(|(path, _)| path.clone()).chain(self.rules.files().map(PathBuf::from));
+        let hidden: BTreeSet<_> = known.filter(|path| unlisted.iter().any(|folder| path.starts_with(folder))).collect();
+        paths.extend(hidden.into_iter().filter(|path| !paths.contains(path)).collect::<Vec<_>>());
+        let read = Some(paths.iter().map(|path| (path.clone(), stamp(path))).collect());
+        // A file that is being rewritten is empty or missing for a moment. Reading it then would resolve its alerts.
+        self.is_changing = read != self.read && self.read.is_some() && !self.is_changing;
+        if read == self.read || self.is_changing {
+            return;
+        }
+        self.read = read;
+        for folder in unlisted {
+            tracing::error!(folder = %folder.display(), "a folder of rules cannot be listed; its rules stay in effect");
+        }
+        let texts: Vec<FileText> =
+            paths.iter().map(|path| (path.display().to_string(), rule_files::read(path))).collect();
+        let files = parse_all(&texts, self.settings.interval);
+        if self.duty.is_shared() {
+            self.texts = (texts, files.clone());
+        }
+        for problem in files.iter().flat_map(|file| &file.problems) {
+            let (at, message) = (&*problem.location, &*problem.message);
+            if problem.is_warning {
+                tracing::warn!(at, problem = message, "a rule may not work as intended");
+            } else {
+                tracing::error!(at, problem = message, "a rule file has a mistake; the other rules are in effect");
+            }
+        }
+        if !self.settings.files.is_empty() {
+            let rules: usize = files.iter().map(RuleFile::rule_count).sum();
+            tracing::info!(rules, files = files.len(), "rules read");
+        }
+        self.alert_file.is_unsaved |= self.rules.has_state();
+        self.rules.replace(files, &self.settings.external);
+        if let Some(first) = self.first_sequence.take() {
+            self.rules.count_arrivals_after(self.evaluator.logs.collector(), first.saturating_sub(1));
+        }
+        self.duty.touch(&mut self.rules);
+        self.due = vec![now; self.rules.groups().len()];
+        self.evaluator.book.set(&self.settings.tenant, self.rules.views());
+    }
+
+    /// Rules also run for a tenant that has sent nothing: `absent` must fire, and saved alerts must end.
+    fn register_tenant(&self) {
+        let is_needed = !self.settings.files.is_empty() || self.rules.has_state();
+        if is_needed && let Err(error) = self.evaluator.tenants.ensure(&self.settings.tenant) {
+            tracing::error!(
+                error = error_chain(&error),
+                "rules are not evaluated, because their tenant cannot be added"
+            );
+        }
+    }
+
+    fn evaluate(&mut self, now: Duration, stop: &StopFlag) {
+        let Some(tenant) = self.evaluator.tenants.find(&self.settings.tenant) else { return };
+        let mut has_run = false;
+        for place in 0..self.due.len() {
+            if now < self.due[place] || stop.is_set() {
+                continue;
+            }
+            // Advance by whole intervals, so a late evaluation does not shift the later ones.
+            while self.due[place] <= now {
+                self.due[place] += self.rules.groups()[place].interval;
+            }
+            self.duty.prepare(&mut self.rules, place);
+            let evaluated = self.evaluator.evaluate(&mut self.rules, place, (&self.settings.tenant, tenant), stop);
+            let Some((news, is_changed)) = evaluated else { break };
+            if is_changed || self.alert_file.is_unsaved {
+                self.alert_file.save(&self.rules.encode());
+            }
+            if !news.alerts.is_empty() && self.duty.is_shared() {
+                self.publish();
+                if !self.duty.confirm() {
+                    return;
+                }
+            }
+            self.evaluator.send(news);
+            has_run = true;
+        }
+        if has_run {
+            self.evaluator.book.set(&self.settings.tenant, self.rules.views());
+        }
+    }
+}
+
+fn parse_all(texts: &[FileText], interval: Duration) -> Vec<RuleFile> {
+    texts.iter().map(|(path, text)| rule_files::parse(Path::new(path), text.clone(), interval)).collect()
+}
+
+impl Evaluator {
+    /// Returns the alerts to send, and whether the state must be saved first; `None` when the collector is stopping.
+    fn evaluate(
+        &self,
+        rules: &mut RuleSet,
+        place: usize,
+        (tenant_name, tenant): (&TenantName, TenantId),
+        stop: &StopFlag,
+    ) -> Option<(AlertNews, bool)> {
+        let (fleet, history, clock, memory) = (&self.fleet, &self.history, &self.clock, &self.memory);
+        let is_given_up = stop.flag();
+        let guard =
+            |within| QueryGuard::new(clock.clone(), clock.monotonic() + within, is_given_up.clone(), memory.clone());
+        let (logs, spans) = (&*self.logs, &*self.spans);
+        let records = StoredRecords { logs, spans, tenant: Some(tenant), guard: &|| guard(self.search_timeout) };
+        let asker = StoreAsker { history, tenant, clock, guard: &guard, records, receivers: &self.receivers };
+        let begun = clock.monotonic();
+        let evaluated = rules.evaluate(place, clock.now().0.div_euclid(1_000_000), &asker, &mut |work| {
+            fleet.still(|| history.write(tenant, |sink| work(sink)));
+        });
+        // Cancelled queries are no failures, and their results are neither saved nor sent.
+        if stop.is_set() {
+            return None;
+        }
+        let group = &mut rules.groups()[place];
+        group.note_duration(clock.monotonic().saturating_sub(begun));
+        for (rule, error) in evaluated.failed {
+            tracing::warn!(group = &*group.name, rule = &*rule, error = &*error, "a rule could not be evaluated");
+        }
+        for (rule, error) in evaluated.failed_templates {
+            tracing::warn!(group = &*group.name, rule = &*rule, error = &*error, "a template could not be expanded");
+        }
+        let labelled = |mut alert: Alert| {
+            alert.labels = self.book.sent_labels(tenant_name, &alert.labels);
+            alert
+        };
+        let (alerts, external_url) = (evaluated.told.into_iter().map(labelled).collect(), self.external.url.clone());
+        Some((AlertNews { alerts, patience: group.patience(), external_url }, evaluated.is_changed))
+    }
+
+    /// Ends the alerts of `own` that the collector with the rules `other` will never end.
+    fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, own: &RuleSet, other: &RuleSet) {
+        let mut alerts = hand_over.ends(own, other, self.clock.now().0.div_euclid(1_000_000));
+        alerts.iter_mut().for_each(|alert| alert.labels = self.book.sent_labels(tenant, &alert.labels));
+        self.send(AlertNews { alerts, patience: PATIENCE_MIN, external_url: self.external.url.clone() });
+    }
+
+    fn send(&self, news: AlertNews) {
+        if !news.alerts.is_empty() && self.news.try_send(news).is_err() {
+            tracing::warn!("too many alerts are waiting for their receivers; they are sent again in a minute");
+        }
+    }
+}
+
+struct StoreAsker<'a> {
+    history: &'a MetricStore,
+    tenant: TenantId,
+    clock: &'a Arc<dyn Clock>,
+    /// Makes a guard that ends after a time, or when the collector stops.
+    guard: &'a dyn Fn(Duration) -> QueryGuard,
+    records: StoredRecords<'a>,
+    receivers: &'a AlertReceivers,
+}
+
+impl Asker for StoreAsker<'_> {
+    fn monotonic(&self) -> Duration {
+        self.clock.monotonic()
+    }
+
+    fn records(&self) -> Option<&dyn Records> {
+        Some(&self.records)
+    }
+
+    fn is_receiver_behind(&self) -> bool {
+        self.receivers.is_any_away()
+    }
+
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+        let limits = (self.guard)(RULE_TIMEOUT).for_series();
+        let settings = Settings::default();
+        let stored = self.history.snapshot(self.tenant);
+        let source = metric_store::ClassicView::of(&stored);
+        Engine { source: &source, watch: &limits, workers: &limits, settings: &settings }.instant(query, time_ms)
+    }
+}

@@ -1,0 +1,221 @@
+//! Evaluates the rules that tenants have saved, on a thread of its own, so that the rule files never wait for them.
+//!
+//! Always true:
+//! - tenants take turns, one search each. After its turn a tenant rests for several times as long, whether the time went
+//!   into the search, into reading its changed rules or into saving its alerts;
+//! - a change in the state of alerts is synced before its notification leaves, as for the rule files.
+
+use super::duty::HandOver;
+use super::published::{self, Health, Published};
+use super::{AlertFile, Duty, Evaluator, POLL_INTERVAL};
+use crate::saved_rules::{SAVED_RULES_FILE, SavedRule};
+use basics::{ByteReader, StateFormat, TenantName};
+use rules::{ALERT_STATE_FORMAT, RuleFile, RuleSet};
+use service::StopFlag;
+use service::tenant_file::{put_text, tenant_named};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The file of their alerts in the data directory.
+pub(super) const STATE_FILE: &str = "saved-rule-alerts";
+pub(super) const STATE_FORMAT: StateFormat = StateFormat { magic: *b"OTRSALRT", ..ALERT_STATE_FORMAT };
+/// Longest search. Other tenants wait for it.
+pub(super) const SEARCH_TIMEOUT: Duration = Duration::from_secs(5);
+/// A tenant rests this many times as long as its turn took, so it has at most a fifth of the thread.
+const REST_FACTOR: u32 = 4;
+/// The shortest pause between two rounds of turns.
+const PAUSE_MIN: Duration = Duration::from_millis(1);
+/// Arrivals of records change the state all the time. Without a notification it is saved only this often.
+const SAVE_INTERVAL: Duration = Duration::from_secs(5);
+/// A tenant's changes wait while it has more alerts than this. Ends are resent for 15 minutes, so a tenant that keeps
+/// adding and removing rules would otherwise fill the queues of the receivers.
+const ALERTS_MAX: usize = 200;
+
+/// The thread that evaluates saved rules.
+pub struct SavedRulesRunner {
+    evaluator: Evaluator,
+    file: AlertFile,
+    interval: Duration,
+    tenants: BTreeMap<TenantName, TenantRules>,
+    save_at: Duration,
+    /// Decides whether this process evaluates the saved rules.
+    pub duty: Duty,
+}
+
+#[derive(Default)]
+struct TenantRules {
+    /// What `rules` were made from; `None` while they are as the previous run left them.
+    source: Option<Arc<Vec<SavedRule>>>,
+    /// `source`, parsed. It is kept only with a bucket, where each new state of another collector needs it.
+    parsed: Option<RuleFile>,
+    rules: RuleSet,
+    /// What another collector said about `rules`.
+    health: Health,
+    /// When each group is evaluated next.
+    due: Vec<Duration>,
+}
+
+/// Until when each tenant rests.
+#[derive(Default)]
+struct Rests(BTreeMap<TenantName, Duration>);
+
+impl Rests {
+    /// Gives a turn to each tenant that is not resting. A turn returns when its tenant has work again, if ever. Returns
+    /// the pause until the next round.
+    fn take_turns(
+        &mut self,
+        names: Vec<TenantName>,
+        now: impl Fn() -> Duration,
+        mut turn: impl FnMut(&TenantName) -> Option<Duration>,
+    ) -> Duration {
+        let mut wake_at = now() + POLL_INTERVAL;
+        for name in names {
+            let (rests_until, begun) = (self.0.entry(name.clone()).or_default(), now());
+            let mut due = Some(begun);
+            if *rests_until <= begun {
+                due = turn(&name);
+                let ended = now();
+                *rests_until = ended + ended.saturating_sub(begun) * REST_FACTOR;
+            }
+            wake_at = due.map_or(wake_at, |due| wake_at.min(due.max(*rests_until)));
+        }
+        wake_at.saturating_sub(now()).max(PAUSE_MIN)
+    }
+}
+
+impl SavedRulesRunner {
+    pub(super) fn new(evaluator: Evaluator, file: AlertFile, interval: Duration) -> SavedRulesRunner {
+        let (tenants, duty) = (BTreeMap::new(), Duty::default());
+        SavedRulesRunner { evaluator, file, interval, tenants, save_at: Duration::ZERO, duty }
+    }
+
+    /// Evaluates the saved rules on the calling thread, until `stop` is set.
+    pub fn run(mut self, stop: &StopFlag) {
+        self.tenants = self.file.restore(decode).unwrap_or_default();
+        let (mut rests, mut pause, clock) = (Rests::default(), POLL_INTERVAL, self.evaluator.clock.clone());
+        while !stop.wait(pause) {
+            // While the file of saved rules is damaged, nothing is evaluated and their saved alerts stay as they are.
+            let Some(all) = self.evaluator.book.saved.all() else { continue };
+            let has_work = !all.is_empty() || self.tenants.values().any(|tenant| tenant.rules.has_state());
+            if let Some(hand_over) = self.duty.poll((!self.evaluator.ingest.is_replaying()).then_some(has_work)) {
+                self.follow(&hand_over);
+            }
+            for name in all.keys() {
+                self.tenants.entry(name.clone()).or_default();
+            }
+            let names = self.tenants.keys().cloned().collect();
+            pause = rests.take_turns(
+                names,
+                || clock.monotonic(),
+                |name| {
+                    self.reload(name, all.get(name).cloned().unwrap_or_default());
+                    self.evaluate(name, stop)
+                },
+            );
+            if self.file.is_unsaved && clock.monotonic() >= self.save_at && !stop.is_set() {
+                self.save();
+            }
+            if self.duty.is_publishing_due() && !stop.is_set() {
+                self.publish();
+            }
+        }
+    }
+
+    /// Shows and saves the state of the collector that evaluates.
+    fn follow(&mut self, hand_over: &HandOver) {
+        let Some(published) = Published::decode(&hand_over.bytes) else { return };
+        let mut states: BTreeMap<_, _> =
+            published.tenants.into_iter().map(|(name, rules, health)| (name, (rules, health))).collect();
+        states.keys().for_each(|name| _ = self.tenants.entry(name.clone()).or_default());
+        let Evaluator { book, external, clock, .. } = &self.evaluator;
+        for (name, tenant) in &mut self.tenants {
+            let (mut rules, health) = states.remove(name).unwrap_or_default();
+            if let Some(file) = &tenant.parsed {
+                rules.replace(vec![file.clone()], external);
+                tenant.due = vec![clock.monotonic(); rules.groups().len()];
+                book.set_saved(name, health.views_of(&rules));
+            }
+            self.evaluator.send_ends(name, hand_over, &tenant.rules, &rules);
+            self.file.is_unsaved |= rules.encode() != tenant.rules.encode();
+            (tenant.rules, tenant.health) = (rules, health);
+        }
+    }
+
+    fn publish(&mut self) {
+        let tenants: Vec<_> = self.tenants.iter().map(|(name, tenant)| (name, &tenant.rules)).collect();
+        self.duty.publish(published::encode(self.interval, &[], &tenants));
+    }
+
+    /// Puts a tenant's rules in effect if they have changed.
+    fn reload(&mut self, name: &TenantName, source: Arc<Vec<SavedRule>>) {
+        let Evaluator { book, external, clock, .. } = &self.evaluator;
+        let Some(tenant) = self.tenants.get_mut(name) else { return };
+        let is_same = tenant.source.as_ref().map(|old| Arc::ptr_eq(old, &source) || *old == source);
+        if is_same.is_some_and(|is_same| is_same || tenant.rules.alert_count() > ALERTS_MAX) {
+            return;
+        }
+        let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file_of(&source), self.interval);
+        self.file.is_unsaved |= tenant.rules.has_state();
+        tenant.parsed = self.duty.is_shared().then(|| file.clone());
+        tenant.rules.replace(vec![file], external);
+        self.duty.touch(&mut tenant.rules);
+        (tenant.source, tenant.due) = (Some(source), vec![clock.monotonic(); tenant.rules.groups().len()]);
+        book.set_saved(name, std::mem::take(&mut tenant.health).views_of(&tenant.rules));
+    }
+
+    /// Evaluates a tenant's most overdue rule, if one is due. Returns when its next one is due.
+    fn evaluate(&mut self, name: &TenantName, stop: &StopFlag) -> Option<Duration> {
+        let (evaluator, now) = (&self.evaluator, self.evaluator.clock.monotonic());
+        if evaluator.ingest.is_replaying() || stop.is_set() || !self.duty.is_evaluating() {
+            return None;
+        }
+        // A tenant that has never sent anything has no matches.
+        let (tenant, id) = (self.tenants.get_mut(name)?, evaluator.tenants.find(name)?);
+        let (due, place) = tenant.due.iter().copied().zip(0..).min()?;
+        if due > now {
+            return Some(due);
+        }
+        tenant.due[place] = now + tenant.rules.groups()[place].interval;
+        self.duty.prepare(&mut tenant.rules, place);
+        let (news, is_changed) = evaluator.evaluate(&mut tenant.rules, place, (name, id), stop)?;
+        evaluator.book.set_saved(name, tenant.rules.views());
+        let next = tenant.due.iter().copied().min();
+        self.file.is_unsaved |= is_changed;
+        if self.file.is_unsaved && !news.alerts.is_empty() {
+            self.save();
+        }
+        if !news.alerts.is_empty() && self.duty.is_shared() {
+            self.publish();
+            if !self.duty.confirm() {
+                return next;
+            }
+        }
+        self.evaluator.send(news);
+        next
+    }
+
+    fn save(&mut self) {
+        let mut out = Vec::new();
+        for (name, tenant) in self.tenants.iter().filter(|(_, tenant)| tenant.rules.has_state()) {
+            let state = tenant.rules.encode();
+            put_text(&mut out, name.as_str());
+            out.extend((state.len() as u64).to_le_bytes());
+            out.extend(state);
+        }
+        self.file.save(&out);
+        self.save_at = self.evaluator.clock.monotonic() + SAVE_INTERVAL;
+    }
+}
+
+fn decode(bytes: &[u8]) -> Option<BTreeMap<TenantName, TenantRules>> {
+    let (mut input, mut tenants) = (ByteReader(bytes), BTreeMap::new());
+    while !input.0.is_empty() {
+        let (name, length) = (tenant_named(input.text()?)?, usize::try_from(input.u64()?).ok()?);
+        tenants.insert(name, TenantRules { rules: RuleSet::decode(input.take(length)?)?, ..TenantRules::default() });
+    }
+    Some(tenants)
+}
+
+#[cfg(test)]
+mod tests;

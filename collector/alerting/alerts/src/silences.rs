@@ -1,0 +1,307 @@
+//! Silences: which alerts are not announced, until when, by whom and why. docs/formats/silences.md describes the file.
+//!
+//! Always true:
+//! - a silence has an end and a reason, and matches as it does in Alertmanager;
+//! - a tenant's silence applies only to that tenant's alerts. One that was made in an Alertmanager applies as it does
+//!   there;
+//! - an alert that ends while it is silenced is not announced as resolved, even after the silence has ended.
+//!
+//! Start at [`Silences::add`] and [`InEffect::is_muted`].
+
+mod validation;
+
+pub use validation::NewSilence;
+
+use crate::limits::{
+    SILENCE_BYTES_PER_TENANT_MAX, SILENCE_KEPT, SILENCE_REGEX_BYTES, SILENCES_ACTIVE_MAX, SILENCES_BYTES_MAX,
+    SILENCES_KEPT_MAX,
+};
+use crate::tenant_label::{TENANT_LABEL, tenant_of};
+use basics::{ByteReader, Clock, Disk, ErrorClass, StateFormat, StateLayout, TenantName};
+use model::limits::REGEX_COST_MAX;
+use model::{LabelMatcher, LabelSet, LabelTest, regex_cost};
+use regex::RegexBuilder;
+use rules::{Alert, AlertState};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::tenant_file::{Entries, Entry, TenantFile, put_text};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tokio::sync::watch;
+
+/// A test of one label, as in Alertmanager's API. A missing label has an empty value.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[schemars(rename = "SilenceMatcher")]
+pub struct Matcher {
+    pub(crate) name: String,
+    pub(crate) value: String,
+    /// Whether the value is a regular expression (RE2), which must match the whole label.
+    #[serde(default)]
+    pub(crate) is_regex: bool,
+    /// `false` inverts the test.
+    #[serde(default = "yes")]
+    pub(crate) is_equal: bool,
+}
+
+fn yes() -> bool {
+    true
+}
+
+impl Matcher {
+    /// The matcher that keeps a tenant's silence from the alerts of other tenants in an Alertmanager.
+    pub(crate) fn of_tenant(tenant: &TenantName) -> Matcher {
+        let value = crate::tenant_label::tenant_label(tenant).to_owned();
+        Matcher { name: TENANT_LABEL.to_owned(), value, is_regex: false, is_equal: true }
+    }
+
+    fn compile(&self) -> Result<LabelMatcher, String> {
+        let test = if self.is_regex {
+            let build = |pattern: &str| {
+                let mut builder = RegexBuilder::new(pattern);
+                let built = builder.size_limit(SILENCE_REGEX_BYTES / 2).dfa_size_limit(SILENCE_REGEX_BYTES / 2).build();
+                built.map_err(|error| match error {
+                    regex::Error::CompiledTooBig(_) => {
+                        "it is too large; write `.+` for a long repetition or a class of Unicode".to_owned()
+                    }
+                    other => other.to_string(),
+                })
+            };
+            let pattern = promql::from_re2(&self.value)?;
+            // The size limit applies only after the classes are built, which can take many seconds.
+            if regex_cost(&pattern) > REGEX_COST_MAX {
+                return Err("it has too many large classes".to_owned());
+            }
+            // It is checked alone first, since `a)|(b` would escape the anchors.
+            LabelTest::Pattern(build(&pattern).and_then(|_| build(&format!("^(?:{pattern})$")))?.into())
+        } else {
+            LabelTest::Equal(self.value.as_str().into())
+        };
+        Ok(LabelMatcher { name: self.name.as_str().into(), test, is_negated: !self.is_equal })
+    }
+}
+
+/// Matchers that must all match, with their compiled form.
+#[derive(Debug, Clone)]
+pub struct Matchers(Arc<[(Matcher, LabelMatcher)]>);
+
+impl Matchers {
+    pub(crate) fn compile(matchers: Vec<Matcher>) -> Result<Matchers, String> {
+        let compile = |matcher: Matcher| match matcher.compile() {
+            Ok(compiled) => Ok((matcher, compiled)),
+            Err(reason) => Err(format!("the regular expression for {:?} is not valid: {reason}", matcher.name)),
+        };
+        matchers.into_iter().map(compile).collect::<Result<_, _>>().map(Matchers)
+    }
+
+    /// Returns the matchers as they were given.
+    pub fn written(&self) -> Vec<Matcher> {
+        self.0.iter().map(|(matcher, _)| matcher.clone()).collect()
+    }
+
+    /// Whether all matchers match these labels.
+    pub fn matches(&self, labels: &LabelSet) -> bool {
+        self.0.iter().all(|(_, matcher)| matcher.matches(labels.get(&matcher.name)))
+    }
+
+    /// Whether a silence that was made in an Alertmanager is meant for a tenant. A test such as `!="bank"` allows all
+    /// other tenants but names none, so only the tenant of the rule files counts as meant.
+    pub fn is_meant_for(&self, tenant: &TenantName, has_files: bool) -> bool {
+        let label = crate::tenant_label::tenant_label(tenant);
+        let tests = || self.0.iter().filter(|(matcher, _)| matcher.name == TENANT_LABEL);
+        let is_named = tests()
+            .any(|(one, _)| one.is_equal && one.value.trim_matches(['(', ')']).split('|').any(|name| name == label));
+        tests().all(|(_, test)| test.matches(label)) && (is_named || has_files)
+    }
+}
+
+/// Mutes the alerts that match, for a time.
+#[derive(Debug, Clone)]
+pub struct Silence {
+    /// 16 hexadecimal digits, or the id that an Alertmanager gave it.
+    pub id: String,
+    /// Select the alerts.
+    pub matchers: Matchers,
+    /// Its start, in milliseconds since 1970.
+    pub starts_ms: i64,
+    /// Exclusive. Ending a silence sets it to that moment.
+    pub ends_ms: i64,
+    /// Its author.
+    pub by: String,
+    /// The author's comment.
+    pub reason: String,
+}
+
+impl Silence {
+    pub(crate) fn is_active(&self, time_ms: i64) -> bool {
+        (self.starts_ms..self.ends_ms).contains(&time_ms)
+    }
+}
+
+impl Entry for Silence {
+    const FILE: &str = "silences";
+    const FORMAT: StateFormat =
+        StateFormat { magic: *b"OTRSILEN", version: 1, bytes_max: SILENCES_BYTES_MAX, layout: StateLayout::Single };
+
+    fn name(&self) -> &str {
+        &self.id
+    }
+
+    fn write(&self, out: &mut Vec<u8>) {
+        [&self.id, &self.by, &self.reason].into_iter().for_each(|text| put_text(out, text));
+        out.extend([self.starts_ms.to_le_bytes(), self.ends_ms.to_le_bytes()].as_flattened());
+        out.push(u8::try_from(self.matchers.0.len()).expect("a silence has at most SILENCE_MATCHERS_MAX matchers"));
+        for (matcher, _) in self.matchers.0.iter() {
+            put_text(out, &matcher.name);
+            put_text(out, &matcher.value);
+            out.push(u8::from(matcher.is_regex) | u8::from(!matcher.is_equal) << 1);
+        }
+    }
+
+    fn read(input: &mut ByteReader<'_>) -> Option<Silence> {
+        let (id, by, reason) = (input.text()?.to_owned(), input.text()?.to_owned(), input.text()?.to_owned());
+        let (starts_ms, ends_ms) = (input.i64()?, input.i64()?);
+        let matchers = (0..input.u8()?).map(|_| {
+            let (name, value, kind) = (input.text()?.to_owned(), input.text()?.to_owned(), input.u8()?);
+            (kind < 4).then_some(Matcher { name, value, is_regex: kind & 1 != 0, is_equal: kind & 2 == 0 })
+        });
+        let matchers = Matchers::compile(matchers.collect::<Option<_>>()?).ok()?;
+        Some(Silence { id, matchers, starts_ms, ends_ms, by, reason })
+    }
+
+    /// Texts count eight times, for their copies here and in the lists of Alertmanagers.
+    fn bytes(&self) -> usize {
+        let of = |(matcher, _): &(Matcher, _)| {
+            512 + 8 * (matcher.name.len() + matcher.value.len()) + usize::from(matcher.is_regex) * SILENCE_REGEX_BYTES
+        };
+        2_048 + 8 * (self.by.len() + self.reason.len()) + self.matchers.0.iter().map(of).sum::<usize>()
+    }
+}
+
+/// The silences of all tenants, and those that were made in the Alertmanagers.
+pub struct Silences {
+    pub(crate) file: Arc<TenantFile<Silence>>,
+    /// By the name of the Alertmanager that was asked. They stay while it does not answer, unless another one ends them.
+    foreign: Mutex<BTreeMap<String, Arc<Vec<Silence>>>>,
+    clock: Arc<dyn Clock>,
+    /// Another collector sends the alerts, and copies the silences to Alertmanagers.
+    pub(crate) is_copied_elsewhere: AtomicBool,
+}
+
+impl Silences {
+    /// Reads the file in a data directory. If it is damaged, nothing is silenced.
+    pub fn open(disk: Arc<dyn Disk>, dir: &Path, clock: Arc<dyn Clock>) -> Silences {
+        Silences {
+            file: Arc::new(TenantFile::open(disk, dir)),
+            foreign: Mutex::default(),
+            clock,
+            is_copied_elsewhere: AtomicBool::new(false),
+        }
+    }
+
+    pub fn now_ms(&self) -> i64 {
+        self.clock.now().0.div_euclid(1_000_000)
+    }
+
+    /// Saves a silence. Blocks for the disk.
+    pub fn add(&self, tenant: &TenantName, silence: Silence) -> Result<(), ApiError> {
+        let now_ms = self.now_ms();
+        self.file.change(tenant, |own| {
+            own.retain(|old| old.ends_ms > now_ms - millis(SILENCE_KEPT) && old.id != silence.id);
+            own.push(silence.clone());
+            let bytes: usize = own.iter().map(Silence::bytes).sum();
+            let message = if own.iter().filter(|one| one.ends_ms > now_ms).count() > SILENCES_ACTIVE_MAX {
+                "this tenant has as many silences as it may have; end one first"
+            } else if own.len() > SILENCES_KEPT_MAX || bytes > SILENCE_BYTES_PER_TENANT_MAX {
+                "this tenant has added too many or too large silences; each counts until two days after its end"
+            } else {
+                return Ok(());
+            };
+            Err(ApiError::new(ErrorClass::TooLarge, message))
+        })
+    }
+
+    /// Ends a silence now, unless it has ended. Blocks for the disk.
+    pub fn end(&self, tenant: &TenantName, id: &str) -> Result<(), ApiError> {
+        let now_ms = self.now_ms();
+        self.file.change(tenant, |own| {
+            let silence = own.iter_mut().find(|silence| silence.id == id).ok_or_else(|| {
+                let message = "there is no such silence here; one that was made in an Alertmanager is ended there";
+                ApiError::new(ErrorClass::NotFound, message)
+            })?;
+            silence.ends_ms = silence.ends_ms.min(now_ms);
+            Ok(())
+        })
+    }
+
+    /// Signals each change of the tenants' silences.
+    pub(crate) fn changes(&self) -> watch::Receiver<()> {
+        self.file.changes()
+    }
+
+    pub(crate) fn set_foreign(&self, alertmanager: &str, silences: Vec<Silence>) {
+        let ends: BTreeMap<&str, i64> = silences.iter().map(|silence| (&*silence.id, silence.ends_ms)).collect();
+        let end_of = |old: &Silence| ends.get(&*old.id).map_or(old.ends_ms, |ends_ms| old.ends_ms.min(*ends_ms));
+        let mut foreign = self.foreign.lock().unwrap_or_else(PoisonError::into_inner);
+        // The last list of a cluster's member that is down must not keep a silence that was ended on another.
+        for list in foreign.values_mut().filter(|list| list.iter().any(|old| end_of(old) < old.ends_ms)) {
+            Arc::make_mut(list).iter_mut().for_each(|old| old.ends_ms = end_of(old));
+        }
+        foreign.insert(alertmanager.to_owned(), Arc::new(silences));
+    }
+
+    /// Why the silences of tenants are not in effect.
+    pub fn damage(&self) -> Option<ApiError> {
+        self.file.all().err()
+    }
+
+    pub fn in_effect(&self) -> InEffect {
+        let foreign = self.foreign.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        InEffect { own: self.file.all().unwrap_or_default(), foreign, now_ms: self.now_ms() }
+    }
+}
+
+/// All silences at one moment, including those that ended lately.
+pub struct InEffect {
+    pub(crate) own: Arc<Entries<Silence>>,
+    foreign: BTreeMap<String, Arc<Vec<Silence>>>,
+    /// The time of this snapshot, in milliseconds since 1970.
+    pub now_ms: i64,
+}
+
+impl InEffect {
+    /// The silences that may apply to a tenant's alerts, each with the Alertmanager that it was made in, if any.
+    pub fn of<'a>(&'a self, tenant: &TenantName) -> impl Iterator<Item = (&'a Silence, Option<&'a str>)> {
+        let own = self.own.get(tenant).into_iter().flat_map(|own| own.iter()).map(|silence| (silence, None));
+        own.chain(self.foreign.iter().flat_map(|(name, all)| all.iter().map(move |silence| (silence, Some(&**name)))))
+    }
+
+    /// The active silence of these labels that lasts longest.
+    pub fn silencing(&self, tenant: &TenantName, labels: &LabelSet) -> Option<&Silence> {
+        let all = self.of(tenant).map(|(silence, _)| silence);
+        all.filter(|one| one.is_active(self.now_ms) && one.matchers.matches(labels)).max_by_key(|one| one.ends_ms)
+    }
+
+    /// Whether this state of an alert is kept from webhooks and chats. Its labels are those that are sent.
+    pub(crate) fn is_muted(&self, alert: &Alert) -> bool {
+        let ended_ms = if let AlertState::Resolved { at_ms } = alert.state { at_ms } else { self.now_ms };
+        tenant_of(&alert.labels).is_some_and(|tenant| {
+            self.of(&tenant).any(|(silence, _)| {
+                (silence.is_active(self.now_ms) || silence.is_active(ended_ms))
+                    && silence.matchers.matches(&alert.labels)
+            })
+        })
+    }
+}
+
+/// Converts a duration to whole milliseconds.
+pub fn millis(duration: Duration) -> i64 {
+    i64::try_from(duration.as_millis()).unwrap_or(i64::MAX)
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -1,0 +1,215 @@
+use super::*;
+use basics::Timestamp;
+use serde_json::{Value, json};
+use std::sync::atomic::{AtomicI64, Ordering};
+use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
+
+pub(crate) const DIR: &str = "/data";
+const HOUR_MS: i64 = 3_600_000;
+
+#[derive(Debug, Default)]
+pub(crate) struct SetClock(AtomicI64);
+
+impl Clock for SetClock {
+    fn now(&self) -> Timestamp {
+        Timestamp::from_millis(self.0.load(Ordering::Relaxed))
+    }
+
+    fn monotonic(&self) -> Duration {
+        Duration::ZERO
+    }
+}
+
+pub(crate) fn clock() -> Arc<SetClock> {
+    Arc::default()
+}
+
+pub(crate) fn disk() -> FaultyDisk {
+    let disk = FaultyDisk::new(3);
+    disk.create_dir_all(Path::new(DIR)).unwrap();
+    disk.sync_dir(Path::new("/")).unwrap();
+    disk
+}
+
+/// From `a=1 b=2`.
+pub(crate) fn labels(text: &str) -> LabelSet {
+    let pairs = text.split(' ').filter_map(|pair| pair.split_once('='));
+    LabelSet::new(pairs.map(|(name, value)| (name.into(), value.into())).collect())
+}
+
+fn open(disk: &FaultyDisk, clock: Arc<SetClock>) -> Silences {
+    Silences::open(Arc::new(disk.clone()), Path::new(DIR), clock)
+}
+
+pub(crate) fn empty() -> Silences {
+    open(&disk(), clock())
+}
+
+fn tenant(name: &str) -> TenantName {
+    name.parse().unwrap()
+}
+
+fn checked(body: Value) -> Result<Silence, String> {
+    serde_json::from_value::<NewSilence>(body).unwrap().checked(None, 0).map_err(|error| error.into_parts().1)
+}
+
+/// For the first hour of the clock.
+pub(crate) fn of_job(job: &str) -> Silence {
+    checked(json!({ "matchers": [{ "name": "job", "value": job }], "for": "1h", "reason": "이전 중", "by": "mina" }))
+        .unwrap()
+}
+
+fn is_muted(silences: &Silences, text: &str, state: AlertState) -> bool {
+    let mut alert = Alert::sample(labels(text));
+    alert.state = state;
+    silences.in_effect().is_muted(&alert)
+}
+
+#[test]
+fn matchers_mean_what_they_mean_in_alertmanager() {
+    for (value, is_regex, is_equal, matched) in [
+        ("cart", false, true, [true, false, false]),
+        ("cart", false, false, [false, true, true]),
+        ("", false, true, [false, false, true]),
+        ("car|cart", true, true, [true, false, false]),
+        ("cart.*", true, true, [true, true, false]),
+        (r"\w+", true, false, [false, true, true]),
+    ] {
+        let matcher = Matcher { name: "job".to_owned(), value: value.to_owned(), is_regex, is_equal };
+        let matchers = Matchers::compile(vec![matcher.clone()]).unwrap();
+        assert_eq!(
+            ["job=cart", "job=cart한", "a=b"].map(|text| matchers.matches(&labels(text))),
+            matched,
+            "{matcher:?}"
+        );
+    }
+}
+
+#[test]
+fn a_silence_needs_an_end_a_reason_an_author_and_a_matcher_that_selects() {
+    let regex = |value: &str| json!([{ "name": "job", "value": value, "isRegex": true }]);
+    for (key, value, said) in [
+        ("for", Value::Null, "needs an end"),
+        ("for", json!("91d"), "needs an end"),
+        ("for", json!("0s"), "needs an end"),
+        ("until", json!("1970-01-02T00:00:00Z"), "either `for`"),
+        ("reason", json!("  "), "reason must be"),
+        ("by", Value::Null, "by must be"),
+        ("matchers", json!([]), "must not match an empty value"),
+        ("matchers", regex(".*"), "must not match an empty value"),
+        ("matchers", regex("a)|(b"), "is not valid"),
+        ("matchers", regex("(x{999}){999}"), "it is too large"),
+        ("matchers", regex(&format!("(?i){}", r"\p{Any}".repeat(50))), "too many large classes"),
+    ] {
+        let mut body = json!({ "matchers": regex(".+"), "for": "1h", "reason": "why", "by": "mina" });
+        assert!(checked(body.clone()).is_ok());
+        body[key] = value;
+        assert!(checked(body.clone()).is_err_and(|message| message.contains(said)), "{body}");
+    }
+}
+
+#[test]
+fn a_tenant_silences_and_ends_only_what_is_its_own() {
+    let (silences, silence) = (empty(), of_job("cart"));
+    silences.add(&tenant("shop"), silence.clone()).unwrap();
+    assert_eq!(silences.end(&tenant("bank"), &silence.id).unwrap_err().class(), ErrorClass::NotFound);
+    let alerts = ["job=cart outrigger_tenant=shop", "job=cart outrigger_tenant=bank", "job=cart"];
+    assert_eq!(alerts.map(|text| is_muted(&silences, text, AlertState::Firing)), [true, false, false]);
+}
+
+#[test]
+fn after_a_silence_a_firing_alert_is_announced_and_an_end_within_it_is_not() {
+    let clock = clock();
+    let silences = open(&disk(), clock.clone());
+    silences.add(&tenant("default"), of_job("cart")).unwrap();
+    clock.0.store(HOUR_MS, Ordering::Relaxed);
+    let states =
+        [AlertState::Firing, AlertState::Resolved { at_ms: HOUR_MS - 1 }, AlertState::Resolved { at_ms: HOUR_MS }];
+    assert_eq!(states.map(|state| is_muted(&silences, "job=cart", state)), [false, true, false]);
+}
+
+#[test]
+fn a_full_tenant_must_end_a_silence_and_holds_up_no_other() {
+    let (silences, first) = (empty(), of_job("first"));
+    silences.add(&tenant("shop"), first.clone()).unwrap();
+    (1..SILENCES_ACTIVE_MAX).for_each(|_| silences.add(&tenant("shop"), of_job("cart")).unwrap());
+    assert_eq!(silences.add(&tenant("shop"), of_job("cart")).unwrap_err().class(), ErrorClass::TooLarge);
+    silences.add(&tenant("bank"), of_job("cart")).unwrap();
+    silences.end(&tenant("shop"), &first.id).unwrap();
+    silences.add(&tenant("shop"), of_job("cart")).unwrap();
+}
+
+#[test]
+fn large_silences_that_have_ended_count_for_two_days() {
+    let clock = clock();
+    let (silences, job) = (open(&disk(), clock.clone()), "x".repeat(16_000));
+    let add_and_end = || {
+        let silence = of_job(&job);
+        silences.add(&tenant("shop"), silence.clone()).and_then(|()| silences.end(&tenant("shop"), &silence.id))
+    };
+    assert!((0..100).any(|_| add_and_end().is_err()));
+    clock.0.store(48 * HOUR_MS, Ordering::Relaxed);
+    add_and_end().unwrap();
+}
+
+#[test]
+fn an_acknowledged_silence_survives_a_power_cut_at_any_call() {
+    for fault in [Fault::StopBefore, Fault::StopAfter, Fault::Eio, Fault::Enospc, Fault::TornWrite, Fault::LostSync] {
+        let mut acknowledged = 0;
+        for call in 0..30 {
+            let disk = disk();
+            let silences = open(&disk, clock());
+            silences.add(&tenant("default"), of_job("old")).unwrap();
+            disk.fail_at(disk.call_count() + call, fault);
+            let is_saved = silences.add(&tenant("default"), of_job("new")).is_ok();
+            assert_eq!(is_muted(&silences, "job=new", AlertState::Firing), is_saved);
+            disk.fail_no_more();
+            disk.cut_power(Unsynced::Lost);
+            let found = ["job=old", "job=new"].map(|text| is_muted(&open(&disk, clock()), text, AlertState::Firing));
+            assert!(found[0] && (found[1] || !is_saved), "{fault:?} at call {call}: {found:?}");
+            acknowledged += usize::from(is_saved);
+        }
+        assert!(acknowledged > 0, "{fault:?}");
+    }
+}
+
+#[test]
+fn a_damaged_file_silences_nothing_and_is_left_as_it_is() {
+    let (disk, path) = (disk(), Path::new("/data/silences"));
+    open(&disk, clock()).add(&tenant("default"), of_job("cart")).unwrap();
+    assert_eq!(crate::rule_book::RuleBook::check(&disk, Path::new(DIR))[0], ("silences", Ok(1)));
+    disk.flip(path, 40, 1);
+    let (damaged, silences) = (disk.bytes_of(path), open(&disk, clock()));
+    assert!(!is_muted(&silences, "job=cart", AlertState::Firing));
+    assert_eq!(silences.add(&tenant("default"), of_job("cart")).unwrap_err().class(), ErrorClass::Corrupt);
+    assert!(crate::rule_book::RuleBook::check(&disk, Path::new(DIR))[0].1.is_err());
+    assert_eq!(disk.bytes_of(path), damaged);
+}
+
+#[test]
+fn a_silence_that_is_ended_in_a_cluster_ends_although_a_member_is_down() {
+    let (silences, silence) = (empty(), of_job("cart"));
+    silences.set_foreign("down", vec![silence.clone(), of_job("stock")]);
+    assert!(is_muted(&silences, "job=cart", AlertState::Firing));
+    silences.set_foreign("up", vec![Silence { ends_ms: 0, ..silence }]);
+    assert_eq!(["job=cart", "job=stock"].map(|text| is_muted(&silences, text, AlertState::Firing)), [false, true]);
+}
+
+#[test]
+fn a_silence_of_an_alertmanager_is_not_shown_to_every_tenant_that_it_allows() {
+    // The rule files are those of `ops`.
+    for (value, is_regex, is_equal, meant) in [
+        ("shop", false, true, [true, false, false]),
+        ("(shop|bank)", true, true, [true, true, false]),
+        ("bank", false, false, [false, false, true]),
+        (".+", true, true, [false, false, true]),
+    ] {
+        let matcher = Matcher { name: TENANT_LABEL.to_owned(), value: value.to_owned(), is_regex, is_equal };
+        let matchers = Matchers::compile(vec![matcher]).unwrap();
+        assert_eq!(
+            ["shop", "bank", "ops"].map(|name| matchers.is_meant_for(&tenant(name), name == "ops")),
+            meant,
+            "{value}"
+        );
+    }
+}

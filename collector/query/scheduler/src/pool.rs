@@ -1,0 +1,324 @@
+//! Runs queries on dedicated threads that take turns, with limits on memory and time.
+//!
+//! Always true:
+//! - a query's time limit starts when it arrives, so it covers the caller's whole wait;
+//! - the number of waiting queries is limited by the memory they hold, and by that time limit;
+//! - no tenant holds so much memory that another tenant's small query gets none;
+//! - a query that lacked memory only because others were running restarts after them.
+//!
+//! Start at [`QueryPool::run`], and at [`QueryPool::answer`] for queries that several callers may share.
+
+use crate::limits::{
+    ApiSettings, JOIN_WITHIN, MEMORY_POLL_INTERVAL, MEMORY_POLLS_MAX, SEARCH_QUARTERS, TEXT_QUARTERS, TRIES_MAX,
+    WAITING_BYTES, WAITING_TEXT_COPIES,
+};
+use crate::shares::Shares;
+use crate::turns::{Helpers, Question, Turns, without_turn};
+use basics::{Clock, ErrorClass, MemoryBudget, SharedBytes, TenantName};
+use executor::QueryGuard;
+use service::ApiError;
+use service::BackgroundThreads;
+use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use tokio::sync::{oneshot, watch};
+
+/// Runs queries within their limits. `R` is the response that equal queries share.
+pub struct QueryPool<R> {
+    turns: Arc<Turns>,
+    clock: Arc<dyn Clock>,
+    /// For what searches hold.
+    memory: Shares,
+    /// For the texts of answers, which wait for their readers, and for questions that wait.
+    text_memory: Shares,
+    /// The share of exports, so that unread ones leave memory for other answers.
+    export_memory: Shares,
+    settings: ApiSettings,
+    /// Questions that several callers may wait for, until their work begins.
+    unbegun: Arc<Unbegun<R>>,
+}
+
+/// Who asks, and how long the answer may take.
+#[derive(Debug, Clone, Copy)]
+pub struct Asker<'a> {
+    /// The tenant whose turns and memory the query uses.
+    pub tenant: &'a TenantName,
+    /// The timeout, which includes the wait for a turn.
+    pub within: Duration,
+    /// How long its earlier queries took, so that a step of a long answer does not overtake short queries.
+    pub worked: Duration,
+}
+
+/// A question that has got its first turn.
+struct Begun {
+    question: Arc<Question>,
+    clock: Arc<dyn Clock>,
+    deadline: Duration,
+    is_cancelled: Arc<AtomicBool>,
+    /// The share of its tenant.
+    memory: MemoryBudget,
+}
+
+type Unbegun<R> = Mutex<HashMap<(TenantName, String), Arc<SharedQuery<R>>>>;
+
+/// A question that several callers wait for.
+struct SharedQuery<R> {
+    number: u64,
+    asked: Duration,
+    /// Changed under the lock of all that have not begun.
+    callers: AtomicUsize,
+    has_begun: Arc<AtomicBool>,
+    is_cancelled: Arc<AtomicBool>,
+    answer: Arc<Answered<R>>,
+    is_answered: watch::Receiver<bool>,
+}
+
+/// Holds an answer until the last caller has taken it. The thread that produced it may still hold this slot, but not
+/// the answer.
+type Answered<R> = Mutex<Option<Result<R, ApiError>>>;
+
+impl Begun {
+    fn guard(&self, memory: MemoryBudget) -> QueryGuard {
+        let guard = QueryGuard::new(self.clock.clone(), self.deadline, self.is_cancelled.clone(), memory);
+        guard.with_worker_pool(Arc::new(Helpers(self.question.clone())))
+    }
+
+    /// Runs `work`, and retries if it was refused memory that it would get alone. Parked queries keep their memory, so
+    /// a dashboard's queries may not fit together although each fits alone.
+    fn retrying<T>(&self, work: impl Fn(&QueryGuard) -> T) -> T {
+        let alone = SharedBytes { limit: self.memory.limit_bytes(), used: 0 }.room_for(0);
+        // A later retry would hardly finish in time, and a partial answer is better than none.
+        let half_time = self.deadline - self.deadline.saturating_sub(self.clock.monotonic()) / 2;
+        let mut tries = 0;
+        loop {
+            let memory = self.memory.share(u64::MAX);
+            let guard = self.guard(memory.clone());
+            let outcome = work(&guard);
+            tries += 1;
+            let was_crowded = (1..=alone).contains(&memory.refused_bytes());
+            if !was_crowded || tries == TRIES_MAX || guard.is_cancelled() || self.clock.monotonic() > half_time {
+                return outcome;
+            }
+            drop(outcome);
+            // With a free turn it would start again at once, while the others still run.
+            without_turn(|| {
+                let may_wait = || !guard.is_cancelled() && self.clock.monotonic() <= half_time;
+                for _ in
+                    (0..MEMORY_POLLS_MAX).take_while(|_| memory.free_bytes() < memory.refused_bytes() && may_wait())
+                {
+                    std::thread::park_timeout(MEMORY_POLL_INTERVAL);
+                }
+            });
+            self.question.go_last();
+        }
+    }
+}
+
+impl<R: Clone + Send + 'static> QueryPool<R> {
+    /// Creates a pool whose queries reserve their memory from `budget`.
+    pub fn new(clock: Arc<dyn Clock>, budget: &MemoryBudget, settings: ApiSettings) -> Self {
+        let whole = budget.share(settings.query_memory_bytes);
+        let quarter = whole.limit_bytes() / 4;
+        let texts = whole.share(quarter * TEXT_QUARTERS);
+        QueryPool {
+            turns: Arc::new(Turns::new(settings.query_threads, clock.clone())),
+            clock,
+            memory: Shares::new(whole.share(quarter * SEARCH_QUARTERS)),
+            export_memory: Shares::new(texts.share(texts.limit_bytes() / 2)),
+            text_memory: Shares::new(texts),
+            settings,
+            unbegun: Arc::default(),
+        }
+    }
+
+    /// What the texts of a tenant's answers are reserved from.
+    pub fn text_memory(&self, tenant: &TenantName) -> MemoryBudget {
+        self.text_memory.of(tenant)
+    }
+
+    /// What the texts of a tenant's exports are reserved from.
+    pub fn export_memory(&self, tenant: &TenantName) -> MemoryBudget {
+        self.export_memory.of(tenant)
+    }
+
+    /// The memory of all tenants' exports, in bytes.
+    pub fn export_bytes_max(&self) -> u64 {
+        self.export_memory.whole.limit_bytes()
+    }
+
+    /// Threads for work that waits for the disk.
+    pub fn threads(&self) -> &BackgroundThreads {
+        self.turns.threads()
+    }
+
+    /// Returns a caller with the default timeout.
+    pub fn asker<'a>(&self, tenant: &'a TenantName) -> Asker<'a> {
+        Asker { tenant, within: self.settings.query_timeout, worked: Duration::ZERO }
+    }
+
+    /// Runs `work` when its turn comes.
+    pub async fn run<T: Send + 'static, E: Into<ApiError> + Send + 'static>(
+        &self,
+        asker: Asker<'_>,
+        work: impl FnOnce(&QueryGuard) -> Result<T, E> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let (sender, mut receiver) = oneshot::channel();
+        let is_cancelled = Arc::new(AtomicBool::new(false));
+        let work = Box::new(move |begun: &Begun| {
+            // The caller may have gone.
+            drop(sender.send(work(&begun.guard(begun.memory.clone()))));
+        });
+        let number = self.enter(asker, 0, &is_cancelled, work)?;
+        let _leave = CancelOnDrop { turns: &self.turns, number, is_cancelled };
+        let answer = match tokio::time::timeout(asker.within, &mut receiver).await {
+            Ok(answer) => answer,
+            Err(_) if self.turns.leave(number) => return Err(no_turn()),
+            // Its work ends soon, with what it has.
+            Err(_) => receiver.await,
+        };
+        answer.map_err(|_| panicked())?.map_err(E::into)
+    }
+
+    /// Like [`QueryPool::run`], for a query whose answer is text. `question` must contain everything the answer depends
+    /// on: equal queries that a tenant sends before the work starts share one answer, so no answer predates its
+    /// request. `work` may run more than once.
+    pub async fn answer(
+        &self,
+        tenant: &TenantName,
+        question: String,
+        work: impl Fn(&QueryGuard) -> Result<R, ApiError> + Send + 'static,
+    ) -> Result<R, ApiError> {
+        let together = self.join(tenant, question, work)?;
+        let _caller = SharedQueryCaller { pool: self, together: &together };
+        let mut is_answered = together.is_answered.clone();
+        let wait = async {
+            let is_answered = is_answered.wait_for(|is_answered| *is_answered).await.is_ok();
+            let answer = if is_answered { lock(&together.answer).clone() } else { None };
+            answer.unwrap_or_else(|| Err(panicked()))
+        };
+        tokio::pin!(wait);
+        match tokio::time::timeout(self.settings.query_timeout, &mut wait).await {
+            Ok(answer) => answer,
+            Err(_) if !together.has_begun.load(Ordering::Acquire) => Err(no_turn()),
+            Err(_) => {
+                // If it is parked it runs next, and ends with its partial result.
+                self.turns.leave(together.number);
+                wait.await
+            }
+        }
+    }
+
+    fn join(
+        &self,
+        tenant: &TenantName,
+        question: String,
+        work: impl Fn(&QueryGuard) -> Result<R, ApiError> + Send + 'static,
+    ) -> Result<Arc<SharedQuery<R>>, ApiError> {
+        let (now, key) = (self.clock.monotonic(), (tenant.clone(), question));
+        let mut unbegun = lock(&self.unbegun);
+        if let Some(known) = unbegun.get(&key).filter(|known| now.saturating_sub(known.asked) < JOIN_WITHIN) {
+            known.callers.fetch_add(1, Ordering::AcqRel);
+            return Ok(known.clone());
+        }
+        let (sender, is_answered) = watch::channel(false);
+        let answer = Arc::new(Answered::default());
+        let place = answer.clone();
+        let (is_cancelled, has_begun) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
+        let (all, begins, own_key) = (self.unbegun.clone(), has_begun.clone(), key.clone());
+        let text_bytes = key.1.len() as u64 * WAITING_TEXT_COPIES;
+        let work = Box::new(move |begun: &Begun| {
+            let mut unbegun = lock(&all);
+            begins.store(true, Ordering::Release);
+            if unbegun.get(&own_key).is_some_and(|known| Arc::ptr_eq(&known.has_begun, &begins)) {
+                unbegun.remove(&own_key);
+            }
+            drop(unbegun);
+            let made = begun.retrying(work);
+            *lock(&place) = Some(made);
+            sender.send_replace(true);
+        });
+        // It cannot start before it is registered, because the registry's lock is held.
+        let number = self.enter(self.asker(tenant), text_bytes, &is_cancelled, work)?;
+        let callers = AtomicUsize::new(1);
+        let together =
+            Arc::new(SharedQuery { number, asked: now, callers, has_begun, is_cancelled, answer, is_answered });
+        unbegun.insert(key, together.clone());
+        Ok(together)
+    }
+
+    /// Enqueues work, and returns its number.
+    fn enter(
+        &self,
+        asker: Asker<'_>,
+        text_bytes: u64,
+        is_cancelled: &Arc<AtomicBool>,
+        work: Box<dyn FnOnce(&Begun) + Send>,
+    ) -> Result<u64, ApiError> {
+        let waiting = self.text_memory.of(asker.tenant).try_reserve(WAITING_BYTES + text_bytes);
+        let waiting = waiting.ok_or_else(|| {
+            let message = "the memory of queries is in use by waiting queries and unread answers; try again";
+            ApiError::new(ErrorClass::Overloaded, message)
+        })?;
+        let deadline = self.clock.monotonic().saturating_add(asker.within);
+        let (clock, is_cancelled, memory) = (self.clock.clone(), is_cancelled.clone(), self.memory.of(asker.tenant));
+        Ok(self.turns.ask(asker.tenant, asker.worked, move |question| {
+            drop(waiting);
+            work(&Begun { question, clock, deadline, is_cancelled, memory });
+        }))
+    }
+}
+
+/// Ends a question when its caller's request is dropped, which is what a closed connection does.
+struct CancelOnDrop<'a> {
+    turns: &'a Turns,
+    number: u64,
+    is_cancelled: Arc<AtomicBool>,
+}
+
+impl Drop for CancelOnDrop<'_> {
+    fn drop(&mut self) {
+        self.is_cancelled.store(true, Ordering::Release);
+        self.turns.leave(self.number);
+    }
+}
+
+/// One of the callers that share a query. The query ends when the last one leaves.
+struct SharedQueryCaller<'a, R> {
+    pool: &'a QueryPool<R>,
+    together: &'a Arc<SharedQuery<R>>,
+}
+
+impl<R> Drop for SharedQueryCaller<'_, R> {
+    fn drop(&mut self) {
+        let mut unbegun = lock(&self.pool.unbegun);
+        if self.together.callers.fetch_sub(1, Ordering::AcqRel) > 1 {
+            return;
+        }
+        if !self.together.has_begun.load(Ordering::Acquire) {
+            unbegun.retain(|_, known| !Arc::ptr_eq(known, self.together));
+        }
+        drop(unbegun);
+        self.together.is_cancelled.store(true, Ordering::Release);
+        drop(lock(&self.together.answer).take());
+        if !*self.together.is_answered.borrow() {
+            self.pool.turns.leave(self.together.number);
+        }
+    }
+}
+
+fn no_turn() -> ApiError {
+    ApiError::new(ErrorClass::Overloaded, "no query thread became free in time; try again")
+}
+
+fn panicked() -> ApiError {
+    tracing::error!("a query panicked");
+    ApiError::new(ErrorClass::Internal, "the query failed; this is a bug, and the process log has the details")
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,54 @@
+//! Limits the requests that wait for a reader, a disk or another process, in total and per tenant.
+
+use basics::TenantName;
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+/// A limit on concurrent requests, in total and for each tenant.
+#[derive(Debug)]
+pub struct Slots {
+    taken: Mutex<HashMap<TenantName, usize>>,
+    all_max: usize,
+    per_tenant_max: usize,
+}
+
+/// The slot of one request; released on drop.
+#[derive(Debug)]
+pub struct Slot {
+    slots: Arc<Slots>,
+    /// The tenant that holds the slot.
+    pub tenant: TenantName,
+}
+
+impl Slots {
+    /// Creates `all_max` slots, of which one tenant may hold `per_tenant_max`.
+    pub fn new(all_max: usize, per_tenant_max: usize) -> Slots {
+        Slots { taken: Mutex::default(), all_max, per_tenant_max }
+    }
+
+    /// `None` when the tenant has its share, or all are taken.
+    pub fn take(self: &Arc<Slots>, tenant: &TenantName) -> Option<Slot> {
+        let mut taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
+        let own = taken.get(tenant).copied().unwrap_or(0);
+        if taken.values().sum::<usize>() >= self.all_max || own >= self.per_tenant_max {
+            return None;
+        }
+        taken.insert(tenant.clone(), own + 1);
+        Some(Slot { slots: self.clone(), tenant: tenant.clone() })
+    }
+}
+
+impl Drop for Slot {
+    fn drop(&mut self) {
+        let mut taken = self.slots.taken.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(own) = taken.get_mut(&self.tenant) {
+            *own -= 1;
+            if *own == 0 {
+                taken.remove(&self.tenant);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,82 @@
+//! The caller of a request, and the scopes that it has.
+
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use basics::{ErrorClass, TenantName};
+use service::ApiError;
+use service::telemetry::AUDIT_TARGET;
+use service::{Caller, Scope};
+use std::net::SocketAddr;
+
+/// The caller of a request. A request without one is refused.
+pub struct Access(Caller);
+
+impl Access {
+    /// Wraps an authenticated caller.
+    pub fn of(caller: Caller) -> Access {
+        Access(caller)
+    }
+
+    /// The authenticated caller.
+    pub fn caller(&self) -> &Caller {
+        &self.0
+    }
+
+    /// Fails unless the caller has this scope.
+    pub fn require(&self, scope: Scope) -> Result<(), ApiError> {
+        self.0.require(scope).map_err(|refusal| ApiError::new(refusal.class(), refusal.to_string()))
+    }
+
+    /// Whether the caller has this scope.
+    pub fn allows(&self, scope: Scope) -> bool {
+        self.0.scopes.has(scope)
+    }
+
+    /// Whether the credential still permits it, for long-running answers.
+    pub fn may_still(&self, scope: Scope) -> bool {
+        self.0.may_still(scope)
+    }
+
+    /// Fails unless the credential still permits it after the request has been read.
+    pub fn require_still(&self, scope: Scope) -> Result<(), ApiError> {
+        if self.may_still(scope) {
+            return Ok(());
+        }
+        Err(ApiError::new(ErrorClass::Forbidden, "the credential no longer permits this"))
+    }
+
+    /// Logs that an answer was ended because its token was revoked.
+    pub fn tell_revoked(&self, answer: &'static str) {
+        let Caller { tenant, name, peer, .. } = &self.0;
+        tracing::info!(target: AUDIT_TARGET, answer, caller = &**name, %tenant, %peer, "ended: the token no longer permits it");
+    }
+
+    /// The tenant whose data the caller sees.
+    pub fn tenant(&self) -> &TenantName {
+        &self.0.tenant
+    }
+
+    /// The name of the credential, for logs.
+    pub fn name(&self) -> &str {
+        &self.0.name
+    }
+
+    /// Like [`Access::name`], but `None` for a caller without credentials.
+    pub fn known_name(&self) -> Option<&str> {
+        (!matches!(self.0.proof, service::Proof::None)).then(|| self.name())
+    }
+
+    /// Where the call comes from, for logs.
+    pub fn peer(&self) -> SocketAddr {
+        self.0.peer
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for Access {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Access, ApiError> {
+        let caller = parts.extensions.get::<Caller>().cloned();
+        caller.map(Access).ok_or_else(|| ApiError::new(ErrorClass::Forbidden, "credentials are needed"))
+    }
+}

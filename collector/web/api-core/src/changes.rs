@@ -1,0 +1,103 @@
+//! What the requests that change stored data share: reading their bodies, and waiting for the disk.
+
+use crate::access::Access;
+use crate::limits::BODY_BYTES_MAX;
+use crate::params::is_json;
+use crate::state::QueryState;
+use axum::Form;
+use axum::body::Bytes;
+use axum::extract::{DefaultBodyLimit, FromRequest, Request};
+use axum::http::{HeaderMap, header};
+use basics::{ErrorClass, TenantName};
+use pipeline::{BackupTarget, DataBackup};
+use serde::de::DeserializeOwned;
+use service::ApiError;
+use service::Scope;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// How long acknowledged data may take to reach the store. Records are searchable within a tenth of a second.
+const STORED_WITHIN: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+impl QueryState {
+    /// Reads the JSON body of a change that needs `scope`. `what` names it in a message: "a view".
+    pub async fn read_change<T: DeserializeOwned>(
+        &self,
+        (access, scope): (&Access, Scope),
+        request: Request,
+        what: &str,
+    ) -> Result<T, ApiError> {
+        access.require(scope)?;
+        if !is_json(request.headers()) {
+            return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
+        }
+        let body = self.read_body(access, request.into_body(), BODY_BYTES_MAX).await?;
+        access.require_still(scope)?;
+        serde_json::from_slice(&body)
+            .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not {what}: {error}")))
+    }
+
+    /// Runs a change of the caller's tenant on a thread that may wait for the disk.
+    pub async fn change_on_disk<T: Send + 'static>(
+        &self,
+        access: &Access,
+        alter: impl FnOnce(&TenantName) -> Result<T, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let busy = || ApiError::new(ErrorClass::Overloaded, "too many changes are waiting for the disk; try again");
+        let slot = self.disk_changes.take(access.tenant()).ok_or_else(busy)?;
+        let task = self.pool.threads().spawn(move || {
+            let outcome = alter(&slot.tenant);
+            drop(slot);
+            outcome
+        });
+        task.await.unwrap_or_else(|error| {
+            tracing::error!(error = %error, "a change panicked");
+            let message = "the change was not saved; this is a bug, and the process log has the details";
+            Err(ApiError::new(ErrorClass::Internal, message))
+        })
+    }
+}
+
+/// Reads the parameters of a delete from a JSON body or a form.
+pub async fn read_delete_params<T: DeserializeOwned>(headers: &HeaderMap, mut request: Request) -> Result<T, ApiError> {
+    let content_type = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or("");
+    let content_type = content_type.split(';').next().unwrap_or("").trim().to_ascii_lowercase();
+    DefaultBodyLimit::max(BODY_BYTES_MAX).apply(&mut request);
+    let of_status = |status: u16, text: String| {
+        let class = if status == 413 { ErrorClass::TooLarge } else { ErrorClass::Invalid };
+        ApiError::new(class, text)
+    };
+    match content_type.as_str() {
+        "application/json" => {
+            let body = Bytes::from_request(request, &()).await;
+            let body = body.map_err(|error| of_status(error.status().as_u16(), error.body_text()))?;
+            serde_json::from_slice(&body)
+                .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a delete: {error}")))
+        }
+        "application/x-www-form-urlencoded" => {
+            let Form(params) = Form::from_request(request, &())
+                .await
+                .map_err(|error| of_status(error.status().as_u16(), error.body_text()))?;
+            Ok(params)
+        }
+        _ => {
+            let message = "the content type must be application/json or application/x-www-form-urlencoded";
+            Err(ApiError::new(ErrorClass::Invalid, message))
+        }
+    }
+}
+
+/// Waits until everything that was acknowledged before `target` is in the stores.
+pub async fn wait_until_stored(backup: &Arc<DataBackup>, target: &BackupTarget) -> Result<(), ApiError> {
+    let waited = tokio::time::timeout(STORED_WITHIN, async {
+        while !backup.has_stored(target) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    });
+    waited.await.map_err(|_| {
+        let message =
+            "what was acknowledged is not searchable yet (a replay after a restart, or an overload); try again";
+        ApiError::new(ErrorClass::Overloaded, message)
+    })
+}

@@ -1,0 +1,104 @@
+//! How answers say that they lack the newest data of other collectors.
+//!
+//! Queries know nothing of it: they answer from what is there, so paging, rules and findings go on. The note is added when
+//! the answer is written, from what was missing before the query took its snapshot.
+
+use crate::json::CutShortReason;
+use basics::Timestamp;
+use executor::CutShort;
+use model::{Record, TimeRange};
+use record_store::Missing;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::json::Time;
+
+/// The value of `cut_short` when nothing else is wrong with the answer.
+pub const MISSING: &str = "missing";
+
+/// The fields that say whether an answer is complete.
+#[derive(Debug, Serialize, JsonSchema)]
+#[schemars(description = "")]
+pub struct Completeness {
+    cut_short: CutShortReason,
+    /// The collectors whose data may be missing. Absent when there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    missing: Vec<MissingCollector>,
+}
+
+/// Data of another collector that has not reached this one.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct MissingCollector {
+    /// Its name; null when the bucket has not said which collectors there are.
+    collector: Option<String>,
+    /// What it received from this time on may be missing; null when all of its data may be.
+    since: Option<Time>,
+}
+
+/// What one answer lacks.
+#[derive(Debug, Clone, Default)]
+pub struct Lacks(pub Vec<Missing>);
+
+impl Lacks {
+    /// Keeps what matters to an answer about a range.
+    pub fn keep_within(&mut self, range: TimeRange) {
+        self.0.retain(|missing| missing.meets(range));
+    }
+
+    /// Keeps what matters to an answer about the neighbours of these records, such as their trace. Without any, all does.
+    pub fn near<'r>(mut self, records: impl IntoIterator<Item = &'r Record>) -> Lacks {
+        let end_of =
+            |record: &Record| record.position.time.0.saturating_add(record.span.map_or(0, |span| span.duration_nanos));
+        if let Some(end) = records.into_iter().map(end_of).max() {
+            self.keep_within(TimeRange { start: Timestamp::MIN, end: Timestamp(end) });
+        }
+        self
+    }
+
+    /// Whether no data is missing.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// True when both name the same collectors, whatever their times.
+    pub(crate) fn names_the_same_as(&self, other: &Lacks) -> bool {
+        self.0.iter().map(|missing| &missing.collector).eq(other.0.iter().map(|missing| &missing.collector))
+    }
+
+    /// The value of `cut_short`. Other reasons come first, because a caller can do something about them.
+    pub fn reason(&self, other: Option<&'static str>) -> Option<&'static str> {
+        other.or((!self.is_empty()).then_some(MISSING))
+    }
+
+    /// Combines the missing data with the reason why a query ended early.
+    pub fn with(&self, cut_short: Option<CutShort>) -> Completeness {
+        Completeness { cut_short: CutShortReason(self.reason(cut_short.map(CutShort::name))), missing: self.listed() }
+    }
+
+    /// Lists the collectors, for a JSON response.
+    pub fn listed(&self) -> Vec<MissingCollector> {
+        let listed = |Missing { collector, since }: &Missing| MissingCollector {
+            collector: collector.as_deref().map(str::to_owned),
+            since: since.map(Time::of),
+        };
+        self.0.iter().map(listed).collect()
+    }
+
+    /// The same in words, one phrase for each collector.
+    pub fn phrases(&self) -> Vec<String> {
+        let phrase = |Missing { collector, since }: &Missing| {
+            let whose = collector.as_ref().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
+            format!("data of {whose}{}", since.map(|since| format!(" since {since}")).unwrap_or_default())
+        };
+        self.0.iter().map(phrase).collect()
+    }
+
+    /// The same as a sentence, for protocols that have only warnings.
+    pub fn text(&self) -> Option<String> {
+        (!self.is_empty()).then(|| self.phrases().join(" and ") + " may be missing")
+    }
+
+    /// Adds the words to a message, if there are any.
+    pub fn after(&self, message: impl Into<String>) -> String {
+        message.into() + &self.text().map(|text| format!("; {text}")).unwrap_or_default()
+    }
+}

@@ -1,0 +1,237 @@
+//! What all queries share: authorisation, where they run, and how their answers are written.
+//!
+//! The event loop only splits parameters. Parsing the query, executing it and writing the answer happen on a query
+//! thread, whose time is limited and shared.
+//!
+//! Start at [`add_question`] and [`QueryState::ask`].
+
+use crate::access::Access;
+use crate::json;
+use crate::limits::TRACE_SPANS_MAX;
+use crate::missing::Lacks;
+use crate::params::{QuestionParams, closed, given, parse_filter};
+use crate::response::{Answer, AnswerText};
+use crate::state::{QueryState, Routes};
+use crate::stats::{Effort, Explanation};
+use axum::body::{Body, Bytes};
+use axum::extract::{Query, State};
+use axum::http::Uri;
+use basics::{ErrorClass, MemoryBudget, TenantId, Timestamp};
+use executor::{CutShort, QueryGuard, SeriesGuard, TraceAnswer};
+use model::{Filter, Present, QuestionWatch, TimeRange, TraceId};
+use record_store::Snapshot;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use service::ApiError;
+use service::openapi::Operation;
+use service::server::collect;
+use service::{BodyLimits, Scope, paid};
+use std::cell::RefCell;
+use std::fmt::Debug;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// The error statuses of a route that takes a query: invalid, too long, overloaded.
+pub const QUESTION_ERRORS: &[u16] = &[400, 413, 503];
+
+/// A question while it is worked on.
+pub struct Question<'g> {
+    /// The state for the signal being queried.
+    pub state: QueryState,
+    /// `None` for a tenant that never sent anything.
+    pub tenant: Option<TenantId>,
+    /// Ends the query at its deadline or memory limit.
+    pub guard: &'g QueryGuard,
+    /// Holds the memory of its regular expressions.
+    regexes: SeriesGuard,
+    asked: Duration,
+    text_memory: MemoryBudget,
+    /// What was missing before any snapshot was taken.
+    lacks: RefCell<Lacks>,
+}
+
+/// A question with its parameters. It is not generic, so the query pool is compiled once instead of once per route.
+struct Asked {
+    /// Equal for questions that have the same answer.
+    key: String,
+    work: Box<Work>,
+}
+
+type Work = dyn Fn(&Question<'_>) -> Result<Answer, ApiError> + Send;
+type ReadUri = dyn Fn(&Uri) -> Result<Asked, ApiError> + Send + Sync;
+
+/// The shared parameters of a question, checked.
+pub struct Selection {
+    /// The time, zone and signal with which the query was parsed.
+    pub present: Present,
+    /// The parsed query.
+    pub filter: Filter,
+    /// Open-ended unless the caller gave an end.
+    pub range: TimeRange,
+    /// Ends now unless the caller gave an end; for buckets and rates.
+    pub closed_range: TimeRange,
+    /// Whether the caller asked for `explain`.
+    pub is_explained: bool,
+}
+
+/// Routes a question whose input is its query string, and documents `P` as its parameters. `name` must be unique, as for
+/// [`QueryState::ask`].
+pub fn add_question<P: DeserializeOwned + JsonSchema + Clone + Debug + Send + 'static>(
+    routes: &mut Routes,
+    operation: Operation,
+    name: &'static str,
+    work: fn(&Question<'_>, P) -> Result<Answer, ApiError>,
+) {
+    let read = move |uri: &Uri| Ok(Asked::new(name, given::<P>(Query::try_from_uri(uri))?, work));
+    add_handler(routes, operation.query::<P>().errors(&[400, 503]), Arc::new(read));
+}
+
+/// Is not generic, so axum's machinery is compiled once for all these routes.
+fn add_handler(routes: &mut Routes, operation: Operation, read: Arc<ReadUri>) {
+    let handler = move |State(state): State<QueryState>, access: Access, uri: Uri| async move {
+        state.answer(&access, read(&uri)?).await
+    };
+    routes.add(operation, handler);
+}
+
+impl Asked {
+    fn new<P: Clone + Debug + Send + 'static>(
+        route: &'static str,
+        params: P,
+        work: impl Fn(&Question<'_>, P) -> Result<Answer, ApiError> + Send + 'static,
+    ) -> Asked {
+        Asked { key: format!("{route} {params:?}"), work: Box::new(move |question| work(question, params.clone())) }
+    }
+}
+
+impl QueryState {
+    /// What an answer about a range may lack. Call this before taking the snapshot, which then has at least the rest.
+    pub fn lacks(&self, range: TimeRange) -> Lacks {
+        Lacks(self.missing.within(range))
+    }
+
+    /// Reads the body of a request, and charges it to the caller's tenant as it comes.
+    pub async fn read_body(&self, access: &Access, body: Body, bytes_max: usize) -> Result<Bytes, ApiError> {
+        let limits = BodyLimits { budget: self.pool.text_memory(access.tenant()), bytes_max: bytes_max as u64 };
+        let read = collect(body, None, &limits).await;
+        let (bytes, memory) = read.map_err(|error| ApiError::new(error.class(), error.to_string()))?;
+        Ok(paid(bytes, memory))
+    }
+
+    /// Answers a question about the caller's tenant. `route` and `params` say all that the answer depends on, since equal questions that
+    /// wait are answered together.
+    pub fn ask<P: Clone + Debug + Send + 'static>(
+        &self,
+        access: &Access,
+        route: &'static str,
+        params: P,
+        work: impl Fn(&Question<'_>, P) -> Result<Answer, ApiError> + Send + 'static,
+    ) -> impl Future<Output = Result<Answer, ApiError>> {
+        self.answer(access, Asked::new(route, params, work))
+    }
+
+    async fn answer(&self, access: &Access, Asked { key, work }: Asked) -> Result<Answer, ApiError> {
+        access.require(Scope::Query)?;
+        let key = format!("{} {key}", self.store.signal().name());
+        let (state, tenant) = (self.clone(), access.tenant().clone());
+        let asked = state.clock.monotonic();
+        let run = move |guard: &QueryGuard| {
+            let text_memory = state.pool.text_memory(&tenant);
+            let tenant = state.ingest.tenants().find(&tenant);
+            let (regexes, lacks) = (guard.for_series(), RefCell::new(state.lacks(TimeRange::ALL)));
+            work(&Question { state: state.clone(), tenant, guard, regexes, asked, text_memory, lacks })
+        };
+        self.pool.answer(access.tenant(), key, run).await
+    }
+}
+
+/// Reserves `bytes` for compiled regular expressions until `holder` is dropped.
+pub fn hold_regexes(holder: &SeriesGuard, bytes: usize) -> Result<(), ApiError> {
+    let message =
+        "the memory of searches is too small for the regular expressions; try again, or use fewer and smaller ones";
+    holder
+        .holds(isize::try_from(bytes).unwrap_or(isize::MAX))
+        .map_err(|_| ApiError::new(ErrorClass::Overloaded, message))
+}
+
+impl<'g> Question<'g> {
+    /// Checks the parameters that all questions about records share.
+    pub fn select(&self, params: &QuestionParams) -> Result<Selection, ApiError> {
+        let present = self.state.present(params.tz.as_deref())?;
+        let filter = self.filter(&params.q, present)?;
+        let range = params.range(present)?;
+        self.is_about(range);
+        let closed_range = closed(range, params.end.is_some(), present.now);
+        Ok(Selection { present, filter, range, closed_range, is_explained: params.is_explained()? })
+    }
+
+    /// Limits [`Question::lacks`] to what matters for a range.
+    pub fn is_about(&self, range: TimeRange) {
+        self.lacks.borrow_mut().keep_within(range);
+    }
+
+    /// Like [`Question::is_about`], for all times up to one, inclusive.
+    pub fn is_about_times_until(&self, last: Timestamp) {
+        self.is_about(TimeRange { start: Timestamp::MIN, end: last.saturating_add(Duration::from_nanos(1)) });
+    }
+
+    /// The data of other collectors that the answer may lack.
+    pub fn lacks(&self) -> Lacks {
+        self.lacks.borrow().clone()
+    }
+
+    /// Reads the spans of a trace, with a warning if another collector may have more.
+    pub fn trace(&self, snapshot: &Snapshot, id: TraceId) -> Result<TraceAnswer, ApiError> {
+        let mut trace = executor::trace(snapshot, id, TRACE_SPANS_MAX, self.guard)?;
+        trace.warning = self.lacks().near(&trace.records).text();
+        Ok(trace)
+    }
+
+    /// Returns the fields that end an answer; `explained` is the work, if the caller asked for it.
+    pub fn effort(&self, scanned: u64, cut_short: Option<CutShort>, explained: Option<&executor::Work>) -> Effort {
+        let (cut_short, explain) = (self.lacks().with(cut_short), explained.map(Explanation::of));
+        Effort { cut_short, explain, scanned, took_ms: self.took_ms() }
+    }
+
+    /// Parses a filter, and reserves the memory of its regular expressions.
+    pub fn filter(&self, text: &str, present: Present) -> Result<Filter, ApiError> {
+        let filter = parse_filter(text, present)?;
+        self.hold_regexes_of(text, present).map(|()| filter)
+    }
+
+    /// Reserves the memory of a query's regular expressions until the question ends.
+    pub fn hold_regexes_of(&self, text: &str, present: Present) -> Result<(), ApiError> {
+        hold_regexes(&self.regexes, search_lang::regex_bytes(text, present))
+    }
+
+    /// Like [`Question::hold_regexes_of`], for a query in another language.
+    pub fn hold_regex_bytes(&self, bytes: usize) -> Result<(), ApiError> {
+        hold_regexes(&self.regexes, bytes)
+    }
+
+    /// The caller's records.
+    pub fn snapshot(&self) -> Snapshot {
+        self.state.store.snapshot_of(self.tenant)
+    }
+
+    /// How long ago it was asked.
+    pub fn took(&self) -> Duration {
+        self.state.clock.monotonic().saturating_sub(self.asked)
+    }
+
+    /// Like [`Question::took`], in milliseconds.
+    pub fn took_ms(&self) -> f64 {
+        json::milliseconds(self.took())
+    }
+
+    /// An empty text for the answer.
+    pub fn text(&self) -> AnswerText<'g> {
+        AnswerText::new(self.text_memory.clone(), self.guard)
+    }
+
+    /// A value as the answer.
+    pub fn json(&self, value: &impl Serialize) -> Result<Answer, ApiError> {
+        self.text().json(value)
+    }
+}

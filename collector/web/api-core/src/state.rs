@@ -1,0 +1,149 @@
+//! The state that every query needs: the stores, the query pool and the clock.
+//!
+//! A family of routes that needs more takes it as a further `State`, through axum's `FromRef`.
+
+use crate::limits::{
+    DISK_CHANGES_MAX, EXPORTS_MAX, EXPORTS_PER_TENANT_MAX, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX,
+};
+use crate::params::present;
+use crate::peers::{PeerDelete, Peers};
+use crate::response::Answer;
+use basics::{Clock, ErrorClass, MemoryBudget, TenantName};
+use live_series::FleetMetrics;
+use metric_store::MetricStore;
+use model::{Present, Signal};
+use pipeline::Ingest;
+use record_store::{MissingData, Peer, RecordStore, RetentionSettings};
+use scheduler::{ApiSettings, QueryPool, Slots};
+use service::ApiError;
+use service::Shutdown;
+use std::sync::Arc;
+
+/// A route table. Most handlers need only the [`QueryState`].
+pub type Routes<S = QueryState> = service::openapi::Routes<S>;
+
+/// The store and the ingestion of one signal.
+#[derive(Clone)]
+pub struct SignalStore {
+    /// The store that is queried.
+    pub store: Arc<RecordStore>,
+    /// Its ingestion, whose ledger is shown.
+    pub ingest: Arc<Ingest>,
+    /// The retention, for estimating when the disk is full.
+    pub retention: RetentionSettings,
+}
+
+/// The stores and the ingestion of metrics.
+#[derive(Clone)]
+pub struct MetricStores {
+    /// The latest value of each series.
+    pub latest: Arc<FleetMetrics>,
+    /// All samples.
+    pub history: Arc<MetricStore>,
+    /// Their ingestion, whose ledger is shown.
+    pub ingest: Arc<Ingest>,
+}
+
+/// The state of the handlers that run queries. Clones share everything.
+#[derive(Clone)]
+pub struct QueryState {
+    /// The store of the signal that the route is about; see [`QueryState::about`].
+    pub store: Arc<RecordStore>,
+    /// The ingestion of that signal.
+    pub ingest: Arc<Ingest>,
+    /// Log records.
+    pub logs: SignalStore,
+    /// Spans.
+    pub spans: SignalStore,
+    /// Metrics.
+    pub metrics: MetricStores,
+    /// Runs the queries.
+    pub pool: Arc<QueryPool<Answer>>,
+    /// The source of "now" in queries.
+    pub clock: Arc<dyn Clock>,
+    /// The data of other collectors that has not arrived yet.
+    pub missing: Arc<MissingData>,
+    /// The other collectors; `None` without a bucket.
+    pub peers: Option<Arc<dyn Peers>>,
+    /// Ends live tails and exports.
+    pub stop: Shutdown,
+    /// One slot for each export that is being read.
+    pub exports: Arc<Slots>,
+    pub(crate) tails: Arc<Slots>,
+    pub(crate) disk_changes: Arc<Slots>,
+}
+
+impl QueryState {
+    /// Creates the state for routes about log records. Queries reserve their memory from `budget`.
+    pub fn new(
+        logs: SignalStore,
+        spans: SignalStore,
+        metrics: MetricStores,
+        clock: Arc<dyn Clock>,
+        budget: &MemoryBudget,
+        settings: ApiSettings,
+    ) -> QueryState {
+        QueryState {
+            store: logs.store.clone(),
+            ingest: logs.ingest.clone(),
+            logs,
+            spans,
+            metrics,
+            pool: Arc::new(QueryPool::new(clock.clone(), budget, settings)),
+            clock,
+            missing: Arc::default(),
+            peers: None,
+            stop: Shutdown::new(),
+            exports: Arc::new(Slots::new(EXPORTS_MAX, EXPORTS_PER_TENANT_MAX)),
+            tails: Arc::new(Slots::new(TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX)),
+            disk_changes: Arc::new(Slots::new(DISK_CHANGES_MAX, DISK_CHANGES_MAX / 2)),
+        }
+    }
+
+    /// Returns the state for routes about a signal.
+    pub fn about(&self, signal: Signal) -> QueryState {
+        let SignalStore { store, ingest, .. } = match signal {
+            Signal::Logs => self.logs.clone(),
+            Signal::Spans => self.spans.clone(),
+        };
+        QueryState { store, ingest, ..self.clone() }
+    }
+
+    /// The context in which a query is parsed; `zone` as the caller wrote it.
+    pub fn present(&self, zone: Option<&str>) -> Result<Present, ApiError> {
+        present(self.clock.now(), self.store.signal(), zone)
+    }
+
+    /// Fails once the collector has begun to stop.
+    pub fn require_running(&self) -> Result<(), ApiError> {
+        if self.stop.is_requested() {
+            return Err(ApiError::new(ErrorClass::Unavailable, "the collector is stopping; try again soon"));
+        }
+        Ok(())
+    }
+
+    /// Fails if this process may not delete.
+    pub fn require_writable(&self) -> Result<(), ApiError> {
+        if self.peers.as_ref().is_some_and(|peers| peers.is_read_only()) {
+            let message = "nothing was deleted: this process is read-only; send the delete to a collector";
+            return Err(ApiError::new(ErrorClass::Forbidden, message));
+        }
+        Ok(())
+    }
+
+    /// Hands deletes to their owners. Returns the names of those that have not applied theirs yet.
+    pub async fn delete_at_peers(
+        &self,
+        tenant: &TenantName,
+        deletes: Vec<(Arc<Peer>, PeerDelete)>,
+    ) -> Result<Vec<String>, ApiError> {
+        let Some(peers) = self.peers.as_ref().filter(|_| !deletes.is_empty()) else { return Ok(Vec::new()) };
+        let pending = peers.delete(tenant.clone(), deletes).await.map_err(|(class, why)| {
+            ApiError::new(
+                class,
+                format!("the delete did not reach all collectors: {why}; ask again to delete the rest"),
+            )
+        })?;
+        Ok(pending.iter().map(ToString::to_string).collect())
+    }
+}

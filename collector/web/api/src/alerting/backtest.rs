@@ -1,0 +1,266 @@
+//! `POST /api/v1/rules/check`: when the alerts of rule files would have fired, judged by what is stored.
+//!
+//! Nothing is sent or stored. A request has the time of one query, so it answers for as many rules as fit into a part
+//! of that time, and says at which rule the next request continues.
+
+use crate::limits::{BACKTEST_BODY_BYTES_MAX, BACKTEST_BYTES_PER_BYTE, BACKTEST_PAGE_ALERTS, BACKTEST_PAGE_TIME};
+use alerts::StoredRecords;
+use api_core::access::Access;
+use api_core::json::Range;
+use api_core::params::{is_json, parse_range};
+use api_core::query::{QUESTION_ERRORS, Question};
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::extract::{Request, State};
+use basics::ErrorClass;
+use grafana_apis::with_series;
+use model::{QuestionWatch, TimeRange};
+use promql::{Engine, PromqlError, Query, Settings};
+use rules::{Archive, Asker, Backtest, PastAlert, Records, RuleFile, RuleOutcome, SearchRequest, Table};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::Scope;
+use service::json::{Labels, Time, labels_of};
+use service::openapi::Operation;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct RulesCheckParams {
+    /// Rule files, up to 1 MiB together.
+    #[serde(default)]
+    files: Vec<RuleFileText>,
+    /// How far back from now, such as `30d`. Excludes `start` and `end`. Without any of the three: one hour.
+    since: Option<String>,
+    /// The start of the range: RFC 3339, or `-1h`.
+    start: Option<String>,
+    /// The end of the range; now when absent.
+    end: Option<String>,
+    /// The interval of groups that set none; `1m` when absent.
+    interval: Option<String>,
+    /// The shortest time between two evaluations, for a faster and coarser answer.
+    step: Option<String>,
+    /// The `next` of the previous answer. Send its range too.
+    #[serde(default)]
+    first: usize,
+}
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct RuleFileText {
+    name: String,
+    text: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct RulesCheck<'a> {
+    /// Mistakes and warnings in the files. A rule with a mistake is not run.
+    problems: Vec<String>,
+    range: Range,
+    /// The caller's tenant, whose data was read.
+    tenant: &'a str,
+    rules: Vec<CheckedRule<'a>>,
+    /// Where to continue; `null` after the last rule.
+    next: Option<usize>,
+    took_ms: f64,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct CheckedRule<'a> {
+    file: &'a str,
+    group: &'a str,
+    name: &'a str,
+    interval_seconds: f64,
+    /// More than the interval if evaluations were left out.
+    step_seconds: f64,
+    evaluations: u64,
+    /// How many alerts fired. The first 500 are listed.
+    fired: usize,
+    /// How many were pending and did not fire. The first 500 are listed.
+    only_pending: usize,
+    alerts: Vec<CheckedAlert<'a>>,
+    /// Up to five selectors that matched no series in the whole range.
+    unmatched: &'a [String],
+    /// Why the alerts are incomplete.
+    error: Option<&'a str>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct CheckedAlert<'a> {
+    labels: Labels<'a>,
+    pending_at: Time,
+    fired_at: Option<Time>,
+    /// `null` if it lasts to the end of the range.
+    ended_at: Option<Time>,
+    /// When it fired, or else when it became pending; like `summary`.
+    value: String,
+    summary: &'a str,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::post("/api/v1/rules/check", "When the alerts of rule files would have fired")
+        .description("Runs the rules over what is stored. Nothing is sent or stored.")
+        .body::<RulesCheckParams>()
+        .json::<RulesCheck<'_>>(200, "The alerts of some or all alerting rules.")
+        .errors(QUESTION_ERRORS);
+    routes.add(operation, check);
+}
+
+async fn check(State(state): State<QueryState>, access: Access, request: Request) -> Result<Answer, ApiError> {
+    access.require(Scope::Query)?;
+    if !is_json(request.headers()) {
+        return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
+    }
+    let body = state.read_body(&access, request.into_body(), BACKTEST_BODY_BYTES_MAX).await?;
+    let params = serde_json::from_slice(&body)
+        .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a check of rules: {error}")))?;
+    let tenant = access.tenant().clone();
+    let work = move |question: &Question<'_>, params| answer(question, params, tenant.as_str());
+    state.ask(&access, "rules check", params, work).await
+}
+
+fn answer(question: &Question<'_>, params: RulesCheckParams, tenant: &str) -> Result<Answer, ApiError> {
+    if question.state.ingest.is_replaying() {
+        let message = "data from before a restart is still being read back; try again shortly";
+        return Err(ApiError::new(ErrorClass::Overloaded, message));
+    }
+    let present = question.state.present(None)?;
+    let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
+    let range = range.intersect(TimeRange { start: basics::Timestamp(0), end: present.now });
+    let [start_ms, end_ms] = [range.start, range.end].map(|time| time.0.div_euclid(1_000_000));
+    if end_ms <= start_ms {
+        return Err(ApiError::parameter("start", "the range must begin in the past, and end after it begins"));
+    }
+    let interval = duration("interval", params.interval.as_deref())?.unwrap_or(Duration::from_secs(60));
+    let step_min = duration("step", params.step.as_deref())?.unwrap_or_default();
+    let memory = question.guard.for_series();
+    let too_little = |_| ApiError::new(ErrorClass::Overloaded, "the memory of queries is too small; check fewer rules");
+    let hold = |bytes: usize| memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(too_little);
+    let mut files = Vec::new();
+    for file in &params.files {
+        hold(file.text.len() * BACKTEST_BYTES_PER_BYTE)?;
+        files.push(RuleFile::parse_under(&file.name, &file.text, interval, &memory));
+        // A file that was refused for its memory or time has no mistake, and its rules must not be left out silently.
+        hold(0)?;
+        let too_slow = |_| ApiError::new(ErrorClass::Overloaded, "the files take too long to read; check fewer rules");
+        memory.worked(0).map_err(too_slow)?;
+    }
+
+    let (state, guard) = (&question.state, Mutex::new(question.guard.later(Duration::ZERO)));
+    let guard = || guard.lock().unwrap_or_else(PoisonError::into_inner).later(Duration::ZERO);
+    let (logs, spans) = (&*state.logs.store, &*state.spans.store);
+    let stored = Stored { state, records: StoredRecords { logs, spans, tenant: question.tenant, guard: &guard } };
+    let backtest = Backtest { files: &files, start_ms, end_ms, step_min };
+    let (mut outcomes, mut alerts) = (Vec::new(), 0);
+    for outcome in backtest.run(params.first, &stored) {
+        // A rule that ran out of the time that others had left gets the next request for itself.
+        if outcome.error.is_some() && !outcomes.is_empty() && question.guard.look().is_err() {
+            break;
+        }
+        hold(outcome.alerts_bytes)?;
+        alerts += outcome.alerts.len();
+        outcomes.push(outcome);
+        if question.took() > BACKTEST_PAGE_TIME || alerts > BACKTEST_PAGE_ALERTS {
+            break;
+        }
+    }
+    question.json(&RulesCheck {
+        problems: files.iter().flat_map(|file| &file.problems).map(ToString::to_string).collect(),
+        range: Range::of(range),
+        tenant,
+        rules: outcomes.iter().map(shown).collect(),
+        next: Some(params.first + outcomes.len()).filter(|next| *next < backtest.rule_count()),
+        took_ms: question.took_ms(),
+    })
+}
+
+fn duration(name: &'static str, text: Option<&str>) -> Result<Option<Duration>, ApiError> {
+    let read = |text: &str| {
+        let millis = promql::notation::duration_ms(text).filter(|millis| (1..=366 * 86_400_000).contains(millis));
+        let millis =
+            millis.ok_or_else(|| ApiError::parameter(name, "it is a duration such as 30s or 5m, up to a year"));
+        millis.map(|millis| Duration::from_millis(millis.unsigned_abs()))
+    };
+    text.map(read).transpose()
+}
+
+fn shown(outcome: &RuleOutcome) -> CheckedRule<'_> {
+    fn alert(past: &PastAlert) -> CheckedAlert<'_> {
+        let mut value = String::new();
+        grafana_apis::push_value(&mut value, past.value);
+        CheckedAlert {
+            labels: labels_of(past.labels.iter()),
+            pending_at: Time::of_unix_ms(past.pending_ms),
+            fired_at: past.fired_ms.map(Time::of_unix_ms),
+            ended_at: past.ended_ms.map(Time::of_unix_ms),
+            value,
+            summary: &past.summary,
+        }
+    }
+    CheckedRule {
+        file: &outcome.file,
+        group: &outcome.group,
+        name: &outcome.name,
+        interval_seconds: outcome.interval.as_secs_f64(),
+        step_seconds: outcome.step.as_secs_f64(),
+        evaluations: outcome.evaluations,
+        fired: outcome.fired,
+        only_pending: outcome.only_pending,
+        alerts: outcome.alerts.iter().map(alert).collect(),
+        unmatched: &outcome.unmatched,
+        error: outcome.error.as_deref(),
+    }
+}
+
+/// The data of the caller's tenant.
+struct Stored<'a> {
+    state: &'a QueryState,
+    records: StoredRecords<'a>,
+}
+
+impl Stored<'_> {
+    /// Like live rules, it knows metrics only by their stored names.
+    fn lend<T>(&self, work: impl FnOnce(Engine<'_>) -> T) -> Result<T, String> {
+        let (limits, settings) = ((self.records.guard)().for_series(), Settings::default());
+        let done = with_series(self.state, self.records.tenant, |named| {
+            Ok(work(Engine { source: &named.series, watch: &limits, workers: &limits, settings: &settings }))
+        });
+        done.map_err(|error| ApiError::from(error).into_parts().1)
+    }
+}
+
+impl Asker for Stored<'_> {
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<promql::Answer, PromqlError> {
+        self.lend(|engine| engine.instant(query, time_ms)).map_err(PromqlError::Stopped)?
+    }
+
+    fn monotonic(&self) -> Duration {
+        self.state.clock.monotonic()
+    }
+
+    fn check_limits(&self) -> Result<(), String> {
+        (self.records.guard)().for_series().worked(0).map_err(|error| error.to_string())
+    }
+
+    fn records(&self) -> Option<&dyn Records> {
+        Some(&self.records)
+    }
+}
+
+impl Archive for Stored<'_> {
+    fn with_engine(&self, work: &mut dyn FnMut(Engine<'_>) -> Result<(), String>) -> Result<(), String> {
+        self.lend(work)?
+    }
+
+    fn slide(
+        &self,
+        first: &SearchRequest,
+        step: Duration,
+        count: u32,
+        each: &mut dyn FnMut(&Table) -> bool,
+    ) -> Result<(), String> {
+        self.records.slide(first, step, count, each)
+    }
+}

@@ -1,0 +1,426 @@
+//! `/api/v1/alerting`: a tenant's alerts with their rules, silences and receivers, as the Alerts page shows them.
+//!
+//! Always true: the counts are those of all alerts that match, however few are listed.
+
+use crate::alerting::silences::{ShownSilence, shown};
+use crate::limits::{ALERTS_LISTED, ALERTS_LISTED_MAX, SEARCH_CURVES_MAX};
+use alerts::{
+    AlertReceivers, Delivery, EvaluatedBy, ReceiverHealth, RuleBook, SAVED_RULES_FILE, SavedRule, Silence,
+    StoredRecords, millis, signal_named,
+};
+use api_core::access::Access;
+use api_core::params::{Params, given, parse_range};
+use api_core::query::{Question, add_question};
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::extract::FromRef;
+use axum::extract::State;
+use basics::{ErrorClass, TenantName};
+use model::LabelSet;
+use rules::{Alert, AlertState, GroupView, RuleKind, RuleView, Search, Template};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::Scope;
+use service::json::{Labels, Time, labels_of};
+use service::openapi::Operation;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct AlertingParams {
+    /// Only the alerts of this service: by their label `service`, `service_name` or `job`, or else by their rule's query.
+    #[serde(default)]
+    service: String,
+    /// Only alerts and rules that have all of these words in their name, labels, annotations or query.
+    #[serde(default)]
+    find: String,
+    /// How many alerts of each state are listed: 50 when absent, at most 5,000.
+    limit: Option<usize>,
+    /// The id of an alert that is listed in any case, with its `deliveries`.
+    #[serde(default)]
+    open: String,
+    /// Leaves out rules, silences and receivers.
+    #[serde(default)]
+    brief: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Alerting<'a> {
+    counts: AlertingCounts,
+    /// Firing, then pending, then silenced; each the oldest first.
+    alerts: Vec<ShownAlert<'a>>,
+    /// Alerting rules, and recording rules that fail.
+    rules: Vec<ShownRule<'a>>,
+    silences: Vec<ShownSilence>,
+    receivers: Vec<ReceiverHealth>,
+    /// Files of silences or saved rules that cannot be read, rule files that differ between collectors, and what to do.
+    problems: Vec<String>,
+    /// The name under which the caller's silences are saved; `null` if it has no credentials.
+    caller: Option<&'a str>,
+    /// Whether the caller has the scope `alerts`.
+    may_change: bool,
+}
+
+/// A silenced alert counts only as silenced.
+#[derive(Default, Serialize, JsonSchema)]
+struct AlertingCounts {
+    firing: usize,
+    pending: usize,
+    silenced: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ShownAlert<'a> {
+    /// Its fingerprint at its receivers.
+    id: String,
+    name: &'a str,
+    /// The `id` of its rule.
+    rule: usize,
+    #[schemars(extend("enum" = ["firing", "pending", "silenced"]))]
+    state: &'static str,
+    /// As they are sent.
+    labels: Labels<'a>,
+    annotations: Labels<'a>,
+    /// `null` if it is not finite.
+    value: Option<f64>,
+    /// When it fired, or else when it became pending.
+    since: Time,
+    /// While it is pending: the earliest time at which it fires.
+    fires_at: Option<Time>,
+    /// The id of the silence that keeps it quiet longest.
+    silence: Option<&'a str>,
+    /// The path of the page that shows its chart or its records. Only for the open alert, like `deliveries`.
+    link: Option<String>,
+    deliveries: Option<Vec<Delivery>>,
+    /// In place of `deliveries`: the other collector that sends this alert, and shows them.
+    sent_by: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct ShownRule<'a> {
+    /// Valid within this answer.
+    id: usize,
+    name: &'a str,
+    file: &'a str,
+    group: &'a str,
+    /// Its `expr` or its `search`.
+    query: &'a str,
+    #[schemars(extend("enum" = ["metrics", "logs", "spans"]))]
+    signal: &'static str,
+    /// Of a search.
+    window_seconds: Option<f64>,
+    interval_seconds: f64,
+    for_seconds: f64,
+    keep_firing_seconds: f64,
+    /// Not expanded, like `annotations`.
+    labels: Labels<'a>,
+    annotations: Labels<'a>,
+    /// Its pending, firing and silenced alerts, whether they match or not.
+    alerts: usize,
+    /// Why its last evaluation failed.
+    error: Option<&'a str>,
+    /// Present if it was saved through the API.
+    saved: Option<RuleOrigin<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct RuleOrigin<'a> {
+    /// Empty where callers have no credentials.
+    by: &'a str,
+    at: Time,
+}
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CurveParams {
+    /// The search of a rule. Leave out its last `where` to get the values below its limit too.
+    #[serde(default)]
+    q: String,
+    /// `logs` when absent, or `spans`.
+    signal: Option<String>,
+    /// The window of the rule, up to 31 days; 300 when absent.
+    window_seconds: Option<u32>,
+    /// The labels of an alert, as a JSON object. Only its curve is returned.
+    labels: Option<String>,
+    /// RFC 3339, or `-1h`. Without a range: the last hour.
+    start: Option<String>,
+    /// Now when absent.
+    end: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SearchCurves<'a> {
+    /// Seconds since 1970.
+    times: Vec<i64>,
+    /// The first 20.
+    lines: Vec<SearchCurve<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SearchCurve<'a> {
+    labels: Labels<'a>,
+    /// One for each time.
+    values: &'a [Option<f64>],
+}
+
+/// What the answer depends on besides its parameters.
+#[derive(Debug, Clone)]
+struct Viewer {
+    tenant: TenantName,
+    name: Option<String>,
+    may_change: bool,
+    is_admin: bool,
+}
+
+/// In the order of the list.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum ShownState {
+    Firing,
+    Pending,
+    Silenced,
+}
+
+/// An alert that matches.
+struct Found<'a> {
+    state: ShownState,
+    /// With the labels that are sent.
+    labels: LabelSet,
+    alert: &'a Alert,
+    rule: (usize, &'a RuleView),
+    group: &'a GroupView,
+    silence: Option<&'a Silence>,
+}
+
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Arc<RuleBook>: FromRef<S>,
+    AlertReceivers: FromRef<S>,
+{
+    let operation = Operation::get("/api/v1/alerting", "Alerts with their rules, silences and receivers")
+        .query::<AlertingParams>()
+        .json::<Alerting<'_>>(200, "Those of the caller's tenant.")
+        .errors(&[400, 404, 503]);
+    routes.add(operation, show);
+}
+
+pub(crate) fn declare_curves(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/alerting/curves", "The values that a search rule had over a range")
+        .description("Each value covers one window. A record counts at its own time.")
+        .json::<SearchCurves<'_>>(200, "A curve for each group of the search.");
+    add_question(routes, operation, "search curves", curves);
+}
+
+async fn show(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleBook>>,
+    State(receivers): State<AlertReceivers>,
+    access: Access,
+    params: Params<AlertingParams>,
+) -> Result<Answer, ApiError> {
+    let viewer = Viewer {
+        tenant: access.tenant().clone(),
+        name: access.known_name().map(str::to_owned),
+        may_change: access.allows(Scope::Alerts),
+        is_admin: access.allows(Scope::Admin),
+    };
+    state
+        .ask(&access, "alerting", (viewer, given(params)?), move |question, params| {
+            answer(question, &book, &receivers, params)
+        })
+        .await
+}
+
+fn answer(
+    question: &Question<'_>,
+    book: &RuleBook,
+    receivers: &AlertReceivers,
+    (viewer, params): (Viewer, AlertingParams),
+) -> Result<Answer, ApiError> {
+    let (state, tenant) = (&question.state, &viewer.tenant);
+    let (groups, silences, saved) = (book.groups(tenant), book.silences.in_effect(), book.saved.of(tenant));
+    let words: Vec<String> = params.find.to_lowercase().split_whitespace().take(16).map(str::to_owned).collect();
+    // A rule that was just removed is in the book until its runner has noticed.
+    let is_removed = |group: &GroupView| {
+        group.file == SAVED_RULES_FILE && !saved.iter().flat_map(|all| all.iter()).any(|one| one.name() == group.name)
+    };
+    let groups: Vec<_> = groups.into_iter().filter(|group| !is_removed(group)).collect();
+    let (mut found, mut rules) = (Vec::new(), Vec::new());
+    let all = groups.iter().flat_map(|group| group.rules.iter().map(move |view| (&**group, view)));
+    for (id, (group, view)) in all.enumerate() {
+        question
+            .guard
+            .look()
+            .map_err(|_| ApiError::new(ErrorClass::Overloaded, "there are too many alerts to list in time"))?;
+        let before = found.len();
+        for alert in &view.alerts {
+            let labels = book.sent_labels(tenant, &alert.labels);
+            let is_open = !params.open.is_empty() && params.open == id_of(&labels);
+            if is_open
+                || is_meant(
+                    &params.service,
+                    &words,
+                    view,
+                    [labels_of(labels.iter()), labels_of(alert.annotations.iter())],
+                )
+            {
+                let silence = silences.silencing(tenant, &labels);
+                let unsilenced =
+                    if alert.state == AlertState::Firing { ShownState::Firing } else { ShownState::Pending };
+                let state = silence.map_or(unsilenced, |_| ShownState::Silenced);
+                found.push(Found { state, labels, alert, rule: (id, view), group, silence });
+            }
+        }
+        let rule = shown_rule(id, group, view, saved.as_deref().map_or(&[], Vec::as_slice));
+        let is_listed = !params.brief && (matches!(view.rule.kind, RuleKind::Alert(_)) || view.error.is_some());
+        let texts = [rule.labels.clone(), rule.annotations.clone()];
+        rules.extend(
+            (is_listed && (found.len() > before || is_meant(&params.service, &words, view, texts))).then_some(rule),
+        );
+    }
+    found.sort_by_key(|one| (one.state, one.alert.fired_ms.unwrap_or(one.alert.active_ms)));
+    let (limit, mut counts) = (params.limit.unwrap_or(ALERTS_LISTED).min(ALERTS_LISTED_MAX), AlertingCounts::default());
+    let mut alerts = Vec::new();
+    for one in &found {
+        let (count, name) = match one.state {
+            ShownState::Firing => (&mut counts.firing, "firing"),
+            ShownState::Pending => (&mut counts.pending, "pending"),
+            ShownState::Silenced => (&mut counts.silenced, "silenced"),
+        };
+        *count += 1;
+        let is_open = !params.open.is_empty() && params.open == id_of(&one.labels);
+        if *count <= limit || is_open {
+            let evaluated_by = is_open.then(|| book.evaluated_by(one.group));
+            alerts.push(ShownAlert {
+                link: one.rule.1.rule.link(one.alert, silences.now_ms).filter(|_| is_open),
+                deliveries: (evaluated_by == Some(EvaluatedBy::Own))
+                    .then(|| receivers.deliveries(&one.labels, viewer.is_admin)),
+                sent_by: evaluated_by.and_then(|collector| name_of_other(state, collector)),
+                ..shown_alert(one, name)
+            });
+        }
+    }
+    let problems = book.silences.damage().into_iter().chain(saved.as_ref().err().cloned());
+    question.json(&Alerting {
+        counts,
+        alerts,
+        rules,
+        silences: if params.brief { Vec::new() } else { shown(receivers, book, &silences, tenant) },
+        receivers: if params.brief { Vec::new() } else { receivers.health(viewer.is_admin) },
+        problems: problems
+            .map(|error| error.into_parts().1)
+            .chain(book.problem_of_files(tenant).map(Into::into))
+            .collect(),
+        caller: viewer.name.as_deref(),
+        may_change: viewer.may_change,
+    })
+}
+
+fn name_of_other(state: &QueryState, collector: EvaluatedBy) -> Option<String> {
+    let EvaluatedBy::Other(Some(id)) = collector else { return None };
+    state.store.replicas().all().iter().find(|(peer, _)| peer.id == id).map(|(peer, _)| peer.name.to_string())
+}
+
+fn id_of(labels: &LabelSet) -> String {
+    format!("{:016x}", rules::fingerprint(labels))
+}
+
+/// Whether an alert or a rule, with these labels and annotations, is of the service and has the words.
+fn is_meant(service: &str, words: &[String], view: &RuleView, texts: [Labels<'_>; 2]) -> bool {
+    let query = view.rule.query_text();
+    let named = ["service", "service_name", "job"].into_iter().filter_map(|name| texts[0].get(name));
+    // A job is `namespace/service`.
+    let is_named = named.map(|name| *name == service || name.rsplit('/').next() == Some(service));
+    let is_in_query = || {
+        query.contains(&format!("\"{service}\""))
+            || query.split([' ', '(', ')']).any(|term| term.strip_prefix("service:") == Some(service))
+    };
+    if !service.is_empty() && !is_named.reduce(|one, other| one || other).unwrap_or_else(is_in_query) {
+        return false;
+    }
+    if words.is_empty() {
+        return true;
+    }
+    let pairs = texts.iter().flatten().map(|(name, value)| format!(" {name}={value}"));
+    let text = format!("{} {query}{}", view.rule.name(), pairs.collect::<String>()).to_lowercase();
+    words.iter().all(|word| text.contains(word))
+}
+
+fn shown_alert<'a>(found: &'a Found<'a>, state: &'static str) -> ShownAlert<'a> {
+    let Found { labels, alert, rule: (rule, view), silence, .. } = found;
+    let hold = if let RuleKind::Alert(of) = &view.rule.kind { of.hold } else { Duration::ZERO };
+    ShownAlert {
+        id: id_of(labels),
+        name: view.rule.name(),
+        rule: *rule,
+        state,
+        labels: labels_of(labels.iter()),
+        annotations: labels_of(alert.annotations.iter()),
+        value: Some(alert.value).filter(|value| value.is_finite()),
+        since: Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)),
+        fires_at: alert.fired_ms.is_none().then(|| Time::of_unix_ms(alert.active_ms.saturating_add(millis(hold)))),
+        silence: silence.map(|silence| &*silence.id),
+        link: None,
+        deliveries: None,
+        sent_by: None,
+    }
+}
+
+fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'a [SavedRule]) -> ShownRule<'a> {
+    let texts = |all: &'a [(String, Template)]| all.iter().map(|(name, text)| (&**name, text.text())).collect();
+    let (rule, alert) = (&view.rule, if let RuleKind::Alert(of) = &view.rule.kind { Some(of) } else { None });
+    let saved = saved.iter().find(|one| group.file == SAVED_RULES_FILE && one.name() == rule.name());
+    ShownRule {
+        id,
+        name: rule.name(),
+        file: &group.file,
+        group: &group.name,
+        query: rule.query_text(),
+        signal: rule.search().map_or("metrics", |search| search.signal.name()),
+        window_seconds: rule.search().map(|search| search.window.as_secs_f64()),
+        interval_seconds: group.interval.as_secs_f64(),
+        for_seconds: alert.map_or(0.0, |of| of.hold.as_secs_f64()),
+        keep_firing_seconds: alert.map_or(0.0, |of| of.keep_firing.as_secs_f64()),
+        labels: texts(&rule.labels),
+        annotations: alert.map(|of| texts(&of.annotations)).unwrap_or_default(),
+        alerts: view.alerts.len(),
+        error: view.error.as_deref(),
+        saved: saved.map(|one| RuleOrigin { by: &one.by, at: Time::of_unix_ms(one.saved_ms) }),
+    }
+}
+
+fn curves(question: &Question<'_>, params: CurveParams) -> Result<Answer, ApiError> {
+    let signal = signal_named(params.signal.as_deref().unwrap_or("logs"));
+    let signal = signal.ok_or_else(|| ApiError::parameter("signal", "it is logs or spans"))?;
+    let window = params.window_seconds.unwrap_or(300);
+    if !(1..=31 * 86_400).contains(&window) {
+        return Err(ApiError::parameter("window_seconds", "a window is between a second and 31 days"));
+    }
+    let labels: Option<BTreeMap<String, String>> = (params.labels.as_deref().map(serde_json::from_str).transpose())
+        .map_err(|_| ApiError::parameter("labels", "it is a JSON object of texts"))?;
+    let present = question.state.about(signal).present(None)?;
+    question.hold_regexes_of(&params.q, present)?;
+    let search = Search::parse(&params.q, signal, Duration::from_secs(window.into()));
+    let search = search.map_err(|reason| ApiError::parameter("q", reason))?;
+    let range = parse_range(None, params.start.as_deref(), params.end.as_deref(), present)?;
+    let [start_ms, end_ms] = [range.start, range.end].map(|time| time.min(present.now).0.max(0) / 1_000_000);
+    let (logs, spans) = (&*question.state.logs.store, &*question.state.spans.store);
+    let guard = std::sync::Mutex::new(question.guard.later(Duration::ZERO));
+    let guard = || guard.lock().unwrap_or_else(std::sync::PoisonError::into_inner).later(Duration::ZERO);
+    let records = StoredRecords { logs, spans, tenant: question.tenant, guard: &guard };
+    let is_wanted = |of: &LabelSet| {
+        labels
+            .as_ref()
+            .is_none_or(|all| of.iter().all(|(name, value)| all.get(&**name).is_none_or(|it| **it == **value)))
+    };
+    let slide =
+        |first: &_, step, count, each: &mut dyn FnMut(&rules::Table) -> bool| records.slide(first, step, count, each);
+    let curves = search.curves(start_ms..end_ms, (&records, &slide), &is_wanted, SEARCH_CURVES_MAX);
+    let curves = curves.map_err(|reason| ApiError::new(ErrorClass::Overloaded, reason))?;
+    let lines = curves.lines.iter().map(|(labels, values)| SearchCurve { labels: labels_of(labels.iter()), values });
+    question
+        .json(&SearchCurves { times: curves.times_ms.iter().map(|ms| ms / 1_000).collect(), lines: lines.collect() })
+}

@@ -1,0 +1,55 @@
+//! `/api/v1/alerts/receivers` and `/api/v1/alerts/retry`: the state of each receiver, and resending what it refused.
+
+use alerts::{AlertReceiver, AlertReceivers};
+use api_core::access::Access;
+use api_core::state::Routes;
+use axum::Json;
+use axum::extract::FromRef;
+use axum::extract::State;
+use http::StatusCode;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::ApiError;
+use service::Scope;
+use service::openapi::Operation;
+
+#[derive(Serialize, JsonSchema)]
+struct AlertReceiverList {
+    receivers: Vec<AlertReceiver>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct RetriedAlerts {
+    retried: usize,
+}
+
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    AlertReceivers: FromRef<S>,
+{
+    let operation =
+        Operation::get("/api/v1/alerts/receivers", "Alertmanagers and webhooks, and the alerts they refused")
+            .description("Refused alerts are kept in memory for 30 days, up to 1 MiB per receiver.")
+            .json::<AlertReceiverList>(200, "All receivers.");
+    routes.add(operation.needs(Scope::Admin), show);
+
+    let operation = Operation::post("/api/v1/alerts/retry", "Sends refused alerts again")
+        .description(
+            "Each goes to the receiver that refused it. An alert that is refused again is kept, with the new reason.",
+        )
+        .json::<RetriedAlerts>(202, "They are queued.");
+    routes.add(operation.needs(Scope::Admin), retry);
+}
+
+async fn show(State(receivers): State<AlertReceivers>, access: Access) -> Result<Json<AlertReceiverList>, ApiError> {
+    access.require(Scope::Admin)?;
+    Ok(Json(AlertReceiverList { receivers: receivers.states() }))
+}
+
+async fn retry(
+    State(receivers): State<AlertReceivers>,
+    access: Access,
+) -> Result<(StatusCode, Json<RetriedAlerts>), ApiError> {
+    access.require(Scope::Admin)?;
+    Ok((StatusCode::ACCEPTED, Json(RetriedAlerts { retried: receivers.retry() })))
+}

@@ -1,0 +1,120 @@
+//! `/api/v1/rules/saved`: exports, adds and removes the saved rules of the caller's tenant.
+
+use alerts::{AlertReceivers, NewRule, RuleBook, SavedRule, name_taken};
+use api_core::access::Access;
+use api_core::params::{Params, given};
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::Json;
+use axum::extract::FromRef;
+use axum::extract::{Request, State};
+use basics::TenantName;
+use model::LabelSet;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::Scope;
+use service::openapi::Operation;
+use service::telemetry::AUDIT_TARGET;
+use std::sync::Arc;
+
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct RuleName {
+    name: String,
+}
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PlannedRule {
+    /// The name of a rule that is about to be saved, for `receivers`.
+    #[serde(default)]
+    name: String,
+    /// Its service.
+    #[serde(default)]
+    service: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SavedRuleFile {
+    /// All saved rules as a rule file.
+    yaml: String,
+    /// The receivers that would get the alert of a rule with this name and service.
+    receivers: Vec<String>,
+}
+
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Arc<RuleBook>: FromRef<S>,
+    AlertReceivers: FromRef<S>,
+{
+    let operation = Operation::get("/api/v1/rules/saved", "The saved rules of the caller's tenant, as a rule file")
+        .query::<PlannedRule>()
+        .json::<SavedRuleFile>(200, "The rules, and where a new one would be sent.")
+        .errors(&[400, 404, 500, 503]);
+    routes.add(operation, export);
+
+    let operation = Operation::post("/api/v1/rules/saved/add", "Saves a search as an alerting rule")
+        .description("It is durable before the answer is sent, and is evaluated from then on.")
+        .body::<NewRule>()
+        .json::<RuleName>(200, "It is saved.")
+        .errors(&[400, 404, 413, 500, 503]);
+    routes.add(operation.needs(Scope::Alerts), add);
+
+    let operation = Operation::post("/api/v1/rules/saved/remove", "Removes a saved rule")
+        .body::<RuleName>()
+        .json::<RuleName>(200, "It is removed, and its alert is resolved.")
+        .errors(&[400, 404, 413, 500, 503]);
+    routes.add(operation.needs(Scope::Alerts), remove);
+}
+
+async fn export(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleBook>>,
+    State(receivers): State<AlertReceivers>,
+    access: Access,
+    params: Params<PlannedRule>,
+) -> Result<Answer, ApiError> {
+    let work = move |question: &Question<'_>, (tenant, planned): (TenantName, PlannedRule)| {
+        let labels = [("alertname", planned.name), ("service", planned.service)];
+        let labels = LabelSet::new(labels.map(|(name, value)| (name.into(), value.trim().into())).into());
+        let receivers = receivers.names_taking(&book.sent_labels(&tenant, &labels));
+        question.json(&SavedRuleFile { yaml: SavedRule::file_of(&book.saved.of(&tenant)?), receivers })
+    };
+    state.ask(&access, "saved rules", (access.tenant().clone(), given(params)?), work).await
+}
+
+async fn add(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleBook>>,
+    access: Access,
+    request: Request,
+) -> Result<Json<RuleName>, ApiError> {
+    let new: NewRule = state.read_change((&access, Scope::Alerts), request, "a rule").await?;
+    let (by, now) = (access.known_name().unwrap_or_default().to_owned(), state.clock.now());
+    let save = move |tenant: &TenantName| {
+        let rule = new.checked(by, now)?;
+        let name = rule.name().to_owned();
+        if book.file_groups(tenant).iter().flat_map(|group| &group.rules).any(|other| other.rule.name() == name) {
+            return Err(name_taken(&name));
+        }
+        book.saved.add(tenant, rule).map(|()| name)
+    };
+    let name = state.change_on_disk(&access, save).await?;
+    tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, "rule saved");
+    Ok(Json(RuleName { name }))
+}
+
+async fn remove(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleBook>>,
+    access: Access,
+    request: Request,
+) -> Result<Json<RuleName>, ApiError> {
+    let RuleName { name } = state.read_change((&access, Scope::Alerts), request, "the name of a rule").await?;
+    let name = state.change_on_disk(&access, move |tenant| book.saved.remove(tenant, &name).map(|()| name)).await?;
+    tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, "saved rule removed");
+    Ok(Json(RuleName { name }))
+}

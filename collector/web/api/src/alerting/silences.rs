@@ -1,0 +1,156 @@
+//! `/api/v1/silences`: lists, adds and ends the silences of the caller's tenant.
+
+use alerts::{AlertReceivers, InEffect, Matcher, NewSilence, RuleBook, Silence};
+use api_core::access::Access;
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::Json;
+use axum::extract::FromRef;
+use axum::extract::{Request, State};
+use basics::TenantName;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::Scope;
+use service::json::Time;
+use service::openapi::Operation;
+use service::telemetry::AUDIT_TARGET;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SilenceId {
+    id: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct AddedSilence {
+    id: String,
+    until: Time,
+    /// How many pending and firing alerts it matches now.
+    alerts: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SilenceList {
+    silences: Vec<ShownSilence>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Silence")]
+pub(crate) struct ShownSilence {
+    id: String,
+    matchers: Vec<Matcher>,
+    since: Time,
+    until: Time,
+    by: String,
+    reason: String,
+    /// How many pending and firing alerts it matches.
+    alerts: usize,
+    /// The Alertmanager in which it was made, and in which it can be ended; `null` if it was made here.
+    made_in: Option<String>,
+    /// The Alertmanagers that are not known to have it yet. They are tried again every ten seconds.
+    missing_in: Vec<String>,
+}
+
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Arc<RuleBook>: FromRef<S>,
+    AlertReceivers: FromRef<S>,
+{
+    let operation = Operation::get("/api/v1/silences", "The silences of the caller's tenant that have not ended")
+        .json::<SilenceList>(200, "Those made here and in the Alertmanagers, by their end.")
+        .errors(&[404, 500, 503]);
+    routes.add(operation, list);
+
+    let operation = Operation::post("/api/v1/silences/add", "Silences alerts for a while")
+        .description("It is durable before the answer is sent, and is then copied to each Alertmanager.")
+        .body::<NewSilence>()
+        .json::<AddedSilence>(200, "The silence is in effect.")
+        .errors(&[400, 404, 413, 500, 503]);
+    routes.add(operation.needs(Scope::Alerts), add);
+
+    let operation = Operation::post("/api/v1/silences/end", "Ends a silence now")
+        .body::<SilenceId>()
+        .json::<SilenceId>(200, "It has ended.")
+        .errors(&[400, 404, 413, 500, 503]);
+    routes.add(operation.needs(Scope::Alerts), end);
+}
+
+async fn list(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleBook>>,
+    State(receivers): State<AlertReceivers>,
+    access: Access,
+) -> Result<Answer, ApiError> {
+    let work = move |question: &Question<'_>, tenant: TenantName| {
+        book.silences.damage().map_or(Ok(()), Err)?;
+        let silences = shown(&receivers, &book, &book.silences.in_effect(), &tenant);
+        question.json(&SilenceList { silences })
+    };
+    state.ask(&access, "silences", access.tenant().clone(), work).await
+}
+
+async fn add(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleBook>>,
+    access: Access,
+    request: Request,
+) -> Result<Json<AddedSilence>, ApiError> {
+    let new: NewSilence = state.read_change((&access, Scope::Alerts), request, "a silence").await?;
+    let caller = access.known_name().map(str::to_owned);
+    let save = move |tenant: &TenantName| {
+        let silence = new.checked(caller, book.silences.now_ms())?;
+        book.silences.add(tenant, silence.clone())?;
+        let alerts = book.alert_labels(tenant).iter().filter(|labels| silence.matchers.matches(labels)).count();
+        Ok((silence, alerts))
+    };
+    let (Silence { id, ends_ms, reason, by, .. }, alerts) = state.change_on_disk(&access, save).await?;
+    tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), id, by, reason, "silence added");
+    Ok(Json(AddedSilence { id, until: Time::of_unix_ms(ends_ms), alerts }))
+}
+
+async fn end(
+    State(state): State<QueryState>,
+    State(book): State<Arc<RuleBook>>,
+    access: Access,
+    request: Request,
+) -> Result<Json<SilenceId>, ApiError> {
+    let SilenceId { id } = state.read_change((&access, Scope::Alerts), request, "the id of a silence").await?;
+    let id = state.change_on_disk(&access, move |tenant| book.silences.end(tenant, &id).map(|()| id)).await?;
+    tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), id, "silence ended");
+    Ok(Json(SilenceId { id }))
+}
+
+/// The silences that a tenant sees. Of those made in an Alertmanager it sees the ones that match one of its alerts or
+/// name it, and the tenant of the rule files also sees all that could match one of its alerts.
+pub(crate) fn shown(
+    receivers: &AlertReceivers,
+    book: &RuleBook,
+    all: &InEffect,
+    tenant: &TenantName,
+) -> Vec<ShownSilence> {
+    let (labels, mut seen) = (book.alert_labels(tenant), BTreeSet::new());
+    // The members of a cluster list the same silences.
+    let mut open: Vec<_> = all.of(tenant).filter(|(one, _)| one.ends_ms > all.now_ms && seen.insert(&one.id)).collect();
+    open.sort_by_key(|(silence, _)| silence.ends_ms);
+    let show = |(silence, made_in): (&Silence, Option<&str>)| {
+        let alerts = labels.iter().filter(|labels| silence.matchers.matches(labels)).count();
+        let is_seen = made_in.is_none() || alerts > 0 || silence.matchers.is_meant_for(tenant, book.has_files(tenant));
+        is_seen.then(|| ShownSilence {
+            id: silence.id.clone(),
+            matchers: silence.matchers.written(),
+            since: Time::of_unix_ms(silence.starts_ms),
+            until: Time::of_unix_ms(silence.ends_ms),
+            by: silence.by.clone(),
+            reason: silence.reason.clone(),
+            alerts,
+            made_in: made_in.map(str::to_owned),
+            missing_in: if made_in.is_none() { receivers.lacking(&silence.id) } else { Vec::new() },
+        })
+    };
+    open.into_iter().filter_map(show).collect()
+}

@@ -1,0 +1,64 @@
+//! `GET /metrics/fleet`: the latest value of each series that services have sent, for any Prometheus to scrape.
+//!
+//! It takes turns with queries instead of queueing behind them: a scraper waits only a few seconds, and then has a gap.
+
+use crate::limits::SCRAPE_TIMEOUT;
+use api_core::access::Access;
+use api_core::response::AnswerText;
+use api_core::state::{QueryState, Routes};
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use executor::QueryGuard;
+use http::header::{ACCEPT, CACHE_CONTROL};
+use http::{HeaderMap, HeaderValue};
+use live_series::Format;
+use scheduler::Asker;
+use service::ApiError;
+use service::Scope;
+use service::openapi::Operation;
+use std::io::Write;
+
+/// Prometheus and compatible scrapers send their timeout in this header. People do not, and see each value unchanged.
+const SCRAPER: &str = "x-prometheus-scrape-timeout-seconds";
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation =
+        Operation::get("/metrics/fleet", "The latest value of each series that services sent, for scraping")
+            .text(200, "text/plain", "Prometheus' text format.")
+            .text(200, "application/openmetrics-text", "OpenMetrics, if the Accept header asks for it.")
+            .text(
+                200,
+                "application/vnd.google.protobuf",
+                "Prometheus' protobuf format with native histograms, likewise.",
+            )
+            .errors(&[404, 503]);
+    routes.add(operation, scrape);
+}
+
+async fn scrape(State(state): State<QueryState>, access: Access, headers: HeaderMap) -> Result<Response, ApiError> {
+    access.require(Scope::Query)?;
+    let metrics = state.metrics.latest.clone();
+    let text_of = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or("");
+    let format = Format::accepted(text_of(ACCEPT.as_str()));
+    let scraper = headers.contains_key(SCRAPER).then(|| format!("{} {}", access.peer().ip(), text_of("user-agent")));
+    let tenant = state.ingest.tenants().find(access.tenant());
+    let (now, memory) = (state.clock.now(), state.pool.text_memory(access.tenant()));
+    let write = move |guard: &QueryGuard| {
+        let mut text = AnswerText::new(memory, guard);
+        let mut piece = Vec::new();
+        // A tenant that never sent anything has no number, and no series.
+        let Some(tenant) = tenant else {
+            let end = if format == Format::OpenMetrics { "# EOF\n" } else { "" };
+            return Ok::<_, ApiError>(text.into_answer(format.content_type(), end.to_owned()));
+        };
+        let mut scrape = metrics.scrape(tenant, format, scraper.as_deref(), now);
+        while scrape.step(&mut piece) {
+            text.piece(|text| text.write_all(&piece))?;
+            piece.clear();
+        }
+        Ok(text.into_answer(format.content_type(), String::new()))
+    };
+    let asker = Asker { within: SCRAPE_TIMEOUT, ..state.pool.asker(access.tenant()) };
+    let answer = state.pool.run(asker, write).await?;
+    Ok(([(CACHE_CONTROL, "no-store")], answer).into_response())
+}

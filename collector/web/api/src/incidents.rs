@@ -1,0 +1,59 @@
+//! `GET /api/v1/incident/file` saves an incident file, and `GET /api/v1/incident` describes the one that is open.
+
+use crate::findings;
+use api_core::access::Access;
+use api_core::limits::FINDINGS_MAX;
+use api_core::params::{Params, given};
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::Json;
+use axum::extract::FromRef;
+use axum::extract::State;
+use basics::ErrorClass;
+use incident::{IncidentFile, IncidentSummary, MEDIA_TYPE, SaveParams};
+use service::ApiError;
+use service::Scope;
+use service::openapi::Operation;
+use std::sync::Arc;
+
+pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
+where
+    QueryState: FromRef<S>,
+    Option<Arc<IncidentFile>>: FromRef<S>,
+{
+    let operation = Operation::get("/api/v1/incident/file", "Saves a range of time as an incident file")
+        .description(
+            "The file holds the caller's logs, spans, metrics and findings, masked. `outrigger incident open` shows the page on \
+             it. A range that does not fit the time or memory of one query is refused.",
+        )
+        .text(200, MEDIA_TYPE, "The file: a tar archive, compressed with zstd.");
+    routes.add(operation.query::<SaveParams>().errors(&[400, 503]), save);
+    let operation = Operation::get("/api/v1/incident", "The incident file that this server shows")
+        .json::<IncidentSummary>(200, "The server was started by `outrigger incident open`.")
+        .errors(&[404]);
+    routes.add(operation, describe);
+}
+
+async fn describe(
+    State(file): State<Option<Arc<IncidentFile>>>,
+    access: Access,
+) -> Result<Json<IncidentSummary>, ApiError> {
+    access.require(Scope::Query)?;
+    let absent = || ApiError::new(ErrorClass::NotFound, "this collector shows live data, not an incident file");
+    file.map(|file| Json(file.summary.clone())).ok_or_else(absent)
+}
+
+async fn save(
+    State(state): State<QueryState>,
+    State(file): State<Option<Arc<IncidentFile>>>,
+    access: Access,
+    params: Params<SaveParams>,
+) -> Result<Answer, ApiError> {
+    let work = move |question: &Question<'_>, params| {
+        incident::save(question, params, &|range| {
+            findings::answer(question, file.as_deref(), range, FINDINGS_MAX, false)
+        })
+    };
+    state.ask(&access, "incident file", given(params)?, work).await
+}

@@ -1,0 +1,44 @@
+//! `GET /api/v1/ingest/advice`: what senders leave out or get wrong, and what to change.
+//!
+//! `outrigger doctor` and the page Ingest show all of it. A search or a PromQL query that finds nothing shows the part
+//! that may be the reason. [`api_core::advice`] lists the problems.
+
+mod metrics;
+mod records;
+
+pub(crate) use records::of_empty_search;
+
+use api_core::advice::Advice;
+use api_core::missing::Completeness;
+use api_core::params::RangeParams;
+use api_core::query::{Question, add_question};
+use api_core::response::Answer;
+use api_core::state::Routes;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::ApiError;
+use service::openapi::Operation;
+
+#[derive(Serialize, JsonSchema)]
+struct AdviceList {
+    advice: Vec<Advice>,
+    // Some checks did not finish, and their advice is missing.
+    #[serde(flatten)]
+    cut_short: Completeness,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/ingest/advice", "What senders leave out or get wrong, and what to change")
+        .description("Log records and spans are checked within the range; metrics as they are now.")
+        .json::<AdviceList>(200, "For the caller's tenant; at most 20 services for each problem.");
+    add_question(routes, operation, "advice", answer);
+}
+
+fn answer(question: &Question<'_>, params: RangeParams) -> Result<Answer, ApiError> {
+    let range = params.range(question.state.present(params.tz.as_deref())?)?;
+    question.is_about(range);
+    let mut advice = metrics::all(question);
+    let (of_records, cut_short) = records::all(question, range)?;
+    advice.extend(of_records);
+    question.json(&AdviceList { advice, cut_short: question.lacks().with(cut_short) })
+}

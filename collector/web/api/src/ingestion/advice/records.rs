@@ -1,0 +1,165 @@
+//! Advice from counts of log records and spans. Each check is a query in the search language.
+
+use crate::limits::{ADVICE_RECORDS_LEAST, ADVICE_TIME};
+use api_core::advice::{Advice, Problem};
+use api_core::limits::{ADVICE_SERVICES_MAX, ROWS_MAX, SINCE_DEFAULT};
+use api_core::query::Question;
+use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard};
+use insights::field_of;
+use model::{Field, Filter, RecordField, Signal, TimeRange, Value};
+use service::ApiError;
+use std::collections::BTreeMap;
+
+/// Counts by service, where the empty name stands for none.
+type Counts = BTreeMap<String, u64>;
+
+/// Runs checks over one range.
+struct Checker<'a> {
+    question: &'a Question<'a>,
+    guard: &'a QueryGuard,
+    range: TimeRange,
+    /// Conditions on the service that each check also has to meet.
+    services: Vec<Filter>,
+    advice: Vec<Advice>,
+    cut_short: Option<CutShort>,
+}
+
+/// All advice about a range, and why some may be missing.
+pub(super) fn all(question: &Question<'_>, range: TimeRange) -> Result<(Vec<Advice>, Option<CutShort>), ApiError> {
+    let mut checker = Checker::new(question, question.guard, range, Vec::new());
+    checker.check_services()?;
+    checker.check_levels()?;
+    checker.check_trace_ids()?;
+    checker.check_sampling()?;
+    checker.check_routes()?;
+    checker.check_statuses()?;
+    Ok((checker.advice, checker.cut_short))
+}
+
+/// The advice that may explain why a search found nothing, from the last hour of its range.
+pub(crate) fn of_empty_search(
+    question: &Question<'_>,
+    filter: &Filter,
+    range: TimeRange,
+) -> Result<Vec<Advice>, ApiError> {
+    let conditions = if let Filter::And(parts) = filter { &parts[..] } else { std::slice::from_ref(filter) };
+    let asks_for = |fields: &[Field]| conditions.iter().filter_map(field_of).any(|field| fields.contains(field));
+    let services = conditions.iter().filter(|one| field_of(one) == Some(&Field::Service)).cloned().collect();
+    let start = range.start.max(range.end.min(question.state.clock.now()).saturating_sub(SINCE_DEFAULT));
+    let guard = question.guard.sooner(ADVICE_TIME);
+    let mut checker = Checker::new(question, &guard, TimeRange { start, ..range }, services);
+    match question.state.store.signal() {
+        Signal::Logs if asks_for(&[Field::Level]) => checker.check_levels()?,
+        Signal::Logs if asks_for(&[Field::TraceId]) && !checker.services.is_empty() => checker.check_trace_ids()?,
+        Signal::Logs => {}
+        Signal::Spans => {
+            if !checker.services.is_empty() || *filter == Filter::All {
+                checker.check_sampling()?;
+            }
+            if asks_for(&[Field::Record(RecordField::Name), Field::Attribute("http.route".into())]) {
+                checker.check_routes()?;
+            }
+            let code = Field::Attribute("http.response.status_code".into());
+            if asks_for(&[Field::Record(RecordField::Status), Field::Level, code]) {
+                checker.check_statuses()?;
+            }
+        }
+    }
+    Ok(checker.advice)
+}
+
+impl<'a> Checker<'a> {
+    fn new(question: &'a Question<'a>, guard: &'a QueryGuard, range: TimeRange, services: Vec<Filter>) -> Checker<'a> {
+        Checker { question, guard, range, services, advice: Vec::new(), cut_short: None }
+    }
+
+    fn check_services(&mut self) -> Result<(), ApiError> {
+        let unnamed = self.count(Signal::Logs, "NOT service:*")?.unwrap_or_default();
+        self.note(Problem::NoService, unnamed);
+        Ok(())
+    }
+
+    fn check_levels(&mut self) -> Result<(), ApiError> {
+        let without = self.all_without(Signal::Logs, "*", "level:*")?;
+        self.note(Problem::NoLevel, without);
+        let failed = self.count(Signal::Logs, "DownstreamStatus>=500 level=info")?.unwrap_or_default();
+        self.note(Problem::FailuresAsInfo, failed);
+        Ok(())
+    }
+
+    fn check_trace_ids(&mut self) -> Result<(), ApiError> {
+        let without = self.all_without(Signal::Logs, "*", "trace_id:*")?;
+        if without.is_empty() {
+            return Ok(());
+        }
+        let Some(spans) = self.count(Signal::Spans, "*")? else { return Ok(()) };
+        let (traced, untraced) = without.into_iter().partition(|(service, _)| spans.contains_key(service));
+        self.note(Problem::NoTraceId, traced);
+        self.note(Problem::NotInstrumented, untraced);
+        Ok(())
+    }
+
+    fn check_sampling(&mut self) -> Result<(), ApiError> {
+        let silent = self.lacking((Signal::Logs, "trace_id:*"), (Signal::Spans, "*"))?;
+        self.note(Problem::NotSampled, silent);
+        Ok(())
+    }
+
+    fn check_routes(&mut self) -> Result<(), ApiError> {
+        let of_node = "kind=server telemetry.sdk.language=nodejs (http.request.method:* OR http.method:*)";
+        let without = self.all_without(Signal::Spans, of_node, "http.route:*")?;
+        self.note(Problem::NoRoute, without);
+        Ok(())
+    }
+
+    fn check_statuses(&mut self) -> Result<(), ApiError> {
+        let of_caddy = self.count(Signal::Spans, "webengine.name=Caddy")?.unwrap_or_default();
+        self.note(Problem::StatusBeforeFailure, of_caddy);
+        Ok(())
+    }
+
+    fn note(&mut self, problem: Problem, counts: Counts) {
+        let shown = counts.iter().take(ADVICE_SERVICES_MAX);
+        self.advice.extend(shown.map(|(service, count)| problem.advice(service, *count, "")));
+    }
+
+    /// The services of which none of the records that match `all` also matches `wanted`.
+    fn all_without(&mut self, signal: Signal, all: &str, wanted: &str) -> Result<Counts, ApiError> {
+        self.lacking((signal, all), (signal, &format!("{all} {wanted}")))
+    }
+
+    /// The named services that have enough records of `all` to judge, and none of `others`.
+    fn lacking(&mut self, all: (Signal, &str), others: (Signal, &str)) -> Result<Counts, ApiError> {
+        let mut found = self.count(all.0, all.1)?.unwrap_or_default();
+        found.retain(|service, count| !service.is_empty() && *count >= ADVICE_RECORDS_LEAST);
+        if !found.is_empty() {
+            let others = self.count(others.0, others.1)?;
+            found.retain(|service, _| others.as_ref().is_some_and(|others| !others.contains_key(service)));
+        }
+        Ok(found)
+    }
+
+    /// `None` when the count is incomplete: advice from it could be false.
+    fn count(&mut self, signal: Signal, condition: &str) -> Result<Option<Counts>, ApiError> {
+        let state = self.question.state.about(signal);
+        let present = state.present(None)?;
+        let (filter, pipes) = search_lang::parse_pipeline(&format!("{condition} | stats count() by service"), present)
+            .map_err(|mistake| api_core::params::syntax_error(&mistake))?;
+        let filter = match &self.services[..] {
+            [] => filter,
+            services => Filter::And(services.iter().cloned().chain([filter]).collect()),
+        };
+        let request = PipelineRequest { filter, pipes, range: self.range, rows_max: ROWS_MAX, now: present.now };
+        let answer = executor::pipeline(&state.store.snapshot_of(self.question.tenant), &request, self.guard)?;
+        self.cut_short = self.cut_short.or(answer.cut_short);
+        let PipelineRows::Table { rows, .. } = answer.rows else { return Ok(None) };
+        let counted = |row: &Vec<Cell>| match &row[..] {
+            [Cell::Value(Value::Str(service)), Cell::Value(Value::Int(count))] => {
+                Some((service.to_string(), count.unsigned_abs()))
+            }
+            [_, Cell::Value(Value::Int(count))] => Some((String::new(), count.unsigned_abs())),
+            _ => None,
+        };
+        Ok((answer.cut_short.is_none() && !answer.has_more).then(|| rows.iter().filter_map(counted).collect()))
+    }
+}

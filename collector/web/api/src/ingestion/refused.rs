@@ -1,0 +1,110 @@
+//! `GET /api/v1/ingest/refused`: the newest requests that were refused, and how to fix each.
+
+use api_core::access::Access;
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::extract::State;
+use basics::TenantName;
+use pipeline::RefusedLine;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::ApiError;
+use service::Scope;
+use service::json::Time;
+use service::openapi::Operation;
+
+#[derive(Serialize, JsonSchema)]
+struct RefusedRequests<'a> {
+    refused: Vec<RefusedRequest<'a>>,
+}
+
+/// Refused requests that differ only in their time.
+#[derive(Serialize, JsonSchema)]
+struct RefusedRequest<'a> {
+    /// The address that they came from.
+    address: &'a str,
+    /// The sender's user agent.
+    agent: &'a str,
+    first_time: Time,
+    /// What the sender was told.
+    message: &'a str,
+    /// Without the query string.
+    path: &'a str,
+    #[schemars(extend("enum" = ["http", "grpc"]))]
+    protocol: &'static str,
+    /// The reason in the ledger, or why they did not get that far.
+    reason: &'static str,
+    /// How to fix it.
+    remedy: &'static str,
+    requests: u64,
+    tenant: &'a str,
+    /// When the last one arrived.
+    time: Time,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/api/v1/ingest/refused", "The newest refused requests, and how to fix each")
+        .description(
+            "At most 50 entries per tenant, kept in memory. A request that is refused before its tenant is known, for example \
+             for a missing token, is listed under the tenant `default`.",
+        )
+        .json::<RefusedRequests<'_>>(200, "Newest first: those of the caller's tenant, or of all tenants with scope admin.")
+        .errors(&[503]);
+    routes.add(operation, show);
+}
+
+/// Shows those of the caller's tenant; those of all tenants to a caller with scope admin.
+async fn show(State(state): State<QueryState>, access: Access) -> Result<Answer, ApiError> {
+    let own = (!access.allows(Scope::Admin)).then(|| access.tenant().clone());
+    state.ask(&access, "refused", own, |question, own| newest(question, own.as_ref())).await
+}
+
+fn newest(question: &Question<'_>, own: Option<&TenantName>) -> Result<Answer, ApiError> {
+    let lines = question.state.ingest.ledger().refused_requests().newest(own);
+    let shown = lines.iter().map(|(tenant, line)| {
+        let RefusedLine { request, first, last, requests } = line;
+        RefusedRequest {
+            address: &request.address,
+            agent: &request.agent,
+            first_time: Time::of(*first),
+            message: &request.message,
+            path: &request.path,
+            protocol: request.protocol,
+            reason: request.reason,
+            remedy: remedy(request.reason),
+            requests: *requests,
+            tenant: tenant.as_str(),
+            time: Time::of(*last),
+        }
+    });
+    question.json(&RefusedRequests { refused: shown.collect() })
+}
+
+/// How to fix a request that was refused for this reason; the message says what was wrong with it.
+fn remedy(reason: &str) -> &'static str {
+    match reason {
+        "malformed" => "send OTLP as protobuf or JSON, with the content type that fits",
+        "too_large" => "send smaller batches",
+        "unsupported" => "send application/x-protobuf or application/json; plain, gzip or zstd",
+        "unknown_path" => {
+            "send logs to /v1/logs, traces to /v1/traces and metrics to /v1/metrics; exporters add that to the endpoint"
+        }
+        "wrong_method" => "this port takes telemetry; the page and the API have a port of their own",
+        "wrong_port" => "send OTLP to port 4317 (gRPC) or 4318 (HTTP), unless others are configured",
+        "quota" => "raise the quota of the tenant, or send less",
+        "memory" | "log_busy" | "store_busy" | "stopping" | "new_tenant" => "senders try again by themselves",
+        "log_full" => "free disk space, or keep records for fewer days",
+        "read_only" => "look at the disk and at the log of the process, then start it again",
+        "incomplete" => "look for timeouts and proxies between the sender and this server",
+        "no_credential" | "unknown_credential" | "forbidden" | "scope" => {
+            "give the sender a token with the scope ingest: outrigger token new NAME --scope ingest"
+        }
+        "tenant" => "name a tenant that the token may act for, or leave X-Scope-OrgID out",
+        "unmapped_certificate" => "map the subject of the certificate to scopes in the configuration",
+        "path" => "correct the address: it holds a double slash, a dot segment or an encoded slash",
+        "host" => "add the name to security.allowed_hosts",
+        "origin" => "add the page's origin to allowed_origins",
+        _ => "the message says what is wrong",
+    }
+}

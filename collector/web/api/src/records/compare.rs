@@ -1,0 +1,409 @@
+//! `GET /api/v1/logs/compare` and `/api/v1/spans/compare`: what sets a selection apart from the other matches of a query.
+//! `GET /api/v1/spans/durations`: spans by time and duration, to select from.
+
+use crate::limits::{
+    DIFFERENCES_DEFAULT, DIFFERENCES_MAX, DURATION_BUCKETS_DEFAULT, DURATION_BUCKETS_MAX, SLOW_OPERATIONS_MAX,
+};
+use crate::records::histogram::{parse_interval, round_interval};
+use crate::records::paths::{log_examples, signal_path};
+use api_core::params::{QuestionParams, flag, number};
+use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
+use api_core::response::Answer;
+use api_core::state::Routes;
+use api_core::stats::Effort;
+use api_core::time_param;
+use basics::Timestamp;
+use insights::{
+    CompareAnswer, CompareRequest, ComparedTraces, DurationsRequest, Explanation, RecordSet, Relation, Sides,
+    SlowOperation, duration_bound, of_operation,
+};
+use model::{Amount, Comparison, Field, Filter, Literal, Present, RecordField, Signal, TraceId};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::json::{Text, Time};
+use service::openapi::{Example, Operation};
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct CompareParams {
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// The query that selects among the matches of `q`.
+    selected: Option<String>,
+    /// Selects only what began at this time or later.
+    selected_start: Option<String>,
+    /// Selects only what began before this time.
+    selected_end: Option<String>,
+    /// For spans: selects the slow spans of the operation in which they cost most time, and compares them with the other spans
+    /// of that operation. Excludes the other ways to select.
+    #[schemars(with = "Option<bool>")]
+    slowest: Option<String>,
+    /// Maximum length of each list of fields in the answer.
+    #[schemars(with = "Option<usize>", range(min = 1, max = DIFFERENCES_MAX), extend("default" = DIFFERENCES_DEFAULT))]
+    limit: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Compared<'a> {
+    /// The size of each side.
+    matched: SideCounts,
+    /// The records that the other counts refer to: all of a small side, else a sample that is even over time.
+    compared: SideCounts,
+    /// How many traces those records belong to; a record without a trace counts as one.
+    independent: SideCounts,
+    /// A side has too few independent records for any difference to count.
+    is_too_few: bool,
+    /// The records have more fields than the 2,000 that were compared.
+    has_more_fields: bool,
+    /// With `is_too_few`, instead of the other lists: the values that the whole selection has, the rarest first.
+    untested: Vec<FieldCondition<'a>>,
+    /// The clearest first; those with `explained_by` last.
+    differences: Vec<FieldCondition<'a>>,
+    /// Fields without a difference, each with its most frequent value.
+    alike: Vec<FieldCondition<'a>>,
+    /// Fields whose values hardly repeat, such as ids.
+    unique: &'a [String],
+    /// The lengths of these three lists before `limit`.
+    totals: FieldTotals,
+    /// Set when the selection is largely one operation (for logs: one service) and the others are not. Add its `q` to compare like
+    /// with like.
+    main_operation: Option<SelectedOperation<'a>>,
+    /// With `slowest`: the operations that have slow spans. The first one was compared.
+    slow_operations: Vec<SlowSpans<'a>>,
+    /// Null for logs.
+    traces: Option<TraceComparison<'a>>,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SideCounts {
+    selected: u64,
+    others: u64,
+}
+
+/// Nanoseconds; null for a side without spans.
+#[derive(Serialize, JsonSchema)]
+struct SideDurations {
+    selected: Option<i64>,
+    others: Option<i64>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct FieldTotals {
+    differences: usize,
+    alike: usize,
+    unique: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct FieldCondition<'a> {
+    /// As a query names it.
+    field: &'a str,
+    #[schemars(extend("enum" = ["equals", "pattern", "at_least", "below", "present", "absent"]))]
+    relation: &'static str,
+    /// The value, pattern or bound; empty for `present` and `absent`.
+    value: &'a str,
+    /// How many of `compared` meet the condition.
+    counts: SideCounts,
+    /// The condition as a query.
+    q: &'a str,
+    /// The query for everything else.
+    not_q: &'a str,
+    /// `failure`: the field only describes the failures that were selected. `operation`: the difference disappears within each
+    /// operation, or for logs each service.
+    #[schemars(extend("enum" = ["failure", "operation", null]))]
+    explained_by: Option<&'static str>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SelectedOperation<'a> {
+    service: &'a str,
+    name: Option<&'a str>,
+    counts: SideCounts,
+    q: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SlowSpans<'a> {
+    service: &'a str,
+    name: &'a str,
+    slow_from_nano: i64,
+    slow: u64,
+    spans: u64,
+    /// The query for the operation.
+    q: String,
+    /// The query that selects its slow spans.
+    selected: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TraceComparison<'a> {
+    /// Of the compared spans.
+    median_nano: SideDurations,
+    /// The slowest, a typical and the newest of the compared spans of the selection.
+    examples: Vec<SelectedSpan>,
+    /// The traces that were read, for `differences` and `steps`.
+    compared: SideCounts,
+    /// What other spans of the selected traces have in common. Counts are of traces.
+    differences: Vec<FieldCondition<'a>>,
+    /// Where the time of the traces goes.
+    steps: Vec<StepComparison<'a>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SelectedSpan {
+    trace_id: Text<TraceId>,
+    time: Time,
+    duration_nano: i64,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct StepComparison<'a> {
+    /// As in the journey of a trace.
+    kind: &'static str,
+    name: &'a str,
+    work: &'a str,
+    depth: u32,
+    /// The traces that have this step.
+    traces: SideCounts,
+    /// The median of the time in which it did not wait for another step.
+    own_nano: SideDurations,
+    /// A selected trace in which it takes that long.
+    trace_id: Text<TraceId>,
+}
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct DurationsParams {
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// The width of a bucket, such as `30s`. Buckets begin at multiples of it since 1970.
+    interval: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SpanDurations<'a> {
+    /// The shortest duration of each class, from the fastest class with spans to the slowest, and then the end of that one.
+    bounds_nano: Vec<i64>,
+    /// In time order, without the empty ones.
+    buckets: Vec<DurationBucket<'a>>,
+    interval_ms: f64,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct DurationBucket<'a> {
+    start: Time,
+    /// The spans of each class.
+    counts: &'a [u64],
+}
+
+const EXAMPLE: Example = Example::new(
+    "too-few",
+    "/api/v1/logs/compare?selected=timeout&since=2h&limit=1",
+    include_str!("../examples/compare.json"),
+);
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation = Operation::get(&signal_path(signal, "compare"), "What a selection has in common")
+        .description(
+            "Compares a selection with the other matches of `q`. Select by `selected`, by `selected_start` and `selected_end`, \
+             by both, or by `slowest`. The fields that `selected` names are left out.",
+        )
+        .json::<Compared<'_>>(200, "The values that set the selection apart, with counts on both sides.")
+        .examples(log_examples(signal, &[EXAMPLE]))
+        .errors(QUESTION_ERRORS);
+    add_question(routes, operation, "compare", compare);
+    if signal == Signal::Spans {
+        let operation = Operation::get(&signal_path(signal, "durations"), "Counts of spans, by time and duration")
+            .json::<SpanDurations<'_>>(200, "Exact counts, in six classes of duration for each power of ten.")
+            .errors(QUESTION_ERRORS);
+        add_question(routes, operation, "durations", durations);
+    }
+}
+
+fn compare(question: &Question<'_>, params: CompareParams) -> Result<Answer, ApiError> {
+    let Selection { present, filter, range, is_explained, .. } = question.select(&params.question)?;
+    let limit = number("limit", params.limit.as_deref(), 1..=DIFFERENCES_MAX, DIFFERENCES_DEFAULT)?;
+    let (snapshot, guard) = (question.snapshot(), question.guard);
+    let compare = |filter, selected| {
+        insights::compare(&snapshot, &CompareRequest::of_selection(&RecordSet { filter, range }, selected), guard)
+    };
+    let (answer, slow) = match selection(question, &params, present)? {
+        Some(selected) => (compare(filter, selected)?, Vec::new()),
+        None => {
+            let slow =
+                insights::slow_operations(&snapshot, &DurationsRequest { filter: filter.clone(), range }, guard)?;
+            let mut answer = match slow.found.first() {
+                Some(first) => {
+                    compare(Filter::And(vec![filter, of_operation(&first.service, Some(&first.name))]), slow_in(first))?
+                }
+                None => CompareAnswer::default(),
+            };
+            answer.note(slow.scanned, slow.cut_short, slow.work);
+            (answer, slow.found)
+        }
+    };
+    let records = &answer.records;
+    let query_of = |filter: &Filter| search_lang::render(filter, present.signal).unwrap_or_default();
+    let slow_operations = slow.iter().take(SLOW_OPERATIONS_MAX).map(|one| SlowSpans {
+        service: &one.service,
+        name: &one.name,
+        slow_from_nano: one.slow_from_nanos,
+        slow: one.slow,
+        spans: one.spans,
+        q: query_of(&of_operation(&one.service, Some(&one.name))),
+        selected: query_of(&slow_in(one)),
+    });
+    question.json(&Compared {
+        matched: counts(answer.matched),
+        compared: counts(records.compared),
+        independent: counts(records.independent),
+        is_too_few: records.is_too_few,
+        has_more_fields: records.has_more_fields,
+        untested: conditions(&records.untested, limit),
+        differences: conditions(&records.differences, limit),
+        alike: conditions(&records.alike, limit),
+        unique: &records.unique[..limit.min(records.unique.len())],
+        totals: FieldTotals {
+            differences: records.differences.len(),
+            alike: records.alike.len(),
+            unique: records.unique.len(),
+        },
+        main_operation: answer.main_operation.as_ref().map(|main| SelectedOperation {
+            service: &main.service,
+            name: main.name.as_deref(),
+            counts: counts(main.counts),
+            q: query_of(&of_operation(&main.service, main.name.as_deref())),
+        }),
+        slow_operations: slow_operations.collect(),
+        traces: answer.traces.as_ref().map(|traces| trace_comparison(traces, limit)),
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
+}
+
+/// The condition that selects; `None` for the slowest spans.
+fn selection(question: &Question<'_>, params: &CompareParams, present: Present) -> Result<Option<Filter>, ApiError> {
+    let mut conditions = Vec::new();
+    if let Some(text) = params.selected.as_deref().filter(|text| !text.trim().is_empty()) {
+        conditions.push(question.filter(text, present).map_err(|error| error.about("selected"))?);
+    }
+    let time = |name: &'static str, text: &Option<String>| {
+        let wrong = |text| {
+            ApiError::parameter(name, format!("{text:?} is not a time; allowed: -15m, RFC 3339, or a Unix time"))
+        };
+        text.as_deref().map(|text| time_param::parse(text, present).ok_or_else(|| wrong(text))).transpose()
+    };
+    let (start, end) = (time("selected_start", &params.selected_start)?, time("selected_end", &params.selected_end)?);
+    if start.zip(end).is_some_and(|(start, end)| end <= start) {
+        return Err(ApiError::parameter("selected_end", "selected_end must be after selected_start"));
+    }
+    for (time, comparison) in [(start, Comparison::GreaterOrEqual), (end, Comparison::Less)] {
+        conditions.extend(time.map(|time| Filter::Compare {
+            field: Field::Time,
+            comparison,
+            literal: Literal::Time(time),
+        }));
+    }
+    match (flag("slowest", params.slowest.as_deref())?, conditions.is_empty()) {
+        (false, false) => Ok(Some(Filter::And(conditions))),
+        (false, true) => Err(ApiError::parameter(
+            "selected",
+            "nothing is selected; give a query, a start or an end of the selection",
+        )),
+        (true, _) if present.signal == Signal::Logs => Err(ApiError::parameter(
+            "slowest",
+            "log records have no duration; select them with a query such as took>500",
+        )),
+        (true, false) => {
+            Err(ApiError::parameter("slowest", "slowest excludes other ways to select; put conditions into q"))
+        }
+        (true, true) => Ok(None),
+    }
+}
+
+fn slow_in(operation: &SlowOperation) -> Filter {
+    let literal = Literal::Amount(Amount::of_nanos(operation.slow_from_nanos));
+    Filter::Compare { field: Field::Record(RecordField::Duration), comparison: Comparison::GreaterOrEqual, literal }
+}
+
+fn counts(Sides { selected, others }: Sides<u64>) -> SideCounts {
+    SideCounts { selected, others }
+}
+
+fn nanos(Sides { selected, others }: Sides<Option<i64>>) -> SideDurations {
+    SideDurations { selected, others }
+}
+
+fn conditions(all: &[insights::Difference], limit: usize) -> Vec<FieldCondition<'_>> {
+    let shown = all.iter().take(limit).map(|one| FieldCondition {
+        field: &one.field,
+        relation: match one.relation {
+            Relation::Equals => "equals",
+            Relation::Pattern => "pattern",
+            Relation::AtLeast => "at_least",
+            Relation::Below => "below",
+            Relation::Present => "present",
+            Relation::Absent => "absent",
+        },
+        value: &one.value,
+        counts: counts(one.counts),
+        q: &one.query,
+        not_q: &one.opposite_query,
+        explained_by: one.explained_by.map(|explanation| match explanation {
+            Explanation::Failure => "failure",
+            Explanation::Operation => "operation",
+        }),
+    });
+    shown.collect()
+}
+
+fn trace_comparison(traces: &ComparedTraces, limit: usize) -> TraceComparison<'_> {
+    let examples = traces.examples.iter().flatten().map(|example| SelectedSpan {
+        trace_id: Text(example.trace_id),
+        time: Time::of(example.time),
+        duration_nano: example.duration_nanos,
+    });
+    let steps = traces.steps.iter().map(|step| StepComparison {
+        kind: step.kind.name(),
+        name: &step.name,
+        work: &step.work,
+        depth: step.depth,
+        traces: counts(step.traces),
+        own_nano: nanos(step.own_nanos),
+        trace_id: Text(step.example),
+    });
+    TraceComparison {
+        median_nano: nanos(traces.median_nanos),
+        examples: examples.collect(),
+        compared: counts(traces.elsewhere.compared),
+        differences: conditions(&traces.elsewhere.differences, limit),
+        steps: steps.collect(),
+    }
+}
+
+fn durations(question: &Question<'_>, params: DurationsParams) -> Result<Answer, ApiError> {
+    let Selection { present, filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+    let interval = match params.interval.as_deref() {
+        Some(text) => parse_interval(text, range, present.now, DURATION_BUCKETS_MAX)?,
+        None => round_interval(range.end.since(range.start), DURATION_BUCKETS_DEFAULT),
+    };
+    let answer =
+        insights::durations(&question.snapshot(), &DurationsRequest { filter, range }, interval, question.guard)?;
+    let used = || answer.found.values().flat_map(|counts| (0..counts.len()).filter(|class| counts[*class] > 0));
+    let classes = used().min().zip(used().max()).map_or(0..0, |(first, last)| first..last + 1);
+    let bounds = (classes.start..=classes.end).map(|class| duration_bound(class).unwrap_or(i64::MAX));
+    let buckets = answer
+        .found
+        .iter()
+        .map(|(start, counts)| DurationBucket { start: Time::of(Timestamp(*start)), counts: &counts[classes.clone()] });
+    question.json(&SpanDurations {
+        bounds_nano: bounds.filter(|_| !classes.is_empty()).collect(),
+        buckets: buckets.collect(),
+        interval_ms: interval.as_secs_f64() * 1000.0,
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
+}

@@ -1,0 +1,101 @@
+//! `GET /api/v1/logs/context`: the records around one.
+
+use crate::limits::{CONTEXT_DEFAULT, CONTEXT_MAX};
+use crate::records::paths::{log_examples, signal_path};
+use api_core::missing::Completeness;
+use api_core::params::{flag, number};
+use api_core::query::{QUESTION_ERRORS, Question, add_question};
+use api_core::render;
+use api_core::render::AnyRecord;
+use api_core::response::Answer;
+use api_core::state::Routes;
+use api_core::stats::Explanation;
+use basics::ErrorClass;
+use executor::ContextRequest;
+use model::{RecordPosition, Signal};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::openapi::{Example, Operation};
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct ContextParams {
+    /// The `id` of the record.
+    id: Option<String>,
+    /// Maximum number of records before it.
+    #[schemars(with = "Option<usize>", range(max = CONTEXT_MAX), extend("default" = CONTEXT_DEFAULT))]
+    before: Option<String>,
+    /// Maximum number of records after it.
+    #[schemars(with = "Option<usize>", range(max = CONTEXT_MAX), extend("default" = CONTEXT_DEFAULT))]
+    after: Option<String>,
+    /// `stream`: only records with the same resource and scope.
+    #[schemars(extend("enum" = ["stream", "all"], "default" = "stream"))]
+    of: Option<String>,
+    /// Adds `explain` to the answer: what was skipped and why, and what was read.
+    #[schemars(with = "Option<bool>")]
+    explain: Option<String>,
+}
+
+/// A record and its neighbours. When cut short for `memory` or `deadline`, it has the nearest ones.
+#[derive(Serialize, JsonSchema)]
+struct Context<'a> {
+    /// The records after it, newest first.
+    after: Vec<AnyRecord<'a>>,
+    /// The records before it, newest first.
+    before: Vec<AnyRecord<'a>>,
+    #[serde(flatten)]
+    cut_short: Completeness,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explain: Option<Explanation>,
+    record: Option<AnyRecord<'a>>,
+    took_ms: f64,
+}
+
+const EXAMPLE: Example = Example::new(
+    "disk",
+    "/api/v1/logs/context?id={id of disk}&before=1&after=1&of=all",
+    include_str!("../examples/context.json"),
+);
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation = Operation::get(&signal_path(signal, "context"), "The records around one record")
+        .json::<Context<'_>>(200, "The record and its neighbours, regardless of the range of any search.")
+        .examples(log_examples(signal, &[EXAMPLE]))
+        .errors(QUESTION_ERRORS)
+        .errors(&[404]);
+    add_question(routes, operation, "context", around);
+}
+
+fn around(question: &Question<'_>, params: ContextParams) -> Result<Answer, ApiError> {
+    let no_id = || ApiError::parameter("id", "give the `id` of a record from a search");
+    let request = ContextRequest {
+        position: params.id.as_deref().and_then(RecordPosition::parse).ok_or_else(no_id)?,
+        before: number("before", params.before.as_deref(), 0..=CONTEXT_MAX, CONTEXT_DEFAULT)?,
+        after: number("after", params.after.as_deref(), 0..=CONTEXT_MAX, CONTEXT_DEFAULT)?,
+        is_of_stream: match params.of.as_deref() {
+            None | Some("stream") => true,
+            Some("all") => false,
+            Some(_) => return Err(ApiError::parameter("of", "of is stream or all")),
+        },
+    };
+    let is_explained = flag("explain", params.explain.as_deref())?;
+    let answer = executor::context(&question.snapshot(), &request, question.guard)?;
+    // Where the records after it are fewer than asked for, any later one would be in the answer.
+    let is_full = answer.after.len() == request.after;
+    let lacks = question.lacks().near(answer.after.iter().chain(&answer.record).filter(|_| is_full));
+    if answer.record.is_none() && answer.cut_short.is_none() {
+        return Err(ApiError::new(
+            ErrorClass::NotFound,
+            lacks.after("there is no record with this id; it may have expired or been deleted"),
+        ));
+    }
+    question.json(&Context {
+        after: answer.after.iter().map(render::record).collect(),
+        before: answer.before.iter().map(render::record).collect(),
+        cut_short: lacks.with(answer.cut_short),
+        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        record: answer.record.as_ref().map(render::record),
+        took_ms: question.took_ms(),
+    })
+}

@@ -1,0 +1,293 @@
+//! `POST /api/v1/logs/delete` and `/api/v1/spans/delete`: matching records are hidden at once and removed from disk
+//! later.
+//!
+//! Matches of other collectors are handed to their owners ([`api_core::peers::Peers`]), and are hidden here at once.
+//!
+//! Always true: without `partial`, either all matches are deleted or none is, unless the bucket or the disk fails half way, which
+//! is an error. The process log records what was deleted,
+//! by whom, and for which query.
+
+use crate::limits::PEER_ARRIVAL_WAIT;
+use crate::records::paths::signal_path;
+use api_core::access::Access;
+use api_core::changes::read_delete_params;
+use api_core::json::milliseconds;
+use api_core::missing::{Completeness, Lacks};
+use api_core::params::{TextOrNumber, parse_filter, parse_range, text_or_number};
+use api_core::peers::PeerDelete;
+use api_core::query::QUESTION_ERRORS;
+use api_core::state::{QueryState, Routes};
+use axum::extract::{Request, State};
+use axum::http::HeaderMap;
+use axum::response::{IntoResponse, Response};
+use basics::{ErrorClass, TenantId, Timestamp, error_chain};
+use executor::{CutShort, MatchingAnswer, MatchingRequest, QueryGuard};
+use model::{Present, Signal, TimeRange};
+use record_store::{Peer, RecordStore, Snapshot, StoreError};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::Scope;
+use service::json::Time;
+use service::openapi::Operation;
+use service::telemetry::AUDIT_TARGET;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// What to delete. Without `since`, `start` and `end`, records of all times match.
+#[derive(Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(extend("required" = ["q"]))]
+struct DeleteParams {
+    /// Which records; `*` for all. Pipes are not allowed.
+    #[serde(default)]
+    q: String,
+    /// How far back from now, such as `15m`. Excludes `start` and `end`.
+    since: Option<String>,
+    /// The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+    #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<TextOrNumber>")]
+    start: Option<String>,
+    /// The end of the range, exclusive.
+    #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<TextOrNumber>")]
+    end: Option<String>,
+    /// The time zone of days and times that name none.
+    tz: Option<String>,
+    /// Only counts the matches.
+    #[serde(default)]
+    dry_run: bool,
+    /// Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
+    /// data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
+    #[serde(default)]
+    partial: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct DeleteAnswer {
+    #[serde(flatten)]
+    cut_short: Completeness,
+    /// Records deleted by this request.
+    deleted: u64,
+    dry_run: bool,
+    /// More records match than one request can delete.
+    has_more: bool,
+    /// Matching records that were found.
+    matched: u64,
+    /// The time of the newest match.
+    newest: Option<Time>,
+    /// The time of the oldest match.
+    oldest: Option<Time>,
+    /// The collectors that have not yet removed their records. All collectors hide those meanwhile. Absent when there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pending: Vec<String>,
+    took_ms: f64,
+}
+
+/// A delete request and its caller.
+struct Deletion {
+    signal: Signal,
+    query: String,
+    partial: bool,
+    tenant_name: String,
+    caller: String,
+    peer: String,
+    now: Timestamp,
+}
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation = Operation::post(&signal_path(signal, "delete"), "Deletes the matching records")
+        .description(
+            "Once the answer is sent, the records appear in no result, even after a crash. They leave the disk within minutes. \
+             Either all stored matches are deleted or none is, unless `partial` is set.",
+        )
+        .needs(Scope::Admin)
+        .body::<DeleteParams>()
+        .body_as::<DeleteParams>("application/x-www-form-urlencoded")
+        .json::<DeleteAnswer>(200, "What was deleted, or would be.")
+        .errors(QUESTION_ERRORS);
+    routes.add(operation, by_post);
+}
+
+async fn by_post(
+    State(state): State<QueryState>,
+    access: Access,
+    headers: HeaderMap,
+    request: Request,
+) -> Result<Response, ApiError> {
+    access.require(Scope::Admin)?;
+    let params: DeleteParams = read_delete_params(&headers, request).await?;
+    access.require_still(Scope::Admin)?;
+    if state.store.is_replaying() && !params.dry_run && !params.partial {
+        return Err(nothing_deleted(CutShort::Replaying));
+    }
+    let started = state.clock.monotonic();
+    if !params.dry_run {
+        state.require_writable()?;
+        if !state.store.replicas().all().is_empty() {
+            tokio::time::sleep(PEER_ARRIVAL_WAIT).await;
+        }
+    }
+    let store = state.store.clone();
+    let tenant = state.ingest.tenants().find(access.tenant());
+    let deletion = Deletion {
+        signal: store.signal(),
+        query: params.q.clone(),
+        partial: params.partial,
+        tenant_name: access.tenant().to_string(),
+        caller: access.name().to_owned(),
+        peer: access.peer().to_string(),
+        now: state.clock.now(),
+    };
+    let (shared, dry_run) = (state.clone(), params.dry_run);
+    let run = move |guard: &QueryGuard| {
+        let request = request_of(&params, shared.present(params.tz.as_deref())?)?;
+        let (lacks, snapshot) = (shared.lacks(request.range), store.snapshot_of(tenant));
+        let mut answer = executor::matching(&snapshot, &request, guard)?;
+        let mut of_peers = Vec::new();
+        if !dry_run {
+            deletion.check(&answer, &lacks)?;
+            of_peers = deletion.hide(&store, tenant, &snapshot, &mut answer)?;
+            if answer.matched > 0 {
+                deletion.say_done(&answer, &lacks);
+            }
+        }
+        Ok::<_, ApiError>((answer, lacks, of_peers))
+    };
+    let (answer, lacks, of_peers) = state.pool.run(state.pool.asker(access.tenant()), run).await?;
+    let pending = state.delete_at_peers(access.tenant(), of_peers).await?;
+    let took = state.clock.monotonic().saturating_sub(started);
+    Ok(axum::Json(DeleteAnswer { pending, ..render(&answer, &lacks, dry_run, took) }).into_response())
+}
+
+fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest, ApiError> {
+    if params.q.trim().is_empty() {
+        return Err(ApiError::parameter("q", "q says which records are deleted; * stands for all of them"));
+    }
+    let has_range = params.since.is_some() || params.start.is_some() || params.end.is_some();
+    let range = match has_range {
+        true => parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?,
+        false => TimeRange::ALL,
+    };
+    let records_max = (!params.dry_run).then_some(record_store::DELETE_RECORDS_MAX);
+    Ok(MatchingRequest { filter: parse_filter(&params.q, present)?, range, records_max })
+}
+
+fn nothing_deleted(reason: CutShort) -> ApiError {
+    let why = match reason {
+        CutShort::Replaying => "the write-ahead log is still being read back after a restart; try again afterwards",
+        CutShort::Damaged => "a damaged part could not be searched; it is quarantined now, so try again",
+        CutShort::Unreachable => "a part could not be fetched from the bucket; try again",
+        CutShort::Memory => "the memory of searches is in use; try again, or delete shorter ranges",
+        CutShort::Deadline => "the search timed out; delete shorter ranges",
+    };
+    let message = format!("nothing was deleted: {why} (or set partial=true to delete what is found)");
+    ApiError::new(ErrorClass::Overloaded, message)
+}
+
+impl Deletion {
+    /// Fails if not all matches were found, unless the caller is content with those that were.
+    fn check(&self, answer: &MatchingAnswer, lacks: &Lacks) -> Result<(), ApiError> {
+        if self.partial {
+            return Ok(());
+        }
+        if let Some(reason) = answer.cut_short {
+            return Err(nothing_deleted(reason));
+        }
+        if let Some(why) = lacks.text() {
+            let message = format!(
+                "nothing was deleted: {why}; try again when it is back (or set partial=true to delete what is found)"
+            );
+            return Err(ApiError::new(ErrorClass::Unavailable, message));
+        }
+        if answer.has_more {
+            let message = format!(
+                "nothing was deleted: more than {} records match, which is the limit of one delete; delete shorter \
+                 ranges (start, end), or set partial=true and repeat while the answer has has_more",
+                record_store::DELETE_RECORDS_MAX
+            );
+            return Err(ApiError::new(ErrorClass::TooLarge, message));
+        }
+        Ok(())
+    }
+
+    /// Hides the matches of this collector, and returns those of the others.
+    fn hide(
+        &self,
+        store: &RecordStore,
+        tenant: Option<TenantId>,
+        snapshot: &Snapshot,
+        answer: &mut MatchingAnswer,
+    ) -> Result<Vec<(Arc<Peer>, PeerDelete)>, ApiError> {
+        let (Some(tenant), Some(times)) = (tenant, answer.times) else { return Ok(Vec::new()) };
+        let mut of_peers = Vec::new();
+        for collector in snapshot.collectors() {
+            let Some(sequences) = answer.sequences.remove(&collector.id) else { continue };
+            match collector.peer.clone() {
+                Some(peer) => of_peers.push((peer, PeerDelete::Records { signal: self.signal, sequences, times })),
+                None => {
+                    store.hide(tenant, sequences, times, self.now).map_err(|error| self.say_failed(&error))?;
+                }
+            }
+        }
+        Ok(of_peers)
+    }
+
+    fn say_done(&self, answer: &MatchingAnswer, lacks: &Lacks) {
+        let is_whole = answer.cut_short.is_none() && !answer.has_more && lacks.is_empty();
+        tracing::warn!(
+            target: AUDIT_TARGET,
+            tenant = self.tenant_name.as_str(),
+            caller = self.caller.as_str(),
+            peer = self.peer.as_str(),
+            signal = self.signal.name(),
+            query = self.query.as_str(),
+            records = answer.matched,
+            oldest = answer.times.map(|times| times.0.to_string()),
+            newest = answer.times.map(|times| times.1.to_string()),
+            is_whole,
+            "records deleted"
+        );
+    }
+
+    fn say_failed(&self, error: &StoreError) -> ApiError {
+        let causes = error_chain(error);
+        tracing::warn!(
+            target: AUDIT_TARGET,
+            tenant = self.tenant_name.as_str(),
+            caller = self.caller.as_str(),
+            signal = self.signal.name(),
+            query = self.query.as_str(),
+            error = causes.as_str(),
+            "records could not be deleted"
+        );
+        match error {
+            StoreError::TooManyHidden { .. } | StoreError::TooManyDeleted { .. } => {
+                ApiError::new(error.class(), format!("nothing was deleted: {error}"))
+            }
+            // Its message contains file paths.
+            _ => {
+                let message = "the delete could not be written to disk; the log of the process says why. Nothing is \
+                               hidden yet; ask again";
+                ApiError::new(ErrorClass::Unavailable, message)
+            }
+        }
+    }
+}
+
+fn render(answer: &MatchingAnswer, lacks: &Lacks, dry_run: bool, took: Duration) -> DeleteAnswer {
+    DeleteAnswer {
+        cut_short: lacks.with(answer.cut_short),
+        deleted: if dry_run { 0 } else { answer.matched },
+        dry_run,
+        has_more: answer.has_more,
+        matched: answer.matched,
+        newest: answer.times.map(|(_, newest)| Time::of(newest)),
+        oldest: answer.times.map(|(oldest, _)| Time::of(oldest)),
+        pending: Vec::new(),
+        took_ms: milliseconds(took),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,105 @@
+//! `GET /api/v1/logs/fields`: which fields the records that match have.
+
+use crate::limits::{FIELDS_DEFAULT, FIELDS_SAMPLE_MAX};
+use crate::records::paths::{log_examples, signal_path};
+use api_core::limits::{FIELDS_MAX, FIELDS_SAMPLE_DEFAULT};
+use api_core::params::{QuestionParams, number};
+use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
+use api_core::response::Answer;
+use api_core::state::Routes;
+use api_core::stats::Effort;
+use executor::{FieldFacts, FieldsRequest};
+use model::{Signal, ValueKind};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::openapi::{Example, Operation};
+use std::collections::BTreeMap;
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct FieldsParams {
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// Maximum number of fields in the answer.
+    #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_MAX), extend("default" = FIELDS_DEFAULT))]
+    limit: Option<String>,
+    /// How many of the newest matching records are sampled.
+    #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_SAMPLE_MAX), extend("default" = FIELDS_SAMPLE_DEFAULT))]
+    sample: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Fields {
+    fields: Vec<FieldUsage>,
+    /// There are more fields than `limit`.
+    has_more: bool,
+    /// Older records may match too. The counts are exact for the sample.
+    is_sample: bool,
+    /// Records in the sample.
+    records: u64,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct FieldUsage {
+    /// As a query names it: an attribute by its key, a part of a structured body as `body.name`.
+    name: String,
+    /// Records that have the field.
+    records: u64,
+    /// Their share of the sample, from 0 to 1.
+    share: f64,
+    /// Records by the type of the value: `string`, `int`, `double`, `bool`, `bytes`, `list`, `map`, `null`.
+    types: BTreeMap<&'static str, u64>,
+}
+
+const EXAMPLE: Example =
+    Example::new("timeouts", "/api/v1/logs/fields?q=timeout&since=2h", include_str!("../examples/fields.json"));
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation =
+        Operation::get(&signal_path(signal, "fields"), "Fields of the matching records: names, types, counts")
+            .json::<Fields>(200, "The fields, most common first.")
+            .examples(log_examples(signal, &[EXAMPLE]))
+            .errors(QUESTION_ERRORS);
+    add_question(routes, operation, "fields", fields);
+}
+
+fn fields(question: &Question<'_>, params: FieldsParams) -> Result<Answer, ApiError> {
+    let Selection { present, filter, range, is_explained, .. } = question.select(&params.question)?;
+    let limit = number("limit", params.limit.as_deref(), 1..=FIELDS_MAX, FIELDS_DEFAULT)?;
+    let records_max = number("sample", params.sample.as_deref(), 1..=FIELDS_SAMPLE_MAX, FIELDS_SAMPLE_DEFAULT)?;
+    let request = FieldsRequest { filter, range, records_max };
+    let answer = executor::fields(&question.snapshot(), &request, question.guard)?;
+    question.json(&Fields {
+        fields: answer.fields.iter().take(limit).map(|facts| usage(facts, present.signal, answer.records)).collect(),
+        has_more: answer.fields.len() > limit,
+        is_sample: answer.is_sample,
+        records: answer.records,
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
+}
+
+fn usage(facts: &FieldFacts, signal: Signal, records: u64) -> FieldUsage {
+    FieldUsage {
+        name: search_lang::field_name(&facts.field, signal),
+        records: facts.records,
+        // Counts of records are far below 2^53.
+        share: facts.records as f64 / records.max(1) as f64,
+        types: facts.kinds.iter().map(|(kind, count)| (name_of_kind(*kind), *count)).collect(),
+    }
+}
+
+fn name_of_kind(kind: ValueKind) -> &'static str {
+    match kind {
+        ValueKind::Empty => "null",
+        ValueKind::Str => "string",
+        ValueKind::Bool => "bool",
+        ValueKind::Int => "int",
+        ValueKind::Double => "double",
+        ValueKind::Bytes => "bytes",
+        ValueKind::Array => "list",
+        ValueKind::Map => "map",
+    }
+}

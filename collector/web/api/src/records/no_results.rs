@@ -1,0 +1,167 @@
+//! Why nothing was found, as JSON.
+
+use crate::ingestion::advice;
+use crate::limits::UNKNOWN_FIELDS_MAX;
+use crate::records::named_fields;
+use api_core::advice::Advice;
+use api_core::json::CutShortReason;
+use api_core::query::Question;
+use executor::{Cell, PipelineAnswer, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest};
+use insights::{CountedFilter, Near, NothingAnswer, NothingRequest};
+use model::{Field, Filter, Signal, TimeRange, Value};
+use record_store::Snapshot;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::ApiError;
+use service::json::Time;
+
+/// With `why=true`: why nothing was found.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct Nothing {
+    /// Problems of senders that may be the reason.
+    advice: Vec<Advice>,
+    /// The conditions that must all hold, each counted alone in the range.
+    conditions: Vec<CountedQuery>,
+    cut_short: CutShortReason,
+    /// The oldest match after the range.
+    first_after: Option<Time>,
+    /// The newest match before the range.
+    last_before: Option<Time>,
+    /// Words, values and fields in the newest records of the range that resemble one without matches.
+    near: Vec<NearMatch>,
+    /// Fields of the query or its pipes that no record in the range has.
+    unknown_fields: Vec<UnknownField>,
+    /// If each condition matches alone: the query without each of them.
+    without: Vec<CountedQuery>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Counted")]
+struct CountedQuery {
+    /// Counting stopped, so there may be more.
+    is_more: bool,
+    matched: u64,
+    /// The query; null if the search language cannot express it.
+    q: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct NearMatch {
+    asked: Box<str>,
+    /// The condition that contains `asked`.
+    condition: Option<String>,
+    found: Box<str>,
+    /// The whole query with `found` in place of `asked`.
+    q: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct UnknownField {
+    name: String,
+    /// Existing fields with similar names.
+    near: Vec<Box<str>>,
+}
+
+/// Diagnoses a search that found nothing.
+pub(crate) fn look(
+    snapshot: &Snapshot,
+    filter: &Filter,
+    range: TimeRange,
+    question: &Question<'_>,
+) -> Result<Nothing, ApiError> {
+    let guard = question.guard;
+    let answer = insights::nothing(snapshot, &NothingRequest { filter: filter.clone(), range }, guard)?;
+    let mut fields = Vec::new();
+    for unmet in answer.conditions.iter().filter(|condition| condition.records == 0) {
+        named_fields::of_filter(&unmet.filter, &mut fields);
+    }
+    let unknown = unknown_fields(snapshot, fields, range, guard)?;
+    Ok(Nothing {
+        advice: advice::of_empty_search(question, filter, range)?,
+        ..told(&answer, unknown, snapshot.signal())
+    })
+}
+
+/// Diagnoses a piped query with no rows or an empty column; `None` when there is nothing to report.
+pub(crate) fn look_behind_pipes(
+    snapshot: &Snapshot,
+    request: &PipelineRequest,
+    answer: &PipelineAnswer,
+    question: &Question<'_>,
+) -> Result<Option<Nothing>, ApiError> {
+    let guard = question.guard;
+    if answer.cut_short.is_some() || !has_gap(&answer.rows) {
+        return Ok(None);
+    }
+    let PipelineRequest { filter, range, .. } = request;
+    // Records that pipes filtered out before counting still matched the query.
+    if answer.matched == 0 && !has_match(snapshot, filter, *range, guard)? {
+        return look(snapshot, filter, *range, question).map(Some);
+    }
+    let unknown = unknown_fields(snapshot, named_fields::of_pipes(&request.pipes), *range, guard)?;
+    Ok((!unknown.is_empty()).then(|| told(&NothingAnswer::default(), unknown, snapshot.signal())))
+}
+
+/// True where there are no rows, or a column in which nothing was found or counted.
+fn has_gap(rows: &PipelineRows) -> bool {
+    let is_blank = |cell: &Cell| matches!(cell, Cell::Missing | Cell::Value(Value::Int(0)));
+    match rows {
+        PipelineRows::Records(records) => records.is_empty(),
+        PipelineRows::Table { columns, rows } => {
+            (0..columns.len()).any(|column| rows.iter().filter_map(|row| row.get(column)).all(is_blank))
+        }
+    }
+}
+
+fn has_match(snapshot: &Snapshot, filter: &Filter, range: TimeRange, guard: &QueryGuard) -> Result<bool, QueryError> {
+    let request = SearchRequest { filter: filter.clone(), range, limit: 1, before: None, after_sequence: None };
+    // A search that was cut short may have missed a match.
+    executor::search(snapshot, &request, guard).map(|answer| !answer.records.is_empty() || answer.cut_short.is_some())
+}
+
+/// The given fields that no record in the range has, as far as was checked in time, each with similar names.
+fn unknown_fields(
+    snapshot: &Snapshot,
+    mut fields: Vec<Field>,
+    range: TimeRange,
+    guard: &QueryGuard,
+) -> Result<Vec<UnknownField>, QueryError> {
+    fields.truncate(UNKNOWN_FIELDS_MAX);
+    if fields.is_empty() {
+        return Ok(Vec::new());
+    }
+    let conditions = fields.iter().cloned().map(Filter::Exists).collect();
+    let answer = insights::nothing(snapshot, &NothingRequest { filter: Filter::And(conditions), range }, guard)?;
+    let counted = fields.iter().zip(&answer.conditions).enumerate();
+    let unknown = counted.filter(|(_, (_, condition))| condition.records == 0).map(|(place, (field, _))| {
+        let near = answer.near.iter().filter(|near| near.condition == place);
+        let near = near.map(|near| near.found.clone()).collect();
+        UnknownField { name: search_lang::field_name(field, snapshot.signal()), near }
+    });
+    Ok(unknown.collect())
+}
+
+fn told(answer: &NothingAnswer, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {
+    let text = |filter: &Filter| search_lang::render(filter, signal);
+    let counted = |counted: &CountedFilter| CountedQuery {
+        is_more: counted.is_more,
+        matched: counted.records,
+        q: text(&counted.filter),
+    };
+    let near = |near: &Near| NearMatch {
+        asked: near.asked.clone(),
+        condition: answer.conditions.get(near.condition).and_then(|condition| text(&condition.filter)),
+        found: near.found.clone(),
+        q: text(&near.filter),
+    };
+    Nothing {
+        advice: Vec::new(),
+        conditions: answer.conditions.iter().map(counted).collect(),
+        cut_short: CutShortReason::of(answer.cut_short),
+        first_after: answer.first_after.map(Time::of),
+        last_before: answer.last_before.map(Time::of),
+        near: answer.near.iter().map(near).collect(),
+        unknown_fields,
+        without: answer.without.iter().map(counted).collect(),
+    }
+}

@@ -1,0 +1,14 @@
+//! Paths and examples of the routes that log records and spans both have.
+
+use model::Signal;
+use service::openapi::Example;
+
+/// Returns the path of a route that logs and spans both have.
+pub(crate) fn signal_path(signal: Signal, route: &str) -> String {
+    format!("/api/v1/{}/{route}", signal.name())
+}
+
+/// Returns the examples for logs and none for spans, since their targets are paths of logs.
+pub(crate) fn log_examples(signal: Signal, examples: &[Example]) -> &[Example] {
+    if signal == Signal::Logs { examples } else { &[] }
+}

@@ -1,0 +1,96 @@
+//! `GET /api/v1/logs/patterns`: the shapes of the messages that match, with counts, newest records and trends.
+
+use crate::limits::{PATTERN_BUCKETS_DEFAULT, PATTERNS_DEFAULT, PATTERNS_MAX};
+use crate::records::histogram::{parse_interval, round_interval};
+use crate::records::paths::{log_examples, signal_path};
+use api_core::limits::PATTERN_BUCKETS_MAX;
+use api_core::params::{QuestionParams, number};
+use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
+use api_core::render;
+use api_core::render::AnyRecord;
+use api_core::response::Answer;
+use api_core::state::Routes;
+use api_core::stats::Effort;
+use executor::{PatternFacts, PatternsRequest};
+use model::{Signal, TimeStep};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::json::Time;
+use service::openapi::{Example, Operation};
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct PatternsParams {
+    #[serde(flatten)]
+    question: QuestionParams,
+    /// Maximum number of patterns in the answer.
+    #[schemars(with = "Option<usize>", range(min = 1, max = PATTERNS_MAX), extend("default" = PATTERNS_DEFAULT))]
+    limit: Option<String>,
+    /// The width of a trend's buckets, such as `5m`; at most 500 fit in the range. When absent, the range is divided into
+    /// about 30 buckets of a round width.
+    interval: Option<String>,
+}
+
+/// Patterns with their counts. Trends and records may be missing when the answer is cut short.
+#[derive(Serialize, JsonSchema)]
+struct Patterns<'a> {
+    /// When each bucket starts, empty ones included.
+    bucket_starts: Vec<Time>,
+    /// There are more patterns than `limit`.
+    has_more: bool,
+    interval_ms: f64,
+    matched: u64,
+    patterns: Vec<Pattern<'a>>,
+    #[serde(flatten)]
+    effort: Effort,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Pattern<'a> {
+    count: u64,
+    /// The newest message with this pattern.
+    example: &'a str,
+    pattern: &'a str,
+    /// The record of that message.
+    record: Option<AnyRecord<'a>>,
+    /// The count in each bucket.
+    trend: &'a [u64],
+}
+
+const EXAMPLE: Example =
+    Example::new("all", "/api/v1/logs/patterns?since=2h&interval=1h", include_str!("../examples/patterns.json"));
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let operation = Operation::get(&signal_path(signal, "patterns"), "Patterns of the matching messages, with trends")
+        .description("A pattern is a message in which `<_>` replaces UUIDs and words with digits.")
+        .json::<Patterns<'_>>(200, "The patterns, most frequent first. Without `end` the range ends now.")
+        .examples(log_examples(signal, &[EXAMPLE]))
+        .errors(QUESTION_ERRORS);
+    add_question(routes, operation, "patterns", patterns);
+}
+
+fn patterns(question: &Question<'_>, params: PatternsParams) -> Result<Answer, ApiError> {
+    let Selection { present, filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+    let count = number("limit", params.limit.as_deref(), 1..=PATTERNS_MAX, PATTERNS_DEFAULT)?;
+    let width = match params.interval.as_deref() {
+        Some(text) => parse_interval(text, range, present.now, PATTERN_BUCKETS_MAX)?,
+        None => round_interval(range.end.since(range.start), PATTERN_BUCKETS_DEFAULT),
+    };
+    let bucket = TimeStep { width, zone: present.zone };
+    let request = PatternsRequest { filter, range, count, bucket, now: present.now };
+    let answer = executor::patterns(&question.snapshot(), &request, question.guard)?;
+    question.json(&Patterns {
+        bucket_starts: answer.bucket_starts.iter().copied().map(Time::of).collect(),
+        has_more: answer.has_more,
+        interval_ms: width.as_secs_f64() * 1000.0,
+        matched: answer.matched,
+        patterns: answer.patterns.iter().map(pattern).collect(),
+        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    })
+}
+
+fn pattern(facts: &PatternFacts) -> Pattern<'_> {
+    let PatternFacts { pattern, count, example, record, trend } = facts;
+    Pattern { count: *count, example, pattern, record: record.as_ref().map(render::record), trend }
+}

@@ -1,0 +1,249 @@
+//! `GET` and `POST /api/v1/logs/query`: records, and what pipes make of them.
+//!
+//! A query without pipes is answered as a search is.
+
+use crate::limits::ROWS_DEFAULT;
+use crate::records::no_results::Nothing;
+use crate::records::paths::{log_examples, signal_path};
+use crate::records::search::{Asked, SearchAnswer, SearchParams, accepts_ndjson, params_of, wants_ndjson};
+use crate::records::{no_results, search};
+use api_core::access::Access;
+use api_core::json::NDJSON;
+use api_core::limits::ROWS_MAX;
+use api_core::missing::{Completeness, Lacks};
+use api_core::params::{Params, flag, given, number};
+use api_core::query::{QUESTION_ERRORS, Question};
+use api_core::render::{AnyCell, AnyRecord};
+use api_core::response::{Answer, AnswerText, JSON, Stopped};
+use api_core::state::{QueryState, Routes};
+use api_core::stats::Explanation;
+use api_core::{json, render};
+use axum::extract::{Request, State};
+use axum::http::HeaderMap;
+use executor::{CutShort, PipelineAnswer, PipelineRequest, PipelineRows};
+use model::Signal;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::ApiError;
+use service::openapi::{Example, Operation};
+use std::io::Write;
+use std::time::Duration;
+
+/// A table or records, depending on the pipes.
+#[derive(JsonSchema)]
+#[serde(untagged)]
+#[expect(dead_code, reason = "describes what `render_answer` streams")]
+enum QueryAnswer {
+    Table(QueryTable),
+    Records(QueryRecords),
+    WithoutPipes(SearchAnswer),
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `render_answer` streams")]
+struct QueryTable {
+    columns: Vec<String>,
+    /// One value for each column.
+    rows: Vec<Vec<AnyCell<'static>>>,
+    #[serde(flatten)]
+    summary: QuerySummary,
+}
+
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `render_answer` streams")]
+struct QueryRecords {
+    records: Vec<AnyRecord<'static>>,
+    #[serde(flatten)]
+    summary: QuerySummary,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct QuerySummary {
+    #[serde(flatten)]
+    cut_short: Completeness,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explain: Option<Explanation>,
+    /// There are more rows than `limit`.
+    has_more: bool,
+    /// Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
+    matched: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nothing: Option<Nothing>,
+    /// Records that were examined.
+    scanned: u64,
+    took_ms: f64,
+}
+
+const EXAMPLE: Example = Example::new(
+    "table",
+    "/api/v1/logs/query?q=timeout+%7C+stats+count()+as+n+by+user&since=2h",
+    include_str!("../examples/query-table.json"),
+);
+const POSTED_EXAMPLE: Example = Example {
+    body: Some(r#"{"q": "timeout | parse regex /took (?P<took>[0-9]+)ms/ | limit 1", "since": "2h"}"#),
+    ..Example::new("records", "/api/v1/logs/query", include_str!("../examples/query-records.json"))
+};
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let path = signal_path(signal, "query");
+    let answers = |operation: Operation, examples| {
+        operation
+            .description("`q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.")
+            .json::<QueryAnswer>(200, "A table (`columns` and `rows`), or records.")
+            .examples(log_examples(signal, examples))
+            .text(
+                200,
+                NDJSON,
+                "As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the \
+                 key `summary`.",
+            )
+            .errors(QUESTION_ERRORS)
+    };
+    let get = Operation::get(&path, "Records, processed by pipes").query::<SearchParams>();
+    routes.add(answers(get, &[EXAMPLE]), by_get);
+    let post = Operation::post(&path, "A query, with the parameters as a JSON object").body::<SearchParams>();
+    routes.add(answers(post, &[POSTED_EXAMPLE]), by_post);
+}
+
+async fn by_get(
+    State(state): State<QueryState>,
+    access: Access,
+    headers: HeaderMap,
+    params: Params<SearchParams>,
+) -> Result<Answer, ApiError> {
+    let asked = (given(params)?, accepts_ndjson(&headers));
+    state.ask(&access, "query", asked, answer).await
+}
+
+async fn by_post(
+    State(state): State<QueryState>,
+    access: Access,
+    headers: HeaderMap,
+    request: Request,
+) -> Result<Answer, ApiError> {
+    let asked = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
+    state.ask(&access, "query", asked, answer).await
+}
+
+fn answer(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<Answer, ApiError> {
+    let guard = question.guard;
+    let present = question.state.present(params.question.tz.as_deref())?;
+    let (filter, pipes) = search_lang::parse_pipeline(&params.question.q, present)
+        .map_err(|mistake| api_core::params::syntax_error(&mistake))?;
+    if pipes.is_empty() {
+        return search::search(question, (params, accepts_ndjson));
+    }
+    question.hold_regexes_of(&params.question.q, present)?;
+    for (name, value) in [("cursor", &params.cursor), ("after", &params.after)] {
+        if value.is_some() {
+            return Err(ApiError::parameter(name, "a query with pipes is answered at once; it has no pages"));
+        }
+    }
+    let is_explained = params.question.is_explained()?;
+    let is_asked_why = flag("why", params.why.as_deref())?;
+    let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
+    let range = params.question.range(present)?;
+    question.is_about(range);
+    let rows_max = parse_rows(params.limit.as_deref())?;
+    let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
+    let snapshot = question.snapshot();
+    let answer = executor::pipeline(&snapshot, &request, guard)?;
+    let nothing = match is_asked_why {
+        true => no_results::look_behind_pipes(&snapshot, &request, &answer, question)?,
+        false => None,
+    };
+    drop(snapshot);
+    let form = Form { as_ndjson, is_explained };
+    render_answer(Answered { answer, nothing, lacks: question.lacks() }, form, question.text(), || question.took())
+}
+
+fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
+    number("limit", text, 1..=ROWS_MAX, ROWS_DEFAULT)
+}
+
+/// The result and, if requested, why it is empty.
+struct Answered {
+    answer: PipelineAnswer,
+    nothing: Option<Nothing>,
+    lacks: Lacks,
+}
+
+/// Consumes the rows too, so they are freed before their text waits for its reader.
+fn summary(answered: Answered, is_explained: bool, took: Duration) -> QuerySummary {
+    let Answered { answer, nothing, lacks } = answered;
+    QuerySummary {
+        cut_short: lacks.with(answer.cut_short),
+        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        has_more: answer.has_more,
+        matched: answer.matched,
+        nothing,
+        scanned: answer.scanned,
+        took_ms: json::milliseconds(took),
+    }
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Row<'a> {
+    Cells(Vec<AnyCell<'a>>),
+    Record(&'a AnyRecord<'a>),
+}
+
+/// How an answer is written.
+#[derive(Debug, Clone, Copy)]
+struct Form {
+    as_ndjson: bool,
+    is_explained: bool,
+}
+
+/// Writes an answer: `columns` and `rows`, or `records`, then everything else. As NDJSON that is a line with the columns
+/// (of a table), one row or record a line, and last a line with the key `summary`.
+fn render_answer(
+    mut answered: Answered,
+    form: Form,
+    mut text: AnswerText<'_>,
+    took: impl FnOnce() -> Duration,
+) -> Result<Answer, ApiError> {
+    let Form { as_ndjson, is_explained } = form;
+    let answer = &mut answered.answer;
+    let begin = match (&answer.rows, as_ndjson) {
+        (PipelineRows::Records(_), true) => String::new(),
+        (PipelineRows::Records(_), false) => "{\"records\":[".to_owned(),
+        (PipelineRows::Table { columns, .. }, true) => format!("{{\"columns\":{}}}\n", json::text_of(columns)),
+        (PipelineRows::Table { columns, .. }, false) => format!("{{\"columns\":{},\"rows\":[", json::text_of(columns)),
+    };
+    text.piece(|text| text.write_all(begin.as_bytes()))?;
+    let (between, after) = if as_ndjson { ("", "\n") } else { (",", "") };
+    let mut is_first = true;
+    let mut put = |row: &Row<'_>| -> Result<(), Stopped> {
+        text.piece(|text| {
+            text.write_all(if is_first { "" } else { between }.as_bytes())?;
+            serde_json::to_writer(&mut *text, row)?;
+            text.write_all(after.as_bytes())
+        })?;
+        is_first = false;
+        Ok(())
+    };
+    let written = match &answer.rows {
+        PipelineRows::Table { rows, .. } => {
+            rows.iter().try_for_each(|row| put(&Row::Cells(row.iter().map(AnyCell).collect())))
+        }
+        PipelineRows::Records(rows) => {
+            rows.iter().try_for_each(|row| put(&Row::Record(&render::record_with_fields(&row.record, &row.fields))))
+        }
+    };
+    match written {
+        Ok(()) => {}
+        Err(Stopped::Memory) if !is_first => {
+            answer.cut_short = answer.cut_short.into_iter().chain([CutShort::Memory]).min();
+        }
+        Err(stopped) => return Err(stopped.into()),
+    }
+    let summary = summary(answered, is_explained, took());
+    let (content_type, end) =
+        if as_ndjson { (NDJSON, json::summary_line(&summary)) } else { (JSON, json::end_after_list(&summary)) };
+    Ok(text.into_answer(content_type, end))
+}
+
+#[cfg(test)]
+mod tests;

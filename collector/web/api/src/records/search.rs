@@ -1,0 +1,267 @@
+//! `GET` and `POST /api/v1/logs/search`: records, newest first.
+
+use crate::records::no_results;
+use crate::records::no_results::Nothing;
+use crate::records::paths::{log_examples, signal_path};
+use api_core::access::Access;
+use api_core::cursor::ArrivalText;
+use api_core::json::NDJSON;
+use api_core::limits::{BODY_BYTES_MAX, LIMIT_DEFAULT, LIMIT_MAX};
+use api_core::missing::{Completeness, Lacks};
+use api_core::params::{
+    Params, QuestionParams, TextOrNumber, flag, given, is_json, number, text_or_flag, text_or_number, with_allowed,
+};
+use api_core::query::{QUESTION_ERRORS, Question, Selection};
+use api_core::render::AnyRecord;
+use api_core::response::{Answer, AnswerText, JSON, Stopped};
+use api_core::state::{QueryState, Routes};
+use api_core::stats::Explanation;
+use api_core::{cursor, json, render};
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, header};
+use basics::ErrorClass;
+use executor::{ArrivalCursor, CutShort, QueryError, SearchRequest};
+use model::Signal;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::openapi::{Example, Operation};
+use std::io::Write;
+use std::time::Duration;
+
+/// The parameters of a search or a query.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct SearchParams {
+    #[serde(flatten)]
+    pub(crate) question: QuestionParams,
+    /// Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
+    /// absent.
+    #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<usize>", range(min = 1))]
+    pub(crate) limit: Option<String>,
+    /// `next` of the previous answer, to continue after it. Not with pipes.
+    pub(crate) cursor: Option<String>,
+    /// Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
+    /// record of this collector. Not with pipes.
+    #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<TextOrNumber>")]
+    pub(crate) after: Option<String>,
+    /// Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+    #[serde(default, deserialize_with = "text_or_flag")]
+    #[schemars(with = "Option<bool>")]
+    pub(crate) why: Option<String>,
+    /// When absent, the Accept header decides; the default is `json`.
+    #[schemars(extend("enum" = ["json", "ndjson"]))]
+    pub(crate) format: Option<String>,
+}
+
+/// Records, newest first.
+#[derive(JsonSchema)]
+#[expect(dead_code, reason = "describes what `render_answer` streams")]
+pub(crate) struct SearchAnswer {
+    records: Vec<AnyRecord<'static>>,
+    #[serde(flatten)]
+    summary: SearchSummary,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SearchSummary {
+    #[serde(flatten)]
+    cut_short: Completeness,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explain: Option<Explanation>,
+    /// Matches among the scanned records. The search stops when the answer is full, so there may be more.
+    matched: u64,
+    /// The highest sequence in the store when the search ran; pass it as `after` to follow. With a bucket it has one for each
+    /// collector; treat it as text. Null when nothing is stored, and during the replay after a restart.
+    newest_sequence: Option<String>,
+    /// The cursor for older records; null when none can follow.
+    next: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    nothing: Option<Nothing>,
+    /// Records that were examined.
+    scanned: u64,
+    took_ms: f64,
+}
+
+const EXAMPLES: &[Example] = &[
+    Example::new(
+        "newest",
+        "/api/v1/logs/search?q=timeout&since=2h&limit=1",
+        include_str!("../examples/search-newest.json"),
+    ),
+    Example::new(
+        "explained",
+        "/api/v1/logs/search?q=disk&since=2h&explain=true",
+        include_str!("../examples/search-explained.json"),
+    ),
+    Example::new(
+        "nothing",
+        "/api/v1/logs/search?q=timeuot+user:anna&since=2h&why=true",
+        include_str!("../examples/search-nothing.json"),
+    ),
+];
+const POSTED_EXAMPLE: Example = Example {
+    body: Some(r#"{"q": "level>=error", "since": "2h", "limit": 5}"#),
+    ..Example::new("errors", "/api/v1/logs/search", include_str!("../examples/search-posted.json"))
+};
+
+pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
+    let path = signal_path(signal, "search");
+    let answers = |operation: Operation, examples| {
+        operation
+            .json::<SearchAnswer>(200, "The records, and what it took to find them.")
+            .examples(log_examples(signal, examples))
+            .text(200, NDJSON, "As NDJSON: one record per line, then a line with the key `summary`.")
+            .errors(QUESTION_ERRORS)
+    };
+    let get = Operation::get(&path, "Records, newest first by (time, sequence)").query::<SearchParams>();
+    routes.add(answers(get, EXAMPLES), by_get);
+    let post = Operation::post(&path, "Records, with the parameters as a JSON object").body::<SearchParams>();
+    routes.add(answers(post, &[POSTED_EXAMPLE]), by_post);
+}
+
+async fn by_get(
+    State(state): State<QueryState>,
+    access: Access,
+    headers: HeaderMap,
+    params: Params<SearchParams>,
+) -> Result<Answer, ApiError> {
+    let asked = (given(params)?, accepts_ndjson(&headers));
+    state.ask(&access, "search", asked, search).await
+}
+
+async fn by_post(
+    State(state): State<QueryState>,
+    access: Access,
+    headers: HeaderMap,
+    request: Request,
+) -> Result<Answer, ApiError> {
+    let asked = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
+    state.ask(&access, "search", asked, search).await
+}
+
+/// The parameters that a request's body holds.
+pub(crate) async fn params_of(state: &QueryState, access: &Access, request: Request) -> Result<SearchParams, ApiError> {
+    if !is_json(request.headers()) {
+        return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
+    }
+    let body = state.read_body(access, request.into_body(), BODY_BYTES_MAX).await?;
+    serde_json::from_slice(&body).map_err(|error| {
+        let message = with_allowed::<SearchParams>(format!("the body is not a search: {error}"));
+        ApiError::new(ErrorClass::Invalid, message)
+    })
+}
+
+/// The parameters, and whether the Accept header asks for NDJSON.
+pub(crate) type Asked = (SearchParams, bool);
+
+pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<Answer, ApiError> {
+    let guard = question.guard;
+    let Selection { filter, range, is_explained, .. } = question.select(&params.question)?;
+    let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
+    let arrivals = ArrivalText::of(&question.state);
+    let request = SearchRequest {
+        filter,
+        range,
+        limit: number("limit", params.limit.as_deref(), 1..=LIMIT_MAX, LIMIT_DEFAULT)?,
+        before: cursor::parameter(params.cursor.as_deref())?,
+        after_sequence: params.after.as_deref().map(|text| arrivals.read("after", text)).transpose()?,
+    };
+    let is_asked_why = flag("why", params.why.as_deref())?;
+    let snapshot = question.snapshot();
+    let answer = executor::search(&snapshot, &request, guard)?;
+    let mut newest = ArrivalCursor::at_end(&snapshot, arrivals.now);
+    if let Some(after) = request.after_sequence.as_ref().filter(|_| arrivals.now.is_some()) {
+        // The caller may come from a collector that has seen more.
+        newest = newest.map(|_| after.past(&snapshot));
+    }
+    let newest_sequence = newest.and_then(|newest| arrivals.write(&newest));
+    let is_nothing = answer.records.is_empty() && answer.next.is_none() && answer.cut_short.is_none();
+    let nothing = match is_asked_why && is_nothing {
+        true => Some(no_results::look(&snapshot, &request.filter, request.range, question)?),
+        false => None,
+    };
+    drop(snapshot);
+    let answered = Answered { answer, newest_sequence, is_explained, nothing, lacks: question.lacks() };
+    render_answer(answered, as_ndjson, question.text(), || question.took())
+}
+
+pub(crate) fn wants_ndjson(format: Option<&str>, accepts_ndjson: bool) -> Result<bool, ApiError> {
+    match format {
+        Some("json") => Ok(false),
+        Some("ndjson") => Ok(true),
+        Some(_) => Err(ApiError::parameter("format", "allowed formats: json, ndjson")),
+        None => Ok(accepts_ndjson),
+    }
+}
+
+pub(crate) fn accepts_ndjson(headers: &HeaderMap) -> bool {
+    let accept = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or("");
+    accept.split(',').any(|kind| kind.trim().starts_with(NDJSON))
+}
+
+/// The result, and the store's newest sequence at that time.
+struct Answered {
+    answer: executor::SearchAnswer,
+    newest_sequence: Option<String>,
+    lacks: Lacks,
+    is_explained: bool,
+    /// Why nothing was found, when that was asked.
+    nothing: Option<Nothing>,
+}
+
+/// Consumes the records too, so they are freed before their text waits for its reader.
+fn summary(answered: Answered, took: Duration) -> SearchSummary {
+    let Answered { answer, newest_sequence, is_explained, nothing, lacks } = answered;
+    SearchSummary {
+        cut_short: lacks.with(answer.cut_short),
+        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        matched: answer.matched,
+        newest_sequence,
+        next: answer.next.map(|position| position.to_string()),
+        nothing,
+        scanned: answer.scanned,
+        took_ms: json::milliseconds(took),
+    }
+}
+
+/// Writes an answer: its records, then everything else. As NDJSON that is one record a line, and last a line with the
+/// key `summary`, so that a cut-short answer cannot pass for a whole one.
+fn render_answer(
+    mut answered: Answered,
+    as_ndjson: bool,
+    mut text: AnswerText<'_>,
+    took: impl FnOnce() -> Duration,
+) -> Result<Answer, ApiError> {
+    let (begin, between, after) = if as_ndjson { ("", "", "\n") } else { ("{\"records\":[", ",", "") };
+    let mut shown = None;
+    let answer = &mut answered.answer;
+    for record in &answer.records {
+        let before = if shown.is_none() { begin } else { between };
+        let written = text.piece(|text| {
+            text.write_all(before.as_bytes())?;
+            serde_json::to_writer(&mut *text, &render::record(record))?;
+            text.write_all(after.as_bytes())
+        });
+        match written {
+            Ok(()) => shown = Some(record.position),
+            Err(Stopped::Cancelled) => return Err(QueryError::Cancelled.into()),
+            Err(stopped @ Stopped::Memory) if shown.is_none() => return Err(stopped.into()),
+            Err(Stopped::Memory) => {
+                answer.cut_short = answer.cut_short.into_iter().chain([CutShort::Memory]).min();
+                answer.next = shown;
+                break;
+            }
+        }
+    }
+    let summary = summary(answered, took());
+    let (content_type, end) = if as_ndjson {
+        (NDJSON, json::summary_line(&summary))
+    } else {
+        let begin = if shown.is_none() { begin } else { "" };
+        (JSON, format!("{begin}{}", json::end_after_list(&summary)))
+    };
+    Ok(text.into_answer(content_type, end))
+}

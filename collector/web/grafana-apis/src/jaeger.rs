@@ -1,0 +1,450 @@
+//! The query API of Jaeger (`/api/services`, `/api/traces`, `/api/dependencies`), so that Grafana's Jaeger data source
+//! and other tools work on these spans. Its times and durations are microseconds.
+//!
+//! [`render`] describes its trace format, and [`v3`] has the newer API under `/api/v3`.
+
+pub(crate) mod render;
+mod v3;
+
+use api_core::access::Access;
+use api_core::json::end_after_list;
+use api_core::limits::{TRACES_DEFAULT, TRACES_MAX};
+use api_core::missing::Lacks;
+use api_core::otlp_json;
+use api_core::params::{number, parse_trace_id};
+use api_core::query::{Question, add_question};
+use api_core::response::{Answer, JSON, Stopped};
+use api_core::state::{QueryState, Routes};
+use axum::extract::{Path, State};
+use basics::{ErrorClass, Timestamp};
+use executor::{CutShort, TracesOrder, TracesRequest};
+use http::StatusCode;
+use insights::ServicesRequest;
+use model::{Amount, AmountKind, Comparison, Field, Filter, Literal, RecordField, TimeRange, TraceId};
+use record_store::Snapshot;
+use render::JaegerTrace;
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::{Map, Value};
+use service::ApiError;
+use service::openapi::Operation;
+use std::collections::HashSet;
+use std::io::Write;
+use std::time::Duration;
+
+/// The default range of traces and dependencies.
+const LOOK_BACK: Duration = Duration::from_secs(24 * 3600);
+
+/// The envelope of every answer of Jaeger's API.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Envelope<T> {
+    data: Vec<T>,
+    #[serde(flatten)]
+    end: EnvelopeEnd,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct EnvelopeEnd {
+    /// Set when `data` is incomplete, so that Grafana does not show half a graph.
+    errors: Option<[JaegerError; 1]>,
+    limit: u32,
+    offset: u32,
+    total: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct JaegerError {
+    code: u16,
+    msg: String,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct JaegerOperation<'a> {
+    name: &'a str,
+    span_kind: &'static str,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct JaegerDependency<'a> {
+    call_count: u64,
+    child: &'a str,
+    parent: &'a str,
+    source: &'static str,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let get = |path, summary| Operation::get(path, summary).errors(&[503]);
+    let operation = get("/api/services", "Jaeger: the services that have spans");
+    routes.add(operation.json::<Envelope<&str>>(200, "Their names."), services);
+    let operation = get("/api/services/{service}/operations", "Jaeger: the operations of a service");
+    routes.add(operation.json::<Envelope<&str>>(200, "Their names."), operation_names);
+    let operation = get("/api/operations", "Jaeger: the operations of a service, with their span kinds");
+    let operation = operation.json::<Envelope<JaegerOperation<'_>>>(200, "The operations.");
+    add_question(routes, operation, "jaeger operations", operations);
+    let operation = get("/api/traces", "Jaeger: searches traces").json::<Envelope<JaegerTrace>>(200, "The traces.");
+    add_question(routes, operation.errors(&[404]), "jaeger traces", found);
+    let operation = get("/api/traces/{trace_id}", "Jaeger: one trace").json::<Envelope<JaegerTrace>>(200, "The trace.");
+    routes.add(operation.errors(&[400, 404]), trace);
+    let operation = get("/api/dependencies", "Jaeger: calls between services");
+    let operation = operation.json::<Envelope<JaegerDependency<'_>>>(200, "Pairs of services.");
+    add_question(routes, operation, "jaeger dependencies", calls);
+    v3::declare(routes);
+}
+
+/// The parameters of a query string, where any may be repeated. As in Jaeger, the first counts where only one is expected.
+#[derive(Deserialize)]
+#[serde(transparent)]
+struct Pairs(Vec<(String, String)>);
+
+impl Pairs {
+    fn all(&self, name: &str) -> impl Iterator<Item = String> {
+        self.0.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.clone())
+    }
+
+    fn first(&self, name: &str) -> Option<String> {
+        self.all(name).next()
+    }
+}
+
+fn envelope<T>(lacks: &Lacks, data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
+    Envelope { end: envelope_end(data.len(), cut_short).lacking(lacks), data }
+}
+
+impl EnvelopeEnd {
+    /// Names the collectors whose spans may be missing.
+    fn lacking(mut self, lacks: &Lacks) -> EnvelopeEnd {
+        match &mut self.errors {
+            Some([error]) => error.msg = lacks.after(&error.msg),
+            None => {
+                self.errors = lacks.text().map(|msg| [JaegerError { code: StatusCode::PARTIAL_CONTENT.as_u16(), msg }])
+            }
+        }
+        self
+    }
+}
+
+fn envelope_end(total: usize, cut_short: Option<CutShort>) -> EnvelopeEnd {
+    let errors = cut_short.map(|reason| {
+        let msg = format!("the answer is incomplete ({}); try again, or use a shorter time range", reason.name());
+        [JaegerError { code: StatusCode::SERVICE_UNAVAILABLE.as_u16(), msg }]
+    });
+    EnvelopeEnd { errors, limit: 0, offset: 0, total }
+}
+
+/// The version of the API that an answer is for.
+#[derive(Clone, Copy)]
+enum Version {
+    V1,
+    V3,
+}
+
+/// Writes whole traces, as many as fit in memory: each is read after the previous one was serialized. `None` when none
+/// of them has a span.
+fn write_traces(
+    question: &Question<'_>,
+    snapshot: &Snapshot,
+    ids: &[TraceId],
+    mut cut_short: Option<CutShort>,
+    version: Version,
+) -> Result<Option<Answer>, ApiError> {
+    let mut text = question.text();
+    let begin = match version {
+        Version::V1 => "{\"data\":[",
+        Version::V3 => "{\"result\":{\"resourceSpans\":[",
+    };
+    let mut total = 0;
+    for id in ids {
+        let trace = question.trace(snapshot, *id)?;
+        cut_short = cut_short.into_iter().chain(trace.cut_short).min();
+        // Clients take the first span of each trace without asking whether there is one.
+        if trace.records.is_empty() {
+            continue;
+        }
+        let written = text.piece(|text| {
+            text.write_all(if total == 0 { begin.as_bytes() } else { b"," })?;
+            match version {
+                Version::V1 => render::write_trace(*id, &trace, text),
+                Version::V3 => otlp_json::write_trace(*id, &trace, v3::DIALECT, text),
+            }
+        });
+        match written {
+            Ok(()) => total += 1,
+            Err(Stopped::Memory) if total > 0 => {
+                cut_short = cut_short.into_iter().chain([CutShort::Memory]).min();
+                break;
+            }
+            Err(stopped) => return Err(stopped.into()),
+        }
+    }
+    if total == 0 && cut_short.is_none() {
+        return Ok(None);
+    }
+    let begin = if total == 0 { begin } else { "" };
+    let end = match version {
+        Version::V1 => format!("{begin}{}", end_after_list(&envelope_end(total, cut_short).lacking(&question.lacks()))),
+        Version::V3 => format!("{begin}]}}{}}}", v3::last_members(cut_short, &question.lacks())),
+    };
+    Ok(Some(text.into_answer(JSON, end)))
+}
+
+/// Names are listed as long as their spans are kept. Parts answer from their summaries.
+static ALL_SPANS: ServicesRequest = ServicesRequest { filter: Filter::All, range: TimeRange::ALL };
+
+/// `GET /api/services`
+async fn services(State(state): State<QueryState>, access: Access) -> Result<Answer, ApiError> {
+    let work = |question: &Question<'_>, ()| {
+        let (names, cut_short) = insights::service_labels(&question.snapshot(), &ALL_SPANS, question.guard)?;
+        question.json(&envelope(&question.lacks(), names, cut_short))
+    };
+    state.ask(&access, "jaeger services", (), work).await
+}
+
+/// `GET /api/services/{service}/operations`
+async fn operation_names(
+    State(state): State<QueryState>,
+    access: Access,
+    Path(service): Path<String>,
+) -> Result<Answer, ApiError> {
+    let work = |question: &Question<'_>, service: String| {
+        let answer = insights::operations(&question.snapshot(), &service, &ALL_SPANS, question.guard)?;
+        let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
+        let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
+        names.dedup();
+        question.json(&envelope(&question.lacks(), names, answer.cut_short))
+    };
+    state.ask(&access, "jaeger operation names", service, work).await
+}
+
+#[derive(Debug, Clone, JsonSchema)]
+struct OperationsParams {
+    #[schemars(required)]
+    service: Option<String>,
+    #[serde(rename = "spanKind")]
+    span_kind: Option<String>,
+}
+
+impl<'de> Deserialize<'de> for OperationsParams {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<OperationsParams, D::Error> {
+        let pairs = Pairs::deserialize(deserializer)?;
+        let span_kind = pairs.first("spanKind").or_else(|| pairs.first("span_kind"));
+        Ok(OperationsParams { service: pairs.first("service"), span_kind })
+    }
+}
+
+fn operations(question: &Question<'_>, params: OperationsParams) -> Result<Answer, ApiError> {
+    with_operations(question, params, |operations, cut_short| {
+        question.json(&envelope(&question.lacks(), operations, cut_short))
+    })
+}
+
+fn with_operations(
+    question: &Question<'_>,
+    params: OperationsParams,
+    write: impl FnOnce(Vec<JaegerOperation<'_>>, Option<CutShort>) -> Result<Answer, ApiError>,
+) -> Result<Answer, ApiError> {
+    let OperationsParams { service, span_kind } = params;
+    let service = service.ok_or_else(|| ApiError::parameter("service", "service is the name of a service"))?;
+    let answer = insights::operations(&question.snapshot(), &service, &ALL_SPANS, question.guard)?;
+    let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
+    let wanted = operations.filter(|operation| {
+        span_kind.as_deref().is_none_or(|kind| kind.is_empty() || kind.eq_ignore_ascii_case(operation.kind.name()))
+    });
+    let shown = wanted.map(|operation| JaegerOperation { name: &operation.name, span_kind: operation.kind.name() });
+    write(shown.collect(), answer.cut_short)
+}
+
+/// The parameters of `GET /api/traces`. Unknown ones are ignored, as in Jaeger.
+#[derive(Debug, Clone, Default, JsonSchema)]
+struct TracesParams {
+    service: Option<String>,
+    operation: Option<String>,
+    /// A JSON object of names and values. May be repeated.
+    #[serde(default)]
+    tags: Vec<String>,
+    /// `name:value`. May be repeated.
+    #[serde(default)]
+    tag: Vec<String>,
+    /// In microseconds since 1970.
+    start: Option<String>,
+    end: Option<String>,
+    limit: Option<String>,
+    #[serde(rename = "minDuration")]
+    min_duration: Option<String>,
+    #[serde(rename = "maxDuration")]
+    max_duration: Option<String>,
+    /// Returns this trace instead of searching. May be repeated.
+    #[serde(default, rename = "traceID")]
+    trace_ids: Vec<String>,
+}
+
+impl<'de> Deserialize<'de> for TracesParams {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<TracesParams, D::Error> {
+        let pairs = Pairs::deserialize(deserializer)?;
+        Ok(TracesParams {
+            service: pairs.first("service"),
+            operation: pairs.first("operation"),
+            tags: pairs.all("tags").collect(),
+            tag: pairs.all("tag").collect(),
+            start: pairs.first("start"),
+            end: pairs.first("end"),
+            limit: pairs.first("limit"),
+            min_duration: pairs.first("minDuration"),
+            max_duration: pairs.first("maxDuration"),
+            trace_ids: pairs.all("traceID").collect(),
+        })
+    }
+}
+
+fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
+    if !params.trace_ids.is_empty() {
+        return by_ids(question, &params.trace_ids, Version::V1);
+    }
+    let times = (micros("start", params.start.as_deref())?, micros("end", params.end.as_deref())?);
+    match search(question, &params, times, Version::V1)? {
+        Some(written) => Ok(written),
+        None => question.json(&envelope(&question.lacks(), Vec::<&str>::new(), None)),
+    }
+}
+
+/// `None` when nothing matches.
+fn search(
+    question: &Question<'_>,
+    params: &TracesParams,
+    (start, end): (Option<Timestamp>, Option<Timestamp>),
+    version: Version,
+) -> Result<Option<Answer>, ApiError> {
+    let start = start.unwrap_or_else(|| question.state.clock.now().saturating_sub(LOOK_BACK));
+    let request = TracesRequest {
+        filter: filter_of(params)?,
+        range: TimeRange { start, end: end.unwrap_or(Timestamp::MAX) },
+        order: TracesOrder::Newest,
+        limit: number("limit", params.limit.as_deref(), 1..=usize::MAX, TRACES_DEFAULT)?.min(TRACES_MAX),
+    };
+    question.is_about(request.range);
+    let snapshot = question.snapshot();
+    let found = executor::traces(&snapshot, &request, question.guard)?;
+    let ids: Vec<TraceId> = found.traces.iter().map(|trace| trace.trace_id).collect();
+    write_traces(question, &snapshot, &ids, found.cut_short, version)
+}
+
+/// `GET /api/traces/{trace_id}`
+async fn trace(
+    State(state): State<QueryState>,
+    access: Access,
+    Path(trace_id): Path<String>,
+) -> Result<Answer, ApiError> {
+    state.ask(&access, "jaeger trace", trace_id, |question, id| by_ids(question, &[id], Version::V1)).await
+}
+
+/// Writes each of these traces that exists, once. Fails when none does.
+fn by_ids(question: &Question<'_>, texts: &[String], version: Version) -> Result<Answer, ApiError> {
+    if texts.len() > TRACES_MAX {
+        return Err(ApiError::parameter("traceID", format!("a request names at most {TRACES_MAX} traces")));
+    }
+    let mut ids = texts.iter().map(|text| parse_trace_id(text)).collect::<Result<Vec<_>, _>>()?;
+    let mut seen = HashSet::new();
+    ids.retain(|id| seen.insert(*id));
+    write_traces(question, &question.snapshot(), &ids, None, version)?.ok_or_else(|| {
+        let ids: Vec<String> = ids.iter().map(TraceId::to_string).collect();
+        ApiError::new(ErrorClass::NotFound, question.lacks().after(format!("there is no trace {}", ids.join(" or "))))
+    })
+}
+
+/// The parameters of `GET /api/dependencies`.
+#[derive(Debug, Clone, JsonSchema)]
+struct DependenciesParams {
+    /// Milliseconds since 1970.
+    #[serde(rename = "endTs")]
+    end: Option<String>,
+    /// Milliseconds before that.
+    lookback: Option<String>,
+}
+
+impl<'de> Deserialize<'de> for DependenciesParams {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<DependenciesParams, D::Error> {
+        let pairs = Pairs::deserialize(deserializer)?;
+        Ok(DependenciesParams { end: pairs.first("endTs"), lookback: pairs.first("lookback") })
+    }
+}
+
+fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, ApiError> {
+    let DependenciesParams { end, lookback } = params;
+    let millis = |name: &'static str, text: Option<String>| {
+        let parsed = text.map(|text| text.parse::<u64>().map(Duration::from_millis)).transpose();
+        parsed.map_err(|_| ApiError::parameter(name, format!("{name} is a number of milliseconds")))
+    };
+    let end = millis("endTs", end)?.map_or_else(|| question.state.clock.now(), |end| Timestamp(0).saturating_add(end));
+    let start = end.saturating_sub(millis("lookback", lookback)?.unwrap_or(LOOK_BACK));
+    let request = ServicesRequest { filter: Filter::All, range: TimeRange { start, end } };
+    question.is_about(request.range);
+    let graph = insights::service_graph(&question.snapshot(), &request, question.guard)?;
+    let shown = graph.dependencies.iter().map(|edge| JaegerDependency {
+        call_count: edge.calls,
+        child: &edge.to,
+        parent: &edge.from,
+        source: "",
+    });
+    question.json(&envelope(&question.lacks(), shown.collect(), graph.cut_short))
+}
+
+fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, ApiError> {
+    let parsed =
+        text.filter(|text| !text.is_empty()).map(|text| text.parse::<i64>().map(|micros| micros.saturating_mul(1_000)));
+    let parsed = parsed
+        .transpose()
+        .map_err(|_| ApiError::parameter(name, format!("{name} is a number of microseconds since 1970")))?;
+    Ok(parsed.map(Timestamp))
+}
+
+fn filter_of(params: &TracesParams) -> Result<Filter, ApiError> {
+    let mut parts = Vec::new();
+    let equals = |field, value: &str| Filter::Equals { field, value: value.into() };
+    let given = |text: &Option<String>| text.clone().filter(|text| !text.is_empty());
+    parts.extend(given(&params.service).map(|service| equals(Field::Service, &service)));
+    parts.extend(given(&params.operation).map(|name| equals(Field::Record(RecordField::Name), &name)));
+    for (name, text, comparison) in [
+        ("minDuration", &params.min_duration, Comparison::GreaterOrEqual),
+        ("maxDuration", &params.max_duration, Comparison::LessOrEqual),
+    ] {
+        let Some(text) = given(text) else { continue };
+        let amount = Amount::parse(&text).filter(|amount| amount.kind == AmountKind::Duration);
+        let amount =
+            amount.ok_or_else(|| ApiError::parameter(name, format!("{name} is a duration such as 100ms or 1.5s")))?;
+        let field = Field::Record(RecordField::Duration);
+        parts.push(Filter::Compare { field, comparison, literal: Literal::Amount(amount) });
+    }
+    for text in params.tags.iter().filter(|text| !text.is_empty()) {
+        let wrong = |_| ApiError::parameter("tags", "tags is a JSON object of names and values");
+        let tags: Map<String, Value> = serde_json::from_str(text).map_err(wrong)?;
+        for (name, value) in &tags {
+            let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            parts.push(tag(name, &value));
+        }
+    }
+    for text in params.tag.iter().filter(|text| !text.is_empty()) {
+        let (name, value) =
+            text.split_once(':').ok_or_else(|| ApiError::parameter("tag", "tag has the form name:value"))?;
+        parts.push(tag(name, value));
+    }
+    Ok(Filter::And(parts))
+}
+
+/// A condition on a tag: some are fields of a span here.
+fn tag(name: &str, value: &str) -> Filter {
+    let equals = |field| Filter::Equals { field, value: value.into() };
+    let status = |status: &str| Filter::Equals { field: Field::Record(RecordField::Status), value: status.into() };
+    match name {
+        "error" if value == "true" => status("error"),
+        "error" if value == "false" => Filter::Not(Box::new(status("error"))),
+        "otel.status_code" => status(&value.to_ascii_lowercase()),
+        "span.kind" => equals(Field::Record(RecordField::Kind)),
+        "otel.scope.name" | "otel.library.name" => equals(Field::ScopeName),
+        _ => equals(Field::Attribute(name.into())),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,169 @@
+//! Jaeger's `/api/v3`: the same questions, with times in RFC 3339 and traces in OTLP's JSON.
+
+use super::{ALL_SPANS, JaegerOperation, Pairs, TracesParams, Version, by_ids, envelope_end, search, with_operations};
+use api_core::access::Access;
+use api_core::json::text_of;
+use api_core::missing::Lacks;
+use api_core::otlp_json::Dialect;
+use api_core::query::{Question, add_question};
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::extract::{Path, State};
+use basics::Timestamp;
+use executor::CutShort;
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value as Json;
+use service::ApiError;
+use service::openapi::Operation;
+
+pub(super) const DIALECT: Dialect = Dialect { warnings_key: "@jaeger@warnings", adjust: |_| {} };
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Services {
+    services: Vec<Box<str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<Incomplete>,
+    /// Names the collectors whose spans may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Operations<'a> {
+    operations: Vec<JaegerOperation<'a>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<Incomplete>,
+    /// Names the collectors whose spans may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+#[derive(Default, Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Traces {
+    result: TracesData,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<Incomplete>,
+    /// Names the collectors whose spans may be missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+#[derive(Default, Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct TracesData {
+    /// As in OTLP's JSON.
+    resource_spans: Vec<Json>,
+}
+
+/// Why the answer is incomplete.
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct Incomplete {
+    http_code: u16,
+    message: String,
+}
+
+/// The parameters of `GET /api/v3/traces`.
+#[derive(Debug, Clone, JsonSchema)]
+struct SearchParams {
+    #[serde(rename = "query.service_name")]
+    service: Option<String>,
+    #[serde(rename = "query.operation_name")]
+    operation: Option<String>,
+    /// A JSON object of names and values.
+    #[serde(rename = "query.attributes")]
+    attributes: Option<String>,
+    /// RFC 3339.
+    #[serde(rename = "query.start_time_min")]
+    start: Option<String>,
+    #[serde(rename = "query.start_time_max")]
+    end: Option<String>,
+    #[serde(rename = "query.duration_min")]
+    min_duration: Option<String>,
+    #[serde(rename = "query.duration_max")]
+    max_duration: Option<String>,
+    /// Maximum number of traces; also read as `query.num_traces`.
+    #[serde(rename = "query.search_depth")]
+    limit: Option<String>,
+}
+
+impl<'de> Deserialize<'de> for SearchParams {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<SearchParams, D::Error> {
+        let pairs = Pairs::deserialize(deserializer)?;
+        Ok(SearchParams {
+            service: pairs.first("query.service_name"),
+            operation: pairs.first("query.operation_name"),
+            attributes: pairs.first("query.attributes"),
+            start: pairs.first("query.start_time_min"),
+            end: pairs.first("query.start_time_max"),
+            min_duration: pairs.first("query.duration_min"),
+            max_duration: pairs.first("query.duration_max"),
+            limit: pairs.first("query.search_depth").or_else(|| pairs.first("query.num_traces")),
+        })
+    }
+}
+
+pub(super) fn declare(routes: &mut Routes) {
+    let get = |path, summary| Operation::get(path, summary).errors(&[503]);
+    let operation = get("/api/v3/services", "Jaeger v3: the services that have spans");
+    routes.add(operation.json::<Services>(200, "Their names."), services);
+    let operation = get("/api/v3/operations", "Jaeger v3: the operations of a service");
+    let operation = operation.json::<Operations<'_>>(200, "The operations.");
+    add_question(routes, operation, "jaeger v3 operations", |question, params| {
+        with_operations(question, params, |operations, cut_short| {
+            question.json(&Operations { operations, error: incomplete(cut_short), warnings: warnings(question) })
+        })
+    });
+    let operation = get("/api/v3/traces", "Jaeger v3: searches traces").json::<Traces>(200, "Their spans.");
+    add_question(routes, operation, "jaeger v3 traces", found);
+    let operation = get("/api/v3/traces/{trace_id}", "Jaeger v3: one trace").json::<Traces>(200, "Its spans.");
+    routes.add(operation.errors(&[400, 404]), trace);
+}
+
+async fn services(State(state): State<QueryState>, access: Access) -> Result<Answer, ApiError> {
+    let work = |question: &Question<'_>, ()| {
+        let (services, cut_short) = insights::service_labels(&question.snapshot(), &ALL_SPANS, question.guard)?;
+        question.json(&Services { services, error: incomplete(cut_short), warnings: warnings(question) })
+    };
+    state.ask(&access, "jaeger v3 services", (), work).await
+}
+
+fn found(question: &Question<'_>, params: SearchParams) -> Result<Answer, ApiError> {
+    let SearchParams { service, operation, attributes, start, end, min_duration, max_duration, limit } = params;
+    let time = |name: &'static str, text: Option<String>| {
+        // Grafana does not encode the + of a time zone, so it arrives as a space.
+        let parsed = text.map(|text| Timestamp::parse_rfc3339(&text.replace(' ', "+")).ok_or(())).transpose();
+        parsed.map_err(|()| ApiError::parameter(name, format!("{name} is a time such as 2026-12-24T18:00:00Z")))
+    };
+    let times = (time("query.start_time_min", start)?, time("query.start_time_max", end)?);
+    let tags = attributes.into_iter().collect();
+    let params =
+        TracesParams { service, operation, tags, limit, min_duration, max_duration, ..TracesParams::default() };
+    let none = || question.json(&Traces { warnings: warnings(question), ..Traces::default() });
+    search(question, &params, times, Version::V3)?.map_or_else(none, Ok)
+}
+
+async fn trace(State(state): State<QueryState>, access: Access, Path(id): Path<String>) -> Result<Answer, ApiError> {
+    state.ask(&access, "jaeger v3 trace", id, |question, id| by_ids(question, &[id], Version::V3)).await
+}
+
+fn incomplete(cut_short: Option<CutShort>) -> Option<Incomplete> {
+    envelope_end(0, cut_short).errors.map(|[error]| Incomplete { http_code: error.code, message: error.msg })
+}
+
+/// A missing collector is not an `error`: clients would then show nothing for as long as it is away.
+fn warnings(question: &Question<'_>) -> Vec<String> {
+    question.lacks().text().into_iter().collect()
+}
+
+/// The members `error` and `warnings`, each with the comma before it; empty for a complete answer.
+pub(super) fn last_members(cut_short: Option<CutShort>, lacks: &Lacks) -> String {
+    let error = incomplete(cut_short).map(|error| format!(",\"error\":{}", text_of(&error)));
+    error.into_iter().chain(lacks.text().map(|text| format!(",\"warnings\":{}", text_of(&[text])))).collect()
+}

@@ -1,0 +1,56 @@
+//! The query APIs of Prometheus, Loki, Tempo and Jaeger, so that Grafana's own data sources can read from the collector.
+//!
+//! Each API keeps the parameters, responses and errors of its project. docs/grafana.md lists what is supported.
+//!
+//! Start at [`router`].
+
+mod jaeger;
+mod limits;
+mod loki;
+mod prometheus;
+mod state;
+mod tempo;
+
+pub use prometheus::{NamedSeries, PrometheusError, delete_for_peer, push_value, with_series};
+pub use state::GrafanaState;
+
+use api_core::state::Routes;
+use axum::Router;
+use model::Signal;
+use service::Scope;
+use service::openapi::Operation;
+
+/// Creates the router that serves all four APIs.
+pub fn router(state: GrafanaState) -> Router {
+    let [logs, spans] = record_tables().map(|routes| routes.into_parts().0);
+    let [prometheus, native] = metric_tables().map(|routes| routes.into_parts().0);
+    prometheus
+        .method_not_allowed_fallback(async || PrometheusError::wrong_method())
+        .merge(native)
+        .merge(logs.with_state(state.query.about(Signal::Logs)))
+        .merge(spans.with_state(state.query.about(Signal::Spans)))
+        .with_state(state)
+}
+
+/// Lists the operations of [`router`].
+pub fn operations() -> Vec<Operation> {
+    let records = record_tables().map(|routes| routes.into_parts().1);
+    records.into_iter().chain(metric_tables().map(|routes| routes.into_parts().1)).flatten().collect()
+}
+
+/// Declares the routes about log records, and those about spans.
+fn record_tables() -> [Routes; 2] {
+    let [mut logs, mut spans] = [Scope::Query; 2].map(Routes::new);
+    loki::declare(&mut logs);
+    jaeger::declare(&mut spans);
+    tempo::declare(&mut spans);
+    [logs, spans]
+}
+
+/// Declares Prometheus' routes, and the native form of its delete, which has our own error body.
+fn metric_tables() -> [Routes<GrafanaState>; 2] {
+    let [mut prometheus, mut native] = [Scope::Query; 2].map(Routes::new);
+    prometheus::declare(&mut prometheus);
+    prometheus::declare_delete(&mut native);
+    [prometheus, native]
+}

@@ -1,0 +1,170 @@
+//! The query API of Loki under `/loki/api/v1`, so that Grafana's data source, Logs Drilldown and `logcli` work on these logs.
+//!
+//! Always true:
+//! - an error is plain text, as Loki's clients print it;
+//! - an incomplete answer says so in `warnings`, and that of a metric query is an error;
+//! - a query runs under the same turns, deadline and memory as those of the native API.
+//!
+//! Start at [`declare`]. `logql` defines which labels a record has.
+
+mod detected;
+mod listings;
+mod metrics;
+mod params;
+mod patterns;
+mod selection;
+mod streams;
+mod tail;
+mod volume;
+
+use crate::prometheus::answer::{QueryResult, Success};
+use crate::prometheus::{Params, PrometheusError};
+use api_core::access::Access;
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::extract::{RawPathParams, State};
+use axum::http::{HeaderMap, HeaderValue, Method, header};
+use axum::response::{IntoResponse, Response};
+use logql::Query;
+use params::Request;
+use schemars::JsonSchema;
+use service::ApiError;
+use service::json::Labels;
+use service::openapi::Operation;
+
+const PLAIN_TEXT: &str = "text/plain; charset=utf-8";
+
+/// A parameter: its name and its description.
+type Parameter = (&'static str, &'static str);
+
+const QUERY: Parameter = ("query", "The LogQL query.");
+const SELECTOR: Parameter = ("query", "A LogQL selector, with or without stages; every record when absent.");
+const START: Parameter =
+    ("start", "Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent.");
+const END: Parameter = ("end", "Like `start`, and exclusive; now when absent.");
+const SINCE: Parameter = ("since", "A duration such as `15m`; 1h when absent, and 6h for labels and series.");
+const STEP: Parameter = ("step", "Seconds, or a duration such as `5m`; about 250 steps when absent.");
+const LIMIT: Parameter = ("limit", "Most results.");
+const LINE_LIMIT: Parameter = ("line_limit", "How many of the newest lines are examined; 1,000 when absent.");
+const TARGETS: Parameter = ("targetLabels", "Labels to group by, with commas; those of the selector when absent.");
+const AGGREGATE: Parameter = ("aggregateBy", "`series`, or `labels` for one result for each label's name.");
+
+/// The answer to `query_range`.
+#[derive(JsonSchema)]
+#[serde(untagged)]
+#[expect(dead_code, reason = "describes what is streamed")]
+enum LokiRangeResult {
+    Lines(streams::LokiStreams),
+    Numbers(QueryResult),
+}
+
+type Work = fn(&Question<'_>, &Request) -> Result<Answer, ApiError>;
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let time = ("time", "Nanoseconds or seconds since 1970, or RFC 3339; now when absent.");
+    add::<Success<QueryResult>>(routes, "query", "Loki: a metric query at one moment", &[QUERY, time], instant);
+    let direction =
+        ("direction", "`backward` for the newest lines, which is the default, or `forward` for the oldest.");
+    let parameters = [QUERY, START, END, SINCE, STEP, LIMIT, direction];
+    add::<Success<LokiRangeResult>>(routes, "query_range", "Loki: lines, or a metric over time", &parameters, range);
+    let selection = [SELECTOR, START, END, SINCE];
+    for path in ["labels", "label"] {
+        add::<Success<Vec<&str>>>(routes, path, "Loki: the labels of streams", &selection, listings::labels);
+    }
+    add::<Success<Vec<&str>>>(routes, "label/{name}/values", "Loki: a label's values", &selection, listings::values);
+    let parameters = [("match[]", "A selector; may be repeated."), START, END, SINCE];
+    add::<Success<Vec<Labels<'_>>>>(routes, "series", "Loki: the matching streams", &parameters, listings::series);
+    add::<volume::LokiStats>(routes, "index/stats", "Loki: how much a selector matches", &selection, volume::stats);
+    let parameters = [SELECTOR, START, END, SINCE, LIMIT, TARGETS, AGGREGATE, STEP];
+    type Volumes<'a> = Success<volume::LokiVolumes<'a>>;
+    add::<Volumes<'_>>(routes, "index/volume", "Loki: bytes by labels", &parameters[..7], volume::total);
+    add::<Volumes<'_>>(routes, "index/volume_range", "Loki: bytes by labels and time", &parameters, volume::over_time);
+    let summary = "Loki: the labels of streams, and how many values each has";
+    add::<detected::DetectedLabels<'_>>(routes, "detected_labels", summary, &selection, detected::labels);
+    let sample = [SELECTOR, START, END, SINCE, LIMIT, LINE_LIMIT];
+    let summary = "Loki: the fields of the newest lines";
+    add::<detected::DetectedFields<'_>>(routes, "detected_fields", summary, &sample, detected::fields);
+    let summary = "Loki: a field's values in the newest lines";
+    add::<detected::DetectedValues<'_>>(routes, "detected_field/{name}/values", summary, &sample, detected::values);
+    let parameters = [SELECTOR, START, END, SINCE, STEP];
+    add::<Success<Vec<patterns::LokiPattern>>>(routes, "patterns", "Loki: patterns", &parameters, patterns::patterns);
+    let summary = "Loki: the limits that Logs Drilldown asks for";
+    add::<listings::DrilldownSettings>(routes, "drilldown-limits", summary, &[], listings::drilldown_limits);
+    let summary = "Loki: the version of this API";
+    add::<listings::LokiBuildInfo>(routes, "status/buildinfo", summary, &[], listings::build_info);
+    tail::declare(routes);
+}
+
+/// Routes an endpoint for GET, and for POST with a form. `A` is its answer.
+fn add<A: JsonSchema>(routes: &mut Routes, path: &'static str, summary: &'static str, all: &[Parameter], work: Work) {
+    for method in [Method::GET, Method::POST] {
+        let operation = operation(method, path, summary, all).json::<A>(200, "The answer, as Loki gives it.");
+        add_handler(routes, operation, path, work);
+    }
+}
+
+fn operation(method: Method, path: &str, summary: &'static str, parameters: &[Parameter]) -> Operation {
+    let mut operation = Operation::new(method.clone(), &format!("/loki/api/v1/{path}"), summary)
+        .text(400, PLAIN_TEXT, "A parameter or the query is invalid, or not supported.")
+        .text(503, PLAIN_TEXT, "The collector is overloaded.");
+    if method == Method::POST {
+        operation = operation.description("The parameters may also be sent as a form.");
+    }
+    parameters.iter().fold(operation, |operation, (name, description)| operation.query_parameter(name, description))
+}
+
+/// Is not generic, so axum's machinery is compiled once for all these routes.
+fn add_handler(routes: &mut Routes, operation: Operation, route: &'static str, work: Work) {
+    let handler = move |State(state): State<QueryState>,
+                        access: Access,
+                        path: RawPathParams,
+                        headers: HeaderMap,
+                        params: Result<Params, PrometheusError>| async move {
+        let name = path.iter().next().map_or("", |(_, name)| name);
+        let request = Request::new(params.map_err(ApiError::from)?, name, &headers);
+        let work = move |question: &Question<'_>, (_, request): (&str, Request)| work(question, &request);
+        Ok::<Answer, LokiError>(state.ask(&access, "loki", (route, request), work).await?)
+    };
+    routes.add(operation, handler);
+}
+
+/// `query`
+fn instant(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
+    let memory = question.guard.for_series();
+    let time = request.time("time")?.unwrap_or_else(|| question.state.clock.now());
+    match selection::parse(request.query()?, &memory)? {
+        Query::Metric(metric) => metrics::instant(question, &metric, time, &memory),
+        Query::Logs(_) => {
+            Err(params::invalid("a log query needs a range of time; send it to /loki/api/v1/query_range"))
+        }
+    }
+}
+
+/// `query_range`
+fn range(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
+    let memory = question.guard.for_series();
+    let range = request.range(question.state.clock.now())?;
+    match selection::parse(request.query()?, &memory)? {
+        Query::Metric(metric) => metrics::over_time(question, &metric, range, request.step(range)?, &memory),
+        Query::Logs(logs) => streams::answer(question, request, &logs, range),
+    }
+}
+
+/// An error with the status that the native API gives it, as plain text.
+struct LokiError(ApiError);
+
+impl From<ApiError> for LokiError {
+    fn from(error: ApiError) -> LokiError {
+        LokiError(error)
+    }
+}
+
+impl IntoResponse for LokiError {
+    fn into_response(self) -> Response {
+        let (_, message) = self.0.clone().into_parts();
+        let mut response = self.0.into_response().map(|_| message.into());
+        response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(PLAIN_TEXT));
+        response
+    }
+}

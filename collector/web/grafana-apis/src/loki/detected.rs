@@ -1,0 +1,166 @@
+//! `detected_labels`, `detected_fields` and `detected_field/{name}/values`: what Logs Drilldown offers to filter by.
+//!
+//! Fields are the structured metadata of the newest lines, and what `| json` or `| logfmt` would add to it.
+
+use super::params::Request;
+use super::selection::{Reader, stopped};
+use crate::limits::{LOKI_LIST_MAX, LOKI_SAMPLE_LINES};
+use api_core::limits::LIMIT_MAX;
+use api_core::query::Question;
+use api_core::response::Answer;
+use executor::{LineSteps, LinesRequest};
+use logql::{Change, Grouping, LabelKind};
+use model::{Amount, AmountKind, Literal};
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::ApiError;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Fields or values in an answer when the caller names no limit.
+const LIMIT_DEFAULT: usize = 1_000;
+/// The memory of a field or value beside its text.
+const ITEM_BYTES: usize = 128;
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct DetectedLabels<'a> {
+    #[serde(rename = "detectedLabels")]
+    labels: Vec<DetectedLabel<'a>>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct DetectedLabel<'a> {
+    label: &'a str,
+    /// The number of different values.
+    cardinality: usize,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct DetectedFields<'a> {
+    fields: Vec<DetectedField<'a>>,
+    limit: usize,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct DetectedField<'a> {
+    label: &'a str,
+    #[serde(rename = "type")]
+    #[schemars(extend("enum" = ["string", "int", "float", "boolean", "duration", "bytes"]))]
+    kind: &'static str,
+    /// The number of different values among the lines examined.
+    cardinality: usize,
+    /// The stages that extract it; null for structured metadata.
+    parsers: Option<&'a BTreeSet<&'static str>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct DetectedValues<'a> {
+    values: Vec<&'a str>,
+    limit: usize,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+}
+
+pub(super) fn labels(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
+    let (mut reader, range) = (Reader::of(question), request.range(question.state.clock.now())?);
+    let streams = reader.series(&reader.selector(request)?, &Grouping::Streams, range)?;
+    let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for (name, value) in streams.series.iter().flat_map(|(labels, _)| labels.iter()) {
+        values.entry(name).or_default().insert(value);
+    }
+    let labels = values.into_iter().map(|(label, values)| DetectedLabel { label, cardinality: values.len() });
+    question.json(&DetectedLabels { labels: labels.collect(), warnings: reader.warnings })
+}
+
+pub(super) fn fields(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
+    let (mut reader, limit) = (Reader::of(question), limit_of(request)?);
+    let found = sample(question, request, &mut reader, |_, kind| kind != LabelKind::Stream)?;
+    let fields = found.iter().take(limit).map(|(label, field)| DetectedField {
+        label,
+        kind: field.kind(),
+        cardinality: field.values.len(),
+        parsers: Some(&field.parsers).filter(|parsers| !parsers.is_empty()),
+    });
+    question.json(&DetectedFields { fields: fields.collect(), limit, warnings: reader.warnings })
+}
+
+pub(super) fn values(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
+    let (mut reader, limit) = (Reader::of(question), limit_of(request)?);
+    let wanted = logql::sanitized(&request.name);
+    let found = sample(question, request, &mut reader, |name, _| *name == *wanted)?;
+    let values = found.values().flat_map(|field| &field.values).map(String::as_str).take(limit).collect();
+    question.json(&DetectedValues { values, limit, warnings: reader.warnings })
+}
+
+/// Older clients call it `field_limit`.
+fn limit_of(request: &Request) -> Result<usize, ApiError> {
+    Ok(request.count("limit", request.count("field_limit", LIMIT_DEFAULT)?)?.min(LOKI_LIST_MAX))
+}
+
+#[derive(Default)]
+struct Field {
+    values: BTreeSet<String>,
+    parsers: BTreeSet<&'static str>,
+}
+
+impl Field {
+    /// The type that all of its values have.
+    fn kind(&self) -> &'static str {
+        let kinds: BTreeSet<&str> = self.values.iter().map(|value| kind_of(value)).collect();
+        match kinds.into_iter().collect::<Vec<_>>()[..] {
+            [only] => only,
+            ["float", "int"] => "float",
+            _ => "string",
+        }
+    }
+}
+
+fn kind_of(value: &str) -> &'static str {
+    match (Literal::number(value), Amount::parse(value).map(|amount| amount.kind)) {
+        (Some(Literal::Int(_)), _) => "int",
+        (Some(_), _) => "float",
+        (None, Some(AmountKind::Duration)) => "duration",
+        (None, Some(AmountKind::Size)) => "bytes",
+        (None, None) if matches!(value, "true" | "false") => "boolean",
+        (None, None) => "string",
+    }
+}
+
+/// Collects the wanted labels of the newest lines.
+fn sample(
+    question: &Question<'_>,
+    request: &Request,
+    reader: &mut Reader<'_>,
+    is_wanted: impl Fn(&str, LabelKind) -> bool,
+) -> Result<BTreeMap<String, Field>, ApiError> {
+    let range = request.range(question.state.clock.now())?;
+    let plan = reader.plan(&reader.selector(request)?, range)?;
+    let limit = request.count("line_limit", LOKI_SAMPLE_LINES)?.min(LIMIT_MAX);
+    let newest = reader.lines(&LinesRequest { plan: &plan, range, limit, is_forward: false })?;
+    let (steps, guard) = (LineSteps::new(&plan)?, reader.guard.later(crate::limits::LOKI_WRITING_GRACE));
+    let mut fields: BTreeMap<String, Field> = BTreeMap::new();
+    for record in &newest.records {
+        let Some(mut entry) = steps.entry(record, &guard).map_err(stopped)? else { continue };
+        let (parser, change) = match entry.line.trim_start().starts_with('{') {
+            true => ("json", Change::json()),
+            false => ("logfmt", Change::strict_logfmt()),
+        };
+        change.apply(&mut entry, &|work| guard.spend(work)).map_err(stopped)?;
+        guard.spend(entry.bytes()).map_err(stopped)?;
+        for (name, value, kind) in entry.labels() {
+            if name.starts_with("__error") || !is_wanted(name, kind) {
+                continue;
+            }
+            if !fields.get(name).is_some_and(|field| field.values.contains(value)) {
+                reader.hold(2 * ITEM_BYTES + name.len() + value.len())?;
+            }
+            let field = fields.entry(name.to_owned()).or_default();
+            field.values.insert(value.to_owned());
+            field.parsers.extend((kind == LabelKind::Parsed).then_some(parser));
+        }
+    }
+    Ok(fields)
+}

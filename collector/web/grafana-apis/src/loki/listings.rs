@@ -1,0 +1,98 @@
+//! `labels`, `label/{name}/values`, `series`, and what the API says about itself.
+//!
+//! The lists are exact for their range: they come from counting the lines, mostly in rollups.
+
+use super::params::Request;
+use super::selection::Reader;
+use crate::limits::{LOKI_LIST_MAX, LOKI_SERIES_MAX};
+use crate::prometheus::answer::Success;
+use api_core::limits::LIMIT_MAX;
+use api_core::query::Question;
+use api_core::response::Answer;
+use logql::Grouping;
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::ApiError;
+use service::json::labels_of;
+use std::collections::BTreeSet;
+
+/// The version of Loki whose API this follows. Clients choose their requests by it.
+const VERSION: &str = "3.5.0";
+
+pub(super) fn labels(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
+    let (mut reader, range) = (Reader::of(question), request.listing_range(question.state.clock.now())?);
+    let streams = reader.series(&reader.selector(request)?, &Grouping::Streams, range)?;
+    let names = streams.series.iter().flat_map(|(labels, _)| labels.iter().map(|(name, _)| &**name));
+    list(question, reader, names.collect::<BTreeSet<&str>>().into_iter())
+}
+
+/// Also lists the values of structured metadata.
+pub(super) fn values(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
+    let (mut reader, range) = (Reader::of(question), request.listing_range(question.state.clock.now())?);
+    let name = logql::sanitized(&request.name);
+    let found = reader.series(&reader.selector(request)?, &Grouping::By(vec![(*name).into()]), range)?;
+    list(question, reader, found.series.iter().filter_map(|(labels, _)| labels.value(&name).map(|value| &**value)))
+}
+
+pub(super) fn series(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
+    let (mut reader, range) = (Reader::of(question), request.listing_range(question.state.clock.now())?);
+    let mut selectors: Vec<&str> = request.params.all("match[]").chain(request.params.all("match")).collect();
+    selectors.retain(|selector| !selector.is_empty());
+    selectors.extend(selectors.is_empty().then_some("{}"));
+    let each = |selector| reader.series(&reader.logs(selector)?, &Grouping::Streams, range);
+    let found: Vec<_> = selectors.into_iter().map(each).collect::<Result<_, _>>()?;
+    let streams: BTreeSet<_> = found.iter().flat_map(|found| &found.series).map(|(labels, _)| labels).collect();
+    list(question, reader, streams.into_iter().map(|labels| labels_of(labels.iter())))
+}
+
+fn list(
+    question: &Question<'_>,
+    mut reader: Reader<'_>,
+    mut items: impl Iterator<Item: Serialize>,
+) -> Result<Answer, ApiError> {
+    let listed: Vec<_> = items.by_ref().take(LOKI_LIST_MAX).collect();
+    let warning = || format!("only the first {LOKI_LIST_MAX} results are listed; narrow the selector or the time");
+    reader.warnings.extend(items.next().map(|_| warning()));
+    question.json(&Success::of(listed).warning(reader.warnings))
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(super) struct LokiBuildInfo {
+    /// Always `outrigger`.
+    application: &'static str,
+    /// The version of Loki whose API this follows.
+    version: &'static str,
+}
+
+pub(super) fn build_info(question: &Question<'_>, _: &Request) -> Result<Answer, ApiError> {
+    question.json(&LokiBuildInfo { application: "outrigger", version: VERSION })
+}
+
+/// Which pages Logs Drilldown can show, and how much it may ask for.
+#[derive(Serialize, JsonSchema)]
+pub(super) struct DrilldownSettings {
+    /// Under the names of Loki's settings.
+    limits: serde_json::Value,
+    pattern_ingester_enabled: bool,
+    version: &'static str,
+}
+
+pub(super) fn drilldown_limits(question: &Question<'_>, _: &Request) -> Result<Answer, ApiError> {
+    // `0s` leaves the choice of time free.
+    let limits = serde_json::json!({
+        "discover_log_levels": true,
+        "discover_service_name": [logql::SERVICE_NAME],
+        "log_level_fields": [logql::LEVEL],
+        "max_entries_limit_per_query": LIMIT_MAX,
+        "max_query_length": "0s",
+        "max_query_lookback": "0s",
+        "max_query_range": "0s",
+        "max_query_series": LOKI_SERIES_MAX,
+        "metric_aggregation_enabled": false,
+        "pattern_persistence_enabled": true,
+        "retention_period": "0s",
+        "volume_enabled": true,
+        "volume_max_series": LOKI_SERIES_MAX,
+    });
+    question.json(&DrilldownSettings { limits, pattern_ingester_enabled: true, version: VERSION })
+}

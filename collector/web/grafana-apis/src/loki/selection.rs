@@ -1,0 +1,160 @@
+//! Runs log queries on one snapshot, and collects the reasons why an answer is incomplete.
+
+use super::params::{Request, invalid};
+use api_core::missing::Lacks;
+use api_core::query::{Question, hold_regexes};
+use basics::ErrorClass;
+use executor::engine::Stop;
+use executor::{
+    CountAnswer, CountRequest, CutShort, LinesRequest, QueryError, QueryGuard, SearchAnswer, SeriesGuard, Windows,
+};
+use logql::limits::KEYS_PER_LABEL_MAX;
+use logql::{Grouping, Keys, LogQuery, Plan, Query, RangeFunction};
+use model::limits::REGEXES_MAX;
+use model::{QuestionWatch, TimeRange};
+use record_store::Snapshot;
+use service::ApiError;
+
+/// Reads a query. `memory` holds its regular expressions.
+pub(super) fn parse(text: &str, memory: &SeriesGuard) -> Result<Query, ApiError> {
+    let parsed = parsed(text)?;
+    hold_regexes(memory, parsed.regex_bytes).map(|()| parsed.query)
+}
+
+pub(super) fn parsed(text: &str) -> Result<logql::Parsed, ApiError> {
+    logql::parse(text, promql::from_re2).map_err(|mistake| ApiError::new(mistake.class(), mistake.to_string()))
+}
+
+/// Refuses a metric query.
+pub(super) fn of_logs(query: Query) -> Result<LogQuery, ApiError> {
+    match query {
+        Query::Logs(logs) => Ok(logs),
+        Query::Metric(_) => Err(invalid("this endpoint takes a selector, such as {service_name=\"cart\"}")),
+    }
+}
+
+/// The records of the caller, for one answer.
+pub(super) struct Reader<'g> {
+    pub(super) snapshot: Snapshot,
+    pub(super) guard: &'g QueryGuard,
+    /// Holds regular expressions, and what is made of the records.
+    memory: SeriesGuard,
+    pub(super) warnings: Vec<String>,
+    lacks: Lacks,
+}
+
+impl<'g> Reader<'g> {
+    pub(super) fn new(snapshot: Snapshot, guard: &'g QueryGuard) -> Reader<'g> {
+        Reader { snapshot, guard, memory: guard.for_series(), warnings: Vec::new(), lacks: Lacks::default() }
+    }
+
+    pub(super) fn of(question: &Question<'g>) -> Reader<'g> {
+        Reader { lacks: question.lacks(), ..Reader::new(question.snapshot(), question.guard) }
+    }
+
+    /// Reads a log query.
+    pub(super) fn logs(&self, text: &str) -> Result<LogQuery, ApiError> {
+        of_logs(parse(text, &self.memory)?)
+    }
+
+    /// The log query in the parameter `query`; every record without it.
+    pub(super) fn selector(&self, request: &Request) -> Result<LogQuery, ApiError> {
+        self.logs(request.params.text("query").unwrap_or("{}"))
+    }
+
+    pub(super) fn plan(&self, logs: &LogQuery, range: TimeRange) -> Result<Plan, ApiError> {
+        Ok(logs.plan(&self.keys(logs.stored_labels(), range)?))
+    }
+
+    fn keys(&self, labels: Vec<&str>, range: TimeRange) -> Result<Keys, ApiError> {
+        let keys = executor::label_keys(&self.snapshot, labels, range, self.guard).map_err(stopped)?;
+        if keys.has_too_many() {
+            return Err(invalid(format!(
+                "more than {KEYS_PER_LABEL_MAX} attribute keys are written like one label of this query; ask \
+                 /api/v1/logs/search for the key itself"
+            )));
+        }
+        Ok(keys)
+    }
+
+    pub(super) fn lines(&mut self, request: &LinesRequest<'_>) -> Result<SearchAnswer, ApiError> {
+        let answer = executor::lines(&self.snapshot, request, self.guard).map_err(refused)?;
+        self.note_missing(request.range);
+        self.note(answer.cut_short);
+        Ok(answer)
+    }
+
+    /// Computes a function over the lines of each window that are within `range`.
+    pub(super) fn count(
+        &mut self,
+        logs: &LogQuery,
+        function: RangeFunction,
+        grouping: &Grouping,
+        windows: Windows,
+        range: TimeRange,
+    ) -> Result<CountAnswer, ApiError> {
+        let mut labels = logs.stored_labels();
+        if let Grouping::By(names) = grouping {
+            labels.extend(names.iter().map(|name| &**name));
+        }
+        let keys = self.keys(labels, windows.range())?;
+        let mut plan = logs.plan(&keys);
+        if matches!(function, RangeFunction::Count | RangeFunction::Rate) {
+            plan.keep_steps_for_counting(grouping);
+        }
+        let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows, range };
+        let answer = executor::count_lines(&self.snapshot, &request, self.guard).map_err(refused)?;
+        self.note_missing(windows.range().intersect(range));
+        self.note(answer.cut_short);
+        Ok(answer)
+    }
+
+    /// The series that have lines in a range, each with their number.
+    pub(super) fn series(&mut self, logs: &LogQuery, by: &Grouping, range: TimeRange) -> Result<CountAnswer, ApiError> {
+        self.count(logs, RangeFunction::Count, by, Windows::of(range), range)
+    }
+
+    /// Charges memory until the answer is written.
+    pub(super) fn hold(&self, bytes: usize) -> Result<(), ApiError> {
+        self.memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(|_| stopped(Stop::OUT_OF_MEMORY))
+    }
+
+    /// Adds the warning for an answer about a range that other collectors may have more lines of.
+    pub(super) fn note_missing(&mut self, range: TimeRange) {
+        let mut lacks = self.lacks.clone();
+        lacks.keep_within(range);
+        self.warnings.extend(lacks.text().filter(|warning| !self.warnings.contains(warning)));
+    }
+
+    /// Adds the warning for an answer that was cut short.
+    pub(super) fn note(&mut self, cut_short: Option<CutShort>) {
+        let warning = cut_short.map(|reason| format!("the answer is incomplete: {}", explained(reason)));
+        self.warnings.extend(warning.filter(|warning| !self.warnings.contains(warning)));
+    }
+}
+
+/// A test of a label may take several conditions and regular expressions, which only its plan shows.
+fn refused(error: QueryError) -> ApiError {
+    match error {
+        QueryError::FilterTooLarge => invalid(format!(
+            "this query has too many conditions; at most {REGEXES_MAX} may be line filters, regular expressions, or \
+             tests whether a label is empty"
+        )),
+        other => other.into(),
+    }
+}
+
+/// The error for work that has no partial result.
+pub(super) fn stopped(stop: Stop) -> ApiError {
+    stop.cut_short().map_or_else(ApiError::from, |reason| ApiError::new(ErrorClass::Overloaded, explained(reason)))
+}
+
+fn explained(reason: CutShort) -> &'static str {
+    match reason {
+        CutShort::Replaying => "the newest records are still being read back after a restart",
+        CutShort::Damaged => "a stored part is damaged, and the collector's log names it",
+        CutShort::Unreachable => "a stored part could not be fetched from the bucket in time; try again",
+        CutShort::Memory => "collector.query.memory was used up; ask for fewer lines or series",
+        CutShort::Deadline => "the query took longer than collector.query.timeout allows; ask for a shorter time",
+    }
+}

@@ -1,0 +1,188 @@
+//! `tail`: the newest lines and then each that arrives, as messages of a WebSocket.
+//!
+//! The polling, its limits and its end are those of the native live tail; this file supplies the query and the messages.
+//! Records follow in the order of their arrival, so a late one is not missed and `delay_for` is not needed.
+
+use super::params::{Request, invalid};
+use super::selection::{self, Reader, stopped};
+use super::streams::Streams;
+use super::{LokiError, QUERY, START, operation};
+use crate::prometheus::{Params, PrometheusError};
+use api_core::access::Access;
+use api_core::json::text_of;
+use api_core::limits::{LIMIT_DEFAULT, LIMIT_MAX, TAIL_BACKLOG_RECORDS, TAIL_CHUNK_BYTES, TAIL_RECORDS};
+use api_core::missing::Lacks;
+use api_core::query::hold_regexes;
+use api_core::state::{QueryState, Routes};
+use api_core::tail;
+use api_core::tail::{TailContext, TailPoll, TailProtocol};
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::{HeaderMap, Method};
+use axum::response::Response;
+use basics::{Clock, ErrorClass, MemoryBudget, Timestamp};
+use bytes::Bytes;
+use executor::engine::Stop;
+use executor::{ArrivalCursor, LineSteps, LinesRequest, QueryGuard, TailRequest};
+use http_body_util::BodyExt;
+use logql::LogQuery;
+use model::TimeRange;
+use record_store::Snapshot;
+use service::ApiError;
+use service::server::accept_websocket;
+use service::{BoxError, Scope, paid};
+use std::io::Write;
+use std::sync::Arc;
+
+/// The length of a message without its streams, at most.
+const ENVELOPE_BYTES: u64 = 256;
+
+pub(super) fn declare(routes: &mut Routes) {
+    let limit = ("limit", "How many stored lines are sent first, the newest since `start`; 100 when absent.");
+    let operation = operation(Method::GET, "tail", "Loki: lines as they arrive", &[QUERY, START, limit])
+        .description(
+            "Each message has `streams`, and `dropped_entries` with one entry when lines were left out. When the data of another \
+             collector begins to be missing, a message names it in `warnings`.",
+        )
+        .empty(101, "The connection is a WebSocket from here on.");
+    routes.add(operation, by_get);
+}
+
+async fn by_get(
+    State(state): State<QueryState>,
+    access: Access,
+    headers: HeaderMap,
+    params: Result<Params, PrometheusError>,
+) -> Result<Response, LokiError> {
+    access.require(Scope::Query)?;
+    let request = Request::new(params.map_err(ApiError::from)?, "", &headers);
+    let slot = tail::admit(&state, access.tenant())?;
+    let (store, clock) = (state.store.clone(), state.clock.clone());
+    let read = move |guard: &QueryGuard| -> Result<(LokiTail, usize), ApiError> {
+        let parsed = selection::parsed(request.query()?)?;
+        let logs = selection::of_logs(parsed.query)?;
+        // What would fail in every poll is refused here, because such a stream would stay silent.
+        hold_regexes(&guard.for_series(), parsed.regex_bytes)?;
+        let mut reader = Reader::new(store.snapshot_of(None), guard);
+        let (start, limit) = (request.range(clock.now())?.start, request.count("limit", LIMIT_DEFAULT)?.min(LIMIT_MAX));
+        let plan = reader.plan(&logs, TimeRange::ALL)?;
+        reader.lines(&LinesRequest { plan: &plan, range: TimeRange::ALL, limit, is_forward: false })?;
+        Ok((LokiTail { logs, start, limit, is_categorized: request.is_categorized, clock }, parsed.regex_bytes))
+    };
+    let (tail, regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
+    let messages = tail::follow(state, access, slot, Arc::new(tail), regex_bytes);
+    let response = accept_websocket(&headers, messages.map_err(BoxError::from).boxed_unsync());
+    let hint = "tail needs a WebSocket; /api/v1/logs/tail sends server-sent events";
+    Ok(response.ok_or_else(|| invalid(hint))?.map(Body::new))
+}
+
+/// What one client follows.
+struct LokiTail {
+    logs: LogQuery,
+    /// Stored lines from here on are sent first, up to `limit`.
+    start: Timestamp,
+    limit: usize,
+    is_categorized: bool,
+    clock: Arc<dyn Clock>,
+}
+
+impl TailProtocol for LokiTail {
+    /// The first message: the newest stored lines, oldest first.
+    fn begin(&self, snapshot: Snapshot, ctx: &TailContext<'_>) -> TailPoll {
+        let TailContext { arrivals, memory, guard } = *ctx;
+        let after = ArrivalCursor::at_end(&snapshot, arrivals.now).unwrap_or_default();
+        let message = || {
+            let (mut reader, range) =
+                (Reader::new(snapshot, guard), TimeRange { start: self.start, end: Timestamp::MAX });
+            let plan = reader.plan(&self.logs, range)?;
+            let found = reader.lines(&LinesRequest { plan: &plan, range, limit: self.limit, is_forward: false })?;
+            let (steps, mut streams) =
+                (LineSteps::new(&plan)?, Streams::new(self.is_categorized, guard).map_err(stopped)?);
+            let added = found.records.iter().rev().try_for_each(|record| streams.add(record, &steps, guard));
+            self.message(Some(&streams), found.cut_short.is_some() || added.is_err(), memory)
+        };
+        TailPoll::Begun { after, text: message().or_else(|_| self.message(None, true, memory)).unwrap_or(None) }
+    }
+
+    /// The next message: the lines that arrived after a cursor.
+    fn poll(&self, snapshot: &Snapshot, after: &ArrivalCursor, ctx: &TailContext<'_>) -> Result<TailPoll, ApiError> {
+        let TailContext { memory, guard, .. } = *ctx;
+        match self.lines_after(snapshot, after, memory, guard) {
+            // The keys of these records make the plan too large. Every later poll would meet them and fail too.
+            Err(error) if error.class() == ErrorClass::Invalid => {
+                let text = self.message(None, true, memory)?;
+                Ok(TailPoll::Arrived { text, next: after.past(snapshot), has_more: false })
+            }
+            poll => poll,
+        }
+    }
+
+    /// Loki's protocol cannot take a warning back.
+    fn missing(&self, lacks: &Lacks) -> Option<String> {
+        lacks.text().map(|text| format!(r#"{{"streams":[],"warnings":{}}}"#, text_of(&[text])))
+    }
+}
+
+impl LokiTail {
+    fn lines_after(
+        &self,
+        snapshot: &Snapshot,
+        after: &ArrivalCursor,
+        memory: &MemoryBudget,
+        guard: &QueryGuard,
+    ) -> Result<TailPoll, ApiError> {
+        // Planned for each poll, since new records may bring new keys.
+        let plan =
+            Reader::new(after.news_in(snapshot, guard).map_err(stopped)?, guard).plan(&self.logs, TimeRange::ALL)?;
+        let steps = LineSteps::new(&plan)?;
+        let request = TailRequest {
+            filter: plan.filter,
+            after: after.clone(),
+            records_max: TAIL_RECORDS,
+            backlog_max: TAIL_BACKLOG_RECORDS,
+        };
+        let found = executor::tail(snapshot, &request, guard)?;
+        let mut has_dropped = found.missed > 0 || found.flaw.is_some() || found.cut_short.is_some();
+        let (mut passed, mut next, mut has_more) = (found.start, found.next, found.has_more);
+        let mut streams = Streams::new(self.is_categorized, guard).map_err(stopped)?;
+        for record in &found.records {
+            let is_added = streams.add(record, &steps, guard).is_ok();
+            has_dropped |= !is_added;
+            passed.pass(record.position);
+            if !is_added || streams.bytes >= TAIL_CHUNK_BYTES as u64 {
+                (next, has_more) = (passed, true);
+                break;
+            }
+        }
+        Ok(TailPoll::Arrived { text: self.message(Some(&streams), has_dropped, memory)?, next, has_more })
+    }
+
+    /// `None` when there is nothing to say.
+    fn message(
+        &self,
+        streams: Option<&Streams>,
+        has_dropped: bool,
+        memory: &MemoryBudget,
+    ) -> Result<Option<Bytes>, ApiError> {
+        let streams = streams.filter(|streams| streams.lines > 0);
+        if streams.is_none() && !has_dropped {
+            return Ok(None);
+        }
+        let bytes = ENVELOPE_BYTES + streams.map_or(0, |streams| streams.bytes);
+        let reservation = memory.try_reserve(bytes).ok_or_else(|| stopped(Stop::OUT_OF_MEMORY))?;
+        let mut text = Vec::with_capacity(usize::try_from(bytes).unwrap_or_default());
+        let mut write = || {
+            write!(text, r#"{{{}"streams":"#, streams.map_or("", Streams::flags))?;
+            match streams {
+                Some(streams) => streams.write(&mut text)?,
+                None => text.write_all(b"[]")?,
+            }
+            if has_dropped {
+                write!(text, r#","dropped_entries":[{{"labels":{{}},"timestamp":"{}"}}]"#, self.clock.now().0)?;
+            }
+            text.write_all(b"}")
+        };
+        write().expect("writing to a Vec does not fail");
+        Ok(Some(paid(text.into(), reservation)))
+    }
+}

@@ -1,0 +1,142 @@
+//! The query API of Prometheus (`/api/v1/query`, `/api/v1/labels` and others, also under `/prometheus`), so that
+//! Grafana's data source and any other Prometheus client work on these metrics.
+//!
+//! Always true:
+//! - answers and errors use Prometheus' envelope, wherever the request is refused;
+//! - times are in seconds, values are strings, and labels are sorted by name;
+//! - an incomplete answer is an error that names the limit it reached.
+//!
+//! Start at [`declare`].
+
+pub(crate) mod answer;
+mod delete;
+mod error;
+mod exemplars;
+mod hints;
+mod listings;
+mod numbers;
+mod otel_names;
+mod params;
+mod queries;
+mod rules;
+
+use crate::state::GrafanaState;
+use answer::Success;
+use api_core::access::Access;
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::handler::Handler;
+use error::PrometheusErrorBody;
+use http::Method;
+use schemars::JsonSchema;
+use service::json::Labels;
+use service::openapi::Operation;
+
+pub(crate) use delete::declare as declare_delete;
+pub use delete::delete_for_peer;
+pub use error::PrometheusError;
+pub use numbers::push_value;
+pub use otel_names::{NamedSeries, with_series};
+pub(crate) use params::Params;
+
+/// Answers a query of this API, with errors in Prometheus' envelope too.
+async fn ask(
+    state: &QueryState,
+    access: &Access,
+    route: &'static str,
+    params: Params,
+    work: impl Fn(&Question<'_>, &Params) -> Result<Answer, PrometheusError> + Send + 'static,
+) -> Result<Answer, PrometheusError> {
+    let work = move |question: &Question<'_>, params| work(question, &params).or_else(PrometheusError::into_answer);
+    Ok(state.ask(access, route, params, work).await?)
+}
+
+/// A parameter: its name and its description.
+type Parameter = (&'static str, &'static str);
+
+const QUERY: Parameter = ("query", "The PromQL expression.");
+const START: Parameter = ("start", "Seconds since 1970, or RFC 3339.");
+const END: Parameter = ("end", "Seconds since 1970, or RFC 3339.");
+const LOOKBACK: Parameter = ("lookback_delta", "How long a series keeps the value of its last sample; 5m when absent.");
+const MATCH: Parameter = ("match[]", "A series selector; may be repeated.");
+const LIMIT: Parameter = ("limit", "Most results; 0 for all.");
+
+const GET: &[Method] = &[Method::GET];
+const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
+
+/// An endpoint of Prometheus' API; `path` is relative to `/api/v1/`.
+struct Endpoint {
+    methods: &'static [Method],
+    path: &'static str,
+    summary: &'static str,
+    parameters: &'static [Parameter],
+}
+
+pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
+    let endpoint = |methods, path, summary, parameters| Endpoint { methods, path, summary, parameters };
+    let time = &[QUERY, ("time", "Seconds since 1970, or RFC 3339; now when absent."), LOOKBACK];
+    endpoint(GET_OR_POST, "query", "Prometheus: an instant query", time)
+        .add::<answer::QueryResult, _>(routes, queries::instant);
+    let steps =
+        &[QUERY, START, END, ("step", "Seconds, or a duration such as `5m`; about 240 steps when absent."), LOOKBACK];
+    endpoint(GET_OR_POST, "query_range", "Prometheus: a range query", steps)
+        .add::<answer::QueryResult, _>(routes, queries::range);
+    endpoint(GET_OR_POST, "query_exemplars", "Prometheus: the exemplars of a query's series", &[QUERY, START, END])
+        .add::<Vec<exemplars::SeriesExemplars<'_>>, _>(routes, exemplars::exemplars);
+    let selection = &[MATCH, START, END, LIMIT];
+    endpoint(GET_OR_POST, "series", "Prometheus: the labels of the matching series", selection)
+        .add::<Vec<Labels<'_>>, _>(routes, listings::series);
+    endpoint(GET_OR_POST, "labels", "Prometheus: label names", selection).add::<Vec<&str>, _>(routes, listings::labels);
+    endpoint(GET_OR_POST, "label/{name}/values", "Prometheus: the values of a label", selection)
+        .add::<Vec<&str>, _>(routes, listings::label_values);
+    endpoint(GET, "metadata", "Prometheus: type, help and unit of metrics", &[("metric", "Only this metric."), LIMIT])
+        .add::<listings::MetadataByName, _>(routes, listings::metadata);
+    endpoint(GET, "status/buildinfo", "Prometheus: the version of this API", &[])
+        .add::<listings::BuildInfo, _>(routes, listings::build_info);
+    let of_rules = &[
+        ("type", "`alert` or `record`."),
+        ("rule_name[]", "Only rules of this name; may be repeated."),
+        ("rule_group[]", "Only groups of this name; may be repeated."),
+        ("file[]", "Only groups of this file; may be repeated."),
+        ("match[]", "Only rules whose own labels match this selector; may be repeated."),
+        ("exclude_alerts", "`true` leaves out the active alerts."),
+    ];
+    endpoint(GET, "rules", "Prometheus: rules and their state", of_rules)
+        .add::<rules::RuleGroups<'_>, _>(routes, rules::rules);
+    endpoint(GET, "alerts", "Prometheus: active alerts", &[]).add::<rules::ActiveAlerts<'_>, _>(routes, rules::alerts);
+    delete::declare_of_prometheus(routes);
+}
+
+impl Endpoint {
+    /// Routes it under both prefixes. `D` is the `data` of its answer.
+    fn add<D: JsonSchema, T: 'static>(
+        &self,
+        routes: &mut Routes<GrafanaState>,
+        handler: impl Handler<T, GrafanaState>,
+    ) {
+        for operation in self.operations() {
+            routes.add(operation.json::<Success<D>>(200, "The answer, as Prometheus gives it."), handler.clone());
+        }
+    }
+
+    fn operations(&self) -> Vec<Operation> {
+        let mut operations = Vec::new();
+        for prefix in ["/api/v1", "/prometheus/api/v1"] {
+            for method in self.methods {
+                let mut operation = Operation::new(method.clone(), &format!("{prefix}/{}", self.path), self.summary)
+                    .json::<PrometheusErrorBody>(400, "A parameter is invalid.")
+                    .json::<PrometheusErrorBody>(422, "The query cannot be evaluated.")
+                    .json::<PrometheusErrorBody>(503, "The query timed out, or the collector is overloaded.");
+                if method == Method::POST {
+                    operation = operation.description("The parameters may also be sent as a form.");
+                }
+                for (name, description) in self.parameters {
+                    operation = operation.query_parameter(name, description);
+                }
+                operations.push(operation);
+            }
+        }
+        operations
+    }
+}

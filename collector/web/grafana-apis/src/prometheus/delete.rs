@@ -1,0 +1,364 @@
+//! Deletes series: `POST /api/v1/metrics/delete`, and Prometheus' `delete_series` and `clean_tombstones`. Samples are hidden
+//! at once and removed from disk later.
+//!
+//! Other collectors are sent the selectors, and delete their own samples up to the time of the request.
+//!
+//! Always true: a delete covers everything that was acknowledged before it, or names the collectors that still have to apply it. The process log records what was deleted, by whom,
+//! and for which selectors.
+
+use super::answer::Success;
+use super::error::{PrometheusError, PrometheusErrorBody};
+use super::otel_names::with_series;
+use super::params::Params;
+use crate::limits::{DELETE_EXAMPLES_MAX, REMOVAL_WAIT};
+use crate::state::GrafanaState;
+use api_core::access::Access;
+use api_core::changes::{read_delete_params, wait_until_stored};
+use api_core::json::milliseconds;
+use api_core::params::{TextOrNumber, parse_range, text_or_number};
+use api_core::peers::PeerDelete;
+use api_core::query::QUESTION_ERRORS;
+use api_core::state::{QueryState, Routes};
+use axum::Json;
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use basics::{ErrorClass, TenantId, TenantName, error_chain};
+use executor::QueryGuard;
+use metric_store::{FreezeNow, MetricStoreError, SeriesDelete, stored_hash};
+use model::{LabelSet, QuestionWatch, SeriesSelection, TimeRange};
+use record_store::StoreError;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::Scope;
+use service::openapi::Operation;
+use service::telemetry::AUDIT_TARGET;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// What to delete. Without `since`, `start` and `end`, samples of all times match.
+#[derive(Debug, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+struct SeriesDeleteParams {
+    /// A series selector, such as `http_requests_total{job="test"}`.
+    q: String,
+    /// How far back from now, such as `15m`. Excludes `start` and `end`.
+    since: Option<String>,
+    /// The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
+    #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<TextOrNumber>")]
+    start: Option<String>,
+    /// The end of the range, exclusive.
+    #[serde(default, deserialize_with = "text_or_number")]
+    #[schemars(with = "Option<TextOrNumber>")]
+    end: Option<String>,
+    /// The time zone of days and times that name none.
+    tz: Option<String>,
+    /// Only counts the matches.
+    #[serde(default)]
+    dry_run: bool,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct SeriesDeleteAnswer {
+    /// Series whose samples in the range were deleted by this request.
+    deleted: usize,
+    dry_run: bool,
+    /// The labels of the first ten matching series.
+    examples: Vec<BTreeMap<String, String>>,
+    /// Matching series.
+    matched: usize,
+    /// Names that match but are not stored, each with the series to delete instead.
+    notes: Vec<String>,
+    /// The collectors that have not applied the delete yet. Their samples are hidden, but still stored. Absent when there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pending: Vec<String>,
+    took_ms: f64,
+}
+
+/// Who asks for a delete, for the process log.
+struct Requester {
+    tenant: TenantName,
+    caller: String,
+    peer: String,
+}
+
+/// A delete as the caller wrote it.
+#[derive(Clone)]
+struct Deletion {
+    selectors: Vec<String>,
+    /// Both ends included.
+    range_ms: (i64, i64),
+    dry_run: bool,
+    /// Another collector has sent it, so only the own series are searched.
+    is_of_peer: bool,
+    /// The series that the other collector has found, to be deleted without a search.
+    found: Option<Vec<u128>>,
+}
+
+/// The series that match, and the notes for the caller.
+type Matched = (BTreeSet<LabelSet>, Vec<String>);
+
+pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
+    let operation = Operation::post(
+        "/api/v1/metrics/delete",
+        "Deletes the samples and exemplars of the matching series",
+    )
+    .description(
+        "Once the answer is sent, they appear in no result, even after a crash. They leave the disk within minutes. \
+             Samples that arrive later are stored as usual.",
+    )
+    .needs(Scope::Admin)
+    .body::<SeriesDeleteParams>()
+    .body_as::<SeriesDeleteParams>("application/x-www-form-urlencoded")
+    .json::<SeriesDeleteAnswer>(200, "What was deleted, or would be.")
+    .errors(QUESTION_ERRORS);
+    routes.add(operation, by_post);
+}
+
+pub(super) fn declare_of_prometheus(routes: &mut Routes<GrafanaState>) {
+    for prefix in ["/api/v1/admin/tsdb", "/prometheus/api/v1/admin/tsdb"] {
+        for method in [Method::POST, Method::PUT] {
+            let operation = |path: &str, summary| {
+                Operation::new(method.clone(), &format!("{prefix}/{path}"), summary)
+                    .needs(Scope::Admin)
+                    .empty(204, "Done.")
+                    .json::<PrometheusErrorBody>(503, "It timed out, or the collector is overloaded.")
+            };
+            let delete = operation("delete_series", "Prometheus: deletes the samples of series")
+                .json::<Success<()>>(
+                    200,
+                    "Done, with warnings about names that are not stored, or collectors that are behind.",
+                )
+                .json::<PrometheusErrorBody>(400, "A parameter is invalid, or only names match that are not stored.");
+            let parameters = [super::MATCH, super::START, super::END].into_iter();
+            routes
+                .add(parameters.fold(delete, |delete, (name, text)| delete.query_parameter(name, text)), delete_series);
+            routes.add(
+                operation("clean_tombstones", "Prometheus: removes deleted samples from disk now"),
+                clean_tombstones,
+            );
+        }
+    }
+}
+
+async fn by_post(
+    State(state): State<GrafanaState>,
+    access: Access,
+    headers: HeaderMap,
+    request: Request,
+) -> Result<Json<SeriesDeleteAnswer>, ApiError> {
+    access.require(Scope::Admin)?;
+    let SeriesDeleteParams { q, since, start, end, tz, dry_run } = read_delete_params(&headers, request).await?;
+    let (started, present) = (state.query.clock.monotonic(), state.query.present(tz.as_deref())?);
+    let range = match since.is_some() || start.is_some() || end.is_some() {
+        true => parse_range(since.as_deref(), start.as_deref(), end.as_deref(), present)?,
+        false => TimeRange::ALL,
+    };
+    let [first_ms, end_ms] = [range.start, range.end].map(|time| time.0.saturating_sub(1).div_euclid(1_000_000) + 1);
+    let deletion =
+        Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run, is_of_peer: false, found: None };
+    let ((series, notes), pending) = run(&state, &access, deletion).await?;
+    let texts = |labels: &LabelSet| labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+    Ok(Json(SeriesDeleteAnswer {
+        deleted: if dry_run { 0 } else { series.len() },
+        dry_run,
+        examples: series.iter().take(DELETE_EXAMPLES_MAX).map(texts).collect(),
+        matched: series.len(),
+        notes,
+        pending,
+        took_ms: milliseconds(state.query.clock.monotonic().saturating_sub(started)),
+    }))
+}
+
+async fn delete_series(
+    State(state): State<GrafanaState>,
+    access: Access,
+    params: Params,
+) -> Result<Response, PrometheusError> {
+    access.require(Scope::Admin)?;
+    let selectors: Vec<String> = params.selectors().map(str::to_owned).collect();
+    if selectors.is_empty() {
+        return Err(PrometheusError::parameter("match[]", "it is missing; send a selector such as match[]=up"));
+    }
+    let deletion = Deletion {
+        selectors,
+        range_ms: params.range(state.query.clock.now())?,
+        dry_run: false,
+        is_of_peer: false,
+        found: None,
+    };
+    let ((series, mut notes), pending) = run(&state, &access, deletion).await?;
+    if series.is_empty() && !notes.is_empty() {
+        return Err(PrometheusError::parameter("match[]", notes.join("; ")));
+    }
+    notes.extend(pending.iter().map(|name| format!("collector {name} has not applied the delete yet")));
+    match notes.is_empty() {
+        true => Ok(StatusCode::NO_CONTENT.into_response()),
+        false => Ok(Json(Success::of(()).warning(notes)).into_response()),
+    }
+}
+
+async fn clean_tombstones(State(state): State<GrafanaState>, access: Access) -> Result<StatusCode, PrometheusError> {
+    access.require(Scope::Admin)?;
+    let (store, tenant) =
+        (&state.query.metrics.history, state.query.ingest.tenants().find(access.tenant()).unwrap_or(TenantId::UNKNOWN));
+    let removed = tokio::time::timeout(REMOVAL_WAIT, async {
+        while store.hurry_removal(tenant) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    });
+    let unfinished = "deleted samples are still being removed from disk; ask again to wait for the rest";
+    removed.await.map_err(|_| PrometheusError::new(ErrorClass::Overloaded, unfinished.to_owned()))?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Deletes here and at all other collectors. Also returns those that have not applied it yet.
+async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Result<(Matched, Vec<String>), ApiError> {
+    let now_ms = state.query.clock.now().0.div_euclid(1_000_000);
+    if !deletion.dry_run {
+        state.query.require_writable()?;
+        // The delete is sent only to the collectors that have a replica here.
+        let (lacks, owners) = (state.query.lacks(TimeRange::ALL), state.query.store.replicas().all());
+        let is_known = |name: &str| owners.iter().any(|(peer, _)| *peer.name == *name);
+        if !lacks.0.iter().all(|missing| missing.collector.as_deref().is_some_and(is_known)) {
+            let message =
+                "no samples were deleted: the other collectors are not known yet; try again when the bucket answers";
+            return Err(ApiError::new(ErrorClass::Unavailable, message));
+        }
+    }
+    wait_until_stored(&state.backup, &state.backup.target()).await?;
+    access.require_still(Scope::Admin)?;
+    let tenant = access.tenant().clone();
+    let requester = Requester { tenant, caller: access.name().to_owned(), peer: access.peer().to_string() };
+    let (matched, hashes) = run_here(state, requester, deletion.clone()).await?;
+    // An owner may apply it much later, and must then keep what it has received since.
+    let Deletion { selectors, range_ms: (first_ms, last_ms), dry_run, .. } = deletion;
+    let delete = PeerDelete::Series { selectors, range_ms: (first_ms, last_ms.min(now_ms)), hashes };
+    let owners = state.query.store.replicas().all();
+    let deletes = owners.iter().filter(|_| !dry_run).map(|(peer, _)| (peer.clone(), delete.clone())).collect();
+    Ok((matched, state.query.delete_at_peers(access.tenant(), deletes).await?))
+}
+
+/// Applies the delete that another collector has sent: to the series that it has `found`, or else to all that match.
+pub async fn delete_for_peer(
+    state: &GrafanaState,
+    tenant: &TenantName,
+    selectors: Vec<String>,
+    range_ms: (i64, i64),
+    found: Option<Vec<u128>>,
+) -> Result<(), ApiError> {
+    wait_until_stored(&state.backup, &state.backup.target()).await?;
+    let requester =
+        Requester { tenant: tenant.clone(), caller: "another collector".to_owned(), peer: "bucket".to_owned() };
+    run_here(state, requester, Deletion { selectors, range_ms, dry_run: false, is_of_peer: true, found })
+        .await
+        .map(drop)
+}
+
+/// Also returns the hashes of the series, if other collectors need them.
+async fn run_here(
+    state: &GrafanaState,
+    requester: Requester,
+    deletion: Deletion,
+) -> Result<(Matched, Vec<u128>), ApiError> {
+    let Requester { tenant: tenant_name, caller, peer } = requester;
+    let (shared, tenant, name) =
+        (state.query.clone(), state.query.ingest.tenants().find(&tenant_name), tenant_name.to_string());
+    let is_dry_run = deletion.dry_run;
+    let work = move |guard: &QueryGuard| {
+        let (query, (first_ms, last_ms)) = (deletion.selectors.join(" or "), deletion.range_ms);
+        let failed = |error: MetricStoreError| {
+            let (tenant, causes) = (name.as_str(), error_chain(&error));
+            tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, error = causes, "series could not be deleted");
+            refused(&error)
+        };
+        let (series, notes) = deletion.apply(&shared, tenant, &guard.for_series(), &failed)?;
+        if !is_dry_run {
+            let (tenant, series) = (name.as_str(), deletion.found.as_ref().map_or(series.len(), Vec::len));
+            tracing::warn!(target: AUDIT_TARGET, tenant, caller, peer, query, first_ms, last_ms, series, "series deleted");
+        }
+        let is_sent_on = !is_dry_run && !deletion.is_of_peer && shared.peers.is_some();
+        let hashes = series.iter().filter(|_| is_sent_on).map(stored_hash).collect();
+        Ok::<_, PrometheusError>(((series, notes), hashes))
+    };
+    let matched = state.query.pool.run(state.query.pool.asker(&tenant_name), work).await?;
+    if !is_dry_run {
+        (state.on_series_deleted)(&tenant_name);
+    }
+    Ok(matched)
+}
+
+impl Deletion {
+    fn apply(
+        &self,
+        state: &QueryState,
+        tenant: Option<TenantId>,
+        watch: &dyn QuestionWatch,
+        failed: &dyn Fn(MetricStoreError) -> PrometheusError,
+    ) -> Result<Matched, PrometheusError> {
+        let (first_ms, last_ms) = self.range_ms;
+        let (mut selectors, mut notes) = (Vec::new(), Vec::new());
+        with_series(state, tenant, |source| {
+            for matchers in promql::matchers(self.selectors.iter().map(String::as_str), watch)? {
+                let written = SeriesSelection { matchers, first_ms, last_ms };
+                let selection = match source.stored_names(&written, watch) {
+                    // The selectors then only pick the newest values to drop.
+                    Err(_) if self.found.is_some() => written,
+                    stored => stored?,
+                };
+                if !self.is_of_peer {
+                    for (name, histogram) in source.series.histograms_behind(&selection, watch)? {
+                        notes.push(format!(
+                            "{name} is not stored but computed from a native histogram; to remove it, delete {histogram}"
+                        ));
+                    }
+                }
+                selectors.push(selection.matchers);
+            }
+            Ok(())
+        })?;
+        let (fleet, store, now) = (&state.metrics.latest, &state.metrics.history, state.clock.now());
+        let Some(tenant) = tenant else { return Ok((BTreeSet::new(), notes)) };
+        let delete = SeriesDelete { tenant, selectors, first_ms, last_ms };
+        if self.dry_run {
+            return Ok((store.matching(&delete, watch)?, notes));
+        }
+        // The newest values are dropped as the head is frozen: no point comes between the two, and its seal saves the rest.
+        let without_deleted = |newest: &dyn Fn() -> Vec<u8>| {
+            delete.selections().for_each(|selection| fleet.forget(tenant, &selection, now));
+            newest()
+        };
+        let between_writes =
+            |freeze: FreezeNow<'_>| fleet.freeze(|next, newest| freeze(next, &|| without_deleted(newest)));
+        let deleted = match &self.found {
+            Some(hashes) => {
+                store.delete_by_hashes(hashes.clone(), &delete, now, &between_writes, watch).map(|()| BTreeSet::new())
+            }
+            None if self.is_of_peer => store.delete_own(&delete, now, &between_writes, watch),
+            None => store.delete(&delete, now, &between_writes, watch),
+        };
+        Ok((deleted.map_err(failed)?, notes))
+    }
+}
+
+fn refused(error: &MetricStoreError) -> PrometheusError {
+    let (class, why) = match error {
+        MetricStoreError::Search(_) => (error.class(), error.to_string()),
+        MetricStoreError::Store(StoreError::TooManyDeleted { limit, .. }) => {
+            (error.class(), format!("more than {limit} series match; use narrower selectors"))
+        }
+        MetricStoreError::Store(StoreError::TooManyHidden { .. }) => {
+            (error.class(), "too many deleted series wait to be removed from disk; try again in a minute".to_owned())
+        }
+        // Their messages contain file paths.
+        MetricStoreError::Store(_) | MetricStoreError::Newest { .. } | MetricStoreError::Changes => (
+            ErrorClass::Unavailable,
+            "the delete could not be written to disk; the log of the process says why".to_owned(),
+        ),
+    };
+    PrometheusError::new(class, format!("no samples were deleted: {why}"))
+}

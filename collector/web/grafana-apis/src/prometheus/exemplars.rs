@@ -1,0 +1,88 @@
+//! `query_exemplars`: the stored exemplars of the series that the selectors of a query match.
+
+use super::error::PrometheusError;
+use super::numbers::push_value;
+use super::otel_names::with_series;
+use super::params::Params;
+use super::{answer, ask, queries};
+use crate::limits::EXEMPLARS_MAX;
+use api_core::access::Access;
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::QueryState;
+use axum::extract::State;
+use model::{LabelSet, SeriesSelection};
+use schemars::JsonSchema;
+use serde::Serialize;
+use service::json::{Labels, labels_of};
+use std::collections::BTreeMap;
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SeriesExemplars<'a> {
+    exemplars: Vec<Exemplar<'a>>,
+    series_labels: Labels<'a>,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct Exemplar<'a> {
+    /// Usually `trace_id` and `span_id`.
+    labels: Labels<'a>,
+    /// Seconds since 1970.
+    timestamp: f64,
+    value: String,
+}
+
+type Found = BTreeMap<LabelSet, Vec<model::Exemplar>>;
+
+/// `GET` and `POST /api/v1/query_exemplars`
+pub(super) async fn exemplars(
+    State(state): State<QueryState>,
+    access: Access,
+    params: Params,
+) -> Result<Answer, PrometheusError> {
+    ask(&state, &access, "exemplars", params, answered).await
+}
+
+fn answered(question: &Question<'_>, params: &Params) -> Result<Answer, PrometheusError> {
+    let (first_ms, last_ms) = params.range(question.state.clock.now())?;
+    let limits = question.guard.for_series();
+    let (query, _) = queries::read(params, None, &limits)?;
+    let mut found = Found::new();
+    with_series(&question.state, question.tenant, |source| {
+        for matchers in query.selectors() {
+            let selection =
+                source.stored_names(&SeriesSelection { matchers: matchers.to_vec(), first_ms, last_ms }, &limits)?;
+            found.extend(source.series.exemplars(&selection, &limits)?);
+        }
+        Ok(())
+    })?;
+    let warning = keep_largest(&mut found, EXEMPLARS_MAX).then(|| {
+        format!("there are more than {EXEMPLARS_MAX} exemplars, so only the largest of each stretch of time are shown")
+    });
+    let shown = found.iter().map(|(labels, exemplars)| SeriesExemplars {
+        exemplars: exemplars.iter().map(shown).collect(),
+        series_labels: labels_of(labels.iter()),
+    });
+    answer::list_with_warning(question, shown, warning.as_deref())
+}
+
+fn shown(exemplar: &model::Exemplar) -> Exemplar<'_> {
+    let mut value = String::new();
+    push_value(&mut value, exemplar.value);
+    Exemplar { labels: labels_of(exemplar.labels.iter()), timestamp: exemplar.time_ms as f64 / 1_000.0, value }
+}
+
+/// Keeps the largest of each few neighbours, so that `count_max` and one for each series are left. False when all fit.
+fn keep_largest(found: &mut Found, count_max: usize) -> bool {
+    let neighbours = found.values().map(Vec::len).sum::<usize>().div_ceil(count_max);
+    for exemplars in found.values_mut().filter(|_| neighbours > 1) {
+        let largest =
+            |some: &[model::Exemplar]| some.iter().max_by(|one, other| one.value.total_cmp(&other.value)).cloned();
+        *exemplars = exemplars.chunks(neighbours).filter_map(largest).collect();
+    }
+    neighbours > 1
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,31 @@
+//! Hints for a query that returns nothing.
+
+use super::otel_names::names_of;
+use api_core::advice::{overflows, series_limit};
+use api_core::limits::ADVICE_SERVICES_MAX;
+use api_core::query::Question;
+use model::{LabelMatcher, LabelTest, NAME_LABEL};
+
+/// Notes that may explain why a query with these selectors has an empty result.
+pub(crate) fn of_empty_answer(question: &Question<'_>, selectors: &[&[LabelMatcher]]) -> Vec<String> {
+    let Some(tenant) = question.tenant else { return Vec::new() };
+    let metrics = &question.state.metrics.latest;
+    let names = selectors.iter().copied().flatten().filter_map(|matcher| match &matcher.test {
+        LabelTest::Equal(name) if *matcher.name == *NAME_LABEL && !matcher.is_negated => Some(&**name),
+        LabelTest::Equal(_) | LabelTest::Pattern(_) => None,
+    });
+    let names: std::collections::BTreeSet<&str> = names.take(ADVICE_SERVICES_MAX).collect();
+    let is_counted = names.iter().any(|name| name.starts_with("traces_") || name.starts_with("log_records_"));
+    let advice = series_limit(metrics, tenant).into_iter().chain(overflows(metrics, tenant).filter(|_| is_counted));
+    let mut notes: Vec<String> = advice.map(|advice| format!("{}; {}", advice.message, advice.remedy)).collect();
+    // Names with dots find their series as they are.
+    for name in names.into_iter().filter(|name| !name.contains('.')) {
+        let stored = names_of(name, &metrics.families_named(tenant, &|stored| stored.starts_with(name)));
+        if let Some(longer) = stored.first().filter(|_| !stored.iter().any(|stored| stored == name)) {
+            notes.push(format!(
+                "did you mean {longer}? A metric sent by OTLP gets its unit and type appended to its name"
+            ));
+        }
+    }
+    notes
+}

@@ -1,0 +1,101 @@
+//! Metrics are found by the names that their senders gave them, too: `{"http.server.request.duration_bucket"}` is
+//! `http_server_request_duration_seconds_bucket`.
+//!
+//! A name that Prometheus would not have written itself is looked up among the metrics that were sent. Others cost nothing.
+
+use super::error::PrometheusError;
+use api_core::state::QueryState;
+use basics::TenantId;
+use live_series::FamilyView;
+use metric_store::ClassicView;
+use model::{
+    FoundSeries, LabelMatcher, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
+    SeriesSource,
+};
+use regex::Regex;
+
+/// The series of a tenant under both names.
+pub struct NamedSeries<'a> {
+    /// The series under their stored names.
+    pub series: ClassicView<'a>,
+    /// The metadata that senders gave for their metrics. Called only when a name needs it.
+    pub(super) families: &'a (dyn Fn() -> Vec<FamilyView> + Sync),
+}
+
+/// What is added to the name of a histogram.
+const PARTS: [&str; 3] = ["_bucket", "_sum", "_count"];
+
+/// Calls `work` with the series of a tenant at this moment.
+pub fn with_series<T>(
+    state: &QueryState,
+    tenant: Option<TenantId>,
+    work: impl FnOnce(&NamedSeries<'_>) -> Result<T, PrometheusError>,
+) -> Result<T, PrometheusError> {
+    let series = state.metrics.history.snapshot(tenant.unwrap_or(TenantId::UNKNOWN));
+    let families = || tenant.map(|tenant| state.metrics.latest.families(tenant)).unwrap_or_default();
+    work(&NamedSeries { series: ClassicView::of(&series), families: &families })
+}
+
+impl NamedSeries<'_> {
+    /// The selection with the names that series are stored under.
+    pub(super) fn stored_names(
+        &self,
+        selection: &SeriesSelection,
+        watch: &dyn QuestionWatch,
+    ) -> Result<SeriesSelection, SeriesError> {
+        let translate = |one| watch.worked(0).map(|()| self.translated(one).unwrap_or_else(|| one.clone()));
+        Ok(SeriesSelection {
+            matchers: selection.matchers.iter().map(translate).collect::<Result<_, _>>()?,
+            ..*selection
+        })
+    }
+
+    fn translated(&self, matcher: &LabelMatcher) -> Option<LabelMatcher> {
+        let LabelTest::Equal(name) = &matcher.test else { return None };
+        let is_plain = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b':'));
+        if &*matcher.name != NAME_LABEL || is_plain {
+            return None;
+        }
+        Some(LabelMatcher { test: LabelTest::Pattern(pattern_of(name, &(self.families)())?.into()), ..matcher.clone() })
+    }
+}
+
+/// Matches the names that OTLP gave a metric, and the name itself, which remote write stores as it is.
+fn pattern_of(name: &str, families: &[FamilyView]) -> Option<Regex> {
+    let (stem, part) = PARTS.into_iter().find_map(|part| Some((name.strip_suffix(part)?, part))).unwrap_or((name, ""));
+    let parts = if part.is_empty() { "(_bucket|_sum|_count)?" } else { part };
+    // The metadata of remote write may have any characters.
+    let translated = names_of(stem, families).into_iter().map(|name| regex::escape(&name) + parts);
+    let names: Vec<String> = translated.chain([regex::escape(name)]).collect();
+    Regex::new(&format!("^({})$", names.join("|"))).ok()
+}
+
+/// The metrics whose name is `sent` followed only by a unit or a counter suffix.
+pub(crate) fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
+    let begin: String = sent.chars().map(|letter| if letter.is_ascii_alphanumeric() { letter } else { '_' }).collect();
+    let is_meant = |family: &&FamilyView| {
+        let Some(rest) = family.name.strip_prefix(&*begin) else { return false };
+        let rest = rest.strip_suffix("_total").unwrap_or(rest);
+        rest.is_empty() || rest == "_ratio" || rest.strip_prefix('_').is_some_and(|unit| *unit == *family.unit)
+    };
+    families.iter().filter(is_meant).map(|family| family.name.to_string()).collect()
+}
+
+impl SeriesSource for NamedSeries<'_> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+        self.series.find(&self.stored_names(selection, watch)?, watch)
+    }
+
+    fn read(
+        &self,
+        selection: &SeriesSelection,
+        series: &[FoundSeries],
+        watch: &dyn QuestionWatch,
+        each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
+    ) -> Result<(), SeriesError> {
+        self.series.read(selection, series, watch, each)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,108 @@
+//! `query` and `query_range`.
+
+use super::error::PrometheusError;
+use super::otel_names::with_series;
+use super::params::Params;
+use super::{answer, ask};
+use crate::limits::{LOOKBACK_MS, RANGE_STEPS_MAX, STEPS_USUAL};
+use api_core::access::Access;
+use api_core::query::Question;
+use api_core::response::Answer;
+use api_core::state::QueryState;
+use axum::extract::State;
+use basics::Timestamp;
+use model::QuestionWatch;
+use promql::{Engine, PromqlError, Query, Settings, Steps, Value};
+
+/// `GET` and `POST /api/v1/query`
+pub(crate) async fn instant(
+    State(state): State<QueryState>,
+    access: Access,
+    params: Params,
+) -> Result<Answer, PrometheusError> {
+    let work = |question: &Question<'_>, params: &Params| {
+        let now = question.state.clock.now();
+        let time_ms = params.time("time", now)?.unwrap_or(now.0.div_euclid(1_000_000));
+        question.is_about_times_until(Timestamp(time_ms.saturating_mul(1_000_000)));
+        answered(question, params, None, |engine, query| engine.instant(query, time_ms))
+    };
+    ask(&state, &access, "instant query", params, work).await
+}
+
+/// `GET` and `POST /api/v1/query_range`
+pub(crate) async fn range(
+    State(state): State<QueryState>,
+    access: Access,
+    params: Params,
+) -> Result<Answer, PrometheusError> {
+    let work = |question: &Question<'_>, params: &Params| {
+        let now = question.state.clock.now();
+        let (first_ms, last_ms) = (params.needed_time("start", now)?, params.needed_time("end", now)?);
+        if last_ms < first_ms {
+            return Err(PrometheusError::parameter("end", "it is before start"));
+        }
+        let step_ms = params.duration("step")?.unwrap_or_else(|| usual_step(last_ms.saturating_sub(first_ms)));
+        if last_ms.saturating_sub(first_ms) / step_ms > RANGE_STEPS_MAX {
+            let message = format!("a series may have {RANGE_STEPS_MAX} points at most; choose a longer step");
+            return Err(PrometheusError::parameter("step", message));
+        }
+        let steps = Steps { first_ms, last_ms, step_ms };
+        question.is_about_times_until(Timestamp(last_ms.saturating_mul(1_000_000)));
+        answered(question, params, Some(step_ms), |engine, query| engine.range(query, steps))
+    };
+    ask(&state, &access, "range query", params, work).await
+}
+
+/// A step that gives as many points as a chart has room for, in whole seconds.
+fn usual_step(length_ms: i64) -> i64 {
+    (length_ms / STEPS_USUAL / 1_000).max(1) * 1_000
+}
+
+/// Reads the query under the settings that the caller may choose.
+pub(super) fn read(
+    params: &Params,
+    step_ms: Option<i64>,
+    watch: &dyn QuestionWatch,
+) -> Result<(Query, Settings), PrometheusError> {
+    let defaults = Settings::default();
+    let settings = Settings {
+        lookback_ms: params.duration("lookback_delta")?.unwrap_or(LOOKBACK_MS),
+        subquery_step_ms: step_ms.unwrap_or(defaults.subquery_step_ms).max(1_000),
+        ..defaults
+    };
+    let query = Query::parse_under(params.query()?, watch);
+    let query = query.map_err(|error| PrometheusError::from(error).in_parameter("query"))?;
+    Ok((query, settings))
+}
+
+/// The warning that answers carry for a few seconds after a start.
+const REPLAYING: &str = "the newest samples are still being read back after a restart, and may be missing";
+
+/// Reads a query, evaluates it, and writes its answer.
+fn answered(
+    question: &Question<'_>,
+    params: &Params,
+    step_ms: Option<i64>,
+    evaluate: impl FnOnce(&Engine<'_>, &Query) -> Result<promql::Answer, PromqlError>,
+) -> Result<Answer, PrometheusError> {
+    let state = &question.state;
+    // What it holds is charged until the answer is written.
+    let limits = question.guard.for_series();
+    let (query, settings) = read(params, step_ms, &limits)?;
+    let mut answer = with_series(state, question.tenant, |source| {
+        Ok(evaluate(&Engine { source, watch: &limits, workers: &limits, settings: &settings }, &query)?)
+    })?;
+    if state.metrics.ingest.is_replaying() {
+        answer.warnings.push(REPLAYING.to_owned());
+    }
+    answer.warnings.extend(question.lacks().text());
+    let is_empty = match &answer.value {
+        Value::Vector(points) => points.is_empty(),
+        Value::Matrix(series) => series.is_empty(),
+        Value::Scalar { .. } | Value::Text { .. } => false,
+    };
+    if is_empty && answer.samples_read == 0 {
+        answer.infos.extend(super::hints::of_empty_answer(question, &query.selectors()));
+    }
+    Ok(answer::write(&answer, question.text())?)
+}

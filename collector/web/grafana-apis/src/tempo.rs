@@ -1,0 +1,111 @@
+//! Tempo's API under `/tempo`, as far as Grafana's Explore and its links need it. Jaeger's API has some of the same
+//! paths, hence the prefix. Its times are seconds, and unknown parameters are ignored.
+//!
+//! [`trace`] returns one trace, [`search`] finds traces, and [`tags`] lists the names and values of attributes.
+
+mod search;
+mod tags;
+mod trace;
+
+use api_core::access::Access;
+use api_core::query::Question;
+use api_core::state::Routes;
+use axum::Json;
+use basics::{ErrorClass, Timestamp};
+use executor::CutShort;
+use model::TimeRange;
+use schemars::JsonSchema;
+use search_lang::traceql::{self, TraceQuery};
+use serde::Serialize;
+use service::ApiError;
+use service::openapi::Operation;
+use std::time::Duration;
+
+/// The range of a request that names none.
+const LOOK_BACK: Duration = Duration::from_secs(24 * 3600);
+/// Grafana chooses its requests by this version of Tempo.
+const TEMPO_VERSION: &str = "2.8.0";
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct BuildInfo {
+    version: &'static str,
+    branch: &'static str,
+    revision: &'static str,
+}
+
+/// An answer is incomplete when its job is not completed.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "TempoProgress")]
+#[serde(rename_all = "camelCase")]
+struct Progress {
+    completed_jobs: u32,
+    total_jobs: u32,
+}
+
+pub(crate) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/tempo/api/echo", "Tempo: tests the connection");
+    routes.add(operation.text(200, "text/plain", "`echo`"), async |_: Access| "echo");
+    let operation = Operation::get("/tempo/api/status/buildinfo", "Tempo: the version whose API is answered");
+    let info = async |_: Access| {
+        Json(BuildInfo { version: TEMPO_VERSION, branch: "outrigger", revision: env!("CARGO_PKG_VERSION") })
+    };
+    routes.add(operation.json::<BuildInfo>(200, "The version."), info);
+    for path in ["/tempo/api/metrics/query", "/tempo/api/metrics/query_range"] {
+        let operation = Operation::get(path, "Tempo: refuses TraceQL metrics, and names what to use instead");
+        routes.add(operation.errors(&[400]), async |_: Access| {
+            ApiError::parameter("q", traceql::unsupported(0..0, "metrics").message)
+        });
+    }
+    trace::declare(routes);
+    search::declare(routes);
+    tags::declare(routes);
+}
+
+/// Fails for an answer that ended early and is empty: Grafana would say that nothing matches. Each collector whose data
+/// is missing counts as an unfinished job.
+fn progress(question: &Question<'_>, found: usize, cut_short: Option<CutShort>) -> Result<Progress, ApiError> {
+    match cut_short.filter(|_| found == 0) {
+        None => Ok(Progress {
+            completed_jobs: cut_short.is_none().into(),
+            total_jobs: question.lacks().0.iter().fold(1, |jobs, _| jobs + 1),
+        }),
+        Some(reason) => {
+            let message = format!("the search ended early ({}); try again, or use a shorter time range", reason.name());
+            Err(ApiError::new(ErrorClass::Unavailable, message))
+        }
+    }
+}
+
+/// Grafana sends empty parameters, and zeros, for what is not set.
+fn set(text: Option<&String>) -> Option<&str> {
+    text.map(|text| text.trim()).filter(|text| !matches!(*text, "" | "0"))
+}
+
+fn range_of(question: &Question<'_>, start: Option<&String>, end: Option<&String>) -> Result<TimeRange, ApiError> {
+    let time = |name: &'static str, text: Option<&String>| {
+        let seconds = set(text).map(str::parse::<u32>).transpose();
+        let seconds =
+            seconds.map_err(|_| ApiError::parameter(name, format!("{name} is a number of seconds since 1970")))?;
+        Ok::<_, ApiError>(seconds.map(|seconds| Timestamp::from_seconds(seconds.into())))
+    };
+    let (start, end) = (time("start", start)?, time("end", end)?);
+    let start = start.unwrap_or_else(|| end.unwrap_or_else(|| question.state.clock.now()).saturating_sub(LOOK_BACK));
+    let range = TimeRange { start, end: end.unwrap_or(Timestamp::MAX) };
+    question.is_about(range);
+    Ok(range)
+}
+
+/// A count that is capped instead of refused.
+fn count_of(name: &'static str, text: Option<&String>, default: usize, most: usize) -> Result<usize, ApiError> {
+    Ok(api_core::params::number(name, set(text), 1..=usize::MAX, default)?.min(most))
+}
+
+/// Compiles a query. Its regular expressions are charged `copies` times, until the question ends.
+fn compile(question: &Question<'_>, text: &str, copies: usize) -> Result<TraceQuery, ApiError> {
+    let query = traceql::parse(text).map_err(|mistake| match mistake.class() {
+        ErrorClass::Invalid => api_core::params::syntax_error(&mistake),
+        _ => ApiError::parameter("q", mistake.message),
+    })?;
+    question.hold_regex_bytes(query.regex_bytes.saturating_mul(copies)).map(|()| query)
+}

@@ -1,0 +1,234 @@
+//! `GET /tempo/api/search`: the newest traces that match a TraceQL query, or tags and durations.
+
+use super::{Progress, compile, count_of, progress, range_of, set};
+use api_core::limits::{TRACES_DEFAULT, TRACES_MAX};
+use api_core::otlp_json::attribute;
+use api_core::query::{Question, add_question};
+use api_core::render::ServiceLabels;
+use api_core::response::Answer;
+use api_core::state::Routes;
+use executor::{SPANSET_SPANS_MAX, SpansetsRequest, TraceSummary};
+use model::logfmt::{self, Word};
+use model::{
+    Amount, AmountKind, Comparison, Field, Filter, Record, RecordField, SpanId, SpanKind, SpanStatus, Term, TextTarget,
+    TraceFilter, TraceId, Value,
+};
+use schemars::JsonSchema;
+use search_lang::traceql::{Attribute, Subject};
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::json::Text;
+use service::openapi::Operation;
+use std::collections::BTreeMap;
+
+/// The spans shown of each trace, as in Tempo.
+const SPANS_DEFAULT: usize = 3;
+/// A search compiles a filter to find candidates, to count matches and to check traces.
+const FILTER_COPIES: usize = 3;
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct SearchParams {
+    /// A query in TraceQL.
+    q: Option<String>,
+    /// Pairs in logfmt. Some span of the trace must contain each value, in any case.
+    tags: Option<String>,
+    /// The least duration of the trace, such as `100ms`.
+    min_duration: Option<String>,
+    max_duration: Option<String>,
+    /// In seconds since 1970. Without it, the last 24 hours are searched.
+    start: Option<String>,
+    end: Option<String>,
+    /// Maximum number of traces.
+    limit: Option<String>,
+    /// Maximum number of spans shown of each trace.
+    spss: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Found<'a> {
+    traces: Vec<TempoTrace<'a>>,
+    metrics: Progress,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct TempoTrace<'a> {
+    #[serde(rename = "traceID")]
+    trace_id: Text<TraceId>,
+    /// While the root is missing, the first span names the trace.
+    root_service_name: &'a str,
+    root_trace_name: &'a str,
+    start_time_unix_nano: Text<i64>,
+    duration_ms: u32,
+    /// For older clients.
+    span_set: TempoSpanSet,
+    /// Always one, with the matches of all selectors.
+    span_sets: [TempoSpanSet; 1],
+    service_stats: BTreeMap<&'a str, TempoServiceStats>,
+}
+
+#[derive(Clone, Serialize, JsonSchema)]
+struct TempoSpanSet {
+    spans: Vec<TempoSpan>,
+    matched: u64,
+}
+
+#[derive(Clone, Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct TempoSpan {
+    #[serde(rename = "spanID")]
+    span_id: String,
+    name: String,
+    start_time_unix_nano: String,
+    duration_nanos: String,
+    /// Those that the query names, as in OTLP's JSON.
+    attributes: Vec<serde_json::Value>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+struct TempoServiceStats {
+    span_count: u64,
+    error_count: u64,
+}
+
+pub(super) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/tempo/api/search", "Tempo: searches traces");
+    add_question(routes, operation.json::<Found<'_>>(200, "The traces, newest first."), "tempo search", search);
+}
+
+fn search(question: &Question<'_>, params: SearchParams) -> Result<Answer, ApiError> {
+    let query = set(params.q.as_ref()).map(|text| compile(question, text, FILTER_COPIES)).transpose()?;
+    let (mut parts, attributes) = query.map_or_else(Default::default, |query| (vec![query.filter], query.attributes));
+    parts.extend(set(params.tags.as_ref()).map(tags).transpose()?.into_iter().flatten());
+    for (name, text, comparison) in [
+        ("minDuration", &params.min_duration, Comparison::GreaterOrEqual),
+        ("maxDuration", &params.max_duration, Comparison::LessOrEqual),
+    ] {
+        let Some(text) = set(text.as_ref()) else { continue };
+        let amount = Amount::parse(text).filter(|amount| amount.kind == AmountKind::Duration);
+        let amount =
+            amount.ok_or_else(|| ApiError::parameter(name, format!("{name} is a duration such as 100ms or 1.5s")))?;
+        #[expect(clippy::cast_possible_truncation, reason = "it saturates after 292 years")]
+        parts.push(TraceFilter::Duration(comparison, amount.quantity as i64));
+    }
+    if set(params.q.as_ref()).is_none() && !parts.iter().any(|part| matches!(part, TraceFilter::Spans(_))) {
+        parts.push(TraceFilter::Spans(Filter::All));
+    }
+    let request = SpansetsRequest {
+        filter: TraceFilter::And(parts),
+        range: range_of(question, params.start.as_ref(), params.end.as_ref())?,
+        limit: count_of("limit", params.limit.as_ref(), TRACES_DEFAULT, TRACES_MAX)?,
+        spans_max: count_of("spss", params.spss.as_ref(), SPANS_DEFAULT, SPANSET_SPANS_MAX)?,
+    };
+    let answer = executor::spansets(&question.snapshot(), &request, question.guard)?;
+    let metrics = progress(question, answer.traces.len(), answer.cut_short)?;
+    // One trace at a time, because a query may name a long attribute of a resource for each span.
+    let mut text = question.text();
+    let labels = ServiceLabels::of(answer.traces.iter().flat_map(|(_, spans)| spans));
+    let traces = answer.traces.iter().map(|(trace, spans)| shown(trace, spans, &attributes, &labels));
+    api_core::response::put_list(&mut text, r#"{"traces":["#, traces)?;
+    Ok(text.into_answer(api_core::response::JSON, format!(r#"],"metrics":{}}}"#, api_core::json::text_of(&metrics))))
+}
+
+fn tags(text: &str) -> Result<Vec<TraceFilter>, ApiError> {
+    let mut parts = Vec::new();
+    let read = (text.len() <= search_lang::limits::TEXT_BYTES_MAX).then(|| {
+        logfmt::walk(text, &mut |key, value| {
+            parts.push(match value.read() {
+                Word::Bare => tag(key, ""),
+                Word::Quoted(value) => tag(key, &value),
+                Word::Plain(value) => tag(key, value),
+            });
+        })
+    });
+    read.flatten()
+        .map(|()| parts)
+        .ok_or_else(|| ApiError::parameter("tags", r#"tags has the form name=value name="a value""#))
+}
+
+fn tag(key: &str, value: &str) -> TraceFilter {
+    let contains = |field: Field| {
+        let term = Term { text: value.into(), is_open_start: true, is_open_end: true };
+        // Only a whole value finds a service by its name with its namespace.
+        let equals = Filter::Equals { field: field.clone(), value: value.into() };
+        match value.trim() {
+            "" => Filter::Exists(field),
+            _ => Filter::Or(vec![equals, Filter::Text { target: TextTarget::Field(field), term }]),
+        }
+    };
+    let status = Field::Record(RecordField::Status);
+    match (super::tags::named_in_v1(key).subject, (key, value)) {
+        (_, ("error", "true")) => TraceFilter::Spans(Filter::Equals { field: status, value: "error".into() }),
+        (Subject::Span(field), (_, "unset")) if field == status => {
+            TraceFilter::Spans(Filter::Not(Box::new(Filter::Exists(status))))
+        }
+        (Subject::Span(field), _) => TraceFilter::Spans(contains(field)),
+        (Subject::Root(field), _) => TraceFilter::Root(contains(field)),
+        (Subject::TraceDuration | Subject::NestedSetParent, _) => TraceFilter::Or(Vec::new()),
+    }
+}
+
+fn shown<'a>(
+    trace: &'a TraceSummary,
+    spans: &[Record],
+    attributes: &[Attribute],
+    labels: &ServiceLabels,
+) -> TempoTrace<'a> {
+    let span = |record: &Record| TempoSpan {
+        span_id: record.span_id.as_ref().map_or_else(String::new, SpanId::to_string),
+        name: record.message().into_owned(),
+        start_time_unix_nano: record.position.time.0.to_string(),
+        duration_nanos: record.span.map_or(0, |span| span.duration_nanos.max(0)).to_string(),
+        attributes: attributes
+            .iter()
+            .filter_map(|of| Some(attribute(&of.key, &value_of(record, &of.subject, labels)?)))
+            .collect(),
+    };
+    let span_set = TempoSpanSet { spans: spans.iter().map(span).collect(), matched: trace.matched };
+    let root = trace.root.as_ref().or(trace.first.as_ref());
+    let stats = trace
+        .services
+        .iter()
+        .map(|of| (&*of.service, TempoServiceStats { span_count: of.spans, error_count: of.errors }));
+    TempoTrace {
+        trace_id: Text(trace.trace_id),
+        root_service_name: root.map_or("", |root| &root.service),
+        root_trace_name: root.map_or("", |root| &root.name),
+        start_time_unix_nano: Text(trace.start.0),
+        duration_ms: u32::try_from(trace.end.since(trace.start).as_millis()).unwrap_or(u32::MAX),
+        span_sets: [span_set.clone()],
+        span_set,
+        service_stats: stats.collect(),
+    }
+}
+
+/// `None` also for what every span or trace of the answer shows anyway.
+fn value_of(record: &Record, subject: &Subject, labels: &ServiceLabels) -> Option<Value> {
+    let Subject::Span(field) = subject else { return None };
+    let (stream, span) = (&record.stream, record.span?);
+    let text = match field {
+        Field::Attribute(key) => {
+            let in_lists = || model::path::in_entries(&record.attributes, key).first().copied();
+            return record.attribute(key).or_else(in_lists).cloned();
+        }
+        Field::Service => labels.get(stream).or(stream.service())?.to_owned(),
+        Field::ScopeName => stream.scope_name.to_string(),
+        Field::Record(RecordField::ScopeVersion) => stream.scope_version.to_string(),
+        Field::Record(RecordField::Status) => status_name(span.status).to_owned(),
+        Field::Record(RecordField::Kind) => kind_name(span.kind).to_owned(),
+        Field::Record(RecordField::ParentSpanId) => span.parent_span_id?.to_string(),
+        _ => return None,
+    };
+    Some(Value::Str(text.into()))
+}
+
+pub(super) fn status_name(status: SpanStatus) -> &'static str {
+    if status == SpanStatus::Unset { "unset" } else { status.name() }
+}
+
+pub(super) fn kind_name(kind: SpanKind) -> &'static str {
+    if kind == SpanKind::Unspecified { "unspecified" } else { kind.name() }
+}

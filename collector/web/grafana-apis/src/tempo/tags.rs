@@ -1,0 +1,253 @@
+//! The names and values of attributes, for Grafana's query builder and its completion.
+//!
+//! The names of resources and instrumentation scopes are those of all senders in the range. The others come from the
+//! newest spans, as at `/api/v1/spans/fields`. Values are the most frequent ones of the range.
+
+use super::search::{kind_name, status_name};
+use super::{Progress, compile, count_of, progress, range_of, set};
+use api_core::access::Access;
+use api_core::limits::{FIELDS_MAX, FIELDS_SAMPLE_DEFAULT, ROWS_MAX};
+use api_core::params::{Params, given};
+use api_core::query::{Question, add_question};
+use api_core::response::Answer;
+use api_core::state::{QueryState, Routes};
+use axum::extract::{Path, State};
+use executor::{Cell, CutShort, FieldsRequest, PipelineRequest, PipelineRows};
+use insights::ServicesRequest;
+use model::{AddedAttribute, Field, Filter, Pipe, RecordField, SpanKind, SpanStatus, TimeRange, TraceFilter, Value};
+use schemars::JsonSchema;
+use search_lang::traceql::{Attribute, INTRINSICS, Subject};
+use serde::{Deserialize, Serialize};
+use service::ApiError;
+use service::openapi::Operation;
+use std::collections::{BTreeMap, BTreeSet};
+
+const VALUES_DEFAULT: usize = 1_000;
+/// A longer key is not listed.
+const KEY_BYTES_MAX: usize = 256;
+const SCOPES: [&str; 6] = ["resource", "span", "event", "link", "instrumentation", "intrinsic"];
+
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+struct TagParams {
+    /// For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`.
+    scope: Option<String>,
+    /// One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete.
+    q: Option<String>,
+    /// In seconds since 1970. Without it, the last 24 hours count.
+    start: Option<String>,
+    end: Option<String>,
+    /// Maximum number of values, or of names in each scope.
+    limit: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct Names {
+    tag_names: BTreeSet<Box<str>>,
+    metrics: Progress,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+struct Scopes {
+    scopes: Vec<TempoScope>,
+    metrics: Progress,
+}
+
+#[derive(Serialize, JsonSchema)]
+struct TempoScope {
+    name: &'static str,
+    tags: Vec<Box<str>>,
+}
+
+#[derive(Serialize, JsonSchema)]
+#[schemars(inline)]
+#[serde(rename_all = "camelCase")]
+struct Values<T> {
+    tag_values: BTreeSet<T>,
+    metrics: Progress,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+struct TempoValue {
+    #[serde(rename = "type")]
+    #[schemars(extend("enum" = ["string", "int", "float", "bool", "keyword"]))]
+    kind: &'static str,
+    value: String,
+}
+
+type ValuesWork = fn(&Question<'_>, (String, TagParams)) -> Result<Answer, ApiError>;
+
+pub(super) fn declare(routes: &mut Routes) {
+    let operation = Operation::get("/tempo/api/search/tags", "Tempo: the names of attributes");
+    add_question(routes, operation.json::<Names>(200, "The names."), "tempo tags", |question, params: TagParams| {
+        let wants_intrinsics = params.scope.as_deref() == Some("intrinsic");
+        let Scopes { scopes, metrics } = names(question, &params)?;
+        let scopes = scopes.into_iter().filter(|scope| wants_intrinsics || scope.name != "intrinsic");
+        question.json(&Names { tag_names: scopes.flat_map(|scope| scope.tags).collect(), metrics })
+    });
+    let operation = Operation::get("/tempo/api/v2/search/tags", "Tempo v2: the names of attributes, by scope");
+    add_question(routes, operation.json::<Scopes>(200, "The names."), "tempo v2 tags", |question, params| {
+        question.json(&names(question, &params)?)
+    });
+    let operation = Operation::get("/tempo/api/search/tag/{tag}/values", "Tempo: the values of an attribute");
+    add_values(
+        routes,
+        operation.json::<Values<String>>(200, "The values."),
+        "tempo values",
+        |question, (tag, params)| {
+            let Values { tag_values, metrics } = values(question, &named_in_v1(&tag), &params)?;
+            question.json(&Values { tag_values: tag_values.into_iter().map(|typed| typed.value).collect(), metrics })
+        },
+    );
+    let operation =
+        Operation::get("/tempo/api/v2/search/tag/{tag}/values", "Tempo v2: the values of a name of TraceQL");
+    let operation = operation.json::<Values<TempoValue>>(200, "The values with their types.");
+    add_values(routes, operation, "tempo v2 values", |question, (tag, params)| {
+        question.json(&values(question, &Attribute::named(&tag).unwrap_or_else(|| Attribute::unscoped(&tag)), &params)?)
+    });
+}
+
+fn add_values(routes: &mut Routes, operation: Operation, name: &'static str, work: ValuesWork) {
+    let handler = move |State(state): State<QueryState>,
+                        access: Access,
+                        Path(tag): Path<String>,
+                        params: Params<TagParams>| async move {
+        state.ask(&access, name, (tag, given(params)?), work).await
+    };
+    routes.add(operation.query::<TagParams>().errors(&[400, 503]), handler);
+}
+
+/// A name in the first version of the API, which has no scopes and a few intrinsics of its own.
+pub(super) fn named_in_v1(key: &str) -> Attribute {
+    let intrinsic = match key {
+        "name" | "status" | "kind" => key,
+        "status.code" => "status",
+        "root.name" => "rootName",
+        "root.service.name" => "rootServiceName",
+        _ => "",
+    };
+    Attribute::named(intrinsic).unwrap_or_else(|| Attribute::unscoped(key))
+}
+
+fn selection(question: &Question<'_>, params: &TagParams) -> Result<(Filter, TimeRange), ApiError> {
+    let filter = match set(params.q.as_ref()).map(|text| compile(question, text, 1).map(|query| query.filter)) {
+        Some(Ok(TraceFilter::Spans(filter))) => filter,
+        Some(Err(error)) if error.class().is_retryable() => return Err(error),
+        Some(_) | None => Filter::All,
+    };
+    Ok((filter, range_of(question, params.start.as_ref(), params.end.as_ref())?))
+}
+
+fn names(question: &Question<'_>, params: &TagParams) -> Result<Scopes, ApiError> {
+    let wanted = set(params.scope.as_ref()).filter(|scope| !matches!(*scope, "all" | "none"));
+    if wanted.is_some_and(|scope| !SCOPES.contains(&scope)) {
+        return Err(ApiError::parameter("scope", format!("scope is one of {}", SCOPES.join(", "))));
+    }
+    let limit = count_of("limit", params.limit.as_ref(), FIELDS_MAX, FIELDS_MAX)?;
+    let ((filter, range), snapshot) = (selection(question, params)?, question.snapshot());
+    let is_filtered = filter != Filter::All;
+    let sample = executor::fields(
+        &snapshot,
+        &FieldsRequest { filter, range, records_max: FIELDS_SAMPLE_DEFAULT },
+        question.guard,
+    )?;
+    let keys = sample
+        .fields
+        .iter()
+        .filter_map(|facts| if let Field::Attribute(key) = &facts.field { Some(&**key) } else { None });
+    let sampled: BTreeSet<&str> = keys.chain((sample.records > 0).then_some("service.name")).collect();
+    let mut scopes: BTreeMap<&str, BTreeSet<Box<str>>> = BTreeMap::new();
+    let mut add = |scope, key: &str| {
+        let keys = scopes.entry(scope).or_default();
+        if keys.len() < FIELDS_MAX && key.len() <= KEY_BYTES_MAX && !keys.contains(key) {
+            keys.insert(key.into());
+        }
+    };
+    let mut of_senders = BTreeSet::new();
+    insights::for_each_stream(&snapshot, range, question.guard, &mut |stream| {
+        let resource =
+            stream.resource.iter().map(|(key, _)| ("resource", &**key)).chain([("resource", "service.name")]);
+        for (scope, key) in resource.chain(stream.scope.iter().map(|(key, _)| ("instrumentation", &**key))) {
+            of_senders.extend(sampled.get(key).copied());
+            if !is_filtered || sampled.contains(key) {
+                add(scope, key);
+            }
+        }
+    });
+    sampled.difference(&of_senders).filter_map(|key| scoped(key)).for_each(|(scope, key)| add(scope, key));
+    INTRINSICS.into_iter().chain(["traceDuration"]).for_each(|name| add("intrinsic", name));
+    let shown = SCOPES.into_iter().filter(|name| wanted.is_none_or(|wanted| wanted == *name));
+    let shown = shown
+        .filter_map(|name| Some(TempoScope { name, tags: scopes.remove(name)?.into_iter().take(limit).collect() }));
+    let scopes: Vec<TempoScope> = shown.collect();
+    Ok(Scopes { metrics: progress(question, scopes.len(), sample.cut_short)?, scopes })
+}
+
+/// The scope of one of our fields, and its key there; `None` for what is no attribute in TraceQL.
+fn scoped(field: &str) -> Option<(&'static str, &str)> {
+    let within = |scope, path| Some((scope, field.strip_prefix(path)?));
+    let is_added = AddedAttribute::ALL.iter().any(|added| field.split('.').next() == Some(added.key()));
+    within("event", "events.attributes.")
+        .or(within("link", "links.attributes."))
+        .or((!is_added).then_some(("span", field)))
+}
+
+fn values(question: &Question<'_>, attribute: &Attribute, params: &TagParams) -> Result<Values<TempoValue>, ApiError> {
+    let limit = count_of("limit", params.limit.as_ref(), VALUES_DEFAULT, ROWS_MAX)?;
+    let (filter, range) = selection(question, params)?;
+    let keywords =
+        |names: &[&str]| names.iter().map(|name| TempoValue { kind: "keyword", value: (*name).into() }).collect();
+    let (mut found, cut_short) = match &attribute.subject {
+        Subject::Span(Field::Record(RecordField::Status)) => (keywords(&SpanStatus::ALL.map(status_name)), None),
+        Subject::Span(Field::Record(RecordField::Kind)) => (keywords(&SpanKind::ALL.map(kind_name)), None),
+        Subject::Span(Field::Record(RecordField::Duration)) | Subject::TraceDuration | Subject::NestedSetParent => {
+            (Vec::new(), None)
+        }
+        Subject::Span(field) => stored_values(question, field, (filter, range), limit)?,
+        Subject::Root(field) => {
+            let is_root = Filter::Not(Box::new(Filter::Exists(Field::Record(RecordField::ParentSpanId))));
+            stored_values(question, field, (is_root, range), limit)?
+        }
+    };
+    found.truncate(limit);
+    Ok(Values { metrics: progress(question, found.len(), cut_short)?, tag_values: found.into_iter().collect() })
+}
+
+fn stored_values(
+    question: &Question<'_>,
+    field: &Field,
+    (filter, range): (Filter, TimeRange),
+    limit: usize,
+) -> Result<(Vec<TempoValue>, Option<CutShort>), ApiError> {
+    let snapshot = question.snapshot();
+    if *field == Field::Service {
+        let (labels, cut_short) =
+            insights::service_labels(&snapshot, &ServicesRequest { filter, range }, question.guard)?;
+        return Ok((labels.into_iter().filter_map(|label| typed(&Value::Str(label))).collect(), cut_short));
+    }
+    let pipes = vec![Pipe::Top { count: u32::try_from(limit).unwrap_or(u32::MAX), field: field.clone() }];
+    let request = PipelineRequest { filter, pipes, range, rows_max: limit, now: question.state.clock.now() };
+    let answer = executor::pipeline(&snapshot, &request, question.guard)?;
+    let PipelineRows::Table { rows, .. } = &answer.rows else { return Ok((Vec::new(), answer.cut_short)) };
+    let values = rows.iter().flat_map(|row| match row.first() {
+        Some(Cell::Value(Value::Array(values))) => &values[..],
+        Some(Cell::Value(value)) => std::slice::from_ref(value),
+        _ => &[],
+    });
+    Ok((values.filter_map(typed).take(limit).collect(), answer.cut_short))
+}
+
+fn typed(value: &Value) -> Option<TempoValue> {
+    let kind = match value {
+        Value::Str(_) => "string",
+        Value::Int(_) => "int",
+        Value::Double(_) => "float",
+        Value::Bool(_) => "bool",
+        Value::Empty | Value::Bytes(_) | Value::Array(_) | Value::Map(_) => return None,
+    };
+    let mut text = String::new();
+    value.plain_text(&mut text);
+    Some(TempoValue { kind, value: text })
+}

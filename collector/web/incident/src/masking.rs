@@ -1,0 +1,210 @@
+//! The masking of one incident file: presets, chosen fields, and the values of those fields wherever else they occur.
+//!
+//! With chosen fields the data passes twice. The first pass collects every value that their rules would mask, so this file
+//! reads no text itself.
+
+use crate::limits::{
+    INCIDENT_FIELDS_MAX, INCIDENT_LONG_NUMBER_DIGITS, INCIDENT_MEMBER_BYTES_MAX, INCIDENT_VALUE_BYTES,
+    INCIDENT_VALUES_MAX,
+};
+use crate::summary::MaskedCount;
+use basics::Timestamp;
+use codecs::mask::{
+    MaskError, MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text, secrets_in_request, secrets_in_text,
+};
+use serde_json::{Value as Json, json};
+use service::ApiError;
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::hash::{BuildHasher, RandomState};
+
+const PRESETS: [(Preset, &str); 4] = [
+    (Preset::Tokens, "tokens"),
+    (Preset::Passwords, "passwords"),
+    (Preset::CardNumbers, "card_numbers"),
+    (Preset::KoreanResidentNumbers, "korean_resident_numbers"),
+];
+/// This many values fit the size limit of one regular expression.
+const VALUES_PER_PATTERN: usize = 200;
+
+pub(crate) struct Masker {
+    rules: Vec<(MaskRule, MaskedCount)>,
+    /// The key of the tags. It is never written, so a tag cannot be used to check a guess.
+    tags: RandomState,
+    values: Values,
+}
+
+/// The values of the chosen fields.
+#[derive(Default)]
+struct Values {
+    texts: BTreeSet<String>,
+    has_missed_some: bool,
+}
+
+impl Values {
+    fn add(&mut self, text: &str) {
+        if text.is_empty() || self.texts.contains(text) {
+            return;
+        }
+        if INCIDENT_VALUE_BYTES.contains(&text.len()) && self.texts.len() < INCIDENT_VALUES_MAX {
+            self.texts.insert(text.to_owned());
+        } else {
+            self.has_missed_some = true;
+        }
+    }
+}
+
+impl Masker {
+    pub(crate) fn new(fields: &str, keeps_secrets: bool) -> Result<Masker, ApiError> {
+        let fields: BTreeSet<&str> = fields.split(',').map(str::trim).filter(|field| !field.is_empty()).collect();
+        if fields.len() > INCIDENT_FIELDS_MAX {
+            return Err(ApiError::parameter("mask", format!("at most {INCIDENT_FIELDS_MAX} fields can be masked")));
+        }
+        let mut masker = Masker { rules: Vec::new(), tags: RandomState::new(), values: Values::default() };
+        for (preset, name) in PRESETS.into_iter().filter(|_| !keeps_secrets) {
+            masker.add("preset", name, MaskRule::new(&[preset], &[], &[]))?;
+        }
+        for field in fields {
+            // As a label of a metric, `user.email` is `user_email`, and `k8s.user.email` ends in `_user_email`.
+            let label = field.strip_prefix("body.").unwrap_or(field).replace('.', "_");
+            let spellings = [field, &label, &format!("*_{label}")];
+            masker.add("field", field, MaskRule::new(&[], &spellings, &[]))?;
+        }
+        Ok(masker)
+    }
+
+    fn add(&mut self, kind: &str, name: &str, rule: Result<MaskRule, impl ToString>) -> Result<(), ApiError> {
+        let rule = rule.map_err(|error| ApiError::parameter("mask", error.to_string()))?;
+        self.rules.push((rule, MaskedCount { kind: kind.to_owned(), name: name.to_owned(), count: 0 }));
+        Ok(())
+    }
+
+    fn rules(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<&MaskRule> {
+        self.rules.iter().filter(|(_, shown)| is_wanted(&shown.kind)).map(|(rule, _)| rule).collect()
+    }
+
+    /// True in the first pass: there are chosen fields, and [`Masker::follow_values`] has not been called.
+    pub(crate) fn is_collecting(&self) -> bool {
+        self.rules.last().is_some_and(|(_, shown)| shown.kind == "field")
+    }
+
+    pub(crate) fn has_missed_values(&self) -> bool {
+        self.values.has_missed_some
+    }
+
+    pub(crate) fn counts(&self) -> Vec<MaskedCount> {
+        self.rules.iter().map(|(_, shown)| shown.clone()).collect()
+    }
+
+    /// Whether the value of this key is masked whole, on its own or with a map that holds it.
+    pub(crate) fn is_secret(&self, key: &str) -> bool {
+        let rules = self.rules(|kind| kind != "values");
+        key.match_indices('.').map(|(dot, _)| &key[..dot]).chain([key]).any(|path| masks_key(&rules, path))
+    }
+
+    /// Remembers the values of chosen fields in a text.
+    pub(crate) fn collect_text(&mut self, text: &str) {
+        let mut values = std::mem::take(&mut self.values);
+        secrets_in_text(&self.rules(|kind| kind == "field"), text, &mut |value| values.add(value));
+        self.values = values;
+    }
+
+    /// Remembers the values of chosen fields in a request.
+    pub(crate) fn collect(&mut self, form: RequestForm, request: &[u8], left_out: &[u32]) -> Result<(), MaskError> {
+        let mut values = std::mem::take(&mut self.values);
+        let rules = self.rules(|kind| kind == "field");
+        let job = MaskJob { form, rules: &rules, left_out, bytes_max: INCIDENT_MEMBER_BYTES_MAX, tagger: None };
+        let outcome = secrets_in_request(request, &job, &mut |value| values.add(value));
+        self.values = values;
+        outcome
+    }
+
+    /// Masks the remembered values in every text from now on.
+    pub(crate) fn follow_values(&mut self) -> Result<(), ApiError> {
+        // In reverse order a value comes before its prefixes, so the longest one matches.
+        let (short, others): (Vec<_>, Vec<_>) =
+            self.values.texts.iter().rev().partition(|value| is_short_number(value));
+        // A form in a URL writes a space as `+`.
+        let any_of = |some: &[&String]| {
+            let spellings = some.iter().map(|value| regex::escape(&value.replace('+', " ")).replace(' ', "[ +]"));
+            spellings.collect::<Vec<_>>().join("|")
+        };
+        // A short number counts only as a word. A match uses up the `_` that ends it, so it includes the numbers that follow.
+        let as_word = |some| format!(r"(?-u:\b|_)(?<secret>(?:{})(?:_[0-9]+)*)(?-u:\b|_)", any_of(some));
+        let patterns = others.chunks(VALUES_PER_PATTERN).map(any_of);
+        let patterns: Vec<String> = patterns.chain(short.chunks(VALUES_PER_PATTERN).map(as_word)).collect();
+        let patterns: Vec<&str> = patterns.iter().map(String::as_str).collect();
+        self.add("values", "", MaskRule::new(&[], &[], &patterns))
+    }
+
+    pub(crate) fn text(&self, text: &str) -> String {
+        mask_text(&self.rules(|_| true), text)
+    }
+
+    /// Masks the address of a page, but not its times.
+    pub(crate) fn view(&self, view: &str) -> String {
+        let is_time = |part: &str| {
+            let time = part.strip_prefix("start=").or_else(|| part.strip_prefix("end="));
+            time.is_some_and(|time| Timestamp::parse_rfc3339(&time.replace("%3A", ":").replace("%2B", "+")).is_some())
+        };
+        let masked = |part: &str| if is_time(part) { part.to_owned() } else { self.text(&part.replace('+', "%20")) };
+        let Some((path, query)) = view.split_once('?') else { return self.text(view) };
+        format!("{}?{}", self.text(path), query.split('&').map(masked).collect::<Vec<_>>().join("&"))
+    }
+
+    /// Turns the remembered numbers in OTLP's JSON into strings, because patterns only search text.
+    pub(crate) fn spell_numbers(&self, otlp: &mut Json) {
+        if self.values.texts.is_empty() || self.is_collecting() {
+            return;
+        }
+        let integer = otlp["intValue"].as_str().map(str::to_owned);
+        let number = integer.or_else(|| Some(otlp["doubleValue"].as_f64()?.to_string()));
+        if let Some(number) = number.filter(|number| !is_short_number(number) && self.values.texts.contains(number)) {
+            *otlp = json!({ "stringValue": number });
+        } else if let Json::Array(items) = otlp {
+            items.iter_mut().for_each(|item| self.spell_numbers(item));
+        } else if let Json::Object(entries) = otlp {
+            entries.values_mut().for_each(|inner| self.spell_numbers(inner));
+        }
+    }
+
+    /// Masks a request. Equal secrets get equal tags, so series stay apart and distinct values can still be counted.
+    pub(crate) fn request(
+        &mut self,
+        form: RequestForm,
+        request: &[u8],
+        left_out: &[u32],
+    ) -> Result<Vec<u8>, MaskError> {
+        let tagger = |secret: &[u8]| self.tags.hash_one(as_text(secret));
+        let rules = self.rules(|_| true);
+        let job =
+            MaskJob { form, rules: &rules, left_out, bytes_max: INCIDENT_MEMBER_BYTES_MAX, tagger: Some(&tagger) };
+        let masked = mask_request(request, &job)?;
+        self.rules.iter_mut().zip(masked.counts).for_each(|((_, shown), count)| shown.count += count);
+        Ok(masked.message)
+    }
+}
+
+/// The secret of an attribute is an encoded `AnyValue`. Its tag must be that of the same string or integer in a text or label.
+fn as_text(secret: &[u8]) -> Cow<'_, [u8]> {
+    const STRING_KEY: u8 = 0x0a;
+    const INT_KEY: u8 = 0x18;
+    let unwrapped = secret.split_first().and_then(|(key, rest)| {
+        let (varint, content) = rest.split_at(rest.iter().take(10).position(|byte| *byte < 0x80)? + 1);
+        let number = varint.iter().rev().fold(0, |high: u64, byte| high << 7 | u64::from(byte & 0x7f));
+        match *key {
+            STRING_KEY if number == content.len() as u64 => Some(content.into()),
+            INT_KEY if content.is_empty() => Some(number.cast_signed().to_string().into_bytes().into()),
+            _ => None,
+        }
+    });
+    unwrapped.unwrap_or(secret.into())
+}
+
+fn is_short_number(value: &str) -> bool {
+    value.len() < INCIDENT_LONG_NUMBER_DIGITS && value.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn masks_key(rules: &[&MaskRule], key: &str) -> bool {
+    !mask_text(rules, &json!({ key: "probe" }).to_string()).ends_with("\"probe\"}")
+}

@@ -1,0 +1,81 @@
+//! The file that is being written: masks each member, and keeps the whole within the limits of the reader.
+
+use crate::archive::{ArchiveWriter, Member};
+use crate::limits::{INCIDENT_ALERTS_MAX, INCIDENT_JSON_BYTES_MAX, INCIDENT_MEMORY_BYTES_MAX};
+use crate::masking::Masker;
+use crate::summary::FiredAlert;
+use crate::{archive, read};
+use api_core::response::AnswerText;
+use basics::ErrorClass;
+use service::ApiError;
+
+/// The file that is being written.
+pub(crate) struct Output<'g> {
+    pub(crate) archive: ArchiveWriter<AnswerText<'g>>,
+    pub(crate) masker: Masker,
+    /// What a reader will charge for the members so far.
+    pub(crate) memory_bytes: u64,
+    /// Records and samples that break the limits of a request.
+    pub(crate) left_out: usize,
+    pub(crate) alerts: Vec<FiredAlert>,
+}
+
+impl Output<'_> {
+    /// Masks a request and adds it. The first pass only collects values from it.
+    pub(crate) fn add_request(&mut self, member: Member, request: &[u8]) -> Result<(), ApiError> {
+        let bug = |error: String| ApiError::new(ErrorClass::Internal, format!("the incident cannot be saved: {error}"));
+        let rejected = read::survey(member, request).map_err(|error| bug(error.to_string()))?.rejected();
+        if self.masker.is_collecting() {
+            return self.masker.collect(member.form(), request, &rejected).map_err(|error| bug(error.to_string()));
+        }
+        let masked = self.masker.request(member.form(), request, &rejected).map_err(|error| bug(error.to_string()))?;
+        let surveyed = read::survey(member, &masked).map_err(|error| bug(error.to_string()))?;
+        self.left_out += rejected.len() + surveyed.rejected().len();
+        self.memory_bytes += surveyed.memory_bytes();
+        self.add(member, &masked)
+    }
+
+    pub(crate) fn add(&mut self, member: Member, bytes: &[u8]) -> Result<(), ApiError> {
+        self.memory_bytes += archive::charge(bytes.len());
+        let is_json = matches!(member, Member::Findings | Member::Summary);
+        if self.memory_bytes > INCIDENT_MEMORY_BYTES_MAX || (is_json && bytes.len() > INCIDENT_JSON_BYTES_MAX) {
+            return Err(too_large("size"));
+        }
+        self.archive.add(member, bytes).map_err(|_| too_large("memory"))
+    }
+
+    pub(crate) fn lacks(&self) -> Vec<String> {
+        let mut lacks = vec![
+            "data of other times, including the time that the findings were compared with".to_owned(),
+            "the rules, annotations and silences of alerts".to_owned(),
+            "saved views, caches, queues and ingest counters".to_owned(),
+        ];
+        if self.alerts.len() >= INCIDENT_ALERTS_MAX {
+            lacks.push(format!("a list of more than {INCIDENT_ALERTS_MAX} alerts; the series ALERTS has all"));
+        }
+        if self.left_out > 0 {
+            lacks.push(format!("{} records or samples that are too large or invalid", self.left_out));
+        }
+        if self.masker.has_missed_values() {
+            lacks.push("masking in free text for some values of the chosen fields: too short, long or many".to_owned());
+        }
+        lacks
+    }
+}
+
+/// The refusal for a query that stopped early; `reason` is as in `cut_short`.
+pub(crate) fn too_large(reason: &str) -> ApiError {
+    let (class, advice) = match reason {
+        "replaying" => (ErrorClass::Overloaded, "the collector is still replaying its log; try again soon"),
+        "damaged" => (ErrorClass::Unavailable, "stored data of this range is damaged; run `outrigger data check`"),
+        "unreachable" => {
+            (ErrorClass::Unavailable, "parts of this range could not be fetched from the bucket; try again")
+        }
+        "deadline" => {
+            (ErrorClass::Invalid, "it takes too long; choose a shorter range, or raise collector.query.timeout")
+        }
+        "size" => (ErrorClass::Invalid, "it would be too large to open; choose a shorter range"),
+        _ => (ErrorClass::Invalid, "it needs too much memory; choose a shorter range, or raise collector.query.memory"),
+    };
+    ApiError::new(class, format!("the incident cannot be saved: {advice}"))
+}

@@ -1,0 +1,142 @@
+//! Reads an incident file. The file is untrusted: its requests pass the same survey as those from the network.
+
+use crate::archive;
+use crate::archive::{ArchiveReader, IncidentError, Member};
+use crate::limits::{INCIDENT_JSON_BYTES_MAX, INCIDENT_MEMORY_BYTES_MAX};
+use crate::summary::{IncidentSummary, is_view};
+use basics::Timestamp;
+use codecs::WireError;
+use codecs::mask::RequestForm;
+use codecs::otlp::records::{self, RecordLimits, Survey};
+use codecs::remote_write::{self, WrittenMetadata, WrittenSample};
+use model::{DecodedRecords, Exemplar, LabelSet, ResetHint, Signal, Telemetry};
+use pipeline::limits::{ATTRIBUTES_MAX, DEPTH_MAX, RECORD_BYTES_MAX, RECORDS_MAX};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+use std::io::Read;
+use std::sync::Arc;
+
+/// The year 2200. Later times are refused, so that arithmetic on times cannot overflow.
+const NEWEST: Timestamp = Timestamp(7_258_118_400_000_000_000);
+
+/// An incident file without its telemetry.
+#[derive(Debug)]
+pub struct IncidentFile {
+    /// What it says about itself.
+    pub summary: IncidentSummary,
+    /// The end of its range.
+    pub end: Timestamp,
+    /// The answer of `/api/v1/findings` when it was saved.
+    pub(crate) findings: serde_json::Map<String, Value>,
+}
+
+/// A piece of the telemetry in a file.
+pub enum IncidentData<'a> {
+    /// Log records or spans.
+    Records(Signal, Box<DecodedRecords>),
+    /// Some samples and exemplars of a series.
+    Series(LabelSet, &'a [WrittenSample], &'a [Exemplar]),
+    /// The metadata of metrics.
+    Metadata(&'a [WrittenMetadata<'a>]),
+}
+
+/// Reads a whole file, and passes its telemetry to `take`. That telemetry must be discarded after an error.
+///
+/// # Errors
+/// When the input is not a complete incident file of a known version.
+pub fn read_incident(input: impl Read, take: &mut dyn FnMut(IncidentData<'_>)) -> Result<IncidentFile, IncidentError> {
+    let mut archive = ArchiveReader::new(input)?;
+    let (mut memory_bytes, mut findings) = (0, None);
+    let summary: IncidentSummary = loop {
+        let (member, bytes) = archive.next()?;
+        memory_bytes += archive::charge(bytes.len());
+        match member {
+            Member::Summary => break json(&bytes)?,
+            Member::Findings if findings.is_none() => findings = Some(json(&bytes)?),
+            Member::Findings | Member::Version => return Err(IncidentError::damaged("a member comes twice")),
+            Member::Logs | Member::Spans | Member::Metrics | Member::Deltas => {
+                let surveyed = survey(member, &bytes).map_err(IncidentError::damaged)?;
+                memory_bytes += surveyed.memory_bytes();
+                if memory_bytes > INCIDENT_MEMORY_BYTES_MAX {
+                    return Err(IncidentError::TooLarge);
+                }
+                decode(member, &bytes, &surveyed.rejected(), take).map_err(IncidentError::damaged)?;
+            }
+        }
+    };
+    archive.finish()?;
+    let time = |text| Timestamp::parse_rfc3339(text).filter(|time| (Timestamp(0)..NEWEST).contains(time));
+    match (time(&summary.start), time(&summary.end), findings) {
+        (Some(start), Some(end), Some(findings)) if start < end && is_view(&summary.view) => {
+            Ok(IncidentFile { summary, end, findings })
+        }
+        _ => Err(IncidentError::damaged("its range, view or findings are invalid")),
+    }
+}
+
+fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, IncidentError> {
+    if bytes.len() > INCIDENT_JSON_BYTES_MAX {
+        return Err(IncidentError::TooLarge);
+    }
+    serde_json::from_slice(bytes).map_err(IncidentError::damaged)
+}
+
+/// The verdict on a request.
+pub(crate) struct Surveyed(Survey);
+
+impl Surveyed {
+    pub(crate) fn rejected(&self) -> Vec<u32> {
+        self.0.rejected.iter().map(|rejection| rejection.ordinal).collect()
+    }
+
+    pub(crate) fn memory_bytes(&self) -> u64 {
+        self.0.head_bytes
+    }
+}
+
+pub(crate) fn limits(member: Member) -> RecordLimits {
+    RecordLimits {
+        signal: match member.form() {
+            RequestForm::Otlp(signal) => signal,
+            RequestForm::RemoteWrite => Telemetry::Metrics,
+        },
+        records_max: RECORDS_MAX,
+        record_bytes_max: RECORD_BYTES_MAX,
+        attributes_max: ATTRIBUTES_MAX,
+        depth_max: DEPTH_MAX,
+        oldest: Timestamp(0),
+        newest: NEWEST,
+    }
+}
+
+pub(crate) fn survey(member: Member, request: &[u8]) -> Result<Surveyed, WireError> {
+    match member.form() {
+        RequestForm::Otlp(_) => records::survey(request, &limits(member), Timestamp(0)).map(Surveyed),
+        RequestForm::RemoteWrite => remote_write::survey(request, &limits(member)).map(Surveyed),
+    }
+}
+
+fn decode(
+    member: Member,
+    request: &[u8],
+    rejected: &[u32],
+    take: &mut dyn FnMut(IncidentData<'_>),
+) -> Result<(), WireError> {
+    if let RequestForm::Otlp(_) = member.form() {
+        let signal = if member == Member::Logs { Signal::Logs } else { Signal::Spans };
+        take(IncidentData::Records(signal, Box::new(records::decode(signal, request, rejected)?)));
+        return Ok(());
+    }
+    let metadata = remote_write::read(request, rejected, &limits(member), |series, samples, exemplars| {
+        let labels = series.labels().into_iter().map(|(name, value)| (Arc::from(name), Arc::from(value)));
+        let mut samples = samples.to_vec();
+        for histogram in samples.iter_mut().filter_map(|sample| sample.histogram.as_mut()) {
+            if member == Member::Deltas {
+                Arc::make_mut(histogram).reset_hint = ResetHint::Delta;
+            }
+        }
+        take(IncidentData::Series(LabelSet::new(labels.collect()), &samples, exemplars));
+    })?;
+    take(IncidentData::Metadata(&metadata));
+    Ok(())
+}

@@ -1,0 +1,129 @@
+//! Saves a range of time as an incident file.
+
+use crate::archive::{ArchiveWriter, Member};
+use crate::limits::{INCIDENT_ABOUT_BYTES_MAX, INCIDENT_VIEW_BYTES_MAX, INCIDENT_WORK_BYTES};
+use crate::masking::Masker;
+use crate::output::{Output, too_large};
+use crate::summary::{IncidentSummary, is_view};
+use crate::{findings, records, series};
+use api_core::params::{flag, parse_range};
+use api_core::query::Question;
+use api_core::response::Answer;
+use basics::Timestamp;
+use model::{Present, Signal, TimeRange};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use service::ApiError;
+use std::time::Duration;
+
+/// The media type of an incident file.
+pub const MEDIA_TYPE: &str = "application/zstd";
+const VIEW_DEFAULT: &str = "/ui/services";
+
+/// The query parameters of [`save`].
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(description = "")]
+pub struct SaveParams {
+    /// The start of the range: RFC 3339, `-1h`, or a time of day such as `12:00`. An hour before the end when absent.
+    start: Option<String>,
+    /// The end of the range, exclusive; now when absent.
+    end: Option<String>,
+    /// The time zone of times that name none: `Asia/Seoul`, `+09:00`. UTC when absent.
+    tz: Option<String>,
+    /// What happened, in a line.
+    #[serde(default)]
+    about: String,
+    /// Comma-separated fields whose values are masked.
+    #[serde(default)]
+    mask: String,
+    /// Does not mask tokens, passwords, card numbers and resident numbers.
+    #[schemars(with = "Option<bool>")]
+    keep_secrets: Option<String>,
+    /// The page to open: a path below `/ui/` with its query. The services of the range when absent.
+    view: Option<String>,
+}
+
+/// Writes the incident file of a range. `findings_of` returns the response of `/api/v1/findings` for that range.
+///
+/// # Errors
+/// When a parameter is invalid, or the range does not fit the time and the memory of one query.
+pub fn save(
+    question: &Question<'_>,
+    params: SaveParams,
+    findings_of: &dyn Fn(TimeRange) -> Result<Answer, ApiError>,
+) -> Result<Answer, ApiError> {
+    let range = range_of(&params, question.state.present(params.tz.as_deref())?)?;
+    question.is_about(range);
+    let (start, end) = (range.start.to_string(), range.end.to_string());
+    let view = params.view.unwrap_or_else(|| format!("{VIEW_DEFAULT}?start={start}&end={end}"));
+    if !is_view(&view) {
+        let message = format!("view is a path below /ui/, of at most {INCIDENT_VIEW_BYTES_MAX} bytes and URL-encoded");
+        return Err(ApiError::parameter("view", message));
+    }
+    if params.about.len() > INCIDENT_ABOUT_BYTES_MAX {
+        return Err(ApiError::parameter("about", format!("about has at most {INCIDENT_ABOUT_BYTES_MAX} bytes")));
+    }
+    let _memory = question.guard.reserve(INCIDENT_WORK_BYTES).map_err(|_| too_large("memory"))?;
+    let masker = Masker::new(&params.mask, flag("keep_secrets", params.keep_secrets.as_deref())?)?;
+    let mut found = findings::parse(findings_of(range)?)?;
+    let archive = ArchiveWriter::new(question.text()).map_err(|_| too_large("memory"))?;
+    let mut out = Output { archive, masker, memory_bytes: 0, left_out: 0, alerts: Vec::new() };
+    if out.masker.is_collecting() {
+        records::write(question, Signal::Logs, range, &mut out)?;
+        records::write(question, Signal::Spans, range, &mut out)?;
+        series::write(question, range, &mut out)?;
+        findings::collect_values(&found, &mut out.masker);
+        out.masker.collect_text(&params.about);
+        out.masker.follow_values()?;
+        out.alerts.clear();
+    }
+    findings::mask(&mut found, &out.masker);
+    let logs = records::write(question, Signal::Logs, range, &mut out)?;
+    let spans = records::write(question, Signal::Spans, range, &mut out)?;
+    let (series, samples) = series::write(question, range, &mut out)?;
+    out.alerts.sort_by(|one, other| one.since.cmp(&other.since));
+    let summary = IncidentSummary {
+        about: out.masker.text(&params.about),
+        start,
+        end,
+        view: Some(out.masker.view(&view)).filter(|view| is_view(view)).unwrap_or_else(|| VIEW_DEFAULT.to_owned()),
+        written_by: env!("CARGO_PKG_VERSION").to_owned(),
+        logs,
+        spans,
+        series,
+        samples,
+        alerts: out.alerts.clone(),
+        masked: out.masker.counts(),
+        lacks: out.lacks().into_iter().chain(question.lacks().phrases()).collect(),
+    };
+    out.add(Member::Findings, found.to_string().as_bytes())?;
+    out.add(Member::Summary, api_core::json::text_of(&summary).as_bytes())?;
+    let text = out.archive.finish().map_err(|_| too_large("memory"))?;
+    Ok(text.into_answer(MEDIA_TYPE, String::new()))
+}
+
+fn range_of(params: &SaveParams, present: Present) -> Result<TimeRange, ApiError> {
+    let [start, end] = [&params.start, &params.end].map(|text| {
+        let text = text.as_deref()?;
+        Some(time_of_day(text, present).map_or_else(|| text.to_owned(), |time| time.to_string()))
+    });
+    let range = parse_range(None, start.as_deref(), Some(end.as_deref().unwrap_or("now")), present)?;
+    let end = range.end.min(present.now);
+    let start = if start.is_some() { range.start } else { end.saturating_sub(Duration::from_secs(3_600)) };
+    if start >= end || start.0 < 0 {
+        return Err(ApiError::parameter(
+            "start",
+            format!("start ({start}) must be between 1970 and now; is tz right?"),
+        ));
+    }
+    Ok(TimeRange { start, end })
+}
+
+/// Reads `12:30` as that time of today.
+fn time_of_day(text: &str, present: Present) -> Option<Timestamp> {
+    let (hour, minute) = text.split_once(':')?;
+    let (hour, minute) = (hour.parse::<u64>().ok()?, minute.parse::<u64>().ok()?);
+    let midnight = search_lang::parse_time("today", present).filter(|_| hour < 24 && minute < 60)?;
+    Some(midnight.saturating_add(Duration::from_secs(hour * 3_600 + minute * 60)))
+}

@@ -1,0 +1,153 @@
+//! The tools `metrics` and `alerts`.
+
+use crate::arguments::{Call, address};
+use crate::report::{Report, entries, text, without};
+use crate::shorten::rounded;
+use basics::Timestamp;
+use serde_json::{Map, Value, json};
+use service::ApiError;
+use std::collections::HashMap;
+
+/// A range is evaluated at about this many times, so that a short peak shows in `max`.
+const STEPS: i64 = 120;
+/// Every tenth of them is listed.
+const STEPS_PER_VALUE: usize = 10;
+/// With a longer step, most samples lie between two evaluations.
+const FINE_STEP_SECONDS: i64 = 60;
+const SECOND: i64 = 1_000_000_000;
+
+/// The first time, the step and the last time of the evaluation, in seconds. It ends with the range.
+fn grid(call: &Call) -> (i64, i64, i64) {
+    let (start, end) = (call.range.start.0 / SECOND, call.range.end.0 / SECOND);
+    let step = ((end - start + STEPS / 2) / STEPS).max(1);
+    (end - (end - start) / step * step, step, end)
+}
+
+pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
+    let (start, step, end) = grid(call);
+    let [start, step, end] = [start, step, end].map(|seconds| seconds.to_string());
+    let parameters = [("query", call.text("query")), ("start", &start), ("end", &end), ("step", &step)];
+    Ok(vec![address("/api/v1/query_range", &parameters)])
+}
+
+pub(crate) fn report(call: &Call, answers: &[Value]) -> Report {
+    let link = call.link("metrics", &[("q", call.text("query"))]);
+    let mut report = Report::new(link, "aggregate with `sum by`, or use `topk`");
+    let all = entries(&answers[0]["data"], "result");
+    let mut common: Map<String, Value> =
+        all.first().and_then(|one| one["metric"].as_object().cloned()).unwrap_or_default();
+    common.retain(|name, value| all.iter().all(|series| series["metric"][name] == *value));
+    let common_names: Vec<&str> = common.keys().map(String::as_str).collect();
+    let mut series: Vec<Value> = all.iter().map(|series| summary(call, series, &common_names)).collect();
+    // If the list is cut, the highest series of every metric remain.
+    let highest = |series: &Value| series["max"].as_f64().or(series["always"].as_f64()).unwrap_or(f64::MIN);
+    series.sort_by(|left, right| highest(right).total_cmp(&highest(left)));
+    let mut ranks: HashMap<String, usize> = HashMap::new();
+    let mut rank_of = |series: &Value| {
+        *ranks.entry(text(&series["labels"]["__name__"]).to_owned()).and_modify(|rank| *rank += 1).or_default()
+    };
+    let mut ranked: Vec<(usize, Value)> = series.into_iter().map(|series| (rank_of(&series), series)).collect();
+    ranked.sort_by_key(|(rank, _)| *rank);
+    if all.iter().any(|series| series["histograms"].is_array()) {
+        report.leave_out("Native histograms are not shown; use histogram_quantile, histogram_count or histogram_sum.");
+    }
+    if all.is_empty() {
+        let mut words = call.text("query").split(|sign: char| !sign.is_alphanumeric() && sign != '_');
+        let name = words.clone().filter(|word| word.contains('_')).max_by_key(|word| word.len()).or(words.next());
+        report.suggest("No series; metrics with a similar name", "names", json!({ "q": name, "kind": "metric" }));
+    }
+    let (start, step, _) = grid(call);
+    if step > FINE_STEP_SECONDS {
+        report.leave_out(format!(
+            "The query was evaluated every {step} s, so shorter peaks are missed; max_over_time(NAME[{step}s]) finds them."
+        ));
+    }
+    let data = json!({
+        "common": { "labels": common },
+        "values_from": time(start),
+        "values_every_s": step * i64::try_from(STEPS_PER_VALUE).unwrap_or(1),
+        "series": ranked.into_iter().map(|(_, series)| series).collect::<Value>(),
+    });
+    report.copy(&data, &["common", "values_from", "values_every_s", "series"]);
+    report.copy(&answers[0], &["warnings", "infos"]);
+    report
+}
+
+fn summary(call: &Call, series: &Value, common: &[&str]) -> Value {
+    let (start, step, end) = grid(call);
+    let point = |pair: &Value| Some((pair[0].as_i64()?, text(&pair[1]).parse::<f64>().ok()?));
+    let points: Vec<(i64, f64)> = entries(series, "values").iter().filter_map(point).collect();
+    let mut shown = json!({ "labels": without(&series["metric"], common) });
+    let (Some(first), Some(last)) = (points.first(), points.last()) else { return shown };
+    if first.0 > start {
+        shown["since"] = time(first.0);
+    }
+    if last.0 < end {
+        shown["until"] = time(last.0);
+    }
+    let has_gaps = points.windows(2).any(|pair| pair[1].0 - pair[0].0 > step);
+    if has_gaps {
+        shown["has_gaps"] = true.into();
+    } else if points.iter().all(|(_, value)| value.to_bits() == first.1.to_bits()) {
+        shown["always"] = rounded(first.1);
+        return shown;
+    }
+    let numbers = || points.iter().filter(|(_, value)| !value.is_nan());
+    if let Some((at, most)) = numbers().rev().max_by(|left, right| left.1.total_cmp(&right.1)) {
+        shown["max"] = rounded(*most);
+        shown["max_at"] = time(*at);
+        shown["min"] = rounded(numbers().map(|(_, value)| *value).fold(f64::INFINITY, f64::min));
+    }
+    shown["last"] = rounded(last.1);
+    let times = std::iter::successors(Some(start), |at| Some(at + step)).take_while(|at| *at <= end);
+    let value_at =
+        |at: i64| points.iter().find(|(time, _)| *time == at).map_or(Value::Null, |(_, value)| rounded(*value));
+    shown["values"] = times.step_by(STEPS_PER_VALUE).map(value_at).collect();
+    shown
+}
+
+fn time(seconds: i64) -> Value {
+    Timestamp(seconds.saturating_mul(SECOND)).to_string().into()
+}
+
+pub(crate) fn alerts_targets(call: &Call) -> Result<Vec<String>, ApiError> {
+    Ok(vec![address("/api/v1/alerting", &[("service", call.text("service")), ("find", call.text("find"))])])
+}
+
+pub(crate) fn alerts(call: &Call, answers: &[Value]) -> Report {
+    let answer = &answers[0];
+    let link = call.timeless_link("alerts", &[("service", call.text("service"))]);
+    let mut report = Report::new(link, "name a service, or words to find");
+    let (all, rules) = (entries(answer, "alerts"), entries(answer, "rules"));
+    let rule_of = |alert: &Value| rules.iter().find(|rule| rule["id"] == alert["rule"]).unwrap_or(&Value::Null);
+    if let Some(rule) = all.first().map(rule_of).filter(|rule| rule.is_object()) {
+        let (tool, arguments) = match text(&rule["signal"]) {
+            "metrics" => ("metrics", json!({ "query": rule["query"] })),
+            signal => ("search", {
+                let since = rule["window_seconds"].as_f64().map(|seconds| format!("{}s", seconds.ceil()));
+                json!({ "signal": signal, "q": rule["query"], "since": since })
+            }),
+        };
+        report.suggest("The query of the first alert", tool, arguments);
+    }
+    if all.is_empty() {
+        // An incident file has no rules; its alerts are in this metric only.
+        report.leave_out("Alerts that have ended, and those of an incident file, are only in the metric ALERTS.");
+        report.suggest("Alerts that fired earlier", "metrics", json!({ "query": "ALERTS{alertstate=\"firing\"}" }));
+    }
+    let count: u64 = answer["counts"].as_object().into_iter().flatten().filter_map(|(_, count)| count.as_u64()).sum();
+    if count > all.len() as u64 {
+        report.leave_out("Only the oldest alerts of each state are listed; name a service, or words to find.");
+    }
+    let alerts = all.iter().map(|alert| {
+        let mut shown = without(alert, &["id", "rule"]);
+        shown["query"] = rule_of(alert)["query"].clone();
+        shown
+    });
+    let failing = rules.iter().filter(|rule| rule["error"].is_string());
+    let failing: Value = failing.map(|rule| json!({ "name": rule["name"], "error": rule["error"] })).collect();
+    let data = json!({ "alerts": alerts.collect::<Value>(), "rules": rules.len(), "failing_rules": failing });
+    report.copy(&data, &["alerts", "rules", "failing_rules"]);
+    report.copy(answer, &["counts"]);
+    report
+}

@@ -1,0 +1,211 @@
+//! The tools `traces`, `trace` and `journey`.
+
+use crate::arguments::{Call, encoded, within};
+use crate::limits::TOOL_DATA_BYTES_MAX;
+use crate::report::{Report, entries, incomplete, text, without};
+use crate::shorten::{milliseconds, size};
+use basics::Timestamp;
+use model::TimeRange;
+use serde_json::{Value, json};
+use service::ApiError;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+/// How far around a trace its spans and log records are searched.
+const MARGIN: Duration = Duration::from_secs(60);
+/// From this OpenTelemetry severity on, a log record is a warning.
+const WARN: u64 = 13;
+
+pub(crate) fn list_targets(call: &Call) -> Result<Vec<String>, ApiError> {
+    let parameters = [("q", call.text("q")), ("order", call.text("order")), ("limit", call.or("limit", "10"))];
+    Ok(vec![call.target("traces/search", &parameters)])
+}
+
+pub(crate) fn list(call: &Call, answers: &[Value]) -> Report {
+    let link = call.link("traces", &[("q", call.text("q")), ("order", call.text("order"))]);
+    let mut report = Report::new(link, "narrow the filter or the time");
+    let all = entries(&answers[0], "traces");
+    let traces = all.iter().map(|trace| {
+        let failed = entries(trace, "services").iter().filter(|service| service["errors"] != 0);
+        let mut shown = without(trace, &["services", "matched"]);
+        shown["root"] = without(&trace["root"], &["span_id"]);
+        shown["errors_in"] = failed.map(|service| service["service"].clone()).collect();
+        shown
+    });
+    report.copy(&json!({ "traces": traces.collect::<Value>() }), &["traces"]);
+    if call.or("limit", "10") == all.len().to_string() {
+        report
+            .leave_out("More traces may match; `search` on spans with `| stats count_distinct(trace_id)` counts them.");
+    }
+    match all.first() {
+        Some(first) => {
+            report.suggest("The first trace with its logs", "trace", json!({ "trace_id": first["trace_id"] }))
+        }
+        None => {
+            let arguments = within(call.range, json!({ "signal": "spans", "q": call.text("q") }));
+            report.suggest("Why nothing matched", "search", arguments);
+        }
+    }
+    report
+}
+
+pub(crate) fn trace_targets(call: &Call) -> Result<Vec<String>, ApiError> {
+    Ok(vec![format!("/api/v1/traces/{}?compact=true", encoded(call.text("trace_id")))])
+}
+
+pub(crate) fn trace(call: &Call, answers: &[Value]) -> Report {
+    let answer = &answers[0];
+    let mut report = Report::new(link_to_trace(call), "`search` with `trace_id=` finds the others");
+    let (spans, logs) = (entries(answer, "spans"), entries(answer, "logs"));
+    // A trace whose spans were not sampled may still have log records.
+    let times = || logs.iter().map(time_of);
+    let start = if spans.is_empty() { times().min().unwrap_or(call.range.start) } else { time_of(&answer["trace"]) };
+    let shortened = |report: &mut Report, record: &Value, dropped: &[&str]| {
+        let mut shown = without(record, dropped);
+        let source = record["source"].as_u64().and_then(|index| answer["sources"].get(usize::try_from(index).ok()?));
+        // Which instance and version matters where something went wrong.
+        if let Some(source) = source.filter(|_| record["status"] == "error") {
+            shown["resource"] = source["resource"].clone();
+        }
+        let mut shown = report.shortener.record(&shown);
+        shown["at_ms"] = milliseconds(time_of(record).0.saturating_sub(start.0) as f64);
+        shown
+    };
+    let mut room = TOOL_DATA_BYTES_MAX / 3;
+    let mut by_level: Vec<usize> = (0..logs.len()).collect();
+    by_level.sort_by_key(|index| Reverse(logs[*index]["severity_number"].as_u64().filter(|level| *level >= WARN)));
+    let shown_logs = chosen(by_level, &mut room, |index| shortened(&mut report, &logs[index], &["time", "trace_id"]));
+    room += TOOL_DATA_BYTES_MAX - TOOL_DATA_BYTES_MAX / 3;
+    let tree = Tree::of(spans);
+    let mut shown_spans = chosen(tree.by_weight(spans), &mut room, |index| {
+        let mut shown = shortened(&mut report, &spans[index], &["time", "trace_id", "parent_span_id"]);
+        shown["depth"] = tree.depths[index].into();
+        shown
+    });
+    let end = start.saturating_add(Duration::from_nanos(answer["trace"]["duration_nano"].as_u64().unwrap_or(0)));
+    let end = times().fold(end, Ord::max);
+    let around = TimeRange { start: start.saturating_sub(MARGIN), end: end.saturating_add(MARGIN) };
+    let q = format!("trace_id={}", answer["trace"]["trace_id"].as_str().unwrap_or(call.text("trace_id")));
+    if shown_spans.len() < spans.len() || answer["has_more_spans"] == true {
+        report.leave_out(format!(
+            "spans: {} of {} are shown, those that failed or took longest.",
+            shown_spans.len(),
+            spans.len()
+        ));
+        let q = format!("{q} | stats count(), sum(duration), max(duration) by service, name, status");
+        report.suggest("All spans, summarised", "search", within(around, json!({ "signal": "spans", "q": q })));
+    }
+    if shown_logs.len() < logs.len() || answer["has_more_logs"] == true {
+        report.leave_out(format!("logs: {} of {} are shown, the most severe.", shown_logs.len(), logs.len()));
+        report.suggest("All log records, by their wording", "patterns", within(around, json!({ "q": q })));
+    }
+    if spans.is_empty() {
+        report.leave_out("No span of this trace is stored, only log records; it may not have been sampled.");
+    } else {
+        report.suggest("Its steps, also beyond queues", "journey", json!({ "trace_id": answer["trace"]["trace_id"] }));
+    }
+    let mut summary = without(&answer["trace"], &["services"]);
+    summary["time"] = start.to_string().into();
+    report.copy(&json!({ "trace": summary }), &["trace"]);
+    report.put("spans", tree.order.iter().filter_map(|index| shown_spans.remove(index)).collect::<Value>());
+    report.put("logs", shown_logs.into_values().collect::<Value>());
+    report
+}
+
+/// Takes entries in this order until the room is used up.
+fn chosen(order: Vec<usize>, room: &mut usize, mut shown: impl FnMut(usize) -> Value) -> BTreeMap<usize, Value> {
+    let mut kept = BTreeMap::new();
+    for index in order {
+        let entry = shown(index);
+        match room.checked_sub(size(&entry) + 1) {
+            None if !kept.is_empty() => break,
+            left => *room = left.unwrap_or(0),
+        }
+        kept.insert(index, entry);
+    }
+    kept
+}
+
+fn time_of(record: &Value) -> Timestamp {
+    Timestamp(text(&record["time_unix_nano"]).parse().unwrap_or(0))
+}
+
+/// The spans of a trace by their indexes. Each is in the tree once, also where parents are missing or form a cycle.
+struct Tree {
+    /// Depth first.
+    order: Vec<usize>,
+    depths: Vec<usize>,
+    parents: Vec<Option<usize>>,
+}
+
+impl Tree {
+    fn of(spans: &[Value]) -> Tree {
+        let by_id: HashMap<&str, usize> = spans.iter().map(|span| text(&span["span_id"])).zip(0..).collect();
+        let parent_of = |span: &Value| by_id.get(span["parent_span_id"].as_str()?).copied();
+        let (mut roots, mut children) = (Vec::new(), vec![Vec::new(); spans.len()]);
+        for (index, span) in spans.iter().enumerate() {
+            parent_of(span).map_or(&mut roots, |parent| &mut children[parent]).push(index);
+        }
+        let mut tree = Tree { order: Vec::new(), depths: vec![0; spans.len()], parents: vec![None; spans.len()] };
+        let mut is_seen = vec![false; spans.len()];
+        for root in roots.into_iter().chain(0..spans.len()) {
+            let mut stack = vec![(root, None)];
+            while let Some((index, parent)) = stack.pop() {
+                if !std::mem::replace(&mut is_seen[index], true) {
+                    tree.order.push(index);
+                    tree.parents[index] = parent;
+                    tree.depths[index] = parent.map_or(0, |parent| tree.depths[parent] + 1);
+                    stack.extend(children[index].iter().rev().map(|child| (*child, Some(index))));
+                }
+            }
+        }
+        tree
+    }
+
+    /// Failed spans, the deepest first, alternate with the longest ones. Each is followed by the spans above it.
+    fn by_weight(&self, spans: &[Value]) -> Vec<usize> {
+        let mut failed: Vec<usize> = (0..spans.len()).filter(|index| spans[*index]["status"] == "error").collect();
+        failed.sort_by_key(|index| Reverse(self.depths[*index]));
+        let mut longest: Vec<usize> = (0..spans.len()).collect();
+        longest.sort_by_cached_key(|index| Reverse(spans[*index]["duration_nano"].as_u64()));
+        let (mut order, mut is_taken) = (Vec::new(), vec![false; spans.len()]);
+        for (rank, long) in longest.into_iter().enumerate() {
+            for first in failed.get(rank).copied().into_iter().chain([long]) {
+                let above = std::iter::successors(Some(first), |index| self.parents[*index]);
+                order.extend(above.take_while(|index| !std::mem::replace(&mut is_taken[*index], true)));
+            }
+        }
+        order
+    }
+}
+
+fn link_to_trace(call: &Call) -> String {
+    call.timeless_link(&format!("trace/{}", encoded(call.text("trace_id"))), &[])
+}
+
+pub(crate) fn journey_targets(call: &Call) -> Result<Vec<String>, ApiError> {
+    Ok(vec![format!("/api/v1/traces/{}/journey", encoded(call.text("trace_id")))])
+}
+
+pub(crate) fn journey(call: &Call, answers: &[Value]) -> Report {
+    let mut report = Report::new(link_to_trace(call), "`trace` shows what failed or took longest in each trace");
+    let traces = entries(&answers[0], "traces");
+    let mut steps = Vec::new();
+    for (index, trace) in traces.iter().enumerate() {
+        trace["cut_short"].as_str().into_iter().for_each(|reason| report.leave_out(incomplete(reason)));
+        for step in entries(trace, "steps") {
+            let zero: Vec<&str> = ["errors", "warnings"].into_iter().filter(|name| step[*name] == 0).collect();
+            let mut step = without(step, &[&zero[..], &["share", "logs"]].concat());
+            step["trace"] = index.into();
+            steps.push(step);
+        }
+    }
+    let has_failed = |trace: &&Value| entries(trace, "steps").iter().any(|step| step["errors"] != 0);
+    if let Some(trace) = traces.iter().find(has_failed) {
+        report.suggest("The trace in which a step failed", "trace", json!({ "trace_id": trace["trace_id"] }));
+    }
+    let traces: Value = traces.iter().map(|trace| without(trace, &["steps"])).collect();
+    report.copy(&json!({ "traces": traces, "steps": steps }), &["traces", "steps"]);
+    report
+}
