@@ -7,20 +7,23 @@ mod address;
 mod breaker;
 mod calls;
 mod client;
-mod layout;
+pub(crate) mod near_cache;
 mod reads;
+pub(crate) mod reply_queue;
 mod retries;
+pub(crate) mod rewrite;
 mod sentinels;
+mod topology;
+pub(crate) mod upstream;
 
 use crate::config::CacheProxyConfig;
 use crate::limits::BACKEND_CONNECT_TIMEOUT;
-use crate::near::Near;
-use crate::wire::Wire;
+use crate::stream::Wire;
 use breaker::Breaker;
 pub(crate) use calls::{Call, CallError, Replies};
 use calls::{Pool, command_of};
 use client::RedisClient;
-pub(crate) use layout::{Cluster, Layout, Redirect};
+use near_cache::Near;
 use reads::Reads;
 use redis::{RedisConnectionInfo, Value};
 use resp::ReplyScanner;
@@ -36,6 +39,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
+pub(crate) use topology::{Cluster, Layout, Redirect};
 
 pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command are in several slots of the cluster; send one \
                                         command for each key, or give the keys a common {tag}";

@@ -1,14 +1,14 @@
 //! The engines and what all connections share around them.
 
+use crate::backend::near_cache::Near;
 use crate::backend::{Backend, BackendUrl};
-use crate::clients::Clients;
 use crate::config::{CacheProxyConfig, NamespaceConfig, WhenFull};
 use crate::durable::{Durable, DurableKeys, Syncing};
 use crate::error::CacheProxyError;
-use crate::freed::FreedBytes;
-use crate::near::Near;
-use crate::observed::Observed;
-use crate::services::{Services, services};
+use crate::rules::{Services, services};
+use crate::telemetry::Observed;
+use crate::tenants::clients::Clients;
+use crate::tenants::freed::FreedBytes;
 use crate::tenants::{Common, Tenants, Turn};
 use basics::{Clock, MemoryBudget, Timestamp};
 use cache_engine::{EngineSettings, NamespaceSettings, SharedMemory};

@@ -4,9 +4,9 @@
 //! The user name is the tenant to act for, the name of the token or certificate, or `default`.
 
 use crate::cache::Cache;
-use crate::clients::Client;
-use crate::prefix::{Prefix, Prefixed};
-use crate::services::{Connected, Rules};
+use crate::rules::prefix::{Prefix, Prefixed};
+use crate::rules::{Connected, Rules};
+use crate::tenants::clients::Client;
 use http::{HeaderMap, HeaderValue, header};
 use resp::{Command, Request, Trust};
 use service::auth::Auth;

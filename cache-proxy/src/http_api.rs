@@ -9,13 +9,13 @@
 //!
 //! Start at [`routes`].
 
+pub(crate) mod app;
 mod batch;
+mod batch_writer;
 mod context;
-mod embedded;
 mod error;
 mod inspect;
 mod keys;
-mod remote;
 mod stats;
 mod tail;
 mod values;

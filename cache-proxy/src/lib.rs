@@ -7,37 +7,27 @@
 //!
 //! Start at [`CacheProxy::prepare`].
 
-mod app;
 mod backend;
 mod cache;
 mod charge;
-mod clients;
 mod config;
-mod connection;
 mod credentials;
-mod defragmentation;
+mod dispatch;
 mod durable;
+mod embedded;
 mod error;
-mod freed;
 mod http_api;
 mod lifecycle;
 mod limits;
+mod listener;
 mod maintenance;
 mod metrics;
-mod near;
-mod observed;
-mod output;
-mod prefix;
 mod relay;
 mod request_reader;
-mod resp_listener;
-mod responder;
-mod services;
-mod session;
+mod rules;
+mod stream;
+mod telemetry;
 mod tenants;
-mod upstream;
-mod wire;
-mod workers;
 
 pub use config::{CacheProxyConfig, WhenFull};
 pub use error::CacheProxyError;

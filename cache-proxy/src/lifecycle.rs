@@ -1,15 +1,14 @@
 //! Starts and stops the cache-proxy.
 
-use crate::app::{self, HttpApp};
 use crate::cache::Cache;
 use crate::config::{CacheProxyConfig, HTTP_KEY};
-use crate::defragmentation::defragment;
+use crate::dispatch::Workers;
 use crate::error::CacheProxyError;
-use crate::http_api::Api;
-use crate::maintenance;
-use crate::metrics;
-use crate::resp_listener::RespListener;
-use crate::workers::Workers;
+use crate::http_api::app::HttpApp;
+use crate::http_api::{Api, app};
+use crate::listener::RespListener;
+use crate::maintenance::defragmentation::defragment;
+use crate::{maintenance, metrics};
 use service::{
     AccessControl, BindRequest, DataLock, Environment, Listener, ListenerGroup, LocalService, MaintenanceLock,
     RequestMetrics, Tasks, bind,

@@ -1,5 +1,7 @@
 //! Background maintenance of the cache: expires keys, and closes connections whose token was revoked.
 
+pub(crate) mod defragmentation;
+
 use crate::cache::Cache;
 use crate::limits::{EVICTED_WORK_INTERVAL, LOGGED_KEY_BYTES_MAX, STANDING_INTERVAL};
 use cache_engine::limits::SWEEP_INTERVAL;

@@ -1,8 +1,8 @@
 //! What the cache-proxy shows at `/metrics`, in one list. docs/operations/metrics.md is written from it.
 
+use crate::backend::near_cache::Found;
 use crate::cache::Cache;
-use crate::near::Found;
-use crate::observed::Outcome;
+use crate::telemetry::Outcome;
 use cache_engine::{Counts, Engine, Namespace, NamespaceSettings};
 use service::metrics::{Histogram, SECONDS_BOUNDS, Samples};
 use service::{MetricDef, Registry};

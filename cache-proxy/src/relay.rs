@@ -17,27 +17,23 @@
 mod client_state;
 mod dedicated;
 mod dispatch;
-mod reply_queue;
-mod rewrite;
 mod routing;
-mod split;
+pub(crate) mod split;
 
+use crate::backend::reply_queue::ReplyQueue;
+use crate::backend::upstream::Multiplexer;
 use crate::backend::{Backend, Layout, outcome_unknown};
 use crate::cache::Cache;
-use crate::clients::Client;
 use crate::credentials::punish;
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES, WRITE_STALLED};
-use crate::observed::{Asked, Sampler};
 use crate::request_reader::{NO_MEMORY_FOR_REQUEST, RequestReader};
-use crate::upstream::Multiplexer;
-use crate::wire::Wire;
+use crate::stream::Wire;
+use crate::telemetry::{Asked, Sampler};
+use crate::tenants::clients::Client;
 use basics::{MemoryBudget, TenantName};
 use client_state::ClientState;
 use dedicated::Dedicated;
 use dispatch::Next;
-#[cfg(test)]
-pub(crate) use reply_queue::Expected;
-pub(crate) use reply_queue::ReplyQueue;
 use resp::Trust;
 use routing::Router;
 use service::Activity;

@@ -9,15 +9,18 @@
 //! - no tenant waits for another tenant's turn;
 //! - a tenant has at most one long turn and one cleanup turn at a time, so it cannot take all threads.
 
-use crate::clients::Clients;
+pub(crate) mod clients;
+pub(crate) mod freed;
+
 use crate::durable::DurableKeys;
-use crate::freed::FreedBytes;
+use crate::embedded::session::Statistics;
 use crate::limits::BUSY_POLL_INTERVAL;
 use crate::metrics::{Figures, Tally};
-use crate::session::Statistics;
 use basics::{Clock, MemoryBudget, TenantName, Timestamp};
 use cache_engine::{ClientId, Engine, EngineSettings, LONG_EFFORT};
 use cache_scripts::{Pace, ScriptSettings, Scripts};
+use clients::Clients;
+use freed::FreedBytes;
 use service::clock::random_u64;
 use service::metrics::Histogram;
 use service::{BackgroundThreads, ExitCode, Registry};

@@ -31,7 +31,6 @@ pub mod http_client;
 mod idle;
 pub mod limits;
 pub mod listener_group;
-mod local_service;
 mod loop_watch;
 pub mod machine;
 mod maintenance_lock;
@@ -62,7 +61,6 @@ pub use guard::Guard;
 pub use health::{Health, status_page};
 pub use idle::{note_thread_idle, set_idle_hook};
 pub use listener_group::{ListenerGroup, reachable};
-pub use local_service::{LocalAnswer, LocalService};
 pub use loop_watch::watch_loop;
 pub use maintenance_lock::{MaintenanceGuard, MaintenanceLock};
 pub use metrics::{MetricDef, Registry};
@@ -70,6 +68,7 @@ pub use priority::{BackgroundThreads, stand_back};
 pub use refusal::{Refusal, full};
 pub use request_metrics::RequestMetrics;
 pub use secret::Secret;
+pub use server::local_service::{LocalAnswer, LocalService};
 pub use server::{
     Body, BodyError, BodyLimits, BoxError, CollectError, ConnectionInfo, Listener, ResponseBody, Server,
     ServerSettings, collect, paid, serve,

@@ -9,10 +9,11 @@
 //! Start at [`serve`]. `watch` decides when a connection must close, `connection` acts on it.
 
 mod accept;
-mod answer;
 mod body;
 mod collect;
 mod connection;
+pub(crate) mod local_service;
+mod request;
 mod settings;
 mod stream;
 mod wake_filter;
@@ -42,12 +43,12 @@ use crate::access_control::AccessControl;
 use crate::connections::Connections;
 use crate::descriptors::ConnectionPlan;
 use crate::limits::{CONNECTION_SHARE_OF_BUDGET, PROCESS_DRAIN};
-use crate::local_service::LocalService;
 use crate::metrics::Registry;
 use crate::request_metrics;
 use crate::tasks::{BoxFuture, Shutdown};
 use accept::Arrival;
 use connection::Connection;
+use local_service::LocalService;
 
 /// What is known about the connection a request came on; in the extensions of every request.
 #[derive(Debug, Clone)]
@@ -161,7 +162,7 @@ where
         Box::pin(async move {
             let Ok(()) = poll_fn(|cx| app.poll_ready(cx)).await;
             let Ok(response) = app.call(request).await;
-            response.map(answer::boxed)
+            response.map(request::boxed)
         })
     });
     serve_boxed(listener, server, access_control, app, shutdown)

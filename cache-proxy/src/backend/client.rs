@@ -5,7 +5,7 @@
 
 use super::BackendError;
 use crate::limits::{CONTROL_REPLY_BYTES_MAX, POOLED_BUFFER_BYTES_MAX};
-use crate::wire::Wire;
+use crate::stream::Wire;
 use basics::Reservation;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, Pipeline, RedisConnectionInfo, Value};

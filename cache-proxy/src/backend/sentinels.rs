@@ -3,7 +3,7 @@
 use super::BackendError;
 use super::client::RedisClient;
 use crate::limits::SENTINEL_TIMEOUT;
-use crate::wire::Wire;
+use crate::stream::Wire;
 use redis::{RedisConnectionInfo, Value, from_redis_value};
 use tokio::time::timeout;
 

@@ -32,7 +32,7 @@ impl Running {
             scripts: crate::config::ScriptsConfig::default().settings(),
             durable: Some(DurableKeys { tenants: vec!["shop".to_owned()], ..DurableKeys::default() }),
             threads: BackgroundThreads::new("test"),
-            freed: crate::freed::FreedBytes::default(),
+            freed: crate::tenants::freed::FreedBytes::default(),
         });
         let mut settings = WalSettings::new(Path::new("/wal").to_owned());
         (settings.segment_bytes, settings.probe_interval) = (1024 * KIB, Duration::from_millis(1));

@@ -5,9 +5,10 @@
 //! - a reservation travels with the data that it covers, so work that outlives its caller stays charged.
 
 mod request;
-mod writer;
 
 use super::ApiState;
+use super::batch_writer::BatchResponse;
+pub(super) use super::batch_writer::BatchWriter;
 use super::context::{ApiResult, RequestContext, duration};
 use super::error::ApiError;
 use super::keys::Entry;
@@ -18,8 +19,6 @@ use http::HeaderMap;
 use request::{BatchRequest, Put};
 use resp::Command;
 use service::openapi::{Operation, Routes};
-use writer::BatchResponse;
-pub(super) use writer::BatchWriter;
 
 /// An admitted batch. Its keys include the prefix of the caller's service.
 pub(super) struct Batch {

@@ -1,14 +1,14 @@
 //! The request context: who the caller is, what its service may do, and whose memory it uses.
 
 use super::ApiState;
-use super::embedded::EmbeddedKeys;
 use super::error::ApiError;
 use super::keys::Keys;
-use super::remote::RemoteKeys;
+use super::keys::embedded::EmbeddedKeys;
+use super::keys::remote::RemoteKeys;
 use crate::cache::Cache;
 use crate::limits::BODY_BYTES_MAX;
-use crate::observed::{Asked, Outcome, Seen};
-use crate::services::Rules;
+use crate::rules::Rules;
+use crate::telemetry::{Asked, Outcome, Seen};
 use crate::tenants::Tenant;
 use axum::extract::{FromRequestParts, Query};
 use axum::response::{IntoResponse, Response};

@@ -2,6 +2,9 @@
 //!
 //! Always true: each write is atomic for other clients, together with the check of its precondition.
 
+pub(super) mod embedded;
+pub(super) mod remote;
+
 use super::batch::{Batch, BatchWriter};
 use super::error::ApiError;
 use super::inspect::KeyDescription;

@@ -4,7 +4,7 @@ use super::ApiState;
 use super::context::{ApiResult, Parameters, RequestContext};
 use super::error::ApiError;
 use crate::limits::TAILS_MAX;
-use crate::observed::Filter;
+use crate::telemetry::Filter;
 use axum::body::Body;
 use axum::response::IntoResponse;
 use http::{Method, header};

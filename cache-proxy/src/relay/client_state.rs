@@ -5,10 +5,10 @@
 use super::dispatch::OK;
 use crate::backend::{ConnectionSettings, encode};
 use crate::cache::Cache;
-use crate::clients::Client;
 use crate::credentials::{Identity, NO_AUTH, by_certificate, identify};
-use crate::prefix::KeysIn;
-use crate::session::client_name;
+use crate::embedded::session::client_name;
+use crate::rules::prefix::KeysIn;
+use crate::tenants::clients::Client;
 use basics::TenantName;
 use resp::{Command, Group, Request, Trust};
 use std::sync::Arc;

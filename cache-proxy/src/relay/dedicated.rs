@@ -12,18 +12,20 @@ mod tracking;
 use super::Relay;
 use super::client_state::{ClientState, Setting};
 use super::dispatch::{Dispatched, Next, OK, Outgoing};
-use super::reply_queue::{Expected, QueueStatus, ReplyQueue};
 use super::split::Stores;
-use crate::backend::{Backend, Cluster, ConnectionSettings, Layout, NO_SLOT, Node, SEVERAL_SLOTS, encode};
-use crate::backend::{not_carried_out, outcome_unknown};
+use crate::backend::near_cache::Forget;
+use crate::backend::reply_queue::{Expected, QueueStatus, ReplyQueue};
+use crate::backend::upstream::{BackendConnection, Closed, ConnectionUser, InFlight, Message, Recipient, Reply};
+use crate::backend::{
+    Backend, Cluster, ConnectionSettings, Layout, NO_SLOT, Node, SEVERAL_SLOTS, encode, not_carried_out,
+    outcome_unknown,
+};
 use crate::charge::Charge;
 use crate::limits::{
     ASKED_BYTES_MAX, ASKED_BYTES_PER_SENT_BYTE, DEDICATED_PIPELINE_MAX, DEDICATED_UNSENT_BYTES,
     MULTIPLEXED_PIPELINE_MAX, RELAYED_BYTES,
 };
-use crate::near::Forget;
-use crate::prefix::KeysIn;
-use crate::upstream::{BackendConnection, Closed, ConnectionUser, InFlight, Message, Recipient, Reply};
+use crate::rules::prefix::KeysIn;
 use basics::MemoryBudget;
 use resp::Command;
 use std::collections::VecDeque;

@@ -6,13 +6,13 @@
 
 use super::Relay;
 use super::client_state::{Plan, Setting};
-use super::reply_queue::{Expected, QueueStatus};
-use super::rewrite::Rewrite;
+use crate::backend::reply_queue::{Expected, QueueStatus};
+use crate::backend::rewrite::Rewrite;
 use crate::backend::{Layout, encode, not_carried_out};
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES};
-use crate::observed::{Asked, first_key, pause};
-use crate::prefix::KeysIn;
 use crate::request_reader::{Incoming, Peeked, RequestReader};
+use crate::rules::prefix::KeysIn;
+use crate::telemetry::{Asked, first_key, pause};
 use resp::{Command, OwnedRequest, Request, SeveralSlots};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;

@@ -7,16 +7,16 @@
 
 use super::Relay;
 use super::dispatch::{Dispatched, Next, Outgoing};
-use super::reply_queue::{Expected, QueueStatus};
-use super::rewrite::{Join, Rewrite, cursor_of};
 use super::split::{Part, Parts, stride};
+use crate::backend::near_cache::{Forget, Near, Waiter, asked, is_kept};
+use crate::backend::reply_queue::{Expected, QueueStatus};
+use crate::backend::rewrite::{Join, Rewrite, cursor_of};
+use crate::backend::upstream::{Class, InFlight, MultiplexedConnection, Multiplexer, Recipient};
 use crate::backend::{Cluster, ConnectionSettings, Layout, NO_SLOT, SEVERAL_SLOTS, encode};
 use crate::limits::{
     CLUSTER_PIPELINE_MAX, FIRST_READS_MAX, LAST_READS_MAX, MULTIPLEXED_PIPELINE_MAX, MULTIPLEXED_REQUEST_BYTES_MAX,
     NEAR_GRACE, SINGLE_REQUESTS,
 };
-use crate::near::{Forget, Near, Waiter, asked, is_kept};
-use crate::upstream::{Class, InFlight, MultiplexedConnection, Multiplexer, Recipient};
 use resp::{Command, Parsed, Parser, Protocol, Trust};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;

@@ -10,10 +10,10 @@
 
 use super::Relay;
 use super::dispatch::{Dispatched, Next, OK, Outgoing};
-use super::rewrite::Rewrite;
+use crate::backend::near_cache::Forget;
+use crate::backend::rewrite::Rewrite;
 use crate::backend::{Cluster, NO_SLOT, encode};
 use crate::limits::{SPLIT_BYTES_MAX, SPLIT_KEYS_MAX, SPLIT_NAMED_BYTES_MAX};
-use crate::near::Forget;
 use resp::{Command, OwnedRequest, Request, parse_integer, slot_of};
 use std::fmt::Write;
 use std::ops::ControlFlow::Break;
@@ -166,12 +166,12 @@ impl Split {
         self.missing = self.parts.len();
     }
 
-    pub(super) fn held_bytes(&self) -> usize {
+    pub(crate) fn held_bytes(&self) -> usize {
         self.held_bytes
     }
 
     /// Takes the whole reply of a part, and tells whether it was the last.
-    pub(super) fn put(&mut self, part: usize, reply: &[u8]) -> bool {
+    pub(crate) fn put(&mut self, part: usize, reply: &[u8]) -> bool {
         if let Some((_, kept)) = self.parts.get_mut(part).filter(|(_, kept)| kept.is_empty()) {
             *kept = reply.to_vec();
             self.held_bytes += reply.len();
@@ -181,7 +181,7 @@ impl Split {
     }
 
     /// The reply for the client. `otherwise` stands for the replies that have not arrived.
-    pub(super) fn joined(&self, otherwise: &[u8]) -> Vec<u8> {
+    pub(crate) fn joined(&self, otherwise: &[u8]) -> Vec<u8> {
         let mut all =
             if self.is_transaction { format!("*{}\r\n", self.commands.len()).into_bytes() } else { Vec::new() };
         let mut parts =

@@ -16,7 +16,7 @@ fn tenants() -> Tenants {
         clock: Arc::new(SystemClock::new()),
         durable: None,
         threads: BackgroundThreads::new("test"),
-        freed: crate::freed::FreedBytes::default(),
+        freed: FreedBytes::default(),
     })
 }
 

@@ -12,7 +12,8 @@ use hyper_util::server::conn::auto;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::answer::Answerer;
+use super::local_service::LocalService;
+use super::request::Answerer;
 use super::stream::{Stream, WatchedStream};
 use super::wake_filter::when_woken;
 use super::watch::{Verdict, Watch, verdict};
@@ -22,7 +23,6 @@ use crate::access_control::AccessControl;
 use crate::clock::random_u64;
 use crate::connections::ConnectionSlot;
 use crate::limits;
-use crate::local_service::LocalService;
 use crate::tasks::Shutdown;
 use crate::tls::Tls;
 

@@ -8,7 +8,7 @@ use opentelemetry_otlp::LogExporter;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::logs::{LogBatch, LogExporter as _, LogProcessor, SdkLogRecord};
 
-use super::gate::is_outside;
+use super::filter::is_outside;
 use super::health::{EXPORT_TARGET, SendHealth};
 use super::outbox::{Inbox, Outbox};
 use crate::limits::EXPORT_DELAY;

@@ -1,6 +1,6 @@
 //! The body of a batch. Parsing keeps keys and values only, and stops at the limit on their number.
 
-use super::writer::BatchValue;
+use crate::http_api::batch_writer::BatchValue;
 use crate::http_api::error::ApiError;
 use crate::limits::BATCH_KEYS_MAX;
 use base64::Engine;

@@ -9,15 +9,15 @@
 //! Start at [`Relay::plan_tracking`].
 
 use super::{Dedicated, Owner};
+use crate::backend::reply_queue::Expected;
+use crate::backend::rewrite::{Join, Rewrite};
+use crate::backend::upstream::{BackendConnection, Closed, InFlight, Recipient};
 use crate::backend::{Cluster, Layout, NO_SLOT, Node};
 use crate::limits::TRACKING_REQUESTS_MAX;
 use crate::relay::Relay;
 use crate::relay::client_state::Setting;
 use crate::relay::dispatch::{Dispatched, Next, OK, Outgoing};
-use crate::relay::reply_queue::Expected;
-use crate::relay::rewrite::{Join, Rewrite};
 use crate::relay::split::{Part, Parts};
-use crate::upstream::{BackendConnection, Closed, InFlight, Recipient};
 use resp::Command;
 use std::collections::VecDeque;
 use std::ops::ControlFlow::{Break, Continue};

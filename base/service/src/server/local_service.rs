@@ -1,0 +1,13 @@
+//! How one service calls another in the same process: with a request, but without a socket.
+
+use super::{Body, ResponseBody};
+use crate::tasks::BoxFuture;
+use http::{Request, Response};
+use std::sync::Arc;
+
+/// Answers requests from another service of this process. That service has authenticated the caller, and the
+/// [`crate::Caller`] is in the request's extensions, as it is behind every listener.
+pub type LocalService = Arc<dyn Fn(Request<Body>) -> LocalAnswer + Send + Sync>;
+
+/// A pending answer.
+pub type LocalAnswer = BoxFuture<'static, Response<ResponseBody>>;

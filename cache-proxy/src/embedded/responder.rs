@@ -1,0 +1,239 @@
+//! Answers one client's requests, in turns at its tenant's engine.
+//!
+//! A turn runs on the connection's event loop while its commands are short. It stops before a long one, or after
+//! undoing a script that turned out long, and the connection moves the whole responder to another thread for it.
+//!
+//! Always true:
+//! - messages from other clients are sent before a turn's replies if they happened before them, and after them
+//!   otherwise;
+//! - a turn is bounded in commands, effort, time and bytes, so that others are served alongside a long pipeline.
+//!
+//! Start at [`Responder::turn`].
+
+use super::output::Output;
+use super::session::{Next, Session, is_for_scripts, is_login};
+use crate::cache::Cache;
+use crate::durable::Syncing;
+use crate::limits::{COMMANDS_PER_CLOCK_CHECK, COMMANDS_PER_TURN, LONG_REQUEST_BYTES, REPLIES_BYTES, TURN_TIME};
+use crate::request_reader::{Incoming, Peeked, RequestReader};
+use crate::telemetry::{Asked, Outcome, Sampler};
+use crate::tenants::Turn;
+use crate::tenants::clients::Client;
+use cache_engine::{LONG_EFFORT, PushMessage};
+use cache_scripts::Pace;
+use resp::{Command, Group};
+use std::ops::ControlFlow::{self, Break, Continue};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::Instant;
+
+pub(crate) struct Responder {
+    pub(crate) client: Arc<Client>,
+    pub(crate) cache: Arc<Cache>,
+    pub(crate) session: Session,
+    sampler: Sampler,
+    pub(crate) reader: RequestReader,
+    pub(crate) out: Output,
+    /// What has to be on disk before the replies go out.
+    pub(crate) syncing: Option<Syncing>,
+    /// Its latest blocked command names a durable key, so the reply must wait for the disk.
+    pub(crate) is_blocked_on_durable: bool,
+}
+
+/// What is to be done after a turn.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum After {
+    /// Requests are left: go on when others had their turn.
+    GoOn,
+    /// The next request takes long.
+    Aside,
+    /// The next request is about who the client is.
+    LogIn,
+    /// Read more, of which this many bytes are known to come.
+    Read {
+        at_least: usize,
+    },
+    /// Blocked until another client supplies the reply, or until this timeout.
+    Wait(Option<Duration>),
+    Close,
+}
+
+impl Responder {
+    pub(crate) fn new(client: Arc<Client>, cache: Arc<Cache>) -> Responder {
+        let session = Session::new(&cache, Arc::clone(&client));
+        Responder {
+            sampler: Sampler::new(&cache.observed, &client),
+            reader: RequestReader::default(),
+            out: Output::new(session.budget(&cache)),
+            session,
+            syncing: None,
+            is_blocked_on_durable: false,
+            client,
+            cache,
+        }
+    }
+
+    /// Answers the requests that are there.
+    pub(crate) fn turn(&mut self, turn: &mut Turn<'_>) -> After {
+        let pace = turn.pace;
+        self.client.note_seen(turn.now);
+        if self.out.take_mail(&self.client.mailbox).is_closed {
+            return After::Close;
+        }
+        let (mut count, mut effort, mut was_script) = (0_usize, 0, false);
+        let after = self.take_requests(|responder, incoming| {
+            // Effort is an estimate, and the clock catches what it misses.
+            count += 1;
+            let is_after_script = std::mem::replace(&mut was_script, incoming.command.is_some_and(is_for_scripts));
+            let is_late = (is_after_script || count.is_multiple_of(COMMANDS_PER_CLOCK_CHECK))
+                && responder.cache.clock.now().since(turn.now) > TURN_TIME;
+            if is_late || count > COMMANDS_PER_TURN || effort >= LONG_EFFORT {
+                return Break(After::GoOn);
+            }
+            if pace == Pace::Short {
+                let is_long = incoming.raw.len() > LONG_REQUEST_BYTES;
+                let own = if is_long {
+                    usize::MAX
+                } else {
+                    responder.session.effort(turn, incoming.command, &incoming.request)
+                };
+                if own > LONG_EFFORT {
+                    return Break(After::Aside);
+                }
+                effort += own;
+            }
+            Continue(match responder.answer(turn, incoming) {
+                // The next request may be short again.
+                Next::GoOn if pace == Pace::Long => Some(After::GoOn),
+                Next::GoOn => None,
+                Next::Wait(time) => Some(After::Wait(time)),
+                Next::Again => return Break(After::Aside),
+                Next::Close => Some(After::Close),
+            })
+        });
+        if matches!(after, After::Wait(_)) {
+            self.is_blocked_on_durable = turn.engine.is_blocked_on_durable(self.client.id);
+        }
+        self.syncing = self.cache.write_durable(turn);
+        after
+    }
+
+    /// Answers requests of a client that has yet to log in. No engine is needed for that.
+    pub(crate) fn answer_anonymous(&mut self) -> After {
+        // A mailbox that is left unread would wake this connection without end.
+        if self.client.mailbox.empty_into(&mut Vec::new()).is_closed {
+            return After::Close;
+        }
+        self.take_requests(|responder, Incoming { command, request, .. }| {
+            let is_closed = !request.is_empty()
+                && responder.session.turn_away(command, &request, &mut responder.out) == Next::Close;
+            Continue(is_closed.then_some(After::Close))
+        })
+    }
+
+    /// Answers the requests that are there while another client's script holds the engine.
+    pub(crate) fn answer_busy(&mut self) -> After {
+        if self.out.take_mail(&self.client.mailbox).is_closed {
+            return After::Close;
+        }
+        self.take_requests(|responder, Incoming { command, request, .. }| {
+            if !responder.session.tenant().scripts.is_busy() {
+                return Break(After::GoOn);
+            }
+            let is_closed = !request.is_empty()
+                && responder.session.answer_busy(command, &request, &mut responder.out) == Next::Close;
+            Continue(is_closed.then_some(After::Close))
+        })
+    }
+
+    /// Answers the login at the front of the requests.
+    pub(crate) async fn log_in(&mut self) -> After {
+        let Peeked::Request(Incoming { command, request, .. }) = self.reader.peek(self.session.trust()) else {
+            return After::GoOn;
+        };
+        let begins = self.out.len();
+        self.session.log_in(&self.cache, command, &request, &mut self.out).await;
+        self.sampler.count(Outcome::of(command, self.out.bytes.get(begins..).unwrap_or_default()));
+        self.reader.advance();
+        self.reader.compact();
+        // The client may belong to another tenant now, with another budget.
+        self.out.move_to(self.session.budget(&self.cache));
+        self.reader.release();
+        After::GoOn
+    }
+
+    /// Makes room for a request of `at_least` bytes. Returns `false` if the budget refuses.
+    pub(crate) fn make_room(&mut self, at_least: usize) -> bool {
+        self.reader.make_room(at_least, self.session.budget(&self.cache))
+    }
+
+    /// Passes the buffered requests to `take`, up to a login. `take` returns `Break` to leave a request for later, and
+    /// `Continue(Some(_))` to stop after it.
+    fn take_requests(
+        &mut self,
+        mut take: impl FnMut(&mut Responder, Incoming<'_>) -> ControlFlow<After, Option<After>>,
+    ) -> After {
+        let mut reader = std::mem::take(&mut self.reader);
+        let after = loop {
+            if self.out.len() >= REPLIES_BYTES {
+                break After::GoOn;
+            }
+            let taken = match reader.peek(self.session.trust()) {
+                Peeked::Incomplete { at_least } => break After::Read { at_least },
+                Peeked::Invalid(error) => {
+                    self.out.reply(self.session.protocol()).error(&format!("ERR {error}"));
+                    break After::Close;
+                }
+                Peeked::Request(incoming) if incoming.command.is_some_and(is_login) => break After::LogIn,
+                Peeked::Request(incoming) => take(self, incoming),
+            };
+            if taken.is_continue() {
+                reader.advance();
+            }
+            if let Break(after) | Continue(Some(after)) = taken {
+                break after;
+            }
+        };
+        reader.compact();
+        self.reader = reader;
+        after
+    }
+
+    /// Answers one request, reports it to the sampler, and delivers the push messages that it has caused.
+    fn answer(&mut self, turn: &mut Turn<'_>, Incoming { command, request, .. }: Incoming<'_>) -> Next {
+        if request.is_empty() {
+            return Next::GoOn;
+        }
+        let is_sampled = self.sampler.picks();
+        // Reading the clock is a noticeable part of a short command.
+        let is_timed = is_sampled || self.sampler.is_asked() || command.is_some_and(may_take_long);
+        let (reply_begins, asked_at) = (self.out.len(), is_timed.then(Instant::now));
+        let next = self.session.answer(&self.cache, turn, command, &request, &mut self.out);
+        if next == Next::Again {
+            return next;
+        }
+        let outcome = Outcome::of(command, self.out.bytes.get(reply_begins..).unwrap_or_default());
+        self.sampler.count(outcome);
+        if is_timed || matches!(outcome, Outcome::Error(_)) {
+            let ended = Instant::now();
+            self.sampler.note(&Asked::of(command, &request, asked_at.unwrap_or(ended)), outcome, ended, is_sampled);
+        }
+        if turn.engine.has_messages() {
+            // Messages for this client follow its reply directly.
+            let (own, others): (Vec<_>, Vec<_>) =
+                turn.engine.take_messages().into_iter().partition(|message| message.to == self.client.id);
+            self.cache.clients.deliver(others.into_iter(), &turn.tenant().budget);
+            if own.iter().any(PushMessage::is_overflow) {
+                return Next::Close;
+            }
+            own.into_iter()
+                .for_each(|message| self.out.bytes.extend_from_slice(&self.client.without_prefix(message).bytes));
+        }
+        next
+    }
+}
+
+/// Whether a command may go through much data.
+pub(crate) fn may_take_long(command: Command) -> bool {
+    !command.flags().is_fast() && command.group() != Group::Strings
+}

@@ -1,0 +1,301 @@
+//! [`Keys`] on a backend, through the `redis` crate. An operation of several steps is one Lua script, so it is atomic there too.
+//!
+//! A lease is a key of its own, in the slot of the key that it is for. It ends when the value is set, but not on a delete.
+
+use super::{Entry, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
+use crate::backend::{Backend, Call, Replies};
+use crate::http_api::batch::{Batch, BatchWriter, off_loop_if_long};
+use crate::http_api::context::RequestContext;
+use crate::http_api::error::ApiError;
+use crate::http_api::inspect::{KeyDescription, LAST_SHOWN_INDEX, count_command};
+use crate::http_api::stats::{HotKey, KeyCounts, NamespaceCounts, Stats, Usage};
+use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_BACKEND_POLL_INTERVAL_MAX};
+use bytes::Bytes;
+use redis::{FromRedisValue, InfoDict, Value};
+use resp::slot_of;
+use service::paid;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+use tokio::time::Instant;
+
+/// Keys: the value, its lease. Arguments: value, ttl, `absent` or `equal` or nothing, the expected value, the lease token.
+/// Returns 1 if it is set, 0 if the precondition fails, and -1 if the lease has ended.
+const PUT_IF: &str = "
+    local exists = redis.call('EXISTS', KEYS[1]) == 1
+    if ARGV[3] == 'absent' and exists then return 0 end
+    if ARGV[3] == 'equal' and redis.call('GET', KEYS[1]) ~= ARGV[4] then return 0 end
+    if KEYS[2] then
+        if exists or redis.call('GET', KEYS[2]) ~= ARGV[5] then return -1 end
+        redis.call('DEL', KEYS[2])
+    end
+    if ARGV[2] == '' then redis.call('SET', KEYS[1], ARGV[1]) else redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) end
+    return 1";
+/// Argument: the expected value. Returns 1 if it is deleted.
+const DELETE_IF: &str = "
+    if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end
+    return redis.call('DEL', KEYS[1])";
+/// Arguments: amount, ttl. The sum is read back as a string, because Lua's numbers have only 53 bits.
+const COUNT: &str = "
+    local is_new = redis.call('EXISTS', KEYS[1]) == 0
+    local sum = redis.pcall('INCRBY', KEYS[1], ARGV[1])
+    if type(sum) == 'table' then return sum end
+    if is_new and ARGV[2] ~= '' then redis.call('PEXPIRE', KEYS[1], ARGV[2]) end
+    return redis.call('GET', KEYS[1]) or sum";
+/// Keys: puts, deletes, gets. Arguments: the numbers of puts and deletes, the limit on the bytes to get, then a value and a ttl
+/// for each put. Returns the values; or 0, with nothing changed, if they exceed the limit.
+const BATCH: &str = "
+    local puts, deletes, left = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
+    for i = puts + deletes + 1, #KEYS do left = left - (tonumber(redis.pcall('STRLEN', KEYS[i])) or 0) end
+    if left < 0 then return 0 end
+    for i = 1, puts do
+        local value, ttl = ARGV[2 + 2 * i], ARGV[3 + 2 * i]
+        if ttl == '' then redis.call('SET', KEYS[i], value) else redis.call('SET', KEYS[i], value, 'PX', ttl) end
+    end
+    for i = puts + 1, puts + deletes do redis.call('DEL', KEYS[i]) end
+    local found = {}
+    for i = puts + deletes + 1, #KEYS do found[#found + 1] = redis.call('MGET', KEYS[i])[1] end
+    return found";
+
+pub(in crate::http_api) struct RemoteKeys<'c> {
+    context: &'c RequestContext,
+    backend: &'c Backend,
+}
+
+impl<'c> RemoteKeys<'c> {
+    pub(in crate::http_api) fn new(context: &'c RequestContext, backend: &'c Backend) -> RemoteKeys<'c> {
+        RemoteKeys { context, backend }
+    }
+
+    /// Sends read commands for one key in one round trip.
+    async fn query(&self, key: &[u8], commands: &[&[&[u8]]]) -> Result<Replies, ApiError> {
+        Ok(self.backend.call(Call::read(key, commands, &self.context.tenant.budget)?).await?)
+    }
+
+    /// Copies a write command, so that the caller can free its arguments before the command is sent.
+    fn prepare(&self, keys: &[&[u8]], command: &[&[u8]]) -> Result<Call, ApiError> {
+        Ok(Call::write(keys, command, &self.context.tenant.budget)?)
+    }
+
+    fn prepare_script(&self, script: &str, keys: &[&[u8]], arguments: &[&[u8]]) -> Result<Call, ApiError> {
+        let count = keys.len().to_string();
+        self.prepare(keys, &[&[b"EVAL", script.as_bytes(), count.as_bytes()], keys, arguments].concat())
+    }
+
+    /// Returns the current value if it satisfies `If-Match: wanted`. A script compares it again when it writes.
+    async fn matching_value(&self, key: &[u8], wanted: &str) -> Result<Bytes, ApiError> {
+        let value = self.query(key, &[&[b"GET", key]]).await?.into_value()?;
+        value.filter(|value| matches(wanted, value)).ok_or(ApiError::Changed)
+    }
+
+    async fn take_lease(&self, key: &[u8], Lease { token, duration }: Lease) -> Result<bool, ApiError> {
+        let (key, token, duration) = (lease_key(key), token_text(token), millis(duration));
+        let call = self.prepare(&[&key], &[b"SET", &key, token.as_bytes(), b"NX", b"PX", duration.as_bytes()])?;
+        Ok(self.backend.call(call).await?.take::<Value>(0)? != Value::Nil)
+    }
+
+    async fn prepare_put(
+        &self,
+        entry: Entry,
+        precondition: Precondition,
+        lease: Option<u64>,
+    ) -> Result<Call, ApiError> {
+        let (key, ttl) = (entry.key.as_slice(), entry.ttl.map(millis).unwrap_or_default());
+        let (mode, expected) = match (precondition, lease) {
+            (precondition @ (Precondition::None | Precondition::Absent), None) => {
+                let expiry: &[&[u8]] = if ttl.is_empty() { &[] } else { &[b"PX", ttl.as_bytes()] };
+                let only_new: &[&[u8]] = if precondition == Precondition::Absent { &[b"NX"] } else { &[] };
+                return self.prepare(&[key], &[&[b"SET", key, &entry.value], expiry, only_new].concat());
+            }
+            (Precondition::None, Some(_)) => ("", Bytes::new()),
+            (Precondition::Absent, Some(_)) => ("absent", Bytes::new()),
+            (Precondition::Matches(wanted), _) => ("equal", self.matching_value(key, &wanted).await?),
+        };
+        let (lease_key, token) = (lease.map(|_| lease_key(key)), lease.map(token_text).unwrap_or_default());
+        let keys: Vec<&[u8]> = std::iter::once(key).chain(lease_key.as_deref()).collect();
+        self.prepare_script(
+            PUT_IF,
+            &keys,
+            &[&entry.value, ttl.as_bytes(), mode.as_bytes(), &expected, token.as_bytes()],
+        )
+    }
+
+    fn prepare_batch(&self, batch: Batch) -> Result<Call, ApiError> {
+        let numbers = [batch.puts.len(), batch.deletes.len(), BATCH_ANSWER_BYTES_MAX].map(|number| number.to_string());
+        let ttls: Vec<String> = batch.puts.iter().map(|entry| entry.ttl.map(millis).unwrap_or_default()).collect();
+        let values = batch.puts.iter().zip(&ttls).flat_map(|(entry, ttl)| [&*entry.value, ttl.as_bytes()]);
+        let arguments: Vec<&[u8]> = numbers.iter().map(String::as_bytes).chain(values).collect();
+        self.prepare_script(BATCH, &batch.keys().collect::<Vec<_>>(), &arguments)
+    }
+}
+
+impl Keys for RemoteKeys<'_> {
+    fn read(&self, key: Vec<u8>, lease: Option<Lease>) -> KeysFuture<'_, Lookup> {
+        Box::pin(async move {
+            let mut replies = self.query(&key, &[&[b"GET", &key], &[b"PTTL", &key]]).await?;
+            let (pttl, value) = (replies.take(1)?, replies.into_value()?);
+            self.backend.reads.count(self.backend.reads.group_of(&key), value.is_some());
+            Ok(match (value, lease) {
+                (Some(value), _) => Lookup::Found(StoredValue::new(value, pttl)),
+                (None, Some(lease)) if self.take_lease(&key, lease).await? => Lookup::Leased,
+                (None, _) => Lookup::Missing,
+            })
+        })
+    }
+
+    fn put(&self, entry: Entry, precondition: Precondition, lease: Option<u64>) -> KeysFuture<'_, String> {
+        Box::pin(async move {
+            let etag = etag(&entry.value);
+            let call = self.prepare_put(entry, precondition, lease).await?;
+            match self.backend.call(call).await?.take(0)? {
+                Value::Nil | Value::Int(0) => Err(ApiError::Changed),
+                Value::Int(-1) => Err(ApiError::NoLease),
+                _ => Ok(etag),
+            }
+        })
+    }
+
+    fn delete(&self, key: Vec<u8>, precondition: Precondition) -> KeysFuture<'_, ()> {
+        Box::pin(async move {
+            let is_met = match precondition {
+                Precondition::None => {
+                    self.backend.call(self.prepare(&[&key], &[b"DEL", &key])?).await?.take::<i64>(0)?;
+                    true
+                }
+                Precondition::Absent => self.query(&key, &[&[b"EXISTS", &key]]).await?.take::<i64>(0)? == 0,
+                Precondition::Matches(wanted) => {
+                    let expected = self.matching_value(&key, &wanted).await?;
+                    let call = self.prepare_script(DELETE_IF, &[&key], &[&expected])?;
+                    drop(expected);
+                    self.backend.call(call).await?.take::<i64>(0)? == 1
+                }
+            };
+            if is_met { Ok(()) } else { Err(ApiError::Changed) }
+        })
+    }
+
+    fn add(&self, key: Vec<u8>, amount: i64, ttl: Option<Duration>) -> KeysFuture<'_, i64> {
+        Box::pin(async move {
+            let (amount, ttl) = (amount.to_string(), ttl.map(millis).unwrap_or_default());
+            let call = self.prepare_script(COUNT, &[&key], &[amount.as_bytes(), ttl.as_bytes()])?;
+            Ok(self.backend.call(call).await?.take(0)?)
+        })
+    }
+
+    fn batch(&self, batch: Batch, mut writer: BatchWriter) -> KeysFuture<'_, BatchWriter> {
+        Box::pin(async move {
+            if batch.keys().next().is_none() {
+                return Ok(writer);
+            }
+            let mut replies = self.backend.call(self.prepare_batch(batch)?).await?;
+            let Value::Array(values) = replies.take(0)? else { return Err(ApiError::LongBatch) };
+            off_loop_if_long(self.context, replies.bytes(), move || {
+                for value in values {
+                    writer.add(if let Value::BulkString(bytes) = &value { Some(bytes) } else { None })?;
+                }
+                drop(replies);
+                Ok(writer)
+            })
+            .await
+        })
+    }
+
+    fn describe(&self, key: Vec<u8>) -> KeysFuture<'_, Option<KeyDescription>> {
+        Box::pin(async move {
+            let mut replies = self.query(&key, &[&[b"TYPE", &key], &[b"PTTL", &key]]).await?;
+            let (kind, ttl_ms) = (replies.take::<String>(0)?, u64::try_from(replies.take::<i64>(1)?).ok());
+            if kind == "none" {
+                return Ok(None);
+            }
+            let mut description = KeyDescription { kind, ttl_ms, ..KeyDescription::default() };
+            if let Some(command) = count_command(&description.kind) {
+                description.elements = Some(self.query(&key, &[&[command.name().as_bytes(), &key]]).await?.take(0)?);
+            } else if description.kind == "string" {
+                let commands: [&[&[u8]]; 2] = [&[b"GETRANGE", &key, b"0", LAST_SHOWN_INDEX], &[b"STRLEN", &key]];
+                let mut replies = self.query(&key, &commands).await?;
+                description.bytes = Some(replies.take(1)?);
+                description.value = replies.into_value()?.map(|value| String::from_utf8_lossy(&value).into_owned());
+            }
+            Ok(Some(description))
+        })
+    }
+
+    fn stats(&self) -> KeysFuture<'_, Stats> {
+        Box::pin(async {
+            let mut infos = Vec::new();
+            for mut replies in self.backend.call_each(&[b"INFO"], &self.context.tenant.budget).await? {
+                infos.push(replies.take::<InfoDict>(0)?);
+            }
+            let sum = |name: &str| infos.iter().filter_map(|info| info.get::<u64>(name)).sum::<u64>();
+            let mut groups = self.backend.reads.groups().iter().map(|group| {
+                let (hits, misses) = (group.hits.load(Ordering::Relaxed), group.misses.load(Ordering::Relaxed));
+                NamespaceCounts { name: group.name.clone(), counts: KeyCounts { hits, misses, ..KeyCounts::default() } }
+            });
+            let counts = KeyCounts {
+                bytes: Some(sum("used_memory")),
+                expired: Some(sum("expired_keys")),
+                evicted: Some(sum("evicted_keys")),
+                // The first group stands for all keys.
+                ..groups.next().map(|all| all.counts).unwrap_or_default()
+            };
+            let usage = Usage {
+                counts,
+                keys: infos.iter().map(key_count).sum(),
+                limit_bytes: sum("maxmemory"),
+                clients: self.context.cache.clients.count(),
+                namespaces: groups.collect(),
+            };
+            let refused = self.backend.failed.load(Ordering::Relaxed);
+            Ok(Stats { usage, commands: self.backend.answered.load(Ordering::Relaxed) + refused, refused })
+        })
+    }
+
+    fn hot(&self, limit: usize) -> KeysFuture<'_, Vec<HotKey>> {
+        Box::pin(async move {
+            let mut keys = Vec::new();
+            for (key, frequency) in self.context.cache.observed.hot.most(limit, Instant::now()) {
+                // The backend may refuse these commands, and the key may be gone.
+                let mut replies = self.query(&key, &[&[b"TYPE", &key], &[b"MEMORY", b"USAGE", &key]]).await.ok();
+                keys.push(HotKey {
+                    key: String::from_utf8_lossy(&key).into_owned(),
+                    database: self.backend.url.database,
+                    kind: optional(replies.as_mut(), 0),
+                    frequency,
+                    bytes: optional(replies.as_mut(), 1),
+                });
+            }
+            Ok(keys)
+        })
+    }
+
+    fn poll_interval_max(&self) -> Duration {
+        LEASE_BACKEND_POLL_INTERVAL_MAX
+    }
+}
+
+impl Replies {
+    /// Returns the first reply as a string value, which stays charged until its last clone is dropped.
+    fn into_value(mut self) -> Result<Option<Bytes>, ApiError> {
+        let Value::BulkString(value) = self.take(0)? else { return Ok(None) };
+        Ok(Some(paid(value.into(), self.into_memory())))
+    }
+}
+
+fn optional<T: FromRedisValue>(replies: Option<&mut Replies>, index: usize) -> Option<T> {
+    replies?.take(index).ok()
+}
+
+/// Adds up the keys of all databases, which `INFO` lists as `db0:keys=12,...`.
+fn key_count(info: &InfoDict) -> u64 {
+    let databases = info.keys().filter(|name| name.starts_with("db")).filter_map(|name| info.get::<String>(name));
+    databases.filter_map(|line| line.strip_prefix("keys=")?.split(',').next()?.parse::<u64>().ok()).sum()
+}
+
+/// Names the key that holds the lease for `key`, in the same slot.
+fn lease_key(key: &[u8]) -> Vec<u8> {
+    let tagged = [b"outrigger:lease:{".as_slice(), key, b"}"].concat();
+    if slot_of(&tagged) == slot_of(key) { tagged } else { [b"outrigger:lease:".as_slice(), key].concat() }
+}
+
+fn token_text(token: u64) -> String {
+    format!("{token:016x}")
+}
