@@ -7,22 +7,26 @@ mod address;
 mod breaker;
 mod calls;
 mod client;
+mod error;
 pub(crate) mod near_cache;
 mod reads;
 pub(crate) mod reply_queue;
 mod retries;
 pub(crate) mod rewrite;
 mod sentinels;
+pub(crate) mod split_reply;
 mod topology;
 pub(crate) mod upstream;
 
 use crate::config::CacheProxyConfig;
+use crate::config::backend_url::BackendUrl;
 use crate::limits::BACKEND_CONNECT_TIMEOUT;
 use crate::stream::Wire;
 use breaker::Breaker;
 pub(crate) use calls::{Call, CallError, Replies};
 use calls::{Pool, command_of};
 use client::RedisClient;
+use error::BackendError;
 use near_cache::Near;
 use reads::Reads;
 use redis::{RedisConnectionInfo, Value};
@@ -46,45 +50,6 @@ pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command are i
 pub(crate) const NO_SLOT: &str = "CLUSTERDOWN no server of the cluster has the slot of this key";
 pub(crate) const TOO_MANY_REDIRECTS: &str = "the cluster sends this command from server to server; try again later";
 
-/// A server as `redis://[user[:password]@]host[:port][/database]` names it.
-#[derive(Debug, Clone)]
-pub(crate) struct BackendUrl {
-    /// Host and port.
-    pub(crate) address: String,
-    /// The host alone. With Sentinels it is the name of the primary that they monitor.
-    host: String,
-    user: String,
-    password: Option<Secret<String>>,
-    /// The database that clients start in.
-    pub(crate) database: usize,
-    /// It is reached by TLS.
-    pub(crate) is_encrypted: bool,
-}
-
-impl BackendUrl {
-    /// Reads a URL; an error says what is wrong with it, without repeating a password.
-    pub(crate) fn parse(text: &str) -> Result<BackendUrl, &'static str> {
-        let is_encrypted = text.starts_with("rediss://");
-        let rest = text.strip_prefix("redis://").or_else(|| text.strip_prefix("rediss://"));
-        let rest = rest.ok_or("a backend begins with redis://, or with rediss:// for TLS")?;
-        let (login, place) = rest.rsplit_once('@').map_or((None, rest), |(login, place)| (Some(login), place));
-        let (address, database) = place.split_once('/').unwrap_or((place, ""));
-        let database = if database.is_empty() { Ok(0) } else { database.parse() };
-        let database = database.map_err(|_| "the path of a backend URL must be a database number")?;
-        if address.is_empty() || address.starts_with(':') {
-            return Err("a backend has a host: redis://HOST:PORT");
-        }
-        let has_port = address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-        let host = address.rsplit_once(':').filter(|_| has_port).map_or(address, |(host, _)| host).to_owned();
-        let address = if has_port { address.to_owned() } else { format!("{address}:6379") };
-        let (user, password) = match login.map(|login| login.split_once(':').unwrap_or((login, ""))) {
-            None => (String::new(), None),
-            Some((user, password)) => (user.to_owned(), Some(Secret::new(password.to_owned()))),
-        };
-        Ok(BackendUrl { address, host, user, password, database, is_encrypted })
-    }
-}
-
 /// The state of a relayed connection that is restored when it reconnects.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct ConnectionSettings {
@@ -94,28 +59,6 @@ pub(crate) struct ConnectionSettings {
     pub(crate) name: Option<Vec<u8>>,
     /// The backend reports changes to keys that were read.
     pub(crate) is_tracking: bool,
-}
-
-/// Why a backend cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum BackendError {
-    #[error("it does not answer ({0})")]
-    Away(#[from] io::Error),
-    #[error("it refuses the login or the database of cache.backend.url")]
-    Login,
-    /// This concerns only the clients that have chosen the setting.
-    #[error("it refuses a setting of this connection ({0})")]
-    Setting(String),
-    #[error("it is BUSY running a script, which SCRIPT KILL or FUNCTION KILL can end")]
-    Busy,
-    #[error("no Sentinel of cache.backend.sentinels knows its primary")]
-    NoPrimary,
-    #[error("it reports that it is not a primary")]
-    Replica,
-    #[error("it did not answer a moment ago, and is tried again soon")]
-    Paused,
-    #[error("its reply does not fit into the memory that is left (memory.budget)")]
-    NoMemory,
 }
 
 /// One server.
@@ -450,6 +393,3 @@ async fn handshake(stream: &mut Wire, requests: &[SetupRequest]) -> Result<Vec<u
         }
     }
 }
-
-#[cfg(test)]
-mod tests;

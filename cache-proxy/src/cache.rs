@@ -1,13 +1,17 @@
 //! The engines and what all connections share around them.
 
+pub(crate) mod metrics;
+
+use crate::backend::Backend;
 use crate::backend::near_cache::Near;
-use crate::backend::{Backend, BackendUrl};
+use crate::config::backend_url::BackendUrl;
 use crate::config::{CacheProxyConfig, NamespaceConfig, WhenFull};
-use crate::durable::{Durable, DurableKeys, Syncing};
+use crate::durable::{Durable, Syncing};
 use crate::error::CacheProxyError;
 use crate::rules::{Services, services};
 use crate::telemetry::Observed;
 use crate::tenants::clients::Clients;
+use crate::tenants::durable_keys::DurableKeys;
 use crate::tenants::freed::FreedBytes;
 use crate::tenants::{Common, Tenants, Turn};
 use basics::{Clock, MemoryBudget, Timestamp};

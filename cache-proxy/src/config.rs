@@ -1,6 +1,8 @@
 //! The section `cache` of the configuration file.
 
-use crate::backend::BackendUrl;
+pub(crate) mod backend_url;
+
+use backend_url::BackendUrl;
 use basics::TenantName;
 use cache_engine::limits::DATABASES;
 use cache_scripts::ScriptSettings;

@@ -3,7 +3,7 @@
 
 use crate::backend::upstream::Multiplexer;
 use crate::cache::Cache;
-use crate::embedded::{Connection, End};
+use crate::embedded::Connection;
 use crate::error::CacheProxyError;
 use crate::limits::{ARRIVALS_MAX, LOGIN_TIMEOUT, WORKERS_MAX};
 use crate::metrics::turn_seconds;
@@ -141,4 +141,26 @@ async fn adopt(Arrival { stream, client, tls }: Arrival) -> io::Result<Wire> {
         client.note_tls(wire.certificate());
     }
     Ok(wire)
+}
+
+/// Tells the engine and the list of clients that a connection has ended, also when a panic ended it.
+struct End {
+    cache: Arc<Cache>,
+    client: Arc<Client>,
+}
+
+impl End {
+    fn of(cache: &Arc<Cache>, client: &Arc<Client>) -> End {
+        End { cache: Arc::clone(cache), client: Arc::clone(client) }
+    }
+}
+
+impl Drop for End {
+    fn drop(&mut self) {
+        self.cache.clients.end(self.client.id);
+        let tenant = self.client.facts().tenant.take();
+        if let Some(tenant) = tenant {
+            tenant.forget(self.client.id);
+        }
+    }
 }

@@ -12,12 +12,9 @@ mod entry;
 mod log;
 mod restore;
 
-use crate::config::CacheProxyConfig;
 use crate::error::CacheProxyError;
 use crate::limits::{CHECKPOINT_BYTES, DURABLE_LOG_BYTES, DURABLE_SEGMENT_BYTES, REWRITE_BYTES};
 use crate::tenants::{Tenant, Tenants, Turn};
-use basics::TenantName;
-use cache_engine::limits::DATABASES;
 use log::Log;
 pub(crate) use log::{Syncing, is_durable};
 use service::{Environment, Tasks, ThreadKind};
@@ -28,33 +25,6 @@ use wal::{Opened, Wal, WalSettings};
 /// Why a write is not durable, for clients. What exactly failed is in the log of the process.
 pub(crate) const NOT_DURABLE: &str =
     "MISCONF the change is in memory and could not be made durable; the log of the process says why";
-
-/// Which keys are durable beside those of namespaces, and whether they may be changed at the moment.
-#[derive(Debug, Default)]
-pub(crate) struct DurableKeys {
-    databases: Vec<u8>,
-    tenants: Vec<String>,
-    is_stalled: Arc<AtomicBool>,
-}
-
-impl DurableKeys {
-    /// `None` if no key is durable.
-    pub(crate) fn of(config: &CacheProxyConfig) -> Option<DurableKeys> {
-        let (databases, tenants) = (config.durable_databases.clone(), config.durable_tenants.clone());
-        let is_any = config.namespaces.iter().any(|namespace| namespace.durable) || databases.len() + tenants.len() > 0;
-        is_any.then(|| DurableKeys { databases, tenants, is_stalled: Arc::default() })
-    }
-
-    /// The databases of a tenant whose keys are all durable.
-    pub(crate) fn databases_of(&self, tenant: &TenantName) -> Vec<usize> {
-        let is_listed = self.tenants.iter().any(|name| name == tenant.as_str());
-        if is_listed { (0..DATABASES).collect() } else { self.databases.iter().copied().map(usize::from).collect() }
-    }
-
-    pub(crate) fn is_stalled(&self) -> bool {
-        self.is_stalled.load(Ordering::Relaxed)
-    }
-}
 
 /// The log of durable keys.
 pub(crate) struct Durable {

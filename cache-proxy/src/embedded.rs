@@ -5,8 +5,8 @@
 //! Start at [`Connection::run`].
 
 pub(crate) mod output;
-pub(crate) mod responder;
-pub(crate) mod session;
+mod responder;
+mod session;
 
 use crate::cache::Cache;
 use crate::durable::{NOT_DURABLE, is_durable};
@@ -237,28 +237,6 @@ impl Connection {
         }
         out.clear();
         Ok(())
-    }
-}
-
-/// Tells the engine and the list of clients that a connection has ended, also when a panic ended it.
-pub(crate) struct End {
-    cache: Arc<Cache>,
-    client: Arc<Client>,
-}
-
-impl End {
-    pub(crate) fn of(cache: &Arc<Cache>, client: &Arc<Client>) -> End {
-        End { cache: Arc::clone(cache), client: Arc::clone(client) }
-    }
-}
-
-impl Drop for End {
-    fn drop(&mut self) {
-        self.cache.clients.end(self.client.id);
-        let tenant = self.client.facts().tenant.take();
-        if let Some(tenant) = tenant {
-            tenant.forget(self.client.id);
-        }
     }
 }
 

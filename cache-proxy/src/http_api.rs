@@ -15,13 +15,16 @@ mod batch_writer;
 mod context;
 mod error;
 mod inspect;
+mod key_description;
 mod keys;
 mod stats;
 mod tail;
+mod usage;
 mod values;
 
 use crate::cache::Cache;
 use axum::Router;
+use context::ApiState;
 use error::{ApiError, ErrorBody};
 use http::{Method, Request, Response, Uri};
 use http_body_util::BodyExt;
@@ -39,14 +42,6 @@ const DOCUMENT: Document = Document {
 };
 
 static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| routes().into_parts().1);
-
-/// The state of all handlers.
-#[derive(Clone)]
-struct ApiState {
-    cache: Arc<Cache>,
-    /// Durations of turns, of all tenants.
-    turns: Histogram,
-}
 
 /// The API. Clones share everything.
 #[derive(Clone)]

@@ -10,6 +10,7 @@
 mod backend;
 mod cache;
 mod charge;
+mod command;
 mod config;
 mod credentials;
 mod dispatch;

@@ -1,6 +1,6 @@
 //! Starts and stops the cache-proxy.
 
-use crate::cache::Cache;
+use crate::cache::{self, Cache};
 use crate::config::{CacheProxyConfig, HTTP_KEY};
 use crate::dispatch::Workers;
 use crate::error::CacheProxyError;
@@ -71,7 +71,7 @@ impl CacheProxy {
         let no_backup = maintenance.hold();
         let cache = Cache::open(config, &environment, &threads, resp.address().port())?;
         drop(no_backup);
-        metrics::show(&environment.registry, &cache);
+        cache::metrics::show(&environment.registry, &cache);
         let workers = Workers::start(&threads, &cache, &environment.registry)?;
         Ok(Prepared { http, resp, cache, workers, threads, environment, lock, maintenance })
     }

@@ -1,13 +1,7 @@
 //! What the cache-proxy shows at `/metrics`, in one list. docs/operations/metrics.md is written from it.
 
-use crate::backend::near_cache::Found;
-use crate::cache::Cache;
-use crate::telemetry::Outcome;
-use cache_engine::{Counts, Engine, Namespace, NamespaceSettings};
-use service::metrics::{Histogram, SECONDS_BOUNDS, Samples};
+use service::metrics::{Histogram, SECONDS_BOUNDS};
 use service::{MetricDef, Registry};
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
 
 /// Every metric of the cache-proxy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -171,79 +165,6 @@ impl Metric {
     }
 }
 
-/// Commands by outcome. They are counted while the engine is locked, so at no extra cost.
-#[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Tally {
-    pub(crate) reads: u64,
-    pub(crate) writes: u64,
-    pub(crate) others: u64,
-    pub(crate) refused: u64,
-    /// The scripts among the refused commands that were killed or reached a ceiling.
-    pub(crate) stopped_scripts: u64,
-}
-
-impl Tally {
-    pub(crate) fn total(&self) -> u64 {
-        self.reads + self.writes + self.others + self.refused
-    }
-
-    fn add(&mut self, other: Tally) {
-        self.reads += other.reads;
-        self.writes += other.writes;
-        self.others += other.others;
-        self.refused += other.refused;
-        self.stopped_scripts += other.stopped_scripts;
-    }
-}
-
-/// Key counters of one tenant, or of several.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Figures {
-    pub(crate) tally: Tally,
-    pub(crate) counts: Counts,
-    pub(crate) keys: usize,
-    /// Clients that wait for data.
-    pub(crate) waiting: usize,
-    /// Clients that are told of changes, and for how many keys.
-    pub(crate) tracking: (usize, usize),
-    /// In the order of the configuration.
-    pub(crate) namespaces: Vec<Namespace>,
-}
-
-impl Figures {
-    /// Creates counters that are all zero.
-    pub(crate) fn new(namespaces: &[NamespaceSettings]) -> Figures {
-        let named = |settings: &NamespaceSettings| Namespace {
-            name: settings.name.clone(),
-            is_durable: settings.is_durable,
-            counts: Counts::default(),
-        };
-        Figures { namespaces: namespaces.iter().map(named).collect(), ..Figures::default() }
-    }
-
-    pub(crate) fn of(engine: &Engine, tally: Tally) -> Figures {
-        Figures {
-            tally,
-            counts: engine.counts(),
-            keys: engine.key_count(),
-            waiting: engine.waiting_clients(),
-            tracking: engine.tracking_counts(),
-            namespaces: engine.namespaces().to_vec(),
-        }
-    }
-
-    pub(crate) fn add(&mut self, other: &Figures) {
-        self.tally.add(other.tally);
-        self.counts.add(&other.counts);
-        self.keys += other.keys;
-        self.waiting += other.waiting;
-        self.tracking = (self.tracking.0 + other.tracking.0, self.tracking.1 + other.tracking.1);
-        for (own, other) in self.namespaces.iter_mut().zip(&other.namespaces) {
-            own.counts.add(&other.counts);
-        }
-    }
-}
-
 /// The histogram of turns.
 pub(crate) fn turn_seconds(registry: &Registry) -> Histogram {
     registry.histogram(&Metric::TurnSeconds.def(), &[])
@@ -252,74 +173,6 @@ pub(crate) fn turn_seconds(registry: &Registry) -> Histogram {
 /// The histogram of turns of one service.
 pub(crate) fn service_seconds(registry: &Registry, service: &str) -> Histogram {
     registry.histogram(&Metric::ServiceSeconds.def(), &[service])
-}
-
-/// Shows what is counted anyway, for as long as the cache lives.
-pub(crate) fn show(registry: &Registry, cache: &Arc<Cache>) {
-    let cache: Weak<Cache> = Arc::downgrade(cache);
-    registry.source(move |samples| {
-        if let Some(cache) = cache.upgrade() {
-            read(&cache, samples);
-        }
-    });
-}
-
-fn read(cache: &Cache, samples: &mut Samples) {
-    let Figures { tally, counts, keys, waiting, namespaces, .. } = cache.tenants.figures();
-    let limit = cache.tenants.common().settings.memory.bytes_max();
-
-    let outcomes =
-        [("read", tally.reads), ("write", tally.writes), ("other", tally.others), ("refused", tally.refused)];
-    for (outcome, count) in outcomes {
-        samples.count(&Metric::Commands.def(), &[outcome], count);
-    }
-    samples.count(&Metric::StoppedScripts.def(), &[], tally.stopped_scripts);
-    let number = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
-    samples.count(&Metric::Clients.def(), &[], number(cache.clients.count()));
-    samples.count(&Metric::RefusedClients.def(), &[], cache.clients.totals().1);
-    samples.count(&Metric::WaitingClients.def(), &[], number(waiting));
-    samples.count(&Metric::Keys.def(), &[], number(keys));
-    samples.count(&Metric::RemovedKeys.def(), &["expired"], counts.expired);
-    samples.count(&Metric::RemovedKeys.def(), &["evicted"], counts.evicted);
-    samples.count(&Metric::BytesLimit.def(), &[], limit);
-    if let Some(near) = cache.backend.as_ref().and_then(|backend| backend.near.as_ref()) {
-        for (namespace, counts) in [("_all", near.found_in_all())].into_iter().chain(near.found()) {
-            for (result, count) in Found::NAMES.iter().zip(counts) {
-                samples.count(&Metric::Reads.def(), &[namespace, result], count);
-            }
-        }
-        let (keys, bytes) = near.size();
-        samples.count(&Metric::NearKeys.def(), &[], number(keys));
-        samples.count(&Metric::NearBytes.def(), &[], number(bytes));
-        samples.count(&Metric::Invalidations.def(), &[], near.invalidations.load(Ordering::Relaxed));
-    }
-    if let Some(backend) = &cache.backend {
-        let outcomes = [("answered", &backend.answered), ("failed", &backend.failed)];
-        for (outcome, count) in outcomes {
-            samples.count(&Metric::BackendRequests.def(), &[outcome], count.load(Ordering::Relaxed));
-        }
-        samples.count(&Metric::BackendUp.def(), &[], u64::from(backend.is_up()));
-    }
-    for (name, rules) in &cache.services {
-        for (outcome, count) in [("admitted", &rules.admitted), ("refused", &rules.refused)] {
-            samples.count(&Metric::ServiceCommands.def(), &[name, outcome], count.load(Ordering::Relaxed));
-        }
-        for (outcome, count) in Outcome::COUNTED.iter().zip(&rules.outcomes) {
-            samples.count(&Metric::ServiceOutcomes.def(), &[name, outcome], count.load(Ordering::Relaxed));
-        }
-    }
-    let reads = cache.backend.as_ref().map(|backend| backend.reads.groups());
-    let mut show = |namespace: &str, counts: &Counts| {
-        let behind = reads.and_then(|groups| groups.iter().find(|group| group.name == namespace));
-        let (hits, misses) = behind.map_or((counts.hits, counts.misses), |group| {
-            (group.hits.load(Ordering::Relaxed), group.misses.load(Ordering::Relaxed))
-        });
-        samples.count(&Metric::Reads.def(), &[namespace, "hit"], hits);
-        samples.count(&Metric::Reads.def(), &[namespace, "miss"], misses);
-        samples.count(&Metric::Bytes.def(), &[namespace], counts.bytes);
-    };
-    show("_all", &counts);
-    namespaces.iter().for_each(|namespace| show(&namespace.name, &namespace.counts));
 }
 
 #[cfg(test)]

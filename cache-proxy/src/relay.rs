@@ -17,23 +17,25 @@
 mod client_state;
 mod dedicated;
 mod dispatch;
+mod outgoing;
 mod routing;
-pub(crate) mod split;
+mod split;
 
 use crate::backend::reply_queue::ReplyQueue;
 use crate::backend::upstream::Multiplexer;
 use crate::backend::{Backend, Layout, outcome_unknown};
 use crate::cache::Cache;
+use crate::command::Asked;
 use crate::credentials::punish;
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES, WRITE_STALLED};
 use crate::request_reader::{NO_MEMORY_FOR_REQUEST, RequestReader};
 use crate::stream::Wire;
-use crate::telemetry::{Asked, Sampler};
+use crate::telemetry::Sampler;
 use crate::tenants::clients::Client;
 use basics::{MemoryBudget, TenantName};
 use client_state::ClientState;
 use dedicated::Dedicated;
-use dispatch::Next;
+use outgoing::Next;
 use resp::Trust;
 use routing::Router;
 use service::Activity;

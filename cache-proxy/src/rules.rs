@@ -12,10 +12,9 @@
 
 pub(crate) mod prefix;
 
+use crate::command::{Outcome, is_for_scripts};
 use crate::config::{CacheProxyConfig, ServiceConfig};
-use crate::embedded::session::is_for_scripts;
 use crate::metrics;
-use crate::telemetry::Outcome;
 use prefix::Prefix;
 use resp::{Command, Group, Request};
 use service::Registry;

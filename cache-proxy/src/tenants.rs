@@ -10,20 +10,23 @@
 //! - a tenant has at most one long turn and one cleanup turn at a time, so it cannot take all threads.
 
 pub(crate) mod clients;
+pub(crate) mod counters;
+pub(crate) mod durable_keys;
 pub(crate) mod freed;
+mod statistics;
 
-use crate::durable::DurableKeys;
-use crate::embedded::session::Statistics;
 use crate::limits::BUSY_POLL_INTERVAL;
-use crate::metrics::{Figures, Tally};
 use basics::{Clock, MemoryBudget, TenantName, Timestamp};
 use cache_engine::{ClientId, Engine, EngineSettings, LONG_EFFORT};
 use cache_scripts::{Pace, ScriptSettings, Scripts};
 use clients::Clients;
+use counters::{Figures, Tally};
+use durable_keys::DurableKeys;
 use freed::FreedBytes;
 use service::clock::random_u64;
 use service::metrics::Histogram;
 use service::{BackgroundThreads, ExitCode, Registry};
+use statistics::Statistics;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Deref, DerefMut};

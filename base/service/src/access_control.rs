@@ -8,11 +8,12 @@ use http::{HeaderName, HeaderValue, Method, Response, Version, header};
 
 use crate::auth::Auth;
 use crate::caller::{Access, Caller, Proof};
+use crate::connection_info::ConnectionInfo;
 use crate::cors;
 use crate::guard::Guard;
 use crate::refusal::{Refusal, refuse_in_json};
+use crate::response_body::ResponseBody;
 use crate::secret::Secret;
-use crate::server::{ConnectionInfo, ResponseBody};
 use crate::session::{Cookies, Sessions};
 
 /// The request's `authorization` header, moved to its extensions so that code that logs headers cannot see it.

@@ -17,11 +17,12 @@ use std::sync::Arc;
 use basics::TenantName;
 use http::{HeaderMap, header};
 
-use crate::caller::{Caller, Proof, Revocable, Scope, Scopes, Standing, Tenants};
+use crate::caller::{Caller, Proof, Revocable, Standing, Tenants};
+use crate::connection_info::ConnectionInfo;
 use crate::limits::CREDENTIAL_BYTES_MAX;
 use crate::refusal::Refusal;
+use crate::scope::{Scope, Scopes};
 use crate::secret::Secret;
-use crate::server::ConnectionInfo;
 
 pub use tokens::{NewToken, ScopeWord, TokenFile, TokenRequest, new_token, parse_tenants};
 

@@ -2,104 +2,12 @@
 
 use std::fmt;
 use std::net::SocketAddr;
-use std::str::FromStr;
 use std::sync::Arc;
 
 use basics::TenantName;
 
 use crate::refusal::Refusal;
-
-/// What a credential may do.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Scope {
-    /// Send telemetry.
-    Ingest,
-    /// Search and read telemetry.
-    Query,
-    /// Publish to and consume from queues.
-    Queue,
-    /// Use the cache.
-    Cache,
-    /// Silence alerts, and save rules.
-    Alerts,
-    /// Change how the process runs.
-    Admin,
-}
-
-impl Scope {
-    /// All scopes, in the order they are listed to people.
-    pub const ALL: [Scope; 6] = [Scope::Ingest, Scope::Query, Scope::Queue, Scope::Cache, Scope::Alerts, Scope::Admin];
-
-    /// The scope as it is written in files.
-    pub fn name(self) -> &'static str {
-        match self {
-            Scope::Ingest => "ingest",
-            Scope::Query => "query",
-            Scope::Queue => "queue",
-            Scope::Cache => "cache",
-            Scope::Alerts => "alerts",
-            Scope::Admin => "admin",
-        }
-    }
-
-    fn bit(self) -> u8 {
-        match self {
-            Scope::Ingest => 1,
-            Scope::Query => 2,
-            Scope::Queue => 4,
-            Scope::Cache => 8,
-            Scope::Admin => 16,
-            Scope::Alerts => 32,
-        }
-    }
-}
-
-impl fmt::Display for Scope {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(self.name())
-    }
-}
-
-/// A text that names no scope.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("unknown scope {0:?}, allowed: ingest, query, queue, cache, alerts, admin")]
-pub struct UnknownScope(pub String);
-
-impl FromStr for Scope {
-    type Err = UnknownScope;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let found = Scope::ALL.into_iter().find(|scope| scope.name() == text);
-        found.ok_or_else(|| UnknownScope(text.chars().take(40).collect()))
-    }
-}
-
-/// A set of scopes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Scopes(u8);
-
-impl Scopes {
-    /// Every scope.
-    pub fn all() -> Scopes {
-        Scope::ALL.into_iter().collect()
-    }
-
-    /// Tells whether `scope` is in the set.
-    pub fn has(self, scope: Scope) -> bool {
-        self.0 & scope.bit() != 0
-    }
-
-    /// The scopes in the set.
-    pub fn iter(self) -> impl Iterator<Item = Scope> {
-        Scope::ALL.into_iter().filter(move |scope| self.has(*scope))
-    }
-}
-
-impl FromIterator<Scope> for Scopes {
-    fn from_iter<I: IntoIterator<Item = Scope>>(scopes: I) -> Self {
-        Scopes(scopes.into_iter().fold(0, |bits, scope| bits | scope.bit()))
-    }
-}
+pub use crate::scope::{Scope, Scopes, UnknownScope};
 
 /// The tenants a credential may act for; the first is the default when a request names none.
 #[derive(Debug, Clone, PartialEq, Eq)]

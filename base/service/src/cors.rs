@@ -15,7 +15,7 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, Response, StatusCode};
 
 use crate::refusal::full;
-use crate::server::ResponseBody;
+use crate::response_body::ResponseBody;
 
 const METHODS: HeaderValue = HeaderValue::from_static("GET, POST");
 /// Headers that OTLP senders and API callers set; a browser sends a preflight request for any of them.

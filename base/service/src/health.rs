@@ -8,7 +8,7 @@ use http::{HeaderValue, Response, StatusCode, header};
 use crate::limits::HEALTH_REASONS_MAX;
 use crate::metrics::Registry;
 use crate::refusal::full;
-use crate::server::ResponseBody;
+use crate::response_body::ResponseBody;
 
 /// Why the process is not ready, by component. Clones share the reasons.
 #[derive(Debug, Clone, Default)]

@@ -18,6 +18,7 @@ pub mod bind;
 pub mod caller;
 pub mod clock;
 pub mod config;
+mod connection_info;
 pub mod connections;
 mod cors;
 pub mod data_lock;
@@ -41,6 +42,8 @@ mod priority;
 pub mod refusal;
 mod reload;
 pub mod request_metrics;
+mod response_body;
+mod scope;
 pub mod secret;
 pub mod server;
 pub mod session;
@@ -50,8 +53,9 @@ pub mod tls;
 
 pub use access_control::{AccessControl, ShownCredential};
 pub use bind::{BindError, BindRequest, bind};
-pub use caller::{Access, Caller, Proof, Revocable, Scope, Scopes, Standing, Tenants};
+pub use caller::{Access, Caller, Proof, Revocable, Standing, Tenants};
 pub use clock::{SystemClock, fill_random};
+pub use connection_info::ConnectionInfo;
 pub use connections::{Activity, ConnectionSlot, Connections};
 pub use data_lock::{DataLock, DataLockError};
 pub use descriptors::ConnectionPlan;
@@ -67,10 +71,9 @@ pub use metrics::{MetricDef, Registry};
 pub use priority::{BackgroundThreads, stand_back};
 pub use refusal::{Refusal, full};
 pub use request_metrics::RequestMetrics;
+pub use response_body::{BoxError, ResponseBody};
+pub use scope::{Scope, Scopes};
 pub use secret::Secret;
 pub use server::local_service::{LocalAnswer, LocalService};
-pub use server::{
-    Body, BodyError, BodyLimits, BoxError, CollectError, ConnectionInfo, Listener, ResponseBody, Server,
-    ServerSettings, collect, paid, serve,
-};
+pub use server::{Body, BodyError, BodyLimits, CollectError, Listener, Server, ServerSettings, collect, paid, serve};
 pub use tasks::{BoxFuture, Shutdown, Tasks, ThreadKind};

@@ -11,7 +11,8 @@ use http::{Request, Response};
 use tower_service::Service;
 
 use crate::access_control::AccessControl;
-use crate::server::{Body, BoxError, Listener, Server, serve};
+use crate::response_body::BoxError;
+use crate::server::{Body, Listener, Server, serve};
 use crate::tasks::{Shutdown, Tasks};
 
 /// Listeners that stop together.

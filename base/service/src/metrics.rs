@@ -18,7 +18,7 @@ use http::{HeaderValue, Response, header};
 
 use crate::limits::{LABEL_BYTES_MAX, SERIES_PER_METRIC_MAX};
 use crate::refusal::full;
-use crate::server::ResponseBody;
+use crate::response_body::ResponseBody;
 
 pub use exposition::document;
 

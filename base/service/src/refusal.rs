@@ -7,8 +7,8 @@ use bytes::Bytes;
 use http::{HeaderValue, Response, StatusCode, header};
 use http_body_util::{BodyExt, Full};
 
-use crate::caller::Scope;
-use crate::server::ResponseBody;
+use crate::response_body::ResponseBody;
+use crate::scope::Scope;
 
 /// Why access control refuses a request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -1,17 +1,13 @@
 //! The listener and memory metrics at `/metrics`, whichever services run in the process.
 //!
-//! Connections are counted by [`Server`] anyway and read on demand. Only the duration of requests is measured as they
+//! Connections are counted by [`Server`](crate::Server) anyway and read on demand. Only the duration of requests is measured as they
 //! pass, by [`RequestMetrics`].
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use basics::MemoryBudget;
 use http::{HeaderMap, StatusCode};
 
 use crate::metrics::{Counter, Histogram, MetricDef, Registry, SECONDS_BOUNDS};
-use crate::server::Server;
 
 /// Every metric of listeners and memory; docs/operations/metrics.md lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -105,27 +101,6 @@ impl Metric {
             ),
         }
     }
-}
-
-/// Exposes values that are counted anyway.
-pub(crate) fn show(registry: &Registry, server: &Arc<Server>, budget: &MemoryBudget) {
-    let (server, budget) = (Arc::clone(server), budget.clone());
-    registry.source(move |samples| {
-        let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        let counts = &server.counts;
-        let (open, made_room) = server.connection_counts();
-        let open = u64::try_from(open).unwrap_or(u64::MAX);
-        samples.count(&Metric::Connections.def(), &[], open);
-        samples.count(&Metric::AcceptedConnections.def(), &[], count(&counts.accepted));
-        samples.count(&Metric::ClosedConnections.def(), &["made_room"], made_room);
-        samples.count(&Metric::ClosedConnections.def(), &["over_cap"], count(&counts.over_cap));
-        samples.count(&Metric::ClosedConnections.def(), &["deadline"], count(&counts.timed_out));
-        samples.count(&Metric::ClosedConnections.def(), &["failed_handshake"], count(&counts.failed_handshakes));
-        samples.count(&Metric::FrontRefusedRequests.def(), &[], count(&counts.refused));
-        samples.count(&Metric::HandlerPanics.def(), &[], count(&counts.panics));
-        samples.count(&Metric::MemoryLimitBytes.def(), &[], budget.limit_bytes());
-        samples.count(&Metric::MemoryReservedBytes.def(), &[], budget.used_bytes());
-    });
 }
 
 /// Counts and times the requests of one listener.

@@ -22,7 +22,6 @@ mod websocket;
 
 use std::convert::Infallible;
 use std::future::{Future, poll_fn};
-use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -33,8 +32,10 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tower_service::Service;
 
+pub use crate::connection_info::ConnectionInfo;
+pub use crate::response_body::{BoxError, ResponseBody};
 pub use accept::Listener;
-pub use body::{Body, BodyError, BoxError, ResponseBody};
+pub use body::{Body, BodyError};
 pub use collect::{BodyLimits, CollectError, Pieces, collect, next_data, paid};
 pub use settings::ServerSettings;
 pub use websocket::accept_websocket;
@@ -44,22 +45,11 @@ use crate::connections::Connections;
 use crate::descriptors::ConnectionPlan;
 use crate::limits::{CONNECTION_SHARE_OF_BUDGET, PROCESS_DRAIN};
 use crate::metrics::Registry;
-use crate::request_metrics;
+use crate::request_metrics::Metric;
 use crate::tasks::{BoxFuture, Shutdown};
 use accept::Arrival;
 use connection::Connection;
 use local_service::LocalService;
-
-/// What is known about the connection a request came on; in the extensions of every request.
-#[derive(Debug, Clone)]
-pub struct ConnectionInfo {
-    /// The other end.
-    pub peer: SocketAddr,
-    /// Whether the bytes are encrypted.
-    pub is_tls: bool,
-    /// The client certificate in DER, verified against the configured authority.
-    pub client_certificate: Option<Arc<[u8]>>,
-}
 
 /// What listeners of a process share.
 #[derive(Debug, Clone)]
@@ -113,7 +103,7 @@ impl Server {
         });
         let server = Server { page: Arc::new(page), ..Arc::unwrap_or_clone(Server::new(others)) };
         let server = Arc::new(server);
-        request_metrics::show(registry, &server, budget);
+        register_metrics(registry, &server, budget);
         server
     }
 
@@ -132,10 +122,31 @@ impl Server {
     }
 
     /// Connections to all ports, and how many were evicted so far.
-    pub(crate) fn connection_counts(&self) -> (usize, u64) {
+    fn connection_counts(&self) -> (usize, u64) {
         let ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
         ports.iter().fold((0, 0), |(open, evicted), port| (open + port.count(), evicted + port.evicted_count()))
     }
+}
+
+/// Exposes values that are counted anyway.
+fn register_metrics(registry: &Registry, server: &Arc<Server>, budget: &MemoryBudget) {
+    let (server, budget) = (Arc::clone(server), budget.clone());
+    registry.source(move |samples| {
+        let count = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
+        let counts = &server.counts;
+        let (open, made_room) = server.connection_counts();
+        let open = u64::try_from(open).unwrap_or(u64::MAX);
+        samples.count(&Metric::Connections.def(), &[], open);
+        samples.count(&Metric::AcceptedConnections.def(), &[], count(&counts.accepted));
+        samples.count(&Metric::ClosedConnections.def(), &["made_room"], made_room);
+        samples.count(&Metric::ClosedConnections.def(), &["over_cap"], count(&counts.over_cap));
+        samples.count(&Metric::ClosedConnections.def(), &["deadline"], count(&counts.timed_out));
+        samples.count(&Metric::ClosedConnections.def(), &["failed_handshake"], count(&counts.failed_handshakes));
+        samples.count(&Metric::FrontRefusedRequests.def(), &[], count(&counts.refused));
+        samples.count(&Metric::HandlerPanics.def(), &[], count(&counts.panics));
+        samples.count(&Metric::MemoryLimitBytes.def(), &[], budget.limit_bytes());
+        samples.count(&Metric::MemoryReservedBytes.def(), &[], budget.used_bytes());
+    });
 }
 
 /// Serves one listener until `shutdown` is requested and its connections are closed.

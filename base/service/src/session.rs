@@ -10,9 +10,9 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderValue, header};
 
 use crate::caller::Caller;
+use crate::connection_info::ConnectionInfo;
 use crate::refusal::Refusal;
 use crate::secret::Secret;
-use crate::server::ConnectionInfo;
 
 /// The pending answer of [`Sessions::caller`].
 pub type SessionLookup<'a> = Pin<Box<dyn Future<Output = Result<Option<Caller>, Refusal>> + Send + 'a>>;

@@ -4,7 +4,8 @@
 //! address now.
 
 use super::client::RedisClient;
-use super::{Backend, BackendError, Layout, command_of, within};
+use super::error::BackendError;
+use super::{Backend, Layout, command_of, within};
 use crate::limits::{ADDRESS_INTERVAL, BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE};
 use redis::{InfoDict, from_redis_value};
 use tokio::time::{sleep, timeout};

@@ -10,9 +10,8 @@
 //! Start at [`Backend::call`].
 
 use super::client::RedisClient;
-use super::{
-    Backend, BackendError, Layout, NO_SLOT, Node, Redirect, SEVERAL_SLOTS, TOO_MANY_REDIRECTS, outcome_unknown,
-};
+use super::error::BackendError;
+use super::{Backend, Layout, NO_SLOT, Node, Redirect, SEVERAL_SLOTS, TOO_MANY_REDIRECTS, outcome_unknown};
 use crate::limits::{POOLED_CONNECTIONS_MAX, REDIRECTS_MAX};
 use basics::{MemoryBudget, Reservation};
 use redis::{Cmd, FromRedisValue, Pipeline, ServerError, Value};

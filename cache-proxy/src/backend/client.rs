@@ -3,7 +3,7 @@
 //! The crate is handed a stream of ours, so TLS is configured in one place and replies can be charged as they arrive. The
 //! connection carries one call at a time and has no task: the caller polls it, and dropping the call closes it.
 
-use super::BackendError;
+use super::error::BackendError;
 use crate::limits::{CONTROL_REPLY_BYTES_MAX, POOLED_BUFFER_BYTES_MAX};
 use crate::stream::Wire;
 use basics::Reservation;

@@ -8,8 +8,9 @@
 use super::near_cache::Forget;
 use super::rewrite::Rewrite;
 use crate::charge::Charge;
+use crate::command::{Asked, Outcome};
 use crate::limits::UNCHARGED_BYTES;
-use crate::telemetry::{Asked, Outcome, Sampler};
+use crate::telemetry::Sampler;
 use basics::MemoryBudget;
 use std::collections::VecDeque;
 use std::io;

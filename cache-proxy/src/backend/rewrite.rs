@@ -1,6 +1,6 @@
 //! Rewrites the replies that are not passed on as they came: those of several nodes, and those that name prefixed keys.
 
-use crate::relay::split::Split;
+use super::split_reply::Split;
 use crate::rules::prefix::{KeysIn, Prefix};
 use resp::{parse_integer, parse_unsigned};
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Asks Sentinels for the address of a primary. The first Sentinel that knows it decides.
 
-use super::BackendError;
 use super::client::RedisClient;
+use super::error::BackendError;
 use crate::limits::SENTINEL_TIMEOUT;
 use crate::stream::Wire;
 use redis::{RedisConnectionInfo, Value, from_redis_value};

@@ -7,8 +7,9 @@
 //! Start at [`Backend::monitor`].
 
 use super::client::RedisClient;
+use super::error::BackendError;
 use super::sentinels::join_address;
-use super::{Backend, BackendError, Node, within};
+use super::{Backend, Node, within};
 use crate::limits::{
     BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX, LAYOUT_INTERVAL, NEAR_LAYOUT_INTERVAL, SENTINEL_INTERVAL,
 };

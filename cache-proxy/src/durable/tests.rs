@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::tenants::Common;
+use crate::tenants::durable_keys::DurableKeys;
 use basics::{KIB, MemoryBudget};
 use cache_engine::{Caller, EngineSettings, SharedMemory};
 use resp::{Command, OwnedRequest, Protocol, Reply};

@@ -11,17 +11,17 @@
 //! Start at [`Responder::turn`].
 
 use super::output::Output;
-use super::session::{Next, Session, is_for_scripts, is_login};
+use super::session::{Next, Session, is_login};
 use crate::cache::Cache;
+use crate::command::{Asked, Outcome, is_for_scripts, may_take_long};
 use crate::durable::Syncing;
 use crate::limits::{COMMANDS_PER_CLOCK_CHECK, COMMANDS_PER_TURN, LONG_REQUEST_BYTES, REPLIES_BYTES, TURN_TIME};
 use crate::request_reader::{Incoming, Peeked, RequestReader};
-use crate::telemetry::{Asked, Outcome, Sampler};
+use crate::telemetry::Sampler;
 use crate::tenants::Turn;
 use crate::tenants::clients::Client;
 use cache_engine::{LONG_EFFORT, PushMessage};
 use cache_scripts::Pace;
-use resp::{Command, Group};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
@@ -231,9 +231,4 @@ impl Responder {
         }
         next
     }
-}
-
-/// Whether a command may go through much data.
-pub(crate) fn may_take_long(command: Command) -> bool {
-    !command.flags().is_fast() && command.group() != Group::Strings
 }

@@ -11,11 +11,11 @@ mod login;
 mod scripts;
 mod server_commands;
 mod settings;
-mod statistics;
 mod transaction;
 
 use super::output::Output;
 use crate::cache::Cache;
+use crate::command::is_for_scripts;
 use crate::credentials::Identity;
 use crate::limits::{CONTROL_ARGUMENTS_MAX, CONTROL_BYTES_MAX, SCRIPT_EFFORT};
 use crate::rules::prefix::KeysIn;
@@ -24,13 +24,12 @@ use crate::tenants::{Tenant, Turn};
 use basics::{MemoryBudget, TenantName};
 use cache_engine::{Caller, CommandError, Ran};
 use client_command::{Caching, Mute};
-pub(crate) use login::{client_name, is_login};
+pub(crate) use login::is_login;
 use resp::{Command, Group, Protocol, Request, Trust};
-pub(crate) use scripts::is_for_scripts;
 use service::Scope;
-pub(crate) use statistics::Statistics;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::time::Instant;
 use transaction::Transaction;
 
 /// What the connection does next.
@@ -249,6 +248,35 @@ impl Session {
             return Next::GoOn;
         }
         self.run_counted(cache, turn, command, request, out)
+    }
+
+    /// Runs a command, counts it, and logs it if it is slow.
+    fn run_counted(
+        &mut self,
+        cache: &Cache,
+        turn: &mut Turn<'_>,
+        command: Command,
+        request: &Request<'_>,
+        out: &mut Output,
+    ) -> Next {
+        let began_at = turn.statistics.times(command, request).then(Instant::now);
+        let begun = out.len();
+        let next = self.run_with_prefix(cache, turn, command, request, out);
+        if next == Next::Again {
+            return next;
+        }
+        let has_failed = out.bytes.get(begun) == Some(&b'-');
+        let took = began_at.map(|at| at.elapsed());
+        turn.statistics.count(command, has_failed, took);
+        // The commands of a transaction are logged themselves. A setting that is refused may be a password.
+        if let Some(took) = took
+            && command != Command::Exec
+            && !(command == Command::Config && has_failed)
+        {
+            let now = turn.now;
+            turn.statistics.log_if_slow(&self.client, request, took, now);
+        }
+        next
     }
 
     fn run_with_prefix(

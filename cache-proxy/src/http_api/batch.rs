@@ -6,38 +6,17 @@
 
 mod request;
 
-use super::ApiState;
-use super::batch_writer::BatchResponse;
-pub(super) use super::batch_writer::BatchWriter;
-use super::context::{ApiResult, RequestContext, duration};
+use super::batch_writer::{BatchResponse, BatchWriter};
+use super::context::{ApiResult, ApiState, RequestContext, duration, off_loop_if_long};
 use super::error::ApiError;
-use super::keys::Entry;
-use crate::limits::{BATCH_KEYS_MAX, LONG_REQUEST_BYTES};
+use super::keys::{Batch, Entry, keys_of};
+use crate::limits::BATCH_KEYS_MAX;
 use axum::body::Body;
 use basics::Reservation;
 use http::HeaderMap;
 use request::{BatchRequest, Put};
 use resp::Command;
 use service::openapi::{Operation, Routes};
-
-/// An admitted batch. Its keys include the prefix of the caller's service.
-pub(super) struct Batch {
-    pub(super) puts: Vec<Entry>,
-    pub(super) deletes: Vec<Vec<u8>>,
-    /// In the order in which the [`BatchWriter`] expects their values.
-    pub(super) gets: Vec<Vec<u8>>,
-    /// The length of the request body.
-    pub(super) bytes: usize,
-    /// Covers the keys and values, and one more copy of them.
-    _memory: Reservation,
-}
-
-impl Batch {
-    /// Lists the keys of the puts, the deletes and the gets, in this order.
-    pub(super) fn keys(&self) -> impl Iterator<Item = &[u8]> + Clone {
-        self.puts.iter().map(|entry| &entry.key).chain(&self.deletes).chain(&self.gets).map(Vec::as_slice)
-    }
-}
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
     let operation = Operation::post("/v1/batch", "Set, delete and get many keys in one step")
@@ -50,7 +29,7 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
 
 async fn batch(context: RequestContext, headers: HeaderMap, body: Body) -> ApiResult {
     let handler = async {
-        let keys = context.keys()?;
+        let keys = keys_of(&context)?;
         let body = context.read_body(&headers, body).await?;
         let bytes = body.len();
         // The parser unescapes a string into a buffer of its own before it copies it.
@@ -91,18 +70,6 @@ fn admit(
     let gets = request.get.iter().map(|key| context.admit(Command::Get, key.as_bytes()));
     let (deletes, gets) = (deletes.collect::<Result<_, _>>()?, gets.collect::<Result<_, _>>()?);
     Ok((Batch { puts, deletes, gets, bytes, _memory: memory }, request.get))
-}
-
-/// Runs `work` at once if it handles few bytes, else on a background thread.
-pub(super) async fn off_loop_if_long<T: Send + 'static>(
-    context: &RequestContext,
-    bytes: usize,
-    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
-) -> Result<T, ApiError> {
-    if bytes <= LONG_REQUEST_BYTES {
-        return work();
-    }
-    context.cache.tenants.common().threads.spawn(work).await.map_err(|_| ApiError::Internal)?
 }
 
 #[cfg(test)]

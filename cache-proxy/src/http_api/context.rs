@@ -1,14 +1,11 @@
 //! The request context: who the caller is, what its service may do, and whose memory it uses.
 
-use super::ApiState;
 use super::error::ApiError;
-use super::keys::Keys;
-use super::keys::embedded::EmbeddedKeys;
-use super::keys::remote::RemoteKeys;
 use crate::cache::Cache;
-use crate::limits::BODY_BYTES_MAX;
+use crate::command::{Asked, Outcome};
+use crate::limits::{BODY_BYTES_MAX, LONG_REQUEST_BYTES};
 use crate::rules::Rules;
-use crate::telemetry::{Asked, Outcome, Seen};
+use crate::telemetry::Seen;
 use crate::tenants::Tenant;
 use axum::extract::{FromRequestParts, Query};
 use axum::response::{IntoResponse, Response};
@@ -20,6 +17,7 @@ use resp::{Command, OwnedRequest};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use service::config::ConfigDuration;
+use service::metrics::Histogram;
 use service::openapi::JSON;
 use service::{BodyLimits, Caller, CollectError, Scope, collect, paid};
 use std::sync::Arc;
@@ -28,6 +26,14 @@ use tokio::time::Instant;
 
 /// The result of a handler.
 pub(super) type ApiResult = Result<Response, ApiError>;
+
+/// The state of all handlers.
+#[derive(Clone)]
+pub(super) struct ApiState {
+    pub(super) cache: Arc<Cache>,
+    /// Durations of turns, of all tenants.
+    pub(super) turns: Histogram,
+}
 
 /// One request's view of the cache.
 pub(super) struct RequestContext {
@@ -49,19 +55,6 @@ impl FromRequestParts<ApiState> for RequestContext {
 }
 
 impl RequestContext {
-    /// Returns the caller's keys: those of the backend if there is one, else those of its tenant's engine.
-    pub(super) fn keys(&self) -> Result<Box<dyn Keys + '_>, ApiError> {
-        let Some(backend) = &self.cache.backend else { return Ok(Box::new(EmbeddedKeys::new(self))) };
-        if self.owns_backend() {
-            return Ok(Box::new(RemoteKeys::new(self, backend)));
-        }
-        Err(ApiError::NotAllowed(format!(
-            "the keys of a backend belong to the tenant `default`, and this request is for `{}`; a token that may act for \
-             both names the first in X-Scope-OrgID",
-            self.caller.tenant.as_str()
-        )))
-    }
-
     /// A backend has one set of keys, which belongs to the tenant `default`.
     pub(super) fn owns_backend(&self) -> bool {
         self.caller.tenant == TenantName::default_tenant()
@@ -145,6 +138,18 @@ impl RequestContext {
 
 pub(super) fn reserve(budget: &MemoryBudget, bytes: usize) -> Result<Reservation, ApiError> {
     budget.try_reserve(u64::try_from(bytes).unwrap_or(u64::MAX)).ok_or(ApiError::NoMemory)
+}
+
+/// Runs `work` at once if it handles few bytes, else on a background thread.
+pub(super) async fn off_loop_if_long<T: Send + 'static>(
+    context: &RequestContext,
+    bytes: usize,
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    if bytes <= LONG_REQUEST_BYTES {
+        return work();
+    }
+    context.cache.tenants.common().threads.spawn(work).await.map_err(|_| ApiError::Internal)?
 }
 
 /// Query parameters. Their structs deny unknown fields, so a mistyped parameter is an error.

@@ -2,14 +2,18 @@
 //!
 //! Always true: each write is atomic for other clients, together with the check of its precondition.
 
-pub(super) mod embedded;
-pub(super) mod remote;
+mod embedded;
+mod remote;
 
-use super::batch::{Batch, BatchWriter};
+use super::batch_writer::BatchWriter;
+use super::context::RequestContext;
 use super::error::ApiError;
-use super::inspect::KeyDescription;
-use super::stats::{HotKey, Stats};
+use super::key_description::KeyDescription;
+use super::usage::{HotKey, Stats};
+use basics::Reservation;
 use bytes::Bytes;
+use embedded::EmbeddedKeys;
+use remote::RemoteKeys;
 use std::pin::Pin;
 use std::time::Duration;
 use xxhash_rust::xxh3::xxh3_64;
@@ -46,11 +50,43 @@ pub(super) trait Keys: Send + Sync {
     fn poll_interval_max(&self) -> Duration;
 }
 
+/// Returns the caller's keys: those of the backend if there is one, else those of its tenant's engine.
+pub(super) fn keys_of(context: &RequestContext) -> Result<Box<dyn Keys + '_>, ApiError> {
+    let Some(backend) = &context.cache.backend else { return Ok(Box::new(EmbeddedKeys::new(context))) };
+    if context.owns_backend() {
+        return Ok(Box::new(RemoteKeys::new(context, backend)));
+    }
+    Err(ApiError::NotAllowed(format!(
+        "the keys of a backend belong to the tenant `default`, and this request is for `{}`; a token that may act for \
+         both names the first in X-Scope-OrgID",
+        context.caller.tenant.as_str()
+    )))
+}
+
 /// A string to be set.
 pub(super) struct Entry {
     pub(super) key: Vec<u8>,
     pub(super) value: Bytes,
     pub(super) ttl: Option<Duration>,
+}
+
+/// An admitted batch. Its keys include the prefix of the caller's service.
+pub(super) struct Batch {
+    pub(super) puts: Vec<Entry>,
+    pub(super) deletes: Vec<Vec<u8>>,
+    /// In the order in which the [`BatchWriter`] expects their values.
+    pub(super) gets: Vec<Vec<u8>>,
+    /// The length of the request body.
+    pub(super) bytes: usize,
+    /// Covers the keys and values, and one more copy of them.
+    pub(super) _memory: Reservation,
+}
+
+impl Batch {
+    /// Lists the keys of the puts, the deletes and the gets, in this order.
+    pub(super) fn keys(&self) -> impl Iterator<Item = &[u8]> + Clone {
+        self.puts.iter().map(|entry| &entry.key).chain(&self.deletes).chain(&self.gets).map(Vec::as_slice)
+    }
 }
 
 /// The right to fill a missing value.

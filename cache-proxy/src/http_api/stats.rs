@@ -2,84 +2,17 @@
 //!
 //! A caller sees the counts of its own tenant; with the scope `admin`, those of all tenants.
 
-use super::ApiState;
-use super::context::{ApiResult, Parameters, RequestContext};
+use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
+use super::keys::keys_of;
+use super::usage::{HotKey, Stats, Usage, figures, usage};
 use crate::limits::HOT_KEYS_LISTED_MAX;
-use crate::metrics::Figures;
 use axum::extract::State;
-use cache_engine::Counts;
 use http::Method;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::openapi::{Operation, Routes};
 use std::sync::atomic::Ordering;
-
-/// Counts of a group of keys since the start.
-#[derive(Default, Serialize, JsonSchema)]
-pub(super) struct KeyCounts {
-    /// Reads that found a value.
-    pub(super) hits: u64,
-    pub(super) misses: u64,
-    /// Memory in use. A backend does not report this and the next two by namespace.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) bytes: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) expired: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) evicted: Option<u64>,
-}
-
-impl From<&Counts> for KeyCounts {
-    fn from(counts: &Counts) -> KeyCounts {
-        let Counts { hits, misses, bytes, expired, evicted } = *counts;
-        KeyCounts { hits, misses, bytes: Some(bytes), expired: Some(expired), evicted: Some(evicted) }
-    }
-}
-
-/// Counts of a configured namespace.
-#[derive(Serialize, JsonSchema)]
-pub(super) struct NamespaceCounts {
-    pub(super) name: String,
-    #[serde(flatten)]
-    pub(super) counts: KeyCounts,
-}
-
-/// The size and use of the keys.
-#[derive(Serialize, JsonSchema)]
-pub(super) struct Usage {
-    #[serde(flatten)]
-    pub(super) counts: KeyCounts,
-    pub(super) keys: u64,
-    /// The memory that keys may use; 0 if a backend has no limit.
-    pub(super) limit_bytes: u64,
-    /// Open connections of Redis clients.
-    pub(super) clients: usize,
-    pub(super) namespaces: Vec<NamespaceCounts>,
-}
-
-/// Counts since the start, of the embedded cache or of the backend.
-#[derive(Serialize, JsonSchema)]
-pub(super) struct Stats {
-    #[serde(flatten)]
-    pub(super) usage: Usage,
-    pub(super) commands: u64,
-    pub(super) refused: u64,
-}
-
-/// A frequently used key.
-#[derive(Serialize, JsonSchema)]
-pub(super) struct HotKey {
-    pub(super) key: String,
-    pub(super) database: usize,
-    /// Null if the backend does not report it.
-    #[serde(rename = "type")]
-    pub(super) kind: Option<String>,
-    /// Higher for keys that are used more often.
-    pub(super) frequency: u64,
-    /// Null if the backend does not report it.
-    pub(super) bytes: Option<u64>,
-}
 
 /// The most used keys, in descending order.
 #[derive(Serialize, JsonSchema)]
@@ -159,7 +92,7 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method) {
 }
 
 async fn stats(context: RequestContext) -> ApiResult {
-    let stats = context.keys()?.stats().await?;
+    let stats = keys_of(&context)?.stats().await?;
     context.json(&stats)
 }
 
@@ -169,7 +102,7 @@ async fn hot(context: RequestContext, Parameters(parameters): Parameters<HotPara
     if !(1..=HOT_KEYS_LISTED_MAX).contains(&limit) {
         return Err(ApiError::invalid(format_args!("limit is 1 to {HOT_KEYS_LISTED_MAX}")));
     }
-    let keys = context.keys()?.hot(limit).await?;
+    let keys = keys_of(&context)?.hot(limit).await?;
     context.json(&HotKeys { keys })
 }
 
@@ -196,30 +129,4 @@ async fn overview(context: RequestContext, State(state): State<ApiState>) -> Api
             failed: backend.failed.load(Ordering::Relaxed),
         }),
     })
-}
-
-/// Returns the figures of the embedded engines that the caller may see.
-pub(super) async fn figures(context: &RequestContext) -> Figures {
-    if context.is_admin() {
-        return context.cache.tenants.figures();
-    }
-    let turn = context.tenant.turn().await;
-    let mut figures = Figures::of(&turn.engine, turn.tally);
-    // Configured namespaces that this tenant does not use belong to other tenants.
-    figures.namespaces.retain(|namespace| namespace.counts != Counts::default());
-    figures
-}
-
-pub(super) fn usage(context: &RequestContext, figures: &Figures) -> Usage {
-    let clients = &context.cache.clients;
-    let namespaces = figures.namespaces.iter();
-    Usage {
-        counts: (&figures.counts).into(),
-        keys: figures.keys as u64,
-        limit_bytes: context.cache.tenants.common().settings.memory.bytes_max(),
-        clients: if context.is_admin() { clients.count() } else { clients.of_tenant(&context.tenant).len() },
-        namespaces: namespaces
-            .map(|namespace| NamespaceCounts { name: namespace.name.clone(), counts: (&namespace.counts).into() })
-            .collect(),
-    }
 }

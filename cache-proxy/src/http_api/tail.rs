@@ -1,7 +1,6 @@
 //! `/v1/tail`: commands as they are answered, one JSON object a line, until either side ends the response.
 
-use super::ApiState;
-use super::context::{ApiResult, Parameters, RequestContext};
+use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
 use crate::limits::TAILS_MAX;
 use crate::telemetry::Filter;

@@ -3,10 +3,9 @@
 //! With `?lease=`, one of the callers that miss a value gets the lease to fill it, and the others wait for the value. A put
 //! that presents an ended lease is refused, because its value was computed from old data.
 
-use super::ApiState;
-use super::context::{ApiResult, Parameters, RequestContext, duration};
+use super::context::{ApiResult, ApiState, Parameters, RequestContext, duration};
 use super::error::ApiError;
-use super::keys::{Entry, Lease, Lookup, Precondition, StoredValue};
+use super::keys::{Entry, Lease, Lookup, Precondition, StoredValue, keys_of};
 use crate::limits::{LEASE_POLL_INTERVAL, LEASE_WAIT_MAX};
 use axum::body::Body;
 use axum::extract::FromRequestParts;
@@ -110,7 +109,7 @@ async fn get(
     headers: HeaderMap,
 ) -> ApiResult {
     let handler = async {
-        let (key, keys) = (context.admit(Command::Get, &name)?, context.keys()?);
+        let (key, keys) = (context.admit(Command::Get, &name)?, keys_of(&context)?);
         let lease = duration("lease", parameters.lease.as_deref())?;
         let Some(lease) = lease.map(|duration| Lease { token: random_u64(), duration }) else {
             return match keys.read(key, None).await? {
@@ -153,7 +152,7 @@ async fn put(
     body: Body,
 ) -> ApiResult {
     let handler = async {
-        let (key, keys) = (context.admit(Command::Set, &name)?, context.keys()?);
+        let (key, keys) = (context.admit(Command::Set, &name)?, keys_of(&context)?);
         let value = context.read_body(&headers, body).await?;
         let entry = Entry { key, value, ttl: duration("ttl", parameters.ttl.as_deref())? };
         let etag = keys.put(entry, precondition(&headers)?, lease_token(&headers)?).await?;
@@ -164,7 +163,7 @@ async fn put(
 
 async fn delete(context: RequestContext, Key(name): Key, headers: HeaderMap) -> ApiResult {
     let handler = async {
-        let (key, keys) = (context.admit(Command::Del, &name)?, context.keys()?);
+        let (key, keys) = (context.admit(Command::Del, &name)?, keys_of(&context)?);
         keys.delete(key, precondition(&headers)?).await?;
         Ok(StatusCode::NO_CONTENT.into_response())
     };
@@ -179,7 +178,7 @@ async fn count(
     body: Body,
 ) -> ApiResult {
     let handler = async {
-        let (key, keys) = (context.admit(Command::Incrby, &name)?, context.keys()?);
+        let (key, keys) = (context.admit(Command::Incrby, &name)?, keys_of(&context)?);
         if !context.read_body(&headers, body).await?.is_empty() {
             return Err(ApiError::invalid(
                 "POST counts and takes no body; PUT stores a value. To add 5 to a counter: POST with ?by=5",

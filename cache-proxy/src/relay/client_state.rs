@@ -2,13 +2,12 @@
 //!
 //! Start at [`ClientState::plan`].
 
-use super::dispatch::OK;
 use crate::backend::{ConnectionSettings, encode};
 use crate::cache::Cache;
+use crate::command::OK;
 use crate::credentials::{Identity, NO_AUTH, by_certificate, identify};
-use crate::embedded::session::client_name;
 use crate::rules::prefix::KeysIn;
-use crate::tenants::clients::Client;
+use crate::tenants::clients::{Client, client_name};
 use basics::TenantName;
 use resp::{Command, Group, Request, Trust};
 use std::sync::Arc;

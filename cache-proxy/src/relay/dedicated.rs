@@ -11,7 +11,7 @@ mod tracking;
 
 use super::Relay;
 use super::client_state::{ClientState, Setting};
-use super::dispatch::{Dispatched, Next, OK, Outgoing};
+use super::outgoing::{Dispatched, Next, Outgoing};
 use super::split::Stores;
 use crate::backend::near_cache::Forget;
 use crate::backend::reply_queue::{Expected, QueueStatus, ReplyQueue};
@@ -21,6 +21,7 @@ use crate::backend::{
     outcome_unknown,
 };
 use crate::charge::Charge;
+use crate::command::OK;
 use crate::limits::{
     ASKED_BYTES_MAX, ASKED_BYTES_PER_SENT_BYTE, DEDICATED_PIPELINE_MAX, DEDICATED_UNSENT_BYTES,
     MULTIPLEXED_PIPELINE_MAX, RELAYED_BYTES,

@@ -6,72 +6,20 @@
 
 use super::Relay;
 use super::client_state::{Plan, Setting};
-use crate::backend::reply_queue::{Expected, QueueStatus};
+use super::outgoing::{Dispatched, Next, Outgoing};
+use crate::backend::reply_queue::Expected;
 use crate::backend::rewrite::Rewrite;
 use crate::backend::{Layout, encode, not_carried_out};
+use crate::command::{Asked, OK, first_key};
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES};
 use crate::request_reader::{Incoming, Peeked, RequestReader};
 use crate::rules::prefix::KeysIn;
-use crate::telemetry::{Asked, first_key, pause};
-use resp::{Command, OwnedRequest, Request, SeveralSlots};
-use std::ops::ControlFlow::{self, Break, Continue};
+use crate::telemetry::pause;
+use resp::Command;
+use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::time::Instant;
-
-pub(super) const OK: &[u8] = b"+OK\r\n";
-
-/// What has to happen before more requests can be dispatched.
-pub(super) enum Next {
-    /// The client has to send more of a request of at least this length.
-    Read {
-        at_least: usize,
-    },
-    /// Earlier requests have to be sent or answered, or their replies read.
-    Wait,
-    LearnLayout,
-    /// A wrong password is answered only after a delay.
-    Punish(&'static str),
-    /// This request goes over a new connection, and is answered before the next one is looked at.
-    CallUrgently(OwnedRequest),
-}
-
-/// `Continue` if the request is dealt with. After `Break` it is dispatched again.
-pub(super) type Dispatched = ControlFlow<Next>;
-
-/// A request as the backend will see it.
-#[derive(Clone, Copy)]
-pub(super) struct Outgoing<'r> {
-    pub(super) command: Option<Command>,
-    pub(super) request: Request<'r>,
-    pub(super) raw: &'r [u8],
-    /// What the client has sent behind it.
-    pub(super) rest: &'r [u8],
-    /// Where the reply names keys, whose prefix must be removed.
-    pub(super) keys_in_reply: &'r KeysIn,
-    pub(super) arrived: Instant,
-    /// The client's reply queue just before this request.
-    pub(super) queue: QueueStatus,
-}
-
-impl Outgoing<'_> {
-    /// Returns the slot of the request; `None` if any node will do.
-    pub(super) fn slot(&self) -> Result<Option<u16>, SeveralSlots> {
-        match self.command {
-            Some(command) => command.slot(&self.request),
-            // Commands of modules have their key first.
-            None => Ok(self.request.get(1).map(resp::slot_of)),
-        }
-    }
-
-    pub(super) fn may_block(&self) -> bool {
-        self.command.is_some_and(|command| command.flags().blocks() || command == Command::Wait)
-    }
-
-    pub(super) fn is_read(&self) -> bool {
-        self.command.is_some_and(|command| command.flags().reads())
-    }
-}
 
 impl Relay {
     /// Dispatches the buffered requests, as far as possible.

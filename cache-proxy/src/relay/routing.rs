@@ -6,7 +6,7 @@
 //! Start at [`Relay::send_multiplexed`].
 
 use super::Relay;
-use super::dispatch::{Dispatched, Next, Outgoing};
+use super::outgoing::{Dispatched, Next, Outgoing};
 use super::split::{Part, Parts, stride};
 use crate::backend::near_cache::{Forget, Near, Waiter, asked, is_kept};
 use crate::backend::reply_queue::{Expected, QueueStatus};

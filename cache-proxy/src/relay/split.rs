@@ -4,18 +4,18 @@
 //!
 //! A transaction that only stores values ([`Stores`]) is split too. Frameworks send it in place of an `MSET` with expiry times.
 //!
-//! Always true: if any part fails, the reply has an error that names its keys; the other parts were carried out.
+//! [`Split`] joins the replies.
 //!
 //! Start at [`Relay::send_split`].
 
 use super::Relay;
-use super::dispatch::{Dispatched, Next, OK, Outgoing};
+use super::outgoing::{Dispatched, Next, Outgoing};
 use crate::backend::near_cache::Forget;
 use crate::backend::rewrite::Rewrite;
+use crate::backend::split_reply::Split;
 use crate::backend::{Cluster, NO_SLOT, encode};
-use crate::limits::{SPLIT_BYTES_MAX, SPLIT_KEYS_MAX, SPLIT_NAMED_BYTES_MAX};
-use resp::{Command, OwnedRequest, Request, parse_integer, slot_of};
-use std::fmt::Write;
+use crate::limits::{SPLIT_BYTES_MAX, SPLIT_KEYS_MAX};
+use resp::{Command, OwnedRequest, Request, slot_of};
 use std::ops::ControlFlow::Break;
 
 /// The command for one key.
@@ -40,18 +40,6 @@ pub(super) struct Stores {
     requests: Vec<(Command, OwnedRequest)>,
     pub(super) bytes: usize,
     keys: usize,
-}
-
-/// Collects the replies of the parts.
-#[derive(Debug, Default)]
-pub(crate) struct Split {
-    /// Each command, and the number of its parts.
-    commands: Vec<(Command, usize)>,
-    is_transaction: bool,
-    /// Each key as the client named it, and its reply; empty until that arrives.
-    parts: Vec<(Box<[u8]>, Vec<u8>)>,
-    missing: usize,
-    held_bytes: usize,
 }
 
 /// How many arguments belong to each key; `None` if the request cannot be split. The server reports a wrong count.
@@ -125,7 +113,8 @@ impl Relay {
         requests: &[(Command, Request<'_>)],
     ) -> Dispatched {
         let prefix_bytes = self.state.identity.prefix().map_or(0, |prefix| prefix.with(b"").len());
-        let mut split = Split { is_transaction: outgoing.command == Some(Command::Exec), ..Split::default() };
+        let mut split =
+            if outgoing.command == Some(Command::Exec) { Split::of_transaction() } else { Split::default() };
         let mut parts = Vec::new();
         for (command, request) in requests {
             let stride = stride(Some(*command), request).unwrap_or(request.len());
@@ -156,94 +145,3 @@ impl Relay {
         })
     }
 }
-
-impl Split {
-    fn add<'k>(&mut self, command: Command, keys: impl Iterator<Item = &'k [u8]>) {
-        let before = self.parts.len();
-        self.parts.extend(keys.map(|key| (key.into(), Vec::new())));
-        self.held_bytes += self.parts[before..].iter().map(|part| part.0.len() + size_of_val(part)).sum::<usize>();
-        self.commands.push((command, self.parts.len() - before));
-        self.missing = self.parts.len();
-    }
-
-    pub(crate) fn held_bytes(&self) -> usize {
-        self.held_bytes
-    }
-
-    /// Takes the whole reply of a part, and tells whether it was the last.
-    pub(crate) fn put(&mut self, part: usize, reply: &[u8]) -> bool {
-        if let Some((_, kept)) = self.parts.get_mut(part).filter(|(_, kept)| kept.is_empty()) {
-            *kept = reply.to_vec();
-            self.held_bytes += reply.len();
-            self.missing -= 1;
-        }
-        self.missing == 0
-    }
-
-    /// The reply for the client. `otherwise` stands for the replies that have not arrived.
-    pub(crate) fn joined(&self, otherwise: &[u8]) -> Vec<u8> {
-        let mut all =
-            if self.is_transaction { format!("*{}\r\n", self.commands.len()).into_bytes() } else { Vec::new() };
-        let mut parts =
-            self.parts.iter().map(|(key, reply)| (&**key, if reply.is_empty() { otherwise } else { reply }));
-        for (command, count) in &self.commands {
-            all.append(&mut joined(*command, &parts.by_ref().take(*count).collect::<Vec<_>>()));
-        }
-        all
-    }
-}
-
-/// The reply to one command, from its keys and their replies.
-fn joined(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
-    let replies = || parts.iter().map(|(_, reply)| *reply);
-    if let Some(error) = replies().find(|reply| reply.starts_with(b"-")) {
-        let is_of_all = command.flags().reads() || replies().all(|reply| reply == error);
-        return if is_of_all { error.to_vec() } else { partial_failure(command, parts) };
-    }
-    match (command, parts) {
-        (_, [(_, only)]) => only.to_vec(),
-        (Command::Mset, _) => OK.to_vec(),
-        (Command::Mget, _) => {
-            let mut joined = format!("*{}\r\n", parts.len()).into_bytes();
-            replies().for_each(|reply| joined.extend(reply.strip_prefix(b"*1\r\n").unwrap_or(reply)));
-            joined
-        }
-        _ => {
-            let count = |reply: &[u8]| parse_integer(reply.strip_prefix(b":")?.trim_ascii_end());
-            format!(":{}\r\n", replies().filter_map(count).sum::<i64>()).into_bytes()
-        }
-    }
-}
-
-/// Keeps the code of the first error, by which clients decide whether to retry, and names the keys under each error.
-fn partial_failure(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
-    let mut failed: Vec<(&[u8], &[u8])> = parts.iter().copied().filter(|(_, reply)| reply.starts_with(b"-")).collect();
-    let text = |reply: &[u8]| String::from_utf8_lossy(reply.get(1..).unwrap_or_default().trim_ascii_end()).into_owned();
-    let code = failed.first().map(|(_, error)| text(error)).unwrap_or_default();
-    let (name, count, all) = (command.name().to_ascii_uppercase(), failed.len(), parts.len());
-    let code = code.split(' ').next().unwrap_or("ERR");
-    let mut error = format!("-{code} {name} failed for {count} of its {all} keys, and was carried out for the others");
-    failed.sort_by_key(|(_, error)| *error);
-    let mut named = 0;
-    for alike in failed.chunk_by(|left, right| left.1 == right.1) {
-        let room = SPLIT_NAMED_BYTES_MAX.saturating_sub(error.len());
-        let mut keys = String::new();
-        for (key, _) in alike {
-            if keys.len() + key.len() >= room {
-                break;
-            }
-            basics::carry_on(write!(keys, " \"{}\"", key.escape_ascii()), "a string takes any text");
-            named += 1;
-        }
-        if !keys.is_empty() {
-            error += &format!("; keys{keys}: {}", text(alike[0].1));
-        }
-    }
-    if named < count {
-        error += &format!("; {} more keys are not named", count - named);
-    }
-    (error + "\r\n").into_bytes()
-}
-
-#[cfg(test)]
-mod tests;

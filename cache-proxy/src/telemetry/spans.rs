@@ -4,7 +4,8 @@
 //! The Redis protocol carries no trace context, so its spans start new traces. Over HTTP a span joins the caller's
 //! trace.
 
-use super::{Outcome, Seen};
+use super::Seen;
+use crate::command::Outcome;
 use crate::limits::NOTABLE_SPANS_PER_SECOND;
 use basics::Clock;
 use service::telemetry::{SpanKind, SpanReport, TraceContext};

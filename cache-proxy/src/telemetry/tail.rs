@@ -4,7 +4,8 @@
 //! - a viewer is never waited for: lines that it cannot take are dropped and counted;
 //! - a command is shown only to viewers that may see its tenant.
 
-use super::{Outcome, Seen};
+use super::Seen;
+use crate::command::Outcome;
 use crate::limits::{TAIL_LINES_PER_SECOND, TAIL_LINES_WAITING, TAILS_MAX};
 use basics::Clock;
 use bytes::Bytes;

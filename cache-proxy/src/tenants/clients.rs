@@ -282,3 +282,12 @@ impl Clients {
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
+
+/// A name that a client may give itself.
+pub(crate) fn client_name(name: &[u8]) -> Result<String, String> {
+    let is_plain = name.iter().all(|byte| (b'!'..=b'~').contains(byte));
+    if !is_plain || name.len() > crate::limits::NAME_BYTES_MAX {
+        return Err("ERR Client names cannot contain spaces, newlines or special characters.".to_owned());
+    }
+    Ok(String::from_utf8_lossy(name).into_owned())
+}

@@ -6,8 +6,8 @@ use http::{Request, StatusCode};
 
 use super::*;
 use crate::auth::{TokenFile, TokenRequest, new_token};
-use crate::caller::Scope;
 use crate::refusal::full;
+use crate::scope::Scope;
 
 const PEER: &str = "127.0.0.1:50000";
 

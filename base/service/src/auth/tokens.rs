@@ -16,11 +16,12 @@ use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq;
 
 use super::parse_tenant;
-use crate::caller::{Scope, Scopes, Tenants};
+use crate::caller::Tenants;
 use crate::clock::fill_random;
 use crate::config::{self, Check, Config, Mistake, Mistakes};
 use crate::limits::{TOKEN_HASHES_MAX, TOKENS_MAX};
 use crate::reload::Reload;
+use crate::scope::{Scope, Scopes};
 use crate::secret::Secret;
 
 const PREFIX: &str = "otr_";

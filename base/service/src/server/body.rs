@@ -12,12 +12,9 @@ use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use tokio::time::{Instant, Sleep};
 
+use super::settings::Pace;
 use super::watch::Watch;
-
-/// Any error that a body may end with.
-pub type BoxError = Box<dyn std::error::Error + Send + Sync>;
-/// The body of a response, boxed.
-pub type ResponseBody = UnsyncBoxBody<Bytes, BoxError>;
+use crate::response_body::BoxError;
 
 /// Why the body of a request ended early.
 #[derive(Debug, thiserror::Error)]
@@ -33,17 +30,6 @@ pub enum BodyError {
     /// The connection ended, or broke its protocol.
     #[error("the request body broke off")]
     Broken(#[source] BoxError),
-}
-
-/// How fast a body must arrive.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Pace {
-    /// Longest wait for the next byte.
-    pub(crate) idle: Duration,
-    /// Waiting time that does not count against the rate.
-    pub(crate) grace: Duration,
-    /// Bytes required for each further second of waiting.
-    pub(crate) bytes_per_second_min: u64,
 }
 
 /// The body of a request as handlers receive it. Only time spent waiting for the sender counts against its pace.

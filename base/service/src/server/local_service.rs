@@ -1,6 +1,7 @@
 //! How one service calls another in the same process: with a request, but without a socket.
 
-use super::{Body, ResponseBody};
+use super::body::Body;
+use crate::response_body::ResponseBody;
 use crate::tasks::BoxFuture;
 use http::{Request, Response};
 use std::sync::Arc;

@@ -18,16 +18,18 @@ use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use tracing::Span;
 
-use super::body::{Body, BoxError, ResponseBody};
+use super::Server;
+use super::body::Body;
 use super::local_service::LocalService;
 use super::watch::Watch;
 use super::websocket::Handover;
-use super::{ConnectionInfo, Server};
 use crate::access_control::AccessControl;
 use crate::caller::{Caller, Proof};
+use crate::connection_info::ConnectionInfo;
 use crate::cors;
 use crate::limits::PIECE_BYTES;
 use crate::refusal::Refusal;
+use crate::response_body::{BoxError, ResponseBody};
 use crate::telemetry::{quietly, request_span};
 
 /// Answers the requests of one connection.

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::body::Pace;
 use crate::limits::{
     CONNECTION_WINDOW_BYTES, CONNECTION_WINDOW_BYTES_MIN, CONNECTIONS_PER_PORT_MAX, HTTP_PORTS,
     STREAMS_PER_CONNECTION_MAX, WINDOW_BYTES_PER_STREAM,
@@ -44,6 +43,17 @@ pub struct ServerSettings {
     pub connections_max: usize,
     /// Connections at once from one address. See [`Connections::new`](crate::Connections::new).
     pub connections_per_peer_max: usize,
+}
+
+/// How fast a body must arrive.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Pace {
+    /// Longest wait for the next byte.
+    pub(crate) idle: Duration,
+    /// Waiting time that does not count against the rate.
+    pub(crate) grace: Duration,
+    /// Bytes required for each further second of waiting.
+    pub(crate) bytes_per_second_min: u64,
 }
 
 impl Default for ServerSettings {

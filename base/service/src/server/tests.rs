@@ -1,6 +1,7 @@
 //! The server over real sockets. Each test shortens only the deadlines that it is about; the others never pass.
 
 use std::io;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use http::{Method, StatusCode, header};
@@ -14,10 +15,11 @@ use tokio::time::timeout;
 use super::*;
 use crate::access_control::AccessTable;
 use crate::auth::{Auth, CertificateRule};
-use crate::caller::{Access, Caller, Scope, Tenants};
+use crate::caller::{Access, Caller, Tenants};
 use crate::guard::Guard;
 use crate::limits::REQUEST_PATIENCE;
 use crate::refusal::full;
+use crate::scope::Scope;
 use crate::tasks::Tasks;
 use crate::tls::tests::Authority;
 use crate::tls::{Tls, TlsFiles};

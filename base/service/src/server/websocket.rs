@@ -23,10 +23,10 @@ use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::body::ResponseBody;
 use super::settings::ServerSettings;
 use crate::limits::CLOSE_GRACE;
 use crate::refusal::full;
+use crate::response_body::ResponseBody;
 
 /// RFC 6455, section 1.3.
 const KEY_SUFFIX: &[u8] = b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11";

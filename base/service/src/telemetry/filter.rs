@@ -14,7 +14,6 @@ use tracing_subscriber::layer::Context;
 use super::config::LogLevel;
 use super::quiet::is_quiet;
 use super::repeats::{Repeats, Site};
-use super::request_span::UNTRACED_TARGET;
 
 /// The targets of outside crates. Their warnings and errors pass; the rest only at level `trace`.
 const OUTSIDE: [&str; 10] =
@@ -23,6 +22,10 @@ const OUTSIDE: [&str; 10] =
 /// Outside crates whose records pass only at level `trace`. The AMQP client logs an error for every refusal, even for a check whether
 /// a queue exists; routes report the ones that matter. The SDK of MCP logs every request, and warns of each mistake of a caller.
 const NOISY: [&str; 2] = ["lapin", "rmcp"];
+
+/// The target of spans that start a trace of ours. They go to the configured endpoint only, so a tenant that does not
+/// trace finds no traces in its data.
+pub(crate) const UNTRACED_TARGET: &str = "untraced_request";
 
 /// The target of records that say who changed what. They pass whatever the level is and however many there are.
 pub const AUDIT_TARGET: &str = "audit";

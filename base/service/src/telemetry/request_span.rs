@@ -7,14 +7,11 @@ use opentelemetry::trace::TraceContextExt;
 use tracing::Span;
 use tracing_opentelemetry::OpenTelemetrySpanExt;
 
+use super::filter::UNTRACED_TARGET;
 use super::quiet::is_quiet;
 use super::span_export::CallersTenant;
 use super::trace_context::TraceContext;
 use crate::caller::Caller;
-
-/// The target of spans that start a trace of ours. They go to the configured endpoint only, so a tenant that does not
-/// trace finds no traces in its data.
-pub(crate) const UNTRACED_TARGET: &str = "untraced_request";
 
 /// A target has to be known when the code is built, so there is one of these for each.
 macro_rules! request_span {

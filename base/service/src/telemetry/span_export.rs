@@ -17,9 +17,9 @@ use tracing::Subscriber;
 use tracing_subscriber::Layer;
 
 use super::endpoint::Endpoint;
+use super::filter::UNTRACED_TARGET;
 use super::health::SendHealth;
 use super::outbox::{Inbox, Outbox};
-use super::request_span::UNTRACED_TARGET;
 use crate::limits::EXPORT_DELAY;
 
 /// The attribute that names a span's tenant.

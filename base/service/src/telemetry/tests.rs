@@ -26,10 +26,12 @@ use basics::Timestamp;
 use super::*;
 use crate::access_control::AccessControl;
 use crate::auth::Auth;
-use crate::caller::{Access, Caller, Proof, Scope};
+use crate::caller::{Access, Caller, Proof};
 use crate::guard::Guard;
 use crate::metrics::MetricDef;
-use crate::server::{Body, BoxError, Listener, ResponseBody, Server, ServerSettings, serve};
+use crate::response_body::{BoxError, ResponseBody};
+use crate::scope::Scope;
+use crate::server::{Body, Listener, Server, ServerSettings, serve};
 use crate::tasks::Shutdown;
 use crate::tls::{Tls, TlsFiles};
 

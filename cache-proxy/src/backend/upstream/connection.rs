@@ -6,9 +6,10 @@
 //!
 //! Start at [`BackendConnection::poll`].
 
+use crate::backend::error::BackendError;
 use crate::backend::near_cache::Fetch;
 use crate::backend::reply_queue::ReplyQueue;
-use crate::backend::{Backend, BackendError, ConnectionSettings, Node};
+use crate::backend::{Backend, ConnectionSettings, Node};
 use crate::charge::Charge;
 use crate::limits::{BACKLOG_BYTES, READ_BYTES};
 use crate::stream::Wire;

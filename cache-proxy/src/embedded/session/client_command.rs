@@ -1,11 +1,11 @@
 //! `CLIENT`: names, the list of connections, and tracking for client-side caching.
 
-use super::{Session, client_name, coverage};
+use super::{Session, coverage};
 use crate::cache::Cache;
 use crate::embedded::output::Output;
 use crate::limits::{CONTROL_ARGUMENTS_MAX, CONTROL_BYTES_MAX};
 use crate::tenants::Turn;
-use crate::tenants::clients::Client;
+use crate::tenants::clients::{Client, client_name};
 use cache_engine::{ClientId, PushMessage, TrackingSettings};
 use resp::{Command, Protocol, Reply, Request, parse_integer, parse_unsigned};
 use std::sync::Arc;

@@ -2,8 +2,8 @@
 //! tenant, or of all tenants for an administrator; keys and calls of each command are always the tenant's.
 
 use crate::cache::Cache;
-use crate::metrics::Figures;
 use crate::tenants::Turn;
+use crate::tenants::counters::Figures;
 use cache_scripts::REDIS_VERSION;
 
 /// The asked sections; without any, all except `Commandstats`.

@@ -8,6 +8,7 @@ use crate::cache::Cache;
 use crate::credentials::{NO_AUTH, WRONG_PASSWORD, by_certificate, identify, punish};
 use crate::embedded::output::Output;
 use crate::tenants::Turn;
+use crate::tenants::clients::client_name;
 use basics::TenantName;
 use cache_engine::limits::DATABASES;
 use resp::{Command, Protocol, Reply, Request, Trust, parse_integer};
@@ -253,13 +254,4 @@ impl Session {
         reply.bulk(b"modules");
         reply.array(0);
     }
-}
-
-/// A name that a client may give itself.
-pub(crate) fn client_name(name: &[u8]) -> Result<String, String> {
-    let is_plain = name.iter().all(|byte| (b'!'..=b'~').contains(byte));
-    if !is_plain || name.len() > crate::limits::NAME_BYTES_MAX {
-        return Err("ERR Client names cannot contain spaces, newlines or special characters.".to_owned());
-    }
-    Ok(String::from_utf8_lossy(name).into_owned())
 }

@@ -7,18 +7,13 @@ use super::{Next, Refusal, Session, coverage};
 use crate::cache::Cache;
 use crate::embedded::output::Output;
 use crate::limits::SCRIPT_EFFORT;
-use crate::metrics::Tally;
 use crate::tenants::Turn;
+use crate::tenants::counters::Tally;
 use cache_engine::{Caller, LONG_EFFORT};
 use cache_scripts::{Host, LogLine, Pace, ScriptError};
 use resp::{Command, Protocol, Request};
 
 const BUSY: &str = "BUSY Redis is busy running a script. You can only call SCRIPT KILL or SHUTDOWN NOSAVE.";
-
-/// Whether a command is answered by [`Session::run_script_command`].
-pub(crate) fn is_for_scripts(command: Command) -> bool {
-    matches!(command, Command::Eval | Command::EvalRo | Command::Evalsha | Command::EvalshaRo | Command::Script)
-}
 
 impl Session {
     pub(super) fn run_script_command(

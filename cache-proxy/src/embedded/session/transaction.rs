@@ -1,8 +1,9 @@
 //! `MULTI` to `EXEC`: commands are checked and queued, then run with no other client's commands in between.
 
-use super::{Next, Session, is_for_scripts};
+use super::{Next, Session};
 use crate::cache::Cache;
 use crate::charge::Charge;
+use crate::command::is_for_scripts;
 use crate::embedded::output::Output;
 use crate::limits::TRANSACTION_BYTES_MAX;
 use crate::tenants::Turn;

@@ -4,15 +4,15 @@
 //!
 //! Start at [`EmbeddedKeys::step`].
 
-use super::{Entry, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
+use super::{Batch, Entry, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
 use crate::cache::Cache;
 use crate::durable::{Syncing, is_durable};
 use crate::embedded::output::Output;
-use crate::http_api::batch::{Batch, BatchWriter};
+use crate::http_api::batch_writer::BatchWriter;
 use crate::http_api::context::{RequestContext, reserve};
 use crate::http_api::error::ApiError;
-use crate::http_api::inspect::{KeyDescription, LAST_SHOWN_INDEX, count_command};
-use crate::http_api::stats::{HotKey, Stats, figures, usage};
+use crate::http_api::key_description::{KeyDescription, LAST_SHOWN_INDEX, count_command};
+use crate::http_api::usage::{HotKey, Stats, figures, usage};
 use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_POLL_INTERVAL, LONG_REQUEST_BYTES};
 use crate::tenants::Turn;
 use bytes::Bytes;
@@ -29,7 +29,7 @@ const SHORT_BATCH_KEYS_MAX: usize = 100;
 /// A longer hot key is cut.
 const HOT_KEY_SHOWN_BYTES_MAX: usize = 4 * 1024;
 
-pub(in crate::http_api) struct EmbeddedKeys<'c> {
+pub(super) struct EmbeddedKeys<'c> {
     context: &'c RequestContext,
 }
 
@@ -61,7 +61,7 @@ impl Footprint {
 }
 
 impl<'c> EmbeddedKeys<'c> {
-    pub(in crate::http_api) fn new(context: &'c RequestContext) -> EmbeddedKeys<'c> {
+    pub(super) fn new(context: &'c RequestContext) -> EmbeddedKeys<'c> {
         EmbeddedKeys { context }
     }
 

@@ -2,13 +2,13 @@
 //!
 //! A lease is a key of its own, in the slot of the key that it is for. It ends when the value is set, but not on a delete.
 
-use super::{Entry, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
+use super::{Batch, Entry, Keys, KeysFuture, Lease, Lookup, Precondition, StoredValue, etag, matches, millis};
 use crate::backend::{Backend, Call, Replies};
-use crate::http_api::batch::{Batch, BatchWriter, off_loop_if_long};
-use crate::http_api::context::RequestContext;
+use crate::http_api::batch_writer::BatchWriter;
+use crate::http_api::context::{RequestContext, off_loop_if_long};
 use crate::http_api::error::ApiError;
-use crate::http_api::inspect::{KeyDescription, LAST_SHOWN_INDEX, count_command};
-use crate::http_api::stats::{HotKey, KeyCounts, NamespaceCounts, Stats, Usage};
+use crate::http_api::key_description::{KeyDescription, LAST_SHOWN_INDEX, count_command};
+use crate::http_api::usage::{HotKey, KeyCounts, NamespaceCounts, Stats, Usage};
 use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_BACKEND_POLL_INTERVAL_MAX};
 use bytes::Bytes;
 use redis::{FromRedisValue, InfoDict, Value};
@@ -56,13 +56,13 @@ const BATCH: &str = "
     for i = puts + deletes + 1, #KEYS do found[#found + 1] = redis.call('MGET', KEYS[i])[1] end
     return found";
 
-pub(in crate::http_api) struct RemoteKeys<'c> {
+pub(super) struct RemoteKeys<'c> {
     context: &'c RequestContext,
     backend: &'c Backend,
 }
 
 impl<'c> RemoteKeys<'c> {
-    pub(in crate::http_api) fn new(context: &'c RequestContext, backend: &'c Backend) -> RemoteKeys<'c> {
+    pub(super) fn new(context: &'c RequestContext, backend: &'c Backend) -> RemoteKeys<'c> {
         RemoteKeys { context, backend }
     }
 

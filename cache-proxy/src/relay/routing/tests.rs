@@ -1,6 +1,7 @@
 use super::*;
-use crate::backend::{Backend, BackendUrl};
+use crate::backend::Backend;
 use crate::config::CacheProxyConfig;
+use crate::config::backend_url::BackendUrl;
 use basics::MemoryBudget;
 
 fn router() -> Router {

@@ -1,5 +1,5 @@
-use super::super::Asked;
 use super::*;
+use crate::command::Asked;
 use basics::TenantName;
 use resp::{Command, OwnedRequest};
 use serde_json::Value;

@@ -3,20 +3,17 @@
 //! Every call is counted. Reading the clock is a noticeable part of a short command, so commands that run in constant
 //! time are timed once in [`CALLS_PER_TIMING`] calls, and that time stands for the calls between.
 //!
-//! Start at [`Session::run_counted`].
+//! Start at [`Statistics::count`].
 
-use super::{Next, Session};
-use crate::cache::Cache;
-use crate::embedded::output::Output;
-use crate::embedded::responder::may_take_long;
+use super::clients::Client;
+use crate::command::may_take_long;
 use crate::limits::{
     CALLS_PER_TIMING, SLOWLOG_ARGUMENT_BYTES_MAX, SLOWLOG_ARGUMENTS_MAX, SLOWLOG_ENTRIES_MAX, SLOWLOG_MICROS,
 };
-use crate::tenants::Turn;
+use basics::Timestamp;
 use resp::{Command, Reply, Request, parse_integer};
 use std::collections::VecDeque;
 use std::time::Duration;
-use tokio::time::Instant;
 
 #[derive(Debug)]
 pub(crate) struct Statistics {
@@ -28,9 +25,9 @@ pub(crate) struct Statistics {
     slow: VecDeque<SlowEntry>,
     next_id: i64,
     /// `slowlog-log-slower-than`; -1 turns the log off.
-    pub(super) slow_micros: i64,
+    pub(crate) slow_micros: i64,
     /// `slowlog-max-len`.
-    pub(super) slow_entries_max: usize,
+    pub(crate) slow_entries_max: usize,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -66,59 +63,16 @@ impl Default for Statistics {
     }
 }
 
-impl Session {
-    /// Runs a command, counts it, and logs it if it is slow.
-    pub(super) fn run_counted(
-        &mut self,
-        cache: &Cache,
-        turn: &mut Turn<'_>,
-        command: Command,
-        request: &Request<'_>,
-        out: &mut Output,
-    ) -> Next {
-        let began_at = turn.statistics.times(command, request).then(Instant::now);
-        let begun = out.len();
-        let next = self.run_with_prefix(cache, turn, command, request, out);
-        if next == Next::Again {
-            return next;
-        }
-        let has_failed = out.bytes.get(begun) == Some(&b'-');
-        let took = began_at.map(|at| at.elapsed());
-        turn.statistics.count(command, has_failed, took);
-        // The commands of a transaction are logged themselves. A setting that is refused may be a password.
-        if let Some(took) = took
-            && command != Command::Exec
-            && !(command == Command::Config && has_failed)
-        {
-            self.log_if_slow(turn, request, took);
-        }
-        next
-    }
-
-    fn log_if_slow(&self, turn: &mut Turn<'_>, request: &Request<'_>, took: Duration) {
-        let (micros, at_s) = (i64::try_from(took.as_micros()).unwrap_or(i64::MAX), turn.now.0 / 1_000_000_000);
-        let statistics = &mut turn.statistics;
-        if !(0..=micros).contains(&statistics.slow_micros) {
-            return;
-        }
-        let client_name = self.client.facts().name.chars().take(SLOWLOG_ARGUMENT_BYTES_MAX).collect();
-        let (id, peer) = (statistics.next_id, self.client.peer.to_string());
-        statistics.slow.push_front(SlowEntry { id, at_s, micros, arguments: shortened(request), peer, client_name });
-        statistics.slow.truncate(statistics.slow_entries_max);
-        statistics.next_id += 1;
-    }
-}
-
 impl Statistics {
     /// Whether this call is timed. A low threshold of the slow log asks for the time of every call.
-    fn times(&self, command: Command, request: &Request<'_>) -> bool {
+    pub(crate) fn times(&self, command: Command, request: &Request<'_>) -> bool {
         self.calls[command as usize].count.is_multiple_of(CALLS_PER_TIMING)
             || may_take_long(command)
             || request.len() > SLOWLOG_ARGUMENTS_MAX
             || (0..SLOWLOG_MICROS).contains(&self.slow_micros)
     }
 
-    fn count(&mut self, command: Command, has_failed: bool, took: Option<Duration>) {
+    pub(crate) fn count(&mut self, command: Command, has_failed: bool, took: Option<Duration>) {
         let calls = &mut self.calls[command as usize];
         calls.count += 1;
         calls.failed += u64::from(has_failed);
@@ -129,34 +83,46 @@ impl Statistics {
         }
     }
 
+    pub(crate) fn log_if_slow(&mut self, client: &Client, request: &Request<'_>, took: Duration, now: Timestamp) {
+        let (micros, at_s) = (i64::try_from(took.as_micros()).unwrap_or(i64::MAX), now.0 / 1_000_000_000);
+        if !(0..=micros).contains(&self.slow_micros) {
+            return;
+        }
+        let client_name = client.facts().name.chars().take(SLOWLOG_ARGUMENT_BYTES_MAX).collect();
+        let (id, peer) = (self.next_id, client.peer.to_string());
+        self.slow.push_front(SlowEntry { id, at_s, micros, arguments: shortened(request), peer, client_name });
+        self.slow.truncate(self.slow_entries_max);
+        self.next_id += 1;
+    }
+
     /// Remembers the counts of a command that a script is about to call.
-    pub(super) fn save(&mut self, command: Command) {
+    pub(crate) fn save(&mut self, command: Command) {
         if self.before_script.iter().all(|(saved, _)| *saved != command) {
             self.before_script.push((command, self.calls[command as usize]));
         }
     }
 
     /// Keeps the counts of a script's commands.
-    pub(super) fn commit(&mut self) {
+    pub(crate) fn commit(&mut self) {
         self.before_script.clear();
     }
 
     /// Forgets them, since a second attempt counts them again.
-    pub(super) fn roll_back(&mut self) {
+    pub(crate) fn roll_back(&mut self) {
         self.before_script.drain(..).for_each(|(command, calls)| self.calls[command as usize] = calls);
     }
 
     /// Counts a command that was refused before it ran.
-    pub(super) fn count_rejected(&mut self, command: Command) {
+    pub(crate) fn count_rejected(&mut self, command: Command) {
         self.calls[command as usize].rejected += 1;
     }
 
-    pub(super) fn reset_counts(&mut self) {
+    pub(crate) fn reset_counts(&mut self) {
         self.calls.fill(Calls::default());
     }
 
     /// The lines of `INFO commandstats`.
-    pub(super) fn lines(&self) -> Vec<String> {
+    pub(crate) fn lines(&self) -> Vec<String> {
         let used = Command::ALL.iter().zip(&self.calls).filter(|(_, calls)| calls.count + calls.rejected > 0);
         let line = |(command, Calls { count, nanos, rejected, failed, .. }): (&Command, &Calls)| {
             let (name, micros, mean) = (command.name(), nanos / 1000, nanos / count.max(&1));
@@ -169,7 +135,7 @@ impl Statistics {
     }
 
     /// Answers `SLOWLOG`.
-    pub(super) fn answer(&mut self, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
+    pub(crate) fn answer(&mut self, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
         match (request.arg(1).to_ascii_lowercase().as_slice(), request.len()) {
             (b"len", 2) => reply.count(self.slow.len()),
             (b"reset", 2) => {

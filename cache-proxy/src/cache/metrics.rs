@@ -1,0 +1,80 @@
+//! Reads the counters of the cache whenever `/metrics` is scraped.
+
+use super::Cache;
+use crate::backend::near_cache::Found;
+use crate::command::Outcome;
+use crate::metrics::Metric;
+use crate::tenants::counters::Figures;
+use cache_engine::Counts;
+use service::Registry;
+use service::metrics::Samples;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+
+/// Shows what is counted anyway, for as long as the cache lives.
+pub(crate) fn show(registry: &Registry, cache: &Arc<Cache>) {
+    let cache: Weak<Cache> = Arc::downgrade(cache);
+    registry.source(move |samples| {
+        if let Some(cache) = cache.upgrade() {
+            read(&cache, samples);
+        }
+    });
+}
+
+fn read(cache: &Cache, samples: &mut Samples) {
+    let Figures { tally, counts, keys, waiting, namespaces, .. } = cache.tenants.figures();
+    let limit = cache.tenants.common().settings.memory.bytes_max();
+
+    let outcomes =
+        [("read", tally.reads), ("write", tally.writes), ("other", tally.others), ("refused", tally.refused)];
+    for (outcome, count) in outcomes {
+        samples.count(&Metric::Commands.def(), &[outcome], count);
+    }
+    samples.count(&Metric::StoppedScripts.def(), &[], tally.stopped_scripts);
+    let number = |count: usize| u64::try_from(count).unwrap_or(u64::MAX);
+    samples.count(&Metric::Clients.def(), &[], number(cache.clients.count()));
+    samples.count(&Metric::RefusedClients.def(), &[], cache.clients.totals().1);
+    samples.count(&Metric::WaitingClients.def(), &[], number(waiting));
+    samples.count(&Metric::Keys.def(), &[], number(keys));
+    samples.count(&Metric::RemovedKeys.def(), &["expired"], counts.expired);
+    samples.count(&Metric::RemovedKeys.def(), &["evicted"], counts.evicted);
+    samples.count(&Metric::BytesLimit.def(), &[], limit);
+    if let Some(near) = cache.backend.as_ref().and_then(|backend| backend.near.as_ref()) {
+        for (namespace, counts) in [("_all", near.found_in_all())].into_iter().chain(near.found()) {
+            for (result, count) in Found::NAMES.iter().zip(counts) {
+                samples.count(&Metric::Reads.def(), &[namespace, result], count);
+            }
+        }
+        let (keys, bytes) = near.size();
+        samples.count(&Metric::NearKeys.def(), &[], number(keys));
+        samples.count(&Metric::NearBytes.def(), &[], number(bytes));
+        samples.count(&Metric::Invalidations.def(), &[], near.invalidations.load(Ordering::Relaxed));
+    }
+    if let Some(backend) = &cache.backend {
+        let outcomes = [("answered", &backend.answered), ("failed", &backend.failed)];
+        for (outcome, count) in outcomes {
+            samples.count(&Metric::BackendRequests.def(), &[outcome], count.load(Ordering::Relaxed));
+        }
+        samples.count(&Metric::BackendUp.def(), &[], u64::from(backend.is_up()));
+    }
+    for (name, rules) in &cache.services {
+        for (outcome, count) in [("admitted", &rules.admitted), ("refused", &rules.refused)] {
+            samples.count(&Metric::ServiceCommands.def(), &[name, outcome], count.load(Ordering::Relaxed));
+        }
+        for (outcome, count) in Outcome::COUNTED.iter().zip(&rules.outcomes) {
+            samples.count(&Metric::ServiceOutcomes.def(), &[name, outcome], count.load(Ordering::Relaxed));
+        }
+    }
+    let reads = cache.backend.as_ref().map(|backend| backend.reads.groups());
+    let mut show = |namespace: &str, counts: &Counts| {
+        let behind = reads.and_then(|groups| groups.iter().find(|group| group.name == namespace));
+        let (hits, misses) = behind.map_or((counts.hits, counts.misses), |group| {
+            (group.hits.load(Ordering::Relaxed), group.misses.load(Ordering::Relaxed))
+        });
+        samples.count(&Metric::Reads.def(), &[namespace, "hit"], hits);
+        samples.count(&Metric::Reads.def(), &[namespace, "miss"], misses);
+        samples.count(&Metric::Bytes.def(), &[namespace], counts.bytes);
+    };
+    show("_all", &counts);
+    namespaces.iter().for_each(|namespace| show(&namespace.name, &namespace.counts));
+}

@@ -1,0 +1,45 @@
+//! Parses `cache.backend.url`.
+
+use service::Secret;
+
+/// A server as `redis://[user[:password]@]host[:port][/database]` names it.
+#[derive(Debug, Clone)]
+pub(crate) struct BackendUrl {
+    /// Host and port.
+    pub(crate) address: String,
+    /// The host alone. With Sentinels it is the name of the primary that they monitor.
+    pub(crate) host: String,
+    pub(crate) user: String,
+    pub(crate) password: Option<Secret<String>>,
+    /// The database that clients start in.
+    pub(crate) database: usize,
+    /// It is reached by TLS.
+    pub(crate) is_encrypted: bool,
+}
+
+impl BackendUrl {
+    /// Reads a URL; an error says what is wrong with it, without repeating a password.
+    pub(crate) fn parse(text: &str) -> Result<BackendUrl, &'static str> {
+        let is_encrypted = text.starts_with("rediss://");
+        let rest = text.strip_prefix("redis://").or_else(|| text.strip_prefix("rediss://"));
+        let rest = rest.ok_or("a backend begins with redis://, or with rediss:// for TLS")?;
+        let (login, place) = rest.rsplit_once('@').map_or((None, rest), |(login, place)| (Some(login), place));
+        let (address, database) = place.split_once('/').unwrap_or((place, ""));
+        let database = if database.is_empty() { Ok(0) } else { database.parse() };
+        let database = database.map_err(|_| "the path of a backend URL must be a database number")?;
+        if address.is_empty() || address.starts_with(':') {
+            return Err("a backend has a host: redis://HOST:PORT");
+        }
+        let has_port = address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
+        let host = address.rsplit_once(':').filter(|_| has_port).map_or(address, |(host, _)| host).to_owned();
+        let address = if has_port { address.to_owned() } else { format!("{address}:6379") };
+        let (user, password) = match login.map(|login| login.split_once(':').unwrap_or((login, ""))) {
+            None => (String::new(), None),
+            Some((user, password)) => (user.to_owned(), Some(Secret::new(password.to_owned()))),
+        };
+        Ok(BackendUrl { address, host, user, password, database, is_encrypted })
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,76 @@
+//! Counts of commands and keys, for one tenant or summed over several.
+
+use cache_engine::{Counts, Engine, Namespace, NamespaceSettings};
+
+/// Commands by outcome. They are counted while the engine is locked, so at no extra cost.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Tally {
+    pub(crate) reads: u64,
+    pub(crate) writes: u64,
+    pub(crate) others: u64,
+    pub(crate) refused: u64,
+    /// The scripts among the refused commands that were killed or reached a ceiling.
+    pub(crate) stopped_scripts: u64,
+}
+
+impl Tally {
+    pub(crate) fn total(&self) -> u64 {
+        self.reads + self.writes + self.others + self.refused
+    }
+
+    fn add(&mut self, other: Tally) {
+        self.reads += other.reads;
+        self.writes += other.writes;
+        self.others += other.others;
+        self.refused += other.refused;
+        self.stopped_scripts += other.stopped_scripts;
+    }
+}
+
+/// Key counters of one tenant, or of several.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Figures {
+    pub(crate) tally: Tally,
+    pub(crate) counts: Counts,
+    pub(crate) keys: usize,
+    /// Clients that wait for data.
+    pub(crate) waiting: usize,
+    /// Clients that are told of changes, and for how many keys.
+    pub(crate) tracking: (usize, usize),
+    /// In the order of the configuration.
+    pub(crate) namespaces: Vec<Namespace>,
+}
+
+impl Figures {
+    /// Creates counters that are all zero.
+    pub(crate) fn new(namespaces: &[NamespaceSettings]) -> Figures {
+        let named = |settings: &NamespaceSettings| Namespace {
+            name: settings.name.clone(),
+            is_durable: settings.is_durable,
+            counts: Counts::default(),
+        };
+        Figures { namespaces: namespaces.iter().map(named).collect(), ..Figures::default() }
+    }
+
+    pub(crate) fn of(engine: &Engine, tally: Tally) -> Figures {
+        Figures {
+            tally,
+            counts: engine.counts(),
+            keys: engine.key_count(),
+            waiting: engine.waiting_clients(),
+            tracking: engine.tracking_counts(),
+            namespaces: engine.namespaces().to_vec(),
+        }
+    }
+
+    pub(crate) fn add(&mut self, other: &Figures) {
+        self.tally.add(other.tally);
+        self.counts.add(&other.counts);
+        self.keys += other.keys;
+        self.waiting += other.waiting;
+        self.tracking = (self.tracking.0 + other.tracking.0, self.tracking.1 + other.tracking.1);
+        for (own, other) in self.namespaces.iter_mut().zip(&other.namespaces) {
+            own.counts.add(&other.counts);
+        }
+    }
+}
