@@ -1,7 +1,8 @@
 //! The Redis or Valkey deployment behind the proxy, if one is configured: its nodes, their health, and how to connect to them.
 //!
 //! The proxy's own commands (topology, health checks, the HTTP API) use the `redis` crate: see `client`. Requests of Redis
-//! clients are relayed as bytes, over streams that [`Backend::connect`] opens.
+//! clients are relayed as bytes, over streams that [`Backend::connect`] opens: `upstream` sends them, and puts the replies
+//! into the `reply_queue` of each client. `near_cache` keeps copies of values in this process.
 
 mod address;
 mod breaker;
@@ -21,17 +22,17 @@ pub(crate) mod upstream;
 use crate::config::CacheProxyConfig;
 use crate::config::backend_url::BackendUrl;
 use crate::limits::BACKEND_CONNECT_TIMEOUT;
-use crate::stream::Wire;
+use crate::stream::Stream;
 use breaker::Breaker;
 pub(crate) use calls::{Call, CallError, Replies};
 use calls::{Pool, command_of};
 use client::RedisClient;
 use error::BackendError;
-use near_cache::Near;
+use near_cache::NearCache;
 use reads::Reads;
 use redis::{RedisConnectionInfo, Value};
 use resp::ReplyScanner;
-use retries::Retries;
+use retries::RetryBudget;
 use service::Secret;
 use service::tls::{ClientTlsFiles, TlsError, client_config};
 use std::fmt::{self, Display};
@@ -43,7 +44,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
-pub(crate) use topology::{Cluster, Layout, Redirect};
+pub(crate) use topology::{Cluster, Redirect, Topology};
 
 pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command are in several slots of the cluster; send one \
                                         command for each key, or give the keys a common {tag}";
@@ -103,16 +104,16 @@ pub(crate) struct Backend {
     tls: Option<TlsConnector>,
     /// How long a reply may take.
     pub(crate) timeout: Duration,
-    layout: watch::Sender<Arc<Layout>>,
-    /// Notified when a redirect or a failure suggests that the layout, or the server behind the address, has changed.
+    topology: watch::Sender<Arc<Topology>>,
+    /// Notified when a redirect or a failure suggests that the topology, or the server behind the address, has changed.
     outdated: Notify,
     /// Values that are also kept in this process, if a namespace asks for that.
-    pub(crate) near: Option<Arc<Near>>,
+    pub(crate) near: Option<Arc<NearCache>>,
     /// Replies that were passed on.
     pub(crate) answered: AtomicU64,
     /// Requests that were answered with an error of the proxy.
     pub(crate) failed: AtomicU64,
-    retries: Retries,
+    retries: RetryBudget,
     pub(crate) reads: Reads,
 }
 
@@ -128,12 +129,12 @@ impl Backend {
     pub(crate) fn new(
         url: BackendUrl,
         config: &CacheProxyConfig,
-        near: Option<Arc<Near>>,
+        near: Option<Arc<NearCache>>,
     ) -> Result<Backend, TlsError> {
         let files = ClientTlsFiles { ca: config.backend.ca_file.clone(), identity: None };
         let tls = url.is_encrypted.then(|| client_config(&files)).transpose()?;
         let (sentinels, timeout) = (config.backend.sentinels.clone(), config.backend.timeout.0);
-        let layout = if sentinels.is_empty() { Layout::Unknown } else { Layout::One(Arc::default()) };
+        let topology = if sentinels.is_empty() { Topology::Unknown } else { Topology::One(Arc::default()) };
         Ok(Backend {
             url,
             tls: tls.map(|tls| TlsConnector::from(Arc::new(tls))),
@@ -142,20 +143,20 @@ impl Backend {
             failovers: AtomicU64::new(0),
             failed_over: Notify::new(),
             timeout,
-            layout: watch::Sender::new(Arc::new(layout)),
+            topology: watch::Sender::new(Arc::new(topology)),
             outdated: Notify::new(),
             near,
             answered: AtomicU64::new(0),
             failed: AtomicU64::new(0),
-            retries: Retries::default(),
+            retries: RetryBudget::default(),
             reads: Reads::new(&config.namespaces),
         })
     }
 
     /// Tells whether each node answered when it was last tried.
     pub(crate) fn is_up(&self) -> bool {
-        let layout = self.layout.borrow();
-        !layout.nodes().is_empty() && layout.nodes().iter().all(|node| node.breaker.is_closed())
+        let topology = self.topology.borrow();
+        !topology.nodes().is_empty() && topology.nodes().iter().all(|node| node.breaker.is_closed())
     }
 
     /// Tells whether Sentinels may replace the primary.
@@ -197,7 +198,7 @@ impl Backend {
         &self,
         node: &Node,
         settings: &ConnectionSettings,
-    ) -> Result<(Wire, u64), BackendError> {
+    ) -> Result<(Stream, u64), BackendError> {
         let opening = async {
             let (mut stream, failovers) = self.reach(node.address.as_deref()).await?;
             let last_reply = handshake(&mut stream, &self.handshake_requests(settings)).await?;
@@ -212,13 +213,13 @@ impl Backend {
     /// Sends a command to all nodes over new connections, so it does not queue behind the script or pause that it is to end.
     /// Returns the reply of a node that reports a running function, else any that is no error, else the last error.
     pub(crate) async fn call_urgently(&self, words: &[&[u8]], hello: Option<&[u8]>) -> Vec<u8> {
-        let layout = self.layout.borrow().clone();
+        let topology = self.topology.borrow().clone();
         // A busy server refuses SELECT.
         let hello = hello.map(|version| encode([b"HELLO".as_slice(), version]));
         let requests = [self.login_request(), hello, Some(encode(words.iter().copied()))].into_iter().flatten();
         let requests: Vec<_> = requests.map(|bytes| SetupRequest { bytes, is_from_client: false }).collect();
         let mut best = format!("-UNAVAILABLE {}\r\n", not_carried_out("its address is not known")).into_bytes();
-        for node in layout.nodes() {
+        for node in topology.nodes() {
             let call = async { handshake(&mut self.reach(node.address.as_deref()).await?.0, &requests).await };
             let reply = within(self.timeout, call).await.unwrap_or_else(|error| {
                 format!("-UNAVAILABLE the backend of the cache cannot be used: {error}\r\n").into_bytes()
@@ -247,7 +248,7 @@ impl Backend {
                 if matches!(error, BackendError::Away(error) if error.kind() == io::ErrorKind::TimedOut) {
                     node.note_timeout();
                 }
-                self.doubt_layout();
+                self.doubt_topology();
                 let address = node.address.as_deref().unwrap_or(&self.url.address);
                 tracing::warn!(backend = address, error = %error, "the backend of the cache cannot be used");
             }
@@ -272,12 +273,12 @@ impl Backend {
     }
 
     /// Opens a stream to a node, or to the primary. Also returns the current [`Backend::failovers`].
-    async fn reach(&self, address: Option<&str>) -> Result<(Wire, u64), BackendError> {
+    async fn reach(&self, address: Option<&str>) -> Result<(Stream, u64), BackendError> {
         let (address, failovers) = match address {
             None if self.may_fail_over() => self.find_primary().await.ok_or(BackendError::NoPrimary)?,
             address => (address.unwrap_or(&self.url.address).to_owned(), self.failovers()),
         };
-        Ok((Wire::connect(&address, self.tls.as_ref()).await?, failovers))
+        Ok((Stream::connect(&address, self.tls.as_ref()).await?, failovers))
     }
 
     /// Asks the Sentinels for the primary, and notes a change. Also returns the current [`Backend::failovers`].
@@ -365,7 +366,7 @@ async fn within<T>(limit: Duration, work: impl Future<Output = Result<T, Backend
 /// Sends requests in one write, and returns the reply to the last. All others must succeed.
 ///
 /// The `redis` crate cannot do this: it does not give a stream back.
-async fn handshake(stream: &mut Wire, requests: &[SetupRequest]) -> Result<Vec<u8>, BackendError> {
+async fn handshake(stream: &mut Stream, requests: &[SetupRequest]) -> Result<Vec<u8>, BackendError> {
     let bytes: Vec<u8> = requests.iter().flat_map(|request| &request.bytes).copied().collect();
     stream.write_all(&bytes).await?;
     stream.flush().await?;

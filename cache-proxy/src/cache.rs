@@ -1,19 +1,19 @@
-//! The engines and what all connections share around them.
+//! The state that all connections share: the tenants, the backend, the rules and the list of clients.
 
 pub(crate) mod metrics;
 
 use crate::backend::Backend;
-use crate::backend::near_cache::Near;
+use crate::backend::near_cache::NearCache;
 use crate::config::backend_url::BackendUrl;
 use crate::config::{CacheProxyConfig, NamespaceConfig, WhenFull};
 use crate::durable::{Durable, Syncing};
 use crate::error::CacheProxyError;
 use crate::rules::{Services, services};
-use crate::telemetry::Observed;
+use crate::telemetry::CommandTelemetry;
 use crate::tenants::clients::Clients;
 use crate::tenants::durable_keys::DurableKeys;
 use crate::tenants::freed::FreedBytes;
-use crate::tenants::{Common, Tenants, Turn};
+use crate::tenants::{Shared, Tenants, Turn};
 use basics::{Clock, MemoryBudget, Timestamp};
 use cache_engine::{EngineSettings, NamespaceSettings, SharedMemory};
 use service::auth::Auth;
@@ -42,7 +42,7 @@ pub(crate) struct Cache {
     /// The limit on concurrent clients.
     pub(crate) places: Arc<Connections>,
     /// Single commands, for operators.
-    pub(crate) observed: Arc<Observed>,
+    pub(crate) telemetry: Arc<CommandTelemetry>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) auth: Arc<Auth>,
     pub(crate) since: Timestamp,
@@ -66,7 +66,7 @@ impl Cache {
         let memory = SharedMemory::new(budget.clone(), bytes_max, config.when_full == WhenFull::Evict);
         let anonymous_budget = memory.in_flight().share(memory.in_flight().limit_bytes() / 16);
         let clients = Arc::<Clients>::default();
-        let tenants = Tenants::new(Common {
+        let tenants = Tenants::new(Shared {
             settings: EngineSettings {
                 memory,
                 namespaces: config.namespaces.iter().map(settings_of).collect(),
@@ -81,7 +81,7 @@ impl Cache {
         });
         // An invalid URL was already refused when the configuration was checked.
         let url = config.backend.url.as_deref().and_then(|url| BackendUrl::parse(url).ok());
-        let near = Near::new(&config.namespaces, bytes_max, budget).map(Arc::new);
+        let near = NearCache::new(&config.namespaces, bytes_max, budget).map(Arc::new);
         let backend = url.map(|url| Backend::new(url, config, near).map(Arc::new)).transpose()?;
         let durable = has_durable.then(|| Durable::open(environment, threads, &tenants)).transpose()?;
         let server =
@@ -95,7 +95,7 @@ impl Cache {
             backend,
             clients,
             places: Arc::clone(&environment.cache_clients),
-            observed: Arc::new(Observed::new(server, Arc::clone(&environment.clock))),
+            telemetry: Arc::new(CommandTelemetry::new(server, Arc::clone(&environment.clock))),
             clock: Arc::clone(&environment.clock),
             auth: Arc::clone(&environment.auth),
             since: environment.clock.now(),
@@ -106,7 +106,7 @@ impl Cache {
 
     /// The memory for requests and replies of all clients. Each tenant has a share of it, and so has each client of a backend.
     pub(crate) fn budget(&self) -> &MemoryBudget {
-        self.tenants.common().settings.memory.in_flight()
+        self.tenants.shared().settings.memory.in_flight()
     }
 
     /// Logs the changes to durable keys. Call it before a turn ends, and await the result before replying.

@@ -6,27 +6,27 @@ use tokio::time::Instant;
 
 pub(crate) const OK: &[u8] = b"+OK\r\n";
 
-/// What was asked, and when: the command and the beginning of its first key.
+/// A request's command, the beginning of its first key, and its time of arrival.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Asked {
+pub(crate) struct RequestSummary {
     at: Instant,
     command: Option<Command>,
     length: u8,
     key: [u8; SHOWN_KEY_BYTES],
 }
 
-impl Asked {
-    pub(crate) fn of(command: Option<Command>, request: &Request<'_>, at: Instant) -> Asked {
+impl RequestSummary {
+    pub(crate) fn of(command: Option<Command>, request: &Request<'_>, at: Instant) -> RequestSummary {
         let key = first_key(command, request);
-        let mut asked = Asked { at, command, length: 0, key: [0; SHOWN_KEY_BYTES] };
+        let mut summary = RequestSummary { at, command, length: 0, key: [0; SHOWN_KEY_BYTES] };
         if let Some(key) = key {
             let length = key.len().min(SHOWN_KEY_BYTES);
-            if let (Some(to), Some(from)) = (asked.key.get_mut(..length), key.get(..length)) {
+            if let (Some(to), Some(from)) = (summary.key.get_mut(..length), key.get(..length)) {
                 to.copy_from_slice(from);
             }
-            asked.length = u8::try_from(length).unwrap_or(u8::MAX);
+            summary.length = u8::try_from(length).unwrap_or(u8::MAX);
         }
-        asked
+        summary
     }
 
     pub(crate) fn at(&self) -> Instant {

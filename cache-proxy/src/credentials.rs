@@ -5,7 +5,7 @@
 
 use crate::cache::Cache;
 use crate::rules::prefix::{Prefix, Prefixed};
-use crate::rules::{Connected, Rules};
+use crate::rules::{ConnectionPermit, Rules};
 use crate::tenants::clients::Client;
 use http::{HeaderMap, HeaderValue, header};
 use resp::{Command, Request, Trust};
@@ -41,18 +41,19 @@ impl Identity {
     /// The service is at its limit of connections.
     pub(crate) fn enter(&mut self, cache: &Cache, client: &Client, caller: Caller) -> Result<(), &'static str> {
         let rules = cache.services.get(&*caller.name).cloned();
-        let is_same = |connected: &Arc<Connected>| rules.as_ref().is_some_and(|rules| Arc::ptr_eq(rules, &connected.0));
-        let mut facts = client.facts();
-        if !facts.connected.as_ref().is_some_and(is_same) {
-            facts.connected = match &rules {
+        let is_same =
+            |connected: &Arc<ConnectionPermit>| rules.as_ref().is_some_and(|rules| Arc::ptr_eq(rules, &connected.0));
+        let mut info = client.info();
+        if !info.connected.as_ref().is_some_and(is_same) {
+            info.connected = match &rules {
                 Some(rules) => Some(Arc::new(rules.connect().ok_or(TOO_MANY)?)),
                 None => None,
             };
         }
-        facts.caller = Some(caller);
+        info.caller = Some(caller);
         client.note_rules(rules.is_some());
         (self.trust, self.rules) = (Trust::Known, rules);
-        facts.prefix = self.prefix().cloned();
+        info.prefix = self.prefix().cloned();
         Ok(())
     }
 

@@ -1,5 +1,8 @@
-//! Threads that serve connections over RESP. Each has an event loop of its own, so that a request wakes the thread that answers
-//! it and no other.
+//! Assigns each Redis connection to a worker thread, which serves it with `embedded` or `relay`.
+//!
+//! Each worker has its own event loop, so a request wakes only the thread that answers it.
+//!
+//! Start at [`serve_client`].
 
 use crate::backend::upstream::Multiplexer;
 use crate::cache::Cache;
@@ -8,7 +11,7 @@ use crate::error::CacheProxyError;
 use crate::limits::{ARRIVALS_MAX, LOGIN_TIMEOUT, WORKERS_MAX};
 use crate::metrics::turn_seconds;
 use crate::relay::Relay;
-use crate::stream::Wire;
+use crate::stream::Stream;
 use crate::tenants::clients::Client;
 use service::metrics::Histogram;
 use service::tls::Tls;
@@ -90,7 +93,7 @@ async fn serve(mut arrivals: Receiver<Arrival>, cache: Arc<Cache>, registry: Reg
         open.spawn(async move {
             let client = Arc::clone(&arrival.client);
             // Whatever ends the connection, the engine and the list of clients forget it.
-            let _end = End::of(&cache, &client);
+            let _end = DisconnectGuard::of(&cache, &client);
             let served = serve_client(arrival, Arc::clone(&cache), multiplexer, seconds);
             tokio::select! {
                 biased;
@@ -122,7 +125,7 @@ async fn serve_client(arrival: Arrival, cache: Arc<Cache>, multiplexer: Option<A
 async fn stays_unknown(cache: &Cache, client: &Client) {
     if cache.auth.is_configured() {
         sleep(LOGIN_TIMEOUT).await;
-        if client.facts().caller.is_none() {
+        if client.info().caller.is_none() {
             return;
         }
     }
@@ -130,11 +133,11 @@ async fn stays_unknown(cache: &Cache, client: &Client) {
 }
 
 /// Performs the TLS handshake if it is required, unless the process stops.
-async fn adopt(Arrival { stream, client, tls }: Arrival) -> io::Result<Wire> {
+async fn adopt(Arrival { stream, client, tls }: Arrival) -> io::Result<Stream> {
     stream.set_nonblocking(true)?;
     let stream = tokio::net::TcpStream::from_std(stream)?;
     let wire = tokio::select! {
-        wire = Wire::accept(stream, tls.as_deref()) => wire?,
+        wire = Stream::accept(stream, tls.as_deref()) => wire?,
         () = poll_fn(|context| client.mailbox.poll_closed(context)) => return Err(io::ErrorKind::ConnectionAborted.into()),
     };
     if wire.is_encrypted() {
@@ -144,21 +147,21 @@ async fn adopt(Arrival { stream, client, tls }: Arrival) -> io::Result<Wire> {
 }
 
 /// Tells the engine and the list of clients that a connection has ended, also when a panic ended it.
-struct End {
+struct DisconnectGuard {
     cache: Arc<Cache>,
     client: Arc<Client>,
 }
 
-impl End {
-    fn of(cache: &Arc<Cache>, client: &Arc<Client>) -> End {
-        End { cache: Arc::clone(cache), client: Arc::clone(client) }
+impl DisconnectGuard {
+    fn of(cache: &Arc<Cache>, client: &Arc<Client>) -> DisconnectGuard {
+        DisconnectGuard { cache: Arc::clone(cache), client: Arc::clone(client) }
     }
 }
 
-impl Drop for End {
+impl Drop for DisconnectGuard {
     fn drop(&mut self) {
         self.cache.clients.end(self.client.id);
-        let tenant = self.client.facts().tenant.take();
+        let tenant = self.client.info().tenant.take();
         if let Some(tenant) = tenant {
             tenant.forget(self.client.id);
         }

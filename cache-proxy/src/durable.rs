@@ -5,7 +5,7 @@
 //!
 //! Always true:
 //! - a turn's changes are added to one entry while their tenant's engine is locked, so they are atomic and in order;
-//! - a client hears of a durable key only when all changes of its tenant up to then are on disk;
+//! - a client gets a reply about a durable key only when all changes of its tenant up to then are on disk;
 //! - a change that the log refused was answered with an error, and is logged before any later one.
 
 mod entry;
@@ -46,7 +46,7 @@ impl Durable {
     ) -> Result<Durable, CacheProxyError> {
         let mut settings = WalSettings::new(environment.data_dir.join("cache/wal"));
         settings.segment_bytes = DURABLE_SEGMENT_BYTES;
-        let keys_bytes_max = tenants.common().settings.memory.bytes_max();
+        let keys_bytes_max = tenants.shared().settings.memory.bytes_max();
         let full_bytes = DURABLE_LOG_BYTES.max(keys_bytes_max.saturating_mul(4));
         settings.budget_bytes = full_bytes.saturating_add(keys_bytes_max.saturating_mul(2));
         let Opened { wal, writer, preparer, .. } =
@@ -59,11 +59,11 @@ impl Durable {
 
     fn restore(wal: Wal, tenants: &Tenants, full_bytes: u64) -> Result<Durable, CacheProxyError> {
         let is_damaged = restore::restore(&wal, wal.stats().first, tenants)?;
-        let is_stalled = tenants.common().durable.as_ref().map(|keys| Arc::clone(&keys.is_stalled));
+        let is_stalled = tenants.shared().durable.as_ref().map(|keys| Arc::clone(&keys.is_stalled));
         Ok(Durable {
             log: Log::new(wal, is_stalled.unwrap_or_default()),
             full_bytes,
-            rewritten_bytes: tenants.figures().counts.bytes.into(),
+            rewritten_bytes: tenants.counters().counts.bytes.into(),
             is_damaged: is_damaged.into(),
         })
     }
@@ -97,7 +97,7 @@ impl Durable {
 
     /// Rewrites the log when it has grown.
     pub(crate) async fn maintain(&self, tenants: &Tenants) {
-        let live_bytes = self.rewritten_bytes.load(Ordering::Relaxed).min(tenants.figures().counts.bytes);
+        let live_bytes = self.rewritten_bytes.load(Ordering::Relaxed).min(tenants.counters().counts.bytes);
         let is_long = self.log.wal.stats().used_bytes >= (CHECKPOINT_BYTES + live_bytes * 2).min(self.full_bytes);
         if (is_long || self.is_damaged.load(Ordering::Relaxed))
             && !self.log.is_failing()

@@ -1,4 +1,5 @@
-//! One RESP connection: reads requests, answers them in turns, and sends each turn's replies in one write.
+//! Serves one Redis client from the embedded cache: reads requests, runs them in turns at the engine (`responder`, `session`),
+//! and sends each turn's replies in one write.
 //!
 //! Always true: a client that does not read is disconnected, and memory is bounded until then.
 //!
@@ -12,7 +13,7 @@ use crate::cache::Cache;
 use crate::durable::{NOT_DURABLE, is_durable};
 use crate::limits::{READ_BYTES, UNCHARGED_BYTES, WRITE_STALLED};
 use crate::request_reader::NO_MEMORY_FOR_REQUEST;
-use crate::stream::Wire;
+use crate::stream::Stream;
 use crate::tenants::clients::Client;
 use resp::Trust;
 use responder::{After, Responder};
@@ -28,7 +29,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{Instant, sleep_until, timeout};
 
 pub(crate) struct Connection {
-    stream: Wire,
+    stream: Stream,
     client: Arc<Client>,
     seconds: Histogram,
 }
@@ -41,7 +42,7 @@ enum Event {
 }
 
 impl Connection {
-    pub(crate) fn new(stream: Wire, client: Arc<Client>, seconds: Histogram) -> Connection {
+    pub(crate) fn new(stream: Stream, client: Arc<Client>, seconds: Histogram) -> Connection {
         Connection { stream, client, seconds }
     }
 

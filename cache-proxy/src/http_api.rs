@@ -1,7 +1,7 @@
 //! The cache over plain HTTP, for callers without a Redis client.
 //!
-//! `/v1/cache/NAMESPACE/KEY` is the key `NAMESPACE:KEY`. The handlers are written once, against [`keys::Keys`]; `embedded` and
-//! `remote` implement it for the embedded engine and for a backend.
+//! `/v1/cache/NAMESPACE/KEY` is the key `NAMESPACE:KEY`. The handlers are written once, against [`keys::Keys`]; `keys::embedded`
+//! and `keys::remote` implement it for the embedded engine and for a backend.
 //!
 //! Always true:
 //! - a body is charged to the caller's tenant as it arrives, and a response until it is sent;

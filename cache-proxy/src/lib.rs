@@ -1,9 +1,13 @@
 //! The cache service: one address for the cache of every service.
 //!
-//! Redis clients are accepted by `resp_listener` and served by `workers`. Their requests are parsed by `request_reader`, and
-//! admitted and prefixed by their `credentials`. For the embedded cache, a `connection` has them answered by a `responder` with
-//! its `session`, in turns at the engine of the tenant (`tenants`). For a backend, a `relay` sends them over the connections of
-//! `upstream`. `http_api` serves both over HTTP.
+//! A request of a Redis client passes these modules:
+//! 1. `listener` accepts the connection.
+//! 2. `dispatch` assigns it to a worker thread, and there to `embedded` or, if a backend is configured, to `relay`. Both parse
+//!    requests with `request_reader`, check the client's `credentials`, and apply the `rules` of its service.
+//! 3. `embedded` runs the command on its tenant's engine (`tenants`), and `durable` logs changes to durable keys.
+//! 4. Or `relay` routes the command, and `backend` sends it to Redis or Valkey and collects the reply.
+//!
+//! `http_api` serves the same keys over HTTP. `cache` holds the state that all connections share.
 //!
 //! Start at [`CacheProxy::prepare`].
 

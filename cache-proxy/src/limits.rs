@@ -107,9 +107,9 @@ pub(crate) const BACKEND_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Longest reply to the proxy's own commands, such as the one for a cluster's slots. A longer one is invalid.
 pub(crate) const CONTROL_REPLY_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// How often a cluster is asked for its slots even if no move was noticed.
-pub(crate) const LAYOUT_INTERVAL: Duration = Duration::from_secs(10);
+pub(crate) const TOPOLOGY_INTERVAL: Duration = Duration::from_secs(10);
 /// That interval with a near cache. Near reads reach no server, so only this query reveals that their slot has moved.
-pub(crate) const NEAR_LAYOUT_INTERVAL: Duration = Duration::from_millis(100);
+pub(crate) const NEAR_TOPOLOGY_INTERVAL: Duration = Duration::from_millis(100);
 /// Retries that are allowed in each window although little was answered.
 pub(crate) const RETRIES_ALWAYS: u64 = 100;
 /// For how long retries are counted.

@@ -1,4 +1,4 @@
-//! Background maintenance of the cache: expires keys, and closes connections whose token was revoked.
+//! Background maintenance of the cache: expires keys, defragments memory, and closes connections whose token was revoked.
 
 pub(crate) mod defragmentation;
 
@@ -18,7 +18,7 @@ pub(crate) async fn maintain(cache: Arc<Cache>, shutdown: Shutdown) {
     loop {
         tokio::select! {
             _ = ticks.tick() => {}
-            () = shutdown.requested() => return cache.observed.tail.end(),
+            () = shutdown.requested() => return cache.telemetry.tail.end(),
         }
         sweep(&cache).await;
         if let Some(durable) = &cache.durable {
@@ -30,7 +30,7 @@ pub(crate) async fn maintain(cache: Arc<Cache>, shutdown: Shutdown) {
         if standing_seen.elapsed() >= STANDING_INTERVAL {
             standing_seen = Instant::now();
             cache.clients.close_revoked();
-            cache.observed.tail.close_revoked();
+            cache.telemetry.tail.close_revoked();
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What the cache-proxy shows at `/metrics`, in one list. docs/operations/metrics.md is written from it.
+//! Defines the metrics of the cache-proxy. docs/operations/metrics.md is generated from this list.
 
 use service::metrics::{Histogram, SECONDS_BOUNDS};
 use service::{MetricDef, Registry};

@@ -1,6 +1,6 @@
 //! Serves one Redis client in front of a backend. Requests and replies are passed on as bytes.
 //!
-//! Every request takes one path, in `dispatch`: it is admitted, prefixed and planned, and then sent over a multiplexed connection
+//! Every request takes one path, in `relay::dispatch`: it is admitted, prefixed and planned, and then sent over a multiplexed connection
 //! (`routing`) or over the client's own (`dedicated`). Every reply returns through the client's [`ReplyQueue`]. If a connection to
 //! the backend breaks, its requests get errors and the client stays connected, unless it had state on the server.
 //!
@@ -23,13 +23,13 @@ mod split;
 
 use crate::backend::reply_queue::ReplyQueue;
 use crate::backend::upstream::Multiplexer;
-use crate::backend::{Backend, Layout, outcome_unknown};
+use crate::backend::{Backend, Topology, outcome_unknown};
 use crate::cache::Cache;
-use crate::command::Asked;
+use crate::command::RequestSummary;
 use crate::credentials::punish;
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES, WRITE_STALLED};
 use crate::request_reader::{NO_MEMORY_FOR_REQUEST, RequestReader};
-use crate::stream::Wire;
+use crate::stream::Stream;
 use crate::telemetry::Sampler;
 use crate::tenants::clients::Client;
 use basics::{MemoryBudget, TenantName};
@@ -51,22 +51,22 @@ use tokio::sync::watch;
 use tokio::time::{Instant, Sleep, sleep};
 
 pub(crate) struct Relay {
-    stream: Wire,
+    stream: Stream,
     client: Arc<Client>,
     cache: Arc<Cache>,
     backend: Arc<Backend>,
     /// The client's share of the memory for requests and replies.
     budget: MemoryBudget,
     state: ClientState,
-    layouts: watch::Receiver<Arc<Layout>>,
-    layout: Arc<Layout>,
+    topologies: watch::Receiver<Arc<Topology>>,
+    topology: Arc<Topology>,
     router: Router,
     dedicated: Dedicated,
     replies: Arc<ReplyQueue>,
     /// Replies that have left the queue and are not written yet.
     out: Vec<u8>,
     /// The request that is being dispatched, for the sampler.
-    current: Option<Asked>,
+    current: Option<RequestSummary>,
     /// The current request was admitted before it had to wait, and must not count against a rate limit twice.
     is_admitted: bool,
     /// No more requests are taken, and the connection closes after the last reply.
@@ -98,19 +98,19 @@ enum Reading {
 
 impl Relay {
     pub(crate) fn new(
-        stream: Wire,
+        stream: Stream,
         client: Arc<Client>,
         cache: Arc<Cache>,
         multiplexer: Arc<Multiplexer>,
         seconds: Histogram,
     ) -> Relay {
         let (backend, budget) = (Arc::clone(&multiplexer.backend), cache.budget().fair_share());
-        let mut layouts = backend.layout();
-        let layout = layouts.borrow_and_update().clone();
+        let mut topologies = backend.topology();
+        let topology = topologies.borrow_and_update().clone();
         Relay {
             stream,
             state: ClientState::new(&cache, &client),
-            replies: Arc::new(ReplyQueue::new(budget.clone(), Some(Sampler::new(&cache.observed, &client)))),
+            replies: Arc::new(ReplyQueue::new(budget.clone(), Some(Sampler::new(&cache.telemetry, &client)))),
             until_counted: client.id % HOT_KEYS_SAMPLED,
             counted: client.id,
             tenant_seconds: cache.tenants.get(&TenantName::default_tenant()).seconds.clone(),
@@ -119,8 +119,8 @@ impl Relay {
             cache,
             backend,
             budget,
-            layouts,
-            layout,
+            topologies,
+            topology,
             router: Router::new(multiplexer),
             dedicated: Dedicated::default(),
             out: Vec::new(),
@@ -183,7 +183,7 @@ impl Relay {
                 Next::Read { .. } if self.is_input_closed => self.is_ending = true,
                 Next::Read { at_least } => return Some(Reading::Request { at_least }),
                 Next::Wait => return self.reads_ahead(reader).then_some(Reading::Ahead),
-                Next::LearnLayout => self.layout = self.backend.wait_for_layout().await,
+                Next::LearnTopology => self.topology = self.backend.wait_for_topology().await,
                 Next::Punish(refusal) => {
                     punish(&self.cache.auth, &self.client, refusal).await;
                     // Sending the refusal resumes dispatching.

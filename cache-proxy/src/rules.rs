@@ -1,4 +1,4 @@
-//! What each service may do with the cache: which commands and keys, how often, and over how many connections.
+//! The rules of each service: its allowed commands and keys, its rate limit, and its limit of connections.
 //!
 //! A service is identified by the name of its token or certificate. One without rules may do everything that the cache
 //! supports.
@@ -205,18 +205,18 @@ impl Rules {
     }
 
     /// Registers a connection; `None` if the service is at its limit.
-    pub(crate) fn connect(self: &Arc<Self>) -> Option<Connected> {
+    pub(crate) fn connect(self: &Arc<Self>) -> Option<ConnectionPermit> {
         let taken = self.connections.fetch_add(1, Ordering::AcqRel);
-        let connected = Connected(Arc::clone(self));
+        let connected = ConnectionPermit(Arc::clone(self));
         (taken < self.connections_max).then_some(connected)
     }
 }
 
 /// A connection that counts against its service.
 #[derive(Debug)]
-pub(crate) struct Connected(pub(crate) Arc<Rules>);
+pub(crate) struct ConnectionPermit(pub(crate) Arc<Rules>);
 
-impl Drop for Connected {
+impl Drop for ConnectionPermit {
     fn drop(&mut self) {
         self.0.connections.fetch_sub(1, Ordering::AcqRel);
     }

@@ -20,26 +20,26 @@ const CLEAR: &[u8] =
     b"-ERR this port speaks TLS only; connect with rediss:// instead of redis://, or `redis-cli --tls`\r\n";
 
 #[derive(Debug)]
-pub(crate) enum Wire {
+pub(crate) enum Stream {
     Clear(TcpStream),
     Encrypted(Box<TlsStream<TcpStream>>),
 }
 
-impl Wire {
+impl Stream {
     /// Connects to an address. With TLS the certificate must name its host.
-    pub(crate) async fn connect(address: &str, tls: Option<&TlsConnector>) -> io::Result<Wire> {
+    pub(crate) async fn connect(address: &str, tls: Option<&TlsConnector>) -> io::Result<Stream> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
         service::bind::keep_alive(&stream)?;
-        let Some(tls) = tls else { return Ok(Wire::Clear(stream)) };
+        let Some(tls) = tls else { return Ok(Stream::Clear(stream)) };
         let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
         let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-        Ok(Wire::Encrypted(Box::new(tls.connect(name, stream).await?.into())))
+        Ok(Stream::Encrypted(Box::new(tls.connect(name, stream).await?.into())))
     }
 
     /// Accepts a client. If TLS is required and the client does not use it, it gets an error message.
-    pub(crate) async fn accept(mut stream: TcpStream, tls: Option<&Tls>) -> io::Result<Wire> {
-        let Some(tls) = tls else { return Ok(Wire::Clear(stream)) };
+    pub(crate) async fn accept(mut stream: TcpStream, tls: Option<&Tls>) -> io::Result<Stream> {
+        let Some(tls) = tls else { return Ok(Stream::Clear(stream)) };
         let handshake = async {
             let mut first = [0];
             if stream.peek(&mut first).await? == 1 && first != [TLS_MARK] {
@@ -48,7 +48,7 @@ impl Wire {
                 stream.write_all(CLEAR).await?;
                 return Err(io::Error::other("it speaks no TLS"));
             }
-            Ok(Wire::Encrypted(Box::new(tls.acceptor().accept(stream).await?.into())))
+            Ok(Stream::Encrypted(Box::new(tls.acceptor().accept(stream).await?.into())))
         };
         timeout(HANDSHAKE_TIMEOUT, handshake).await?
     }
@@ -56,15 +56,15 @@ impl Wire {
     /// The certificate that the other side has shown, in DER.
     pub(crate) fn certificate(&self) -> Option<Arc<[u8]>> {
         match self {
-            Wire::Clear(_) => None,
-            Wire::Encrypted(stream) => {
+            Stream::Clear(_) => None,
+            Stream::Encrypted(stream) => {
                 stream.get_ref().1.peer_certificates()?.first().map(|leaf| Arc::from(leaf.as_ref()))
             }
         }
     }
 
     pub(crate) fn is_encrypted(&self) -> bool {
-        matches!(self, Wire::Encrypted(_))
+        matches!(self, Stream::Encrypted(_))
     }
 
     /// Returns once the peer has closed its side, but not before [`PEER_CHECK_INTERVAL`]. Reads nothing.
@@ -91,8 +91,8 @@ impl Wire {
 
     fn socket(&self) -> &TcpStream {
         match self {
-            Wire::Clear(socket) => socket,
-            Wire::Encrypted(stream) => stream.get_ref().0,
+            Stream::Clear(socket) => socket,
+            Stream::Encrypted(stream) => stream.get_ref().0,
         }
     }
 
@@ -105,34 +105,34 @@ impl Wire {
     }
 }
 
-impl AsyncRead for Wire {
+impl AsyncRead for Stream {
     fn poll_read(self: Pin<&mut Self>, context: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Wire::Clear(stream) => Pin::new(stream).poll_read(context, out),
-            Wire::Encrypted(stream) => Pin::new(stream).poll_read(context, out),
+            Stream::Clear(stream) => Pin::new(stream).poll_read(context, out),
+            Stream::Encrypted(stream) => Pin::new(stream).poll_read(context, out),
         }
     }
 }
 
-impl AsyncWrite for Wire {
+impl AsyncWrite for Stream {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         match self.get_mut() {
-            Wire::Clear(stream) => Pin::new(stream).poll_write(context, bytes),
-            Wire::Encrypted(stream) => Pin::new(stream).poll_write(context, bytes),
+            Stream::Clear(stream) => Pin::new(stream).poll_write(context, bytes),
+            Stream::Encrypted(stream) => Pin::new(stream).poll_write(context, bytes),
         }
     }
 
     fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Wire::Clear(stream) => Pin::new(stream).poll_flush(context),
-            Wire::Encrypted(stream) => Pin::new(stream).poll_flush(context),
+            Stream::Clear(stream) => Pin::new(stream).poll_flush(context),
+            Stream::Encrypted(stream) => Pin::new(stream).poll_flush(context),
         }
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         match self.get_mut() {
-            Wire::Clear(stream) => Pin::new(stream).poll_shutdown(context),
-            Wire::Encrypted(stream) => Pin::new(stream).poll_shutdown(context),
+            Stream::Clear(stream) => Pin::new(stream).poll_shutdown(context),
+            Stream::Encrypted(stream) => Pin::new(stream).poll_shutdown(context),
         }
     }
 }

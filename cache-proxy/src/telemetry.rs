@@ -1,4 +1,4 @@
-//! What operators see of individual commands: the live tail, the most requested keys, and spans.
+//! Telemetry of individual commands: the live tail, the most requested keys, and spans.
 //!
 //! The code that answers a client reports each command to its [`Sampler`]. Without viewers this costs only a check of
 //! whether the reply was an error or slow.
@@ -11,7 +11,7 @@ mod hot_keys;
 mod spans;
 mod tail;
 
-use crate::command::{Asked, Outcome};
+use crate::command::{Outcome, RequestSummary};
 use crate::limits::{COMMANDS_PER_SPAN, SLOW_COMMAND};
 use crate::tenants::clients::Client;
 use basics::{Clock, TenantName};
@@ -27,43 +27,43 @@ use tokio::time::Instant;
 
 /// One command that was answered.
 #[derive(Debug, Clone)]
-pub(crate) struct Seen<'a> {
+pub(crate) struct CompletedCommand<'a> {
     pub(crate) service: Cow<'a, str>,
     pub(crate) tenant: &'a TenantName,
-    pub(crate) asked: &'a Asked,
+    pub(crate) summary: &'a RequestSummary,
     pub(crate) outcome: Outcome<'a>,
     pub(crate) took: Duration,
 }
 
 /// The shared target of all samplers.
-pub(crate) struct Observed {
+pub(crate) struct CommandTelemetry {
     pub(crate) tail: Tail,
     pub(crate) hot: HotKeys,
     spans: Spans,
 }
 
-impl Observed {
+impl CommandTelemetry {
     /// `server` names the answering server in spans.
-    pub(crate) fn new(server: String, clock: Arc<dyn Clock>) -> Observed {
+    pub(crate) fn new(server: String, clock: Arc<dyn Clock>) -> CommandTelemetry {
         let spans = Spans::new(server, Arc::clone(&clock));
-        Observed { tail: Tail::new(clock), hot: HotKeys::default(), spans }
+        CommandTelemetry { tail: Tail::new(clock), hot: HotKeys::default(), spans }
     }
 
     /// Shows a command to the tail's viewers, and reports its span if it gets one: in the current request's trace, or
     /// in a new one.
-    pub(crate) fn show(&self, seen: &Seen<'_>, is_sampled: bool) {
-        self.tail.show(seen);
-        let is_notable = matches!(seen.outcome, Outcome::Error(_)) || is_slow(seen.asked, seen.took);
+    pub(crate) fn show(&self, completed: &CompletedCommand<'_>, is_sampled: bool) {
+        self.tail.show(completed);
+        let is_notable = matches!(completed.outcome, Outcome::Error(_)) || is_slow(completed.summary, completed.took);
         if let Some(trace) = TraceContext::current() {
-            self.spans.report(seen, &trace);
+            self.spans.report(completed, &trace);
         } else if is_sampled || (is_notable && self.spans.has_room(Instant::now())) {
-            self.spans.report(seen, &TraceContext::begin());
+            self.spans.report(completed, &TraceContext::begin());
         }
     }
 }
 
-fn is_slow(asked: &Asked, took: Duration) -> bool {
-    took >= SLOW_COMMAND && !asked.may_wait()
+fn is_slow(summary: &RequestSummary, took: Duration) -> bool {
+    took >= SLOW_COMMAND && !summary.may_wait()
 }
 
 /// How many to skip until one in `mean` is sampled again; `picked` is how many were sampled so far. It varies, because
@@ -74,7 +74,7 @@ pub(crate) fn pause(picked: u64, mean: u64) -> u64 {
 
 /// Sees the commands of one client over RESP.
 pub(crate) struct Sampler {
-    observed: Arc<Observed>,
+    telemetry: Arc<CommandTelemetry>,
     client: Arc<Client>,
     /// Commands until the next that is sampled.
     until_next: AtomicU64,
@@ -88,11 +88,11 @@ impl std::fmt::Debug for Sampler {
 }
 
 impl Sampler {
-    pub(crate) fn new(observed: &Arc<Observed>, client: &Arc<Client>) -> Sampler {
+    pub(crate) fn new(telemetry: &Arc<CommandTelemetry>, client: &Arc<Client>) -> Sampler {
         // Connections start at different offsets, so that short ones are sampled too.
         let until_next = AtomicU64::new(client.id.wrapping_mul(0x9e37_79b9) % COMMANDS_PER_SPAN);
         Sampler {
-            observed: Arc::clone(observed),
+            telemetry: Arc::clone(telemetry),
             client: Arc::clone(client),
             until_next,
             picked: AtomicU64::new(client.id),
@@ -101,7 +101,7 @@ impl Sampler {
 
     /// Whether a viewer wants to see every command.
     pub(crate) fn is_asked(&self) -> bool {
-        self.observed.tail.is_on()
+        self.telemetry.tail.is_on()
     }
 
     /// Samples one command in many, for a span. Call it once per command.
@@ -122,22 +122,23 @@ impl Sampler {
     }
 
     /// Notes a command that was answered.
-    pub(crate) fn note(&self, asked: &Asked, outcome: Outcome<'_>, now: Instant, is_sampled: bool) {
-        let took = now.saturating_duration_since(asked.at());
-        if is_sampled || self.is_asked() || matches!(outcome, Outcome::Error(_)) || is_slow(asked, took) {
-            self.show(asked, outcome, took, is_sampled);
+    pub(crate) fn note(&self, summary: &RequestSummary, outcome: Outcome<'_>, now: Instant, is_sampled: bool) {
+        let took = now.saturating_duration_since(summary.at());
+        if is_sampled || self.is_asked() || matches!(outcome, Outcome::Error(_)) || is_slow(summary, took) {
+            self.show(summary, outcome, took, is_sampled);
         }
     }
 
     #[cold]
-    fn show(&self, asked: &Asked, outcome: Outcome<'_>, took: Duration, is_sampled: bool) {
+    fn show(&self, summary: &RequestSummary, outcome: Outcome<'_>, took: Duration, is_sampled: bool) {
         let (service, tenant) = {
-            let facts = self.client.facts();
-            match &facts.caller {
+            let info = self.client.info();
+            match &info.caller {
                 Some(caller) => (caller.name.to_string(), caller.tenant.clone()),
-                None => (facts.name.clone(), TenantName::default_tenant()),
+                None => (info.name.clone(), TenantName::default_tenant()),
             }
         };
-        self.observed.show(&Seen { service: service.into(), tenant: &tenant, asked, outcome, took }, is_sampled);
+        self.telemetry
+            .show(&CompletedCommand { service: service.into(), tenant: &tenant, summary, outcome, took }, is_sampled);
     }
 }

@@ -1,4 +1,4 @@
-//! One engine per tenant, each with its own lock, created on the tenant's first request.
+//! One engine per tenant, each with its own lock, created on the tenant's first request. `clients` lists the connections.
 //!
 //! Work on an engine is done in turns. A short turn runs on its caller's thread, even an event loop: see
 //! [`Tenant::turn`]. A long one runs on its own thread ([`Tenant::aside`]), so that the event loop serves other
@@ -20,7 +20,7 @@ use basics::{Clock, MemoryBudget, TenantName, Timestamp};
 use cache_engine::{ClientId, Engine, EngineSettings, LONG_EFFORT};
 use cache_scripts::{Pace, ScriptSettings, Scripts};
 use clients::Clients;
-use counters::{Figures, Tally};
+use counters::{Counters, Tally};
 use durable_keys::DurableKeys;
 use freed::FreedBytes;
 use service::clock::random_u64;
@@ -44,7 +44,7 @@ const SWEEPS_ASIDE_MAX: usize = 8;
 const IDLE_TENANTS_MAX: usize = 1_000;
 
 /// What the engines of all tenants have in common.
-pub(crate) struct Common {
+pub(crate) struct Shared {
     pub(crate) settings: EngineSettings,
     pub(crate) scripts: ScriptSettings,
     pub(crate) clients: Arc<Clients>,
@@ -57,19 +57,19 @@ pub(crate) struct Common {
 
 /// All tenants that have come so far.
 pub(crate) struct Tenants {
-    common: Arc<Common>,
-    known: Mutex<Known>,
+    shared: Arc<Shared>,
+    known: Mutex<TenantTable>,
 }
 
 #[derive(Default)]
-struct Known {
+struct TenantTable {
     tenants: BTreeMap<TenantName, Arc<Tenant>>,
     last_number: u32,
     /// The counters of tenants that were removed.
-    forgotten: Figures,
+    forgotten: Counters,
 }
 
-impl Known {
+impl TenantTable {
     /// Forgets tenants without keys and connections. A caller that may act for any can name new ones without end.
     fn forget_idle(&mut self) {
         let forgotten = &mut self.forgotten;
@@ -77,7 +77,7 @@ impl Known {
             let is_idle =
                 Arc::strong_count(tenant) == 1 && tenant.try_turn().is_some_and(|turn| turn.engine.key_count() == 0);
             if is_idle {
-                forgotten.add(&tenant.figures());
+                forgotten.add(&tenant.counters());
             }
             !is_idle
         });
@@ -102,7 +102,7 @@ pub(crate) struct Tenant {
     /// They run in turns too, but are watched and killed from outside.
     pub(crate) scripts: Scripts,
     itself: Weak<Tenant>,
-    common: Arc<Common>,
+    shared: Arc<Shared>,
     state: Mutex<State>,
     /// Tasks that wait for the lock.
     waiting: AtomicUsize,
@@ -114,20 +114,20 @@ pub(crate) struct Tenant {
     /// A thread is about to take a turn for [`Tenant::tidy_aside`].
     is_tidying: AtomicBool,
     /// The counters as last read.
-    figures: Mutex<Figures>,
+    counters: Mutex<Counters>,
     /// How long its requests take.
     pub(crate) seconds: Histogram,
 }
 
 impl Tenants {
-    pub(crate) fn new(common: Common) -> Tenants {
-        let forgotten = Figures::new(&common.settings.namespaces);
-        let known = Known { forgotten, ..Known::default() };
-        Tenants { common: Arc::new(common), known: Mutex::new(known) }
+    pub(crate) fn new(shared: Shared) -> Tenants {
+        let forgotten = Counters::new(&shared.settings.namespaces);
+        let known = TenantTable { forgotten, ..TenantTable::default() };
+        Tenants { shared: Arc::new(shared), known: Mutex::new(known) }
     }
 
-    pub(crate) fn common(&self) -> &Common {
-        &self.common
+    pub(crate) fn shared(&self) -> &Shared {
+        &self.shared
     }
 
     /// The tenant of this name.
@@ -140,7 +140,7 @@ impl Tenants {
             known.forget_idle();
         }
         known.last_number = known.last_number.wrapping_add(1);
-        let tenant = Tenant::new(name.clone(), known.last_number, Arc::clone(&self.common));
+        let tenant = Tenant::new(name.clone(), known.last_number, Arc::clone(&self.shared));
         known.tenants.insert(name.clone(), Arc::clone(&tenant));
         tenant
     }
@@ -150,43 +150,43 @@ impl Tenants {
     }
 
     /// The counters of all tenants.
-    pub(crate) fn figures(&self) -> Figures {
+    pub(crate) fn counters(&self) -> Counters {
         let mut sum = self.lock().forgotten.clone();
-        self.all().iter().for_each(|tenant| sum.add(&tenant.figures()));
+        self.all().iter().for_each(|tenant| sum.add(&tenant.counters()));
         sum
     }
 
-    /// Like [`Tenants::figures`], for a caller that holds one tenant's turn and supplies its counters.
-    pub(crate) fn figures_beside(&self, tenant: &Tenant, own: Figures) -> Figures {
+    /// Like [`Tenants::counters`], for a caller that holds one tenant's turn and supplies its counters.
+    pub(crate) fn counters_beside(&self, tenant: &Tenant, own: Counters) -> Counters {
         let others = self.all().into_iter().filter(|other| other.number != tenant.number);
         others.fold(own, |mut sum, other| {
-            sum.add(&other.figures());
+            sum.add(&other.counters());
             sum
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
+    fn lock(&self) -> MutexGuard<'_, TenantTable> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Tenant {
-    fn new(name: TenantName, number: u32, common: Arc<Common>) -> Arc<Tenant> {
-        let mut engine = Engine::new(&common.settings);
-        for database in common.durable.iter().flat_map(|durable| durable.databases_of(&name)) {
+    fn new(name: TenantName, number: u32, shared: Arc<Shared>) -> Arc<Tenant> {
+        let mut engine = Engine::new(&shared.settings);
+        for database in shared.durable.iter().flat_map(|durable| durable.databases_of(&name)) {
             engine.make_durable(database);
         }
         let budget = engine.in_flight().clone();
         let state = State { engine, tally: Tally::default(), last_entry: 0, statistics: Statistics::default() };
         Arc::new_cyclic(|itself| Tenant {
             name,
-            scripts: Scripts::new(common.scripts, &budget, Arc::clone(&common.clock), random_u64()),
+            scripts: Scripts::new(shared.scripts, &budget, Arc::clone(&shared.clock), random_u64()),
             budget,
             itself: Weak::clone(itself),
             number,
-            figures: Mutex::new(Figures::new(&common.settings.namespaces)),
+            counters: Mutex::new(Counters::new(&shared.settings.namespaces)),
             state: Mutex::new(state),
-            common,
+            shared,
             waiting: AtomicUsize::new(0),
             freed: Notify::new(),
             long_turn: Arc::new(Semaphore::new(1)),
@@ -258,7 +258,7 @@ impl Tenant {
     ) -> Option<T> {
         let permit = Arc::clone(&self.long_turn).acquire_owned().await.ok()?;
         let tenant = Arc::clone(self);
-        let running = self.common.threads.spawn(move || {
+        let running = self.shared.threads.spawn(move || {
             let done = work(&mut tenant.blocking_turn());
             drop(permit);
             done
@@ -277,7 +277,7 @@ impl Tenant {
     /// A panic may leave an engine inconsistent. It is a cache, so it restarts empty, without keys and connections.
     /// With durable namespaces the process exits instead, and restores them at its next start.
     fn renew<'s>(&self, mut state: MutexGuard<'s, State>) -> MutexGuard<'s, State> {
-        if self.common.durable.is_some() {
+        if self.shared.durable.is_some() {
             tracing::error!(
                 "a panic in a command may have corrupted the cache; the process exits, and a restart replays the log"
             );
@@ -287,8 +287,8 @@ impl Tenant {
             tenant = %self.name,
             "the cache of a tenant is emptied and its connections are closed, after a panic in a command"
         );
-        state.engine = Engine::new(&self.common.settings);
-        self.common.clients.close_of(self);
+        state.engine = Engine::new(&self.shared.settings);
+        self.shared.clients.close_of(self);
         self.state.clear_poison();
         state
     }
@@ -324,7 +324,7 @@ impl Tenant {
         if self.is_tidying.swap(true, Ordering::Relaxed) {
             return;
         }
-        drop(self.common.threads.spawn(move || {
+        drop(self.shared.threads.spawn(move || {
             let mut turn = tenant.blocking_turn();
             tenant.is_tidying.store(false, Ordering::Relaxed);
             for _ in 0..SWEEPS_ASIDE_MAX {
@@ -342,13 +342,13 @@ impl Tenant {
 
     /// How many connections there are, of all tenants.
     pub(crate) fn clients(&self) -> usize {
-        self.common.clients.count()
+        self.shared.clients.count()
     }
 
     /// Its key counters. While the engine is busy, these are the last ones read.
-    pub(crate) fn figures(&self) -> Figures {
-        let fresh = self.try_turn().map(|turn| Figures::of(&turn.engine, turn.tally));
-        let mut known = self.figures.lock().unwrap_or_else(PoisonError::into_inner);
+    pub(crate) fn counters(&self) -> Counters {
+        let fresh = self.try_turn().map(|turn| Counters::of(&turn.engine, turn.tally));
+        let mut known = self.counters.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(fresh) = fresh {
             *known = fresh;
         }
@@ -384,9 +384,9 @@ pub(crate) struct Turn<'t> {
 
 impl<'t> Turn<'t> {
     fn begin(tenant: &'t Tenant, mut state: MutexGuard<'t, State>) -> Turn<'t> {
-        let now = tenant.common.clock.now();
+        let now = tenant.shared.clock.now();
         state.engine.set_time(now);
-        if let Some(durable) = &tenant.common.durable {
+        if let Some(durable) = &tenant.shared.durable {
             state.engine.set_log_stalled(durable.is_stalled());
         }
         if tenant.has_left.load(Ordering::Acquire) {
@@ -418,7 +418,7 @@ impl<'t> Turn<'t> {
     pub(crate) fn deliver(&mut self) {
         if self.engine.has_messages() {
             let messages = self.engine.take_messages();
-            self.tenant.common.clients.deliver(messages.into_iter(), &self.tenant.budget);
+            self.tenant.shared.clients.deliver(messages.into_iter(), &self.tenant.budget);
         }
     }
 }
@@ -447,9 +447,9 @@ impl Drop for Turn<'_> {
         if self.tenant.waiting.load(Ordering::SeqCst) > 0 {
             self.tenant.freed.notify_one();
         }
-        self.tenant.common.freed.add(freed_bytes, &self.tenant.common.settings.memory);
+        self.tenant.shared.freed.add(freed_bytes, &self.tenant.shared.settings.memory);
         if let Some(discarded) = discarded {
-            drop(self.tenant.common.threads.spawn(move || drop(discarded)));
+            drop(self.tenant.shared.threads.spawn(move || drop(discarded)));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The process kit: what every service needs to be a well-behaved process.
+//! The runtime that all services share: configuration, listeners, authentication, tasks and telemetry.
 //!
 //! It reads the configuration ([`config`]), inspects the machine ([`clock`], [`machine`], [`platform`]), binds the ports ([`bind`]),
 //! serves HTTP and gRPC on them ([`server`], protected by [`access_control`], [`guard`] and [`auth`]), starts and stops
@@ -7,7 +7,7 @@
 //!
 //! Always true:
 //! - nothing here knows a signal, a store or a queue: services pass in handlers and settings;
-//! - every wait has a deadline and every table a ceiling ([`limits`]);
+//! - every wait has a deadline and every table a size limit ([`limits`]);
 //! - no text from outside reaches a console unescaped ([`escape`]).
 //!
 //! Start at [`server::serve`] for the network, at [`config::load`] for settings.

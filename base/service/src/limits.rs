@@ -1,4 +1,4 @@
-//! The ceilings of the process kit, with the reasons for their values.
+//! The limits of this crate, with the reasons for their values.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! The process's own telemetry: log lines, and logs, spans and metrics over OTLP.
 //!
-//! Everything begins as a record or span of `tracing`. The `gate` filters them; the rest goes to the `console`, and
+//! Everything begins as a record or span of `tracing`. The `filter` drops some; the rest goes to the `console`, and
 //! through OpenTelemetry's SDK into bounded queues, one per signal and destination. A dedicated thread with its own
 //! runtime drains them, so that exports neither wait for requests nor hold them up.
 //!
@@ -59,7 +59,7 @@ use crate::tasks::Tasks;
 use console::{Console, Sink};
 use endpoint::Endpoint;
 pub use filter::AUDIT_TARGET;
-use filter::{Gate, SpansWanted};
+use filter::{SpansWanted, TelemetryFilter};
 use health::{EXPORT_TARGET, SendHealth};
 use log_export::{LogOutlets, LogReport, send_logs};
 use metric_export::MetricSender;
@@ -182,11 +182,11 @@ fn assemble(
         (Some(_), None) => SpansWanted::OfTenants,
         (_, Some(_)) => SpansWanted::All,
     };
-    let gate = Gate::new(config.log.level, spans_wanted, Arc::clone(&repeats), Arc::clone(&clock));
+    let filter = TelemetryFilter::new(config.log.level, spans_wanted, Arc::clone(&repeats), Arc::clone(&clock));
     let console = Console::new(config.log.format, has_colour, clock, sink);
     // The last layer is asked first, and the others never see what it refuses.
     let subscriber = tracing_subscriber::registry().with(span_bridge).with(log_bridge).with(spans.clone());
-    let subscriber = subscriber.with(console).with(gate);
+    let subscriber = subscriber.with(console).with(filter);
     let dispatch = Dispatch::new(subscriber);
 
     drop(entered);

@@ -5,7 +5,7 @@
 
 use super::client::RedisClient;
 use super::error::BackendError;
-use super::{Backend, Layout, command_of, within};
+use super::{Backend, Topology, command_of, within};
 use crate::limits::{ADDRESS_INTERVAL, BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE};
 use redis::{InfoDict, from_redis_value};
 use tokio::time::{sleep, timeout};
@@ -20,7 +20,9 @@ struct Server {
 impl Backend {
     /// Notes a failover whenever the address leads to another primary. Returns at once with Sentinels, and idles with a cluster.
     pub(super) async fn follow_address(&self) {
-        if self.may_fail_over() || self.layout().wait_for(|layout| matches!(**layout, Layout::One(_))).await.is_err() {
+        if self.may_fail_over()
+            || self.topology().wait_for(|topology| matches!(**topology, Topology::One(_))).await.is_err()
+        {
             return;
         }
         let mut known: Option<Server> = None;

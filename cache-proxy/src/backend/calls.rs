@@ -11,7 +11,7 @@
 
 use super::client::RedisClient;
 use super::error::BackendError;
-use super::{Backend, Layout, NO_SLOT, Node, Redirect, SEVERAL_SLOTS, TOO_MANY_REDIRECTS, outcome_unknown};
+use super::{Backend, NO_SLOT, Node, Redirect, SEVERAL_SLOTS, TOO_MANY_REDIRECTS, Topology, outcome_unknown};
 use crate::limits::{POOLED_CONNECTIONS_MAX, REDIRECTS_MAX};
 use basics::{MemoryBudget, Reservation};
 use redis::{Cmd, FromRedisValue, Pipeline, ServerError, Value};
@@ -141,11 +141,13 @@ enum Failure {
 impl Backend {
     /// Sends a call to the node of its slot, and follows redirects.
     pub(crate) async fn call(&self, mut call: Call) -> Result<Replies, CallError> {
-        let layout = self.known_layout().await?;
-        let node = match (&*layout, call.slot) {
-            (Layout::Cluster(_), None) => return Err(CallError::Refused(SEVERAL_SLOTS.to_owned())),
-            (Layout::Cluster(cluster), Some(slot)) => cluster.place(slot).and_then(|place| cluster.nodes().get(place)),
-            (layout, _) => layout.nodes().first(),
+        let topology = self.known_topology().await?;
+        let node = match (&*topology, call.slot) {
+            (Topology::Cluster(_), None) => return Err(CallError::Refused(SEVERAL_SLOTS.to_owned())),
+            (Topology::Cluster(cluster), Some(slot)) => {
+                cluster.place(slot).and_then(|place| cluster.nodes().get(place))
+            }
+            (topology, _) => topology.nodes().first(),
         };
         let node = node.ok_or_else(|| CallError::Unavailable(NO_SLOT.to_owned()))?;
         let replies = self.call_node(Arc::clone(node), &mut call).await;
@@ -158,17 +160,17 @@ impl Backend {
     /// Sends a read command without keys to every primary.
     pub(crate) async fn call_each(&self, command: &[&[u8]], budget: &MemoryBudget) -> Result<Vec<Replies>, CallError> {
         let mut all = Vec::new();
-        for node in self.known_layout().await?.nodes() {
+        for node in self.known_topology().await?.nodes() {
             all.push(self.call_node(Arc::clone(node), &mut Call::read(b"", &[command], budget)?).await?);
         }
         Ok(all)
     }
 
-    async fn known_layout(&self) -> Result<Arc<Layout>, CallError> {
-        let layout = self.wait_for_layout().await;
-        match &*layout {
-            Layout::Away(reason) => Err(CallError::Unavailable(super::not_carried_out(reason))),
-            Layout::Unknown | Layout::One(_) | Layout::Cluster(_) => Ok(layout),
+    async fn known_topology(&self) -> Result<Arc<Topology>, CallError> {
+        let topology = self.wait_for_topology().await;
+        match &*topology {
+            Topology::Away(reason) => Err(CallError::Unavailable(super::not_carried_out(reason))),
+            Topology::Unknown | Topology::One(_) | Topology::Cluster(_) => Ok(topology),
         }
     }
 
@@ -190,7 +192,7 @@ impl Backend {
                 Ok(Ok(replies)) => replies,
                 Ok(Err(Failure::Final(error))) => return Err(error),
                 Ok(Err(Failure::Broken)) => {
-                    self.doubt_layout();
+                    self.doubt_topology();
                     if std::mem::take(&mut may_retry) && self.take_retry() {
                         continue;
                     }
@@ -201,7 +203,7 @@ impl Backend {
                     if call.is_read() {
                         target.node.note_timeout();
                     }
-                    self.doubt_layout();
+                    self.doubt_topology();
                     return Err(CallError::Unavailable(outcome_unknown("did not answer in time")));
                 }
             };
@@ -240,7 +242,7 @@ impl Backend {
             // A new connection may reach another server.
             Some(_) => {
                 node.pool.close_idle();
-                self.doubt_layout();
+                self.doubt_topology();
             }
             None if client.is_reusable() => node.pool.idle().push((client, failovers)),
             None => {}

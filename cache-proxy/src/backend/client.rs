@@ -5,7 +5,7 @@
 
 use super::error::BackendError;
 use crate::limits::{CONTROL_REPLY_BYTES_MAX, POOLED_BUFFER_BYTES_MAX};
-use crate::stream::Wire;
+use crate::stream::Stream;
 use basics::Reservation;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, Pipeline, RedisConnectionInfo, Value};
@@ -40,7 +40,7 @@ struct Meter {
 
 impl RedisClient {
     /// Logs in and selects the database, if `login` asks for that.
-    pub(super) async fn open(wire: Wire, login: &RedisConnectionInfo) -> Result<RedisClient, BackendError> {
+    pub(super) async fn open(wire: Stream, login: &RedisConnectionInfo) -> Result<RedisClient, BackendError> {
         let meter = Arc::<Mutex<Meter>>::default();
         let stream = MeteredStream { wire, meter: Arc::clone(&meter) };
         // Callers set their own deadlines.
@@ -102,7 +102,7 @@ fn lock(meter: &Mutex<Meter>) -> MutexGuard<'_, Meter> {
 
 /// A stream that fails when the replies of a call exceed their memory.
 struct MeteredStream {
-    wire: Wire,
+    wire: Stream,
     meter: Arc<Mutex<Meter>>,
 }
 

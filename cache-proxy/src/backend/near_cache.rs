@@ -11,7 +11,7 @@
 //! - a value is not served once its slot is known to have moved: the new server does not know that it is cached;
 //! - memory is bounded by `cache.memory`.
 //!
-//! Start at [`Near::get`].
+//! Start at [`NearCache::get`].
 
 use super::reply_queue::ReplyQueue;
 use crate::config::NamespaceConfig;
@@ -51,7 +51,7 @@ impl Fetch {
 }
 
 #[derive(Debug)]
-struct Kept {
+struct CachedReply {
     request: Box<[u8]>,
     /// The reply in RESP3, and in RESP2 if that differs.
     reply: Arc<[u8]>,
@@ -68,7 +68,7 @@ struct SlotEpoch {
     moves: u64,
 }
 
-impl Kept {
+impl CachedReply {
     fn is_fresh(&self, request: &[u8], generation: u64, now: Instant) -> bool {
         self.generation == generation && &*self.request == request && self.until.is_none_or(|until| now < until)
     }
@@ -79,7 +79,10 @@ impl Kept {
     }
 
     fn bytes(&self) -> usize {
-        self.request.len() + self.reply.len() + self.lowered.as_ref().map_or(0, |reply| reply.len()) + size_of::<Kept>()
+        self.request.len()
+            + self.reply.len()
+            + self.lowered.as_ref().map_or(0, |reply| reply.len())
+            + size_of::<CachedReply>()
     }
 }
 
@@ -98,7 +101,7 @@ struct Flight {
 
 #[derive(Debug, Default)]
 struct Entry {
-    kept: Vec<Kept>,
+    kept: Vec<CachedReply>,
     flights: Vec<Flight>,
     was_used: bool,
     bytes: usize,
@@ -119,12 +122,12 @@ struct NearNamespace {
     name: String,
     prefix: Vec<u8>,
     old_values: Duration,
-    found: [AtomicU64; Found::NAMES.len()],
+    found: [AtomicU64; ReadOutcome::NAMES.len()],
 }
 
 /// The outcome of a read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Found {
+pub(crate) enum ReadOutcome {
     Hit,
     Miss,
     /// Answered by the fetch of another client.
@@ -133,14 +136,14 @@ pub(crate) enum Found {
     Stale,
 }
 
-impl Found {
+impl ReadOutcome {
     /// As metrics name them, in this order.
     pub(crate) const NAMES: [&'static str; 4] = ["near_hit", "near_miss", "joined", "stale"];
 }
 
 /// The values that are kept.
 #[derive(Debug)]
-pub(crate) struct Near {
+pub(crate) struct NearCache {
     namespaces: Vec<NearNamespace>,
     shards: Vec<Mutex<Shard>>,
     shard_bytes_max: usize,
@@ -155,9 +158,9 @@ pub(crate) struct Near {
     pub(crate) invalidations: AtomicU64,
 }
 
-impl Near {
+impl NearCache {
     /// `None` when no namespace wants it.
-    pub(crate) fn new(namespaces: &[NamespaceConfig], bytes_max: u64, budget: MemoryBudget) -> Option<Near> {
+    pub(crate) fn new(namespaces: &[NamespaceConfig], bytes_max: u64, budget: MemoryBudget) -> Option<NearCache> {
         let namespaces: Vec<NearNamespace> = namespaces
             .iter()
             .filter(|namespace| namespace.near)
@@ -169,7 +172,7 @@ impl Near {
             })
             .collect();
         let shard_bytes_max = usize::try_from(bytes_max).unwrap_or(usize::MAX) / NEAR_SHARDS;
-        (!namespaces.is_empty()).then(|| Near {
+        (!namespaces.is_empty()).then(|| NearCache {
             namespaces,
             shards: (0..NEAR_SHARDS).map(|_| Mutex::default()).collect(),
             shard_bytes_max,
@@ -186,21 +189,21 @@ impl Near {
         self.namespaces.iter().find(|namespace| key.starts_with(&namespace.prefix))
     }
 
-    fn count(&self, key: &[u8], found: Found) {
+    fn count(&self, key: &[u8], found: ReadOutcome) {
         if let Some(count) = self.namespace(key).and_then(|namespace| namespace.found.get(found as usize)) {
             count.fetch_add(1, Ordering::Relaxed);
         }
     }
 
-    /// What reads have found since the start: names of namespaces, and counts in the order of [`Found::NAMES`].
-    pub(crate) fn found(&self) -> Vec<(&str, [u64; Found::NAMES.len()])> {
+    /// What reads have found since the start: names of namespaces, and counts in the order of [`ReadOutcome::NAMES`].
+    pub(crate) fn found(&self) -> Vec<(&str, [u64; ReadOutcome::NAMES.len()])> {
         let counts = |namespace: &NearNamespace| namespace.found.each_ref().map(|count| count.load(Ordering::Relaxed));
         self.namespaces.iter().map(|namespace| (namespace.name.as_str(), counts(namespace))).collect()
     }
 
     /// Those counts summed over all namespaces.
-    pub(crate) fn found_in_all(&self) -> [u64; Found::NAMES.len()] {
-        self.found().iter().fold([0; Found::NAMES.len()], |mut all, (_, counts)| {
+    pub(crate) fn found_in_all(&self) -> [u64; ReadOutcome::NAMES.len()] {
+        self.found().iter().fold([0; ReadOutcome::NAMES.len()], |mut all, (_, counts)| {
             all.iter_mut().zip(counts).for_each(|(all, count)| *all += count);
             all
         })
@@ -221,7 +224,7 @@ impl Near {
         let reply = kept.reply(protocol);
         entry.was_used = true;
         drop(shard);
-        self.count(key, Found::Hit);
+        self.count(key, ReadOutcome::Hit);
         Some(reply)
     }
 
@@ -236,10 +239,10 @@ impl Near {
             .find(|flight| !flight.is_outdated && !self.has_moved(flight.slot) && &*flight.request == request);
         if let Some(flight) = open {
             flight.waiters.push(waiter);
-            self.count(&key, Found::Joined);
+            self.count(&key, ReadOutcome::Joined);
             return None;
         }
-        self.count(&key, Found::Miss);
+        self.count(&key, ReadOutcome::Miss);
         entry.flights.push(Flight {
             id,
             request: request.into(),
@@ -289,7 +292,7 @@ impl Near {
         {
             let low = lowered(&value);
             let lowered = (low != value).then(|| low.into());
-            let kept = Kept {
+            let kept = CachedReply {
                 request: flight.request,
                 reply: value.as_slice().into(),
                 lowered,
@@ -305,7 +308,7 @@ impl Near {
         late.iter().for_each(|waiter| waiter.answer(&value));
     }
 
-    fn keep(&self, shard: &mut Shard, key: &Arc<[u8]>, kept: Kept) {
+    fn keep(&self, shard: &mut Shard, key: &Arc<[u8]>, kept: CachedReply) {
         let Some(entry) = shard.entries.get_mut(key) else { return };
         if entry.kept.is_empty() {
             shard.order.push_back(Arc::clone(key));
@@ -315,7 +318,7 @@ impl Near {
             entry.kept.clear();
         }
         entry.kept.push(kept);
-        let bytes = entry.kept.iter().map(Kept::bytes).sum::<usize>() + key.len() + size_of::<Entry>();
+        let bytes = entry.kept.iter().map(CachedReply::bytes).sum::<usize>() + key.len() + size_of::<Entry>();
         shard.bytes = shard.bytes - std::mem::replace(&mut entry.bytes, bytes) + bytes;
         if shard.order.len() > shard.entries.len() * 2 + 64 {
             // Invalidated keys have left stale entries in the order.
@@ -425,14 +428,15 @@ impl Near {
         let allowed = self.namespace(&fetch.key).map_or(Duration::ZERO, |namespace| namespace.old_values);
         let lost = *self.lost.lock().unwrap_or_else(PoisonError::into_inner);
         let is_allowed = lost.is_some_and(|lost| now.saturating_duration_since(lost) < allowed);
-        let is_usable = |kept: &&Kept| kept.request == flight.request && kept.until.is_none_or(|until| now < until);
+        let is_usable =
+            |kept: &&CachedReply| kept.request == flight.request && kept.until.is_none_or(|until| now < until);
         let old = entry.kept.iter().find(is_usable).filter(|_| is_allowed).map(|kept| Arc::clone(&kept.reply));
         forget_if_empty(&mut shard, &fetch.key);
         drop(shard);
         for waiter in &flight.waiters {
             match &old {
                 Some(reply) => {
-                    self.count(&fetch.key, Found::Stale);
+                    self.count(&fetch.key, ReadOutcome::Stale);
                     waiter.answer(reply);
                 }
                 None => waiter.fail(error),
@@ -488,34 +492,34 @@ pub(crate) fn is_kept(command: Command) -> bool {
 
 /// Keys that a request may change, to be invalidated before its client gets the reply.
 #[derive(Debug)]
-pub(crate) struct Forget {
-    near: Arc<Near>,
+pub(crate) struct Invalidation {
+    near: Arc<NearCache>,
     /// `None` means all keys.
     keys: Option<Vec<Box<[u8]>>>,
 }
 
-impl Forget {
+impl Invalidation {
     /// What a request may change of the values that are kept; `None` when that is nothing.
-    pub(crate) fn of(near: &Arc<Near>, command: Option<Command>, request: &Request<'_>) -> Option<Forget> {
+    pub(crate) fn of(near: &Arc<NearCache>, command: Option<Command>, request: &Request<'_>) -> Option<Invalidation> {
         let kept = |key: &[u8]| near.keeps(key).then(|| Box::from(key));
         let keys: Vec<Box<[u8]>> = match command {
             Some(Command::Flushall | Command::Flushdb | Command::Swapdb) => {
-                return Some(Forget { near: Arc::clone(near), keys: None });
+                return Some(Invalidation { near: Arc::clone(near), keys: None });
             }
             Some(command) if command.flags().reads() => return None,
             Some(command) => command.keys(request).into_iter().filter_map(|place| kept(request.arg(place))).collect(),
             // A command of a module: any of its arguments may be a key.
             None => request.from(1).filter_map(kept).collect(),
         };
-        (!keys.is_empty()).then(|| Forget { near: Arc::clone(near), keys: Some(keys) })
+        (!keys.is_empty()).then(|| Invalidation { near: Arc::clone(near), keys: Some(keys) })
     }
 
-    pub(crate) fn nothing(near: &Arc<Near>) -> Forget {
-        Forget { near: Arc::clone(near), keys: Some(Vec::new()) }
+    pub(crate) fn nothing(near: &Arc<NearCache>) -> Invalidation {
+        Invalidation { near: Arc::clone(near), keys: Some(Vec::new()) }
     }
 
     /// Adds the keys of another request.
-    pub(crate) fn add(&mut self, other: &Forget) {
+    pub(crate) fn add(&mut self, other: &Invalidation) {
         match (&mut self.keys, &other.keys) {
             (Some(keys), Some(more)) => keys.extend_from_slice(more),
             _ => self.keys = None,

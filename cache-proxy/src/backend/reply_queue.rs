@@ -5,10 +5,10 @@
 //! - each request has one reply: one that arrives after its timeout, or a second time, is dropped;
 //! - a reply that has begun to leave is completed, or the client is disconnected.
 
-use super::near_cache::Forget;
+use super::near_cache::Invalidation;
 use super::rewrite::Rewrite;
 use crate::charge::Charge;
-use crate::command::{Asked, Outcome};
+use crate::command::{Outcome, RequestSummary};
 use crate::limits::UNCHARGED_BYTES;
 use crate::telemetry::Sampler;
 use basics::MemoryBudget;
@@ -20,15 +20,15 @@ use tokio::time::Instant;
 
 /// Why a client cannot be served any longer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Spoiled {
+pub(crate) enum ReplyError {
     #[error("a part of a reply has left, and the rest will not come")]
     HalfReply,
     #[error("there is no memory for its replies")]
     NoMemory,
 }
 
-impl From<Spoiled> for io::Error {
-    fn from(spoiled: Spoiled) -> io::Error {
+impl From<ReplyError> for io::Error {
+    fn from(spoiled: ReplyError) -> io::Error {
         io::Error::other(spoiled)
     }
 }
@@ -40,7 +40,7 @@ pub(crate) struct Expected {
     pub(crate) since: Instant,
     pub(crate) rewrite: Option<Box<Rewrite>>,
     /// Near values to forget before the reply leaves.
-    pub(crate) forget: Option<Box<Forget>>,
+    pub(crate) forget: Option<Box<Invalidation>>,
     /// The client does not want this reply.
     pub(crate) is_muted: bool,
 }
@@ -76,7 +76,7 @@ impl QueueStatus {
 struct Slot {
     expected: Expected,
     /// The request, for the sampler.
-    asked: Option<Asked>,
+    summary: Option<RequestSummary>,
     /// What has arrived while earlier replies are missing.
     reply: Vec<u8>,
     is_done: bool,
@@ -98,7 +98,7 @@ struct Inner {
     /// What has arrived of the current reply, and the length of the longest recent one, which fades with each reply.
     arriving_bytes: usize,
     reply_bytes: usize,
-    spoiled: Option<Spoiled>,
+    spoiled: Option<ReplyError>,
     has_long_replies: bool,
     charge: Charge,
     waker: Option<Waker>,
@@ -119,34 +119,34 @@ impl ReplyQueue {
 
     /// Adds a slot for the reply to the next request, and returns its number.
     #[inline]
-    pub(crate) fn expect(&self, expected: Expected, asked: Option<&Asked>) -> u64 {
+    pub(crate) fn expect(&self, expected: Expected, summary: Option<&RequestSummary>) -> u64 {
         let mut inner = self.lock();
         inner.waiting_bytes += expected.rewrite.as_ref().map_or(0, |rewrite| rewrite.held_bytes());
-        inner.slots.push_back(Slot { expected, asked: asked.copied(), reply: Vec::new(), is_done: false });
+        inner.slots.push_back(Slot { expected, summary: summary.copied(), reply: Vec::new(), is_done: false });
         inner.first + inner.slots.len() as u64 - 1
     }
 
     /// Answers the next request at once.
-    pub(crate) fn answer(&self, since: Instant, reply: &[u8], asked: Option<&Asked>) {
-        self.observe(asked, reply, since);
+    pub(crate) fn answer(&self, since: Instant, reply: &[u8], summary: Option<&RequestSummary>) {
+        self.observe(summary, reply, since);
         self.append(since, reply);
     }
 
     /// Like [`ReplyQueue::answer`], with a value from the near cache.
-    pub(crate) fn answer_near(&self, since: Instant, reply: &[u8], asked: Option<&Asked>) {
-        if let (Some(sampler), Some(asked)) = (&self.sampler, asked) {
+    pub(crate) fn answer_near(&self, since: Instant, reply: &[u8], summary: Option<&RequestSummary>) {
+        if let (Some(sampler), Some(summary)) = (&self.sampler, summary) {
             sampler.count(Outcome::NearHit);
-            sampler.note(asked, Outcome::NearHit, since, sampler.picks());
+            sampler.note(summary, Outcome::NearHit, since, sampler.picks());
         }
         self.append(since, reply);
     }
 
     /// Reports the outcome of a request to the sampler.
-    pub(crate) fn observe(&self, asked: Option<&Asked>, reply: &[u8], now: Instant) {
-        if let (Some(sampler), Some(asked)) = (&self.sampler, asked) {
-            let outcome = Outcome::of(asked.command(), reply);
+    pub(crate) fn observe(&self, summary: Option<&RequestSummary>, reply: &[u8], now: Instant) {
+        if let (Some(sampler), Some(summary)) = (&self.sampler, summary) {
+            let outcome = Outcome::of(summary.command(), reply);
             sampler.count(outcome);
-            sampler.note(asked, outcome, now, sampler.picks());
+            sampler.note(summary, outcome, now, sampler.picks());
         }
     }
 
@@ -174,7 +174,7 @@ impl ReplyQueue {
         if is_complete {
             // The outcome is in the first bytes, which may have left already.
             let has_begun = if index == 0 { *is_inside } else { !slot.reply.is_empty() };
-            self.observe(slot.asked.as_ref(), if has_begun { b"" } else { piece }, now);
+            self.observe(slot.summary.as_ref(), if has_begun { b"" } else { piece }, now);
             slot.finish();
         }
         match index {
@@ -243,7 +243,7 @@ impl ReplyQueue {
     }
 
     /// Ready with replies appended to `out`, or with the reason why there will be no more.
-    pub(crate) fn poll(&self, context: &mut Context<'_>, out: &mut Vec<u8>) -> Poll<Result<(), Spoiled>> {
+    pub(crate) fn poll(&self, context: &mut Context<'_>, out: &mut Vec<u8>) -> Poll<Result<(), ReplyError>> {
         let mut inner = self.lock();
         if let Some(spoiled) = inner.spoiled {
             return Poll::Ready(Err(spoiled));
@@ -259,7 +259,7 @@ impl ReplyQueue {
         }
         let waiting_bytes = inner.waiting_bytes;
         if !inner.charge.set(waiting_bytes, &self.budget) {
-            return Poll::Ready(Err(Spoiled::NoMemory));
+            return Poll::Ready(Err(ReplyError::NoMemory));
         }
         if !inner.waker.as_ref().is_some_and(|waker| waker.will_wake(context.waker())) {
             inner.waker = Some(context.waker().clone());
@@ -296,7 +296,7 @@ impl ReplyQueue {
             inner.waiting_bytes += reply.len();
             inner.slots.push_back(Slot {
                 expected: Expected::at(since),
-                asked: None,
+                summary: None,
                 reply: reply.to_vec(),
                 is_done: true,
             });
@@ -311,14 +311,14 @@ impl ReplyQueue {
 
     fn fail_slot(&self, inner: &mut Inner, index: usize, error: &str) {
         if index == 0 && inner.is_inside {
-            inner.spoiled = Some(Spoiled::HalfReply);
+            inner.spoiled = Some(ReplyError::HalfReply);
         }
         let slot = &mut inner.slots[index];
         let mut reply = format!("-UNAVAILABLE {error}\r\n").into_bytes();
         if let Some(Rewrite::Split(split)) = slot.expected.rewrite.as_deref() {
             reply = split.joined(&reply);
         }
-        self.observe(slot.asked.as_ref(), &reply, Instant::now());
+        self.observe(slot.summary.as_ref(), &reply, Instant::now());
         inner.waiting_bytes -=
             slot.reply.len() + slot.expected.rewrite.take().map_or(0, |rewrite| rewrite.held_bytes());
         slot.reply = if slot.expected.is_muted { Vec::new() } else { reply };
@@ -351,7 +351,7 @@ impl ReplyQueue {
         let bytes = inner.out.len() + inner.waiting_bytes;
         if !inner.charge.grow_to(bytes, &self.budget) {
             *inner = Inner {
-                spoiled: Some(Spoiled::NoMemory),
+                spoiled: Some(ReplyError::NoMemory),
                 first: inner.first,
                 waker: inner.waker.take(),
                 ..Inner::default()

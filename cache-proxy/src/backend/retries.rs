@@ -13,9 +13,9 @@ struct Window {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Retries(Mutex<Option<Window>>);
+pub(crate) struct RetryBudget(Mutex<Option<Window>>);
 
-impl Retries {
+impl RetryBudget {
     /// Takes one retry out of the budget, if there is one; `answered` is how many requests were answered ever.
     pub(crate) fn take(&self, answered: u64, now: Instant) -> bool {
         let mut window = self.0.lock().unwrap_or_else(PoisonError::into_inner);

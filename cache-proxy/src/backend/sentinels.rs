@@ -3,7 +3,7 @@
 use super::client::RedisClient;
 use super::error::BackendError;
 use crate::limits::SENTINEL_TIMEOUT;
-use crate::stream::Wire;
+use crate::stream::Stream;
 use redis::{RedisConnectionInfo, Value, from_redis_value};
 use tokio::time::timeout;
 
@@ -21,7 +21,7 @@ pub(super) async fn primary(sentinels: &[String], name: &str) -> Option<String> 
 
 async fn ask_one(sentinel: &str, name: &str) -> Result<Option<String>, BackendError> {
     let no_login = RedisConnectionInfo::default().set_skip_set_lib_name();
-    let mut client = RedisClient::open(Wire::connect(sentinel, None).await?, &no_login).await?;
+    let mut client = RedisClient::open(Stream::connect(sentinel, None).await?, &no_login).await?;
     let mut command = redis::cmd("SENTINEL");
     command.arg("GET-MASTER-ADDR-BY-NAME").arg(name);
     Ok(address_in(client.query(command).await?))

@@ -11,7 +11,8 @@ use super::error::BackendError;
 use super::sentinels::join_address;
 use super::{Backend, Node, within};
 use crate::limits::{
-    BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX, LAYOUT_INTERVAL, NEAR_LAYOUT_INTERVAL, SENTINEL_INTERVAL,
+    BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX, NEAR_TOPOLOGY_INTERVAL, SENTINEL_INTERVAL,
+    TOPOLOGY_INTERVAL,
 };
 use redis::{Value, from_redis_value_ref};
 use resp::SLOTS;
@@ -21,7 +22,7 @@ use tokio::time::{sleep, timeout};
 
 /// The nodes of the backend.
 #[derive(Debug)]
-pub(crate) enum Layout {
+pub(crate) enum Topology {
     /// The first answer is still to come.
     Unknown,
     /// No node has answered yet, for this reason.
@@ -40,13 +41,13 @@ pub(crate) struct Redirect {
 /// A redirect to an address that is not trusted.
 pub(crate) struct UntrustedRedirect;
 
-impl Layout {
+impl Topology {
     /// All servers that are known, always in the same order.
     pub(crate) fn nodes(&self) -> &[Arc<Node>] {
         match self {
-            Layout::Unknown | Layout::Away(_) => &[],
-            Layout::One(node) => std::slice::from_ref(node),
-            Layout::Cluster(cluster) => cluster.nodes(),
+            Topology::Unknown | Topology::Away(_) => &[],
+            Topology::One(node) => std::slice::from_ref(node),
+            Topology::Cluster(cluster) => cluster.nodes(),
         }
     }
 }
@@ -119,28 +120,30 @@ impl Cluster {
 type LastAsked = Option<(String, RedisClient)>;
 
 impl Backend {
-    /// Subscribes to the layout.
-    pub(crate) fn layout(&self) -> watch::Receiver<Arc<Layout>> {
-        self.layout.subscribe()
+    /// Subscribes to the topology.
+    pub(crate) fn topology(&self) -> watch::Receiver<Arc<Topology>> {
+        self.topology.subscribe()
     }
 
-    /// Returns the layout. Right after the start, waits briefly until it is known.
-    pub(crate) async fn wait_for_layout(&self) -> Arc<Layout> {
-        let mut layouts = self.layout();
-        match timeout(BACKEND_CONNECT_TIMEOUT, layouts.wait_for(|layout| !matches!(**layout, Layout::Unknown))).await {
-            Ok(Ok(layout)) => Arc::clone(&layout),
-            Ok(Err(_)) | Err(_) => Arc::new(Layout::Away("it does not answer".to_owned())),
+    /// Returns the topology. Right after the start, waits briefly until it is known.
+    pub(crate) async fn wait_for_topology(&self) -> Arc<Topology> {
+        let mut topologies = self.topology();
+        match timeout(BACKEND_CONNECT_TIMEOUT, topologies.wait_for(|topology| !matches!(**topology, Topology::Unknown)))
+            .await
+        {
+            Ok(Ok(topology)) => Arc::clone(&topology),
+            Ok(Err(_)) | Err(_) => Arc::new(Topology::Away("it does not answer".to_owned())),
         }
     }
 
-    /// Has the layout and the health of the nodes checked soon.
-    pub(crate) fn doubt_layout(&self) {
+    /// Has the topology and the health of the nodes checked soon.
+    pub(crate) fn doubt_topology(&self) {
         self.outdated.notify_one();
     }
 
     /// Reads an error reply of `from`, without its `-`. Returns `None` unless it is a redirect of a cluster.
     ///
-    /// A script can forge a redirect, to lead the backend's password to any address. So an address outside the known layout
+    /// A script can forge a redirect, to lead the backend's password to any address. So an address outside the known topology
     /// is followed only if `is_genuine` rules that out; a new node without slots is known from redirects alone.
     pub(crate) fn redirect(
         &self,
@@ -151,21 +154,21 @@ impl Backend {
         let mut words = str::from_utf8(error).ok()?.split_ascii_whitespace();
         let is_ask = words.next().filter(|code| matches!(*code, "MOVED" | "ASK"))? == "ASK";
         let (slot, address) = (words.next()?, words.next()?);
-        let layout = self.layout.borrow().clone();
-        if matches!(*layout, Layout::One(_)) {
+        let topology = self.topology.borrow().clone();
+        if matches!(*topology, Topology::One(_)) {
             return None;
         }
         if !is_ask {
-            self.doubt_layout();
+            self.doubt_topology();
             if let (Some(near), Ok(slot)) = (&self.near, slot.parse()) {
                 near.note_moved(slot);
             }
         }
         let own_host = from.address.as_deref().and_then(|own| own.rsplit_once(':')).map_or("", |(host, _)| host);
         let address = Some(if address.starts_with(':') { format!("{own_host}{address}") } else { address.to_owned() });
-        let node = match layout.nodes().iter().find(|node| node.address == address) {
+        let node = match topology.nodes().iter().find(|node| node.address == address) {
             Some(node) => Arc::clone(node),
-            None if matches!(*layout, Layout::Cluster(_)) && is_genuine() => {
+            None if matches!(*topology, Topology::Cluster(_)) && is_genuine() => {
                 Arc::new(Node { address, ..Node::default() })
             }
             None => return Some(Err(UntrustedRedirect)),
@@ -173,9 +176,9 @@ impl Backend {
         Some(Ok(Redirect { node, is_ask }))
     }
 
-    /// Keeps the layout and the health of the nodes up to date. Never returns.
+    /// Keeps the topology and the health of the nodes up to date. Never returns.
     pub(crate) async fn monitor(&self) {
-        tokio::join!(self.follow_layout(), self.follow_primary(), self.follow_address(), self.check_health());
+        tokio::join!(self.follow_topology(), self.follow_primary(), self.follow_address(), self.check_health());
     }
 
     /// Notices a failover that no connection does: the old primary may hang, or go on accepting writes that are then lost.
@@ -187,15 +190,15 @@ impl Backend {
     }
 
     /// Returns once the backend is known to be a single server.
-    async fn follow_layout(&self) {
-        let interval = if self.near.is_some() { NEAR_LAYOUT_INTERVAL } else { LAYOUT_INTERVAL };
+    async fn follow_topology(&self) {
+        let interval = if self.near.is_some() { NEAR_TOPOLOGY_INTERVAL } else { TOPOLOGY_INTERVAL };
         let mut last = None;
-        while !matches!(**self.layout.borrow(), Layout::One(_)) {
-            let found = self.survey(&mut last).await;
+        while !matches!(**self.topology.borrow(), Topology::One(_)) {
+            let found = self.discover(&mut last).await;
             // The server may close a connection that is idle for long.
             last = last.filter(|_| self.near.is_some());
-            let is_cluster = matches!(found, Layout::Cluster(_));
-            self.layout.send_if_modified(|layout| self.update(layout, found));
+            let is_cluster = matches!(found, Topology::Cluster(_));
+            self.topology.send_if_modified(|topology| self.update(topology, found));
             // While a node is down, a replica is about to replace it.
             let pause = if is_cluster && self.is_up() { interval } else { BACKEND_PAUSE };
             tokio::select! {
@@ -209,8 +212,8 @@ impl Backend {
     async fn check_health(&self) {
         loop {
             sleep(BACKEND_PAUSE_MAX).await;
-            let layout = self.layout.borrow().clone();
-            for node in layout.nodes().iter().filter(|node| !node.breaker.is_closed()) {
+            let topology = self.topology.borrow().clone();
+            for node in topology.nodes().iter().filter(|node| !node.breaker.is_closed()) {
                 if within(BACKEND_CONNECT_TIMEOUT, self.healthy_client(node)).await.is_ok() {
                     node.breaker.note_success();
                 }
@@ -218,38 +221,38 @@ impl Backend {
         }
     }
 
-    /// Replaces the layout if `found` differs, and tells whether it did.
-    fn update(&self, layout: &mut Arc<Layout>, found: Layout) -> bool {
-        match (&**layout, &found, &self.near) {
-            (Layout::Cluster(old), Layout::Cluster(new), _) if old.is_like(new) => return false,
-            // The last known layout holds until a node answers.
-            (Layout::Cluster(_), Layout::Away(_), _) => return false,
-            (Layout::Cluster(old), Layout::Cluster(new), Some(near)) => {
+    /// Replaces the topology if `found` differs, and tells whether it did.
+    fn update(&self, topology: &mut Arc<Topology>, found: Topology) -> bool {
+        match (&**topology, &found, &self.near) {
+            (Topology::Cluster(old), Topology::Cluster(new), _) if old.is_like(new) => return false,
+            // The last known topology holds until a node answers.
+            (Topology::Cluster(_), Topology::Away(_), _) => return false,
+            (Topology::Cluster(old), Topology::Cluster(new), Some(near)) => {
                 new.moved_since(old).for_each(|slot| near.note_moved(slot));
             }
             _ => {}
         }
-        *layout = Arc::new(found);
+        *topology = Arc::new(found);
         true
     }
 
-    async fn survey(&self, last: &mut LastAsked) -> Layout {
-        let known = self.layout.borrow().nodes().to_vec();
+    async fn discover(&self, last: &mut LastAsked) -> Topology {
+        let known = self.topology.borrow().nodes().to_vec();
         let mut reason = String::new();
         let addresses = known.iter().filter_map(|node| node.address.as_deref());
         for address in addresses.chain([self.url.address.as_str()]) {
             reason = match within(BACKEND_CONNECT_TIMEOUT, self.slots(address, last)).await {
                 Ok(Value::ServerError(error)) if error.code() == "LOADING" => "it is loading its data".to_owned(),
                 // The server is not part of a cluster, or does not allow the command.
-                Ok(Value::ServerError(_)) if known.is_empty() => return Layout::One(Arc::default()),
+                Ok(Value::ServerError(_)) if known.is_empty() => return Topology::One(Arc::default()),
                 Ok(reply) => match Cluster::read(&reply, address, &known) {
-                    Some(cluster) => return Layout::Cluster(cluster),
+                    Some(cluster) => return Topology::Cluster(cluster),
                     None => "no server of its cluster has slots".to_owned(),
                 },
                 Err(error) => error.to_string(),
             };
         }
-        Layout::Away(reason)
+        Topology::Away(reason)
     }
 
     async fn slots(&self, address: &str, last: &mut LastAsked) -> Result<Value, BackendError> {

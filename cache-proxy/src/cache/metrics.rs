@@ -1,10 +1,10 @@
 //! Reads the counters of the cache whenever `/metrics` is scraped.
 
 use super::Cache;
-use crate::backend::near_cache::Found;
+use crate::backend::near_cache::ReadOutcome;
 use crate::command::Outcome;
 use crate::metrics::Metric;
-use crate::tenants::counters::Figures;
+use crate::tenants::counters::Counters;
 use cache_engine::Counts;
 use service::Registry;
 use service::metrics::Samples;
@@ -22,8 +22,8 @@ pub(crate) fn show(registry: &Registry, cache: &Arc<Cache>) {
 }
 
 fn read(cache: &Cache, samples: &mut Samples) {
-    let Figures { tally, counts, keys, waiting, namespaces, .. } = cache.tenants.figures();
-    let limit = cache.tenants.common().settings.memory.bytes_max();
+    let Counters { tally, counts, keys, waiting, namespaces, .. } = cache.tenants.counters();
+    let limit = cache.tenants.shared().settings.memory.bytes_max();
 
     let outcomes =
         [("read", tally.reads), ("write", tally.writes), ("other", tally.others), ("refused", tally.refused)];
@@ -41,7 +41,7 @@ fn read(cache: &Cache, samples: &mut Samples) {
     samples.count(&Metric::BytesLimit.def(), &[], limit);
     if let Some(near) = cache.backend.as_ref().and_then(|backend| backend.near.as_ref()) {
         for (namespace, counts) in [("_all", near.found_in_all())].into_iter().chain(near.found()) {
-            for (result, count) in Found::NAMES.iter().zip(counts) {
+            for (result, count) in ReadOutcome::NAMES.iter().zip(counts) {
                 samples.count(&Metric::Reads.def(), &[namespace, result], count);
             }
         }

@@ -1,17 +1,17 @@
 use super::*;
 use resp::OwnedRequest;
 
-fn asked(line: &str) -> Asked {
+fn summary(line: &str) -> RequestSummary {
     let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
     let request = request.borrow();
-    Asked::of(Command::find(request.arg(0)), &request, Instant::now())
+    RequestSummary::of(Command::find(request.arg(0)), &request, Instant::now())
 }
 
 #[test]
 fn a_namespace_is_a_group_of_keys_and_no_single_thing() {
-    assert_eq!(asked("get session:7").namespace(), Some("session"));
+    assert_eq!(summary("get session:7").namespace(), Some("session"));
     for key in ["7f3a9:session", "plain", ":a", "\u{fc}ber:1"] {
-        assert_eq!(asked(&format!("get {key}")).namespace(), None, "{key}");
+        assert_eq!(summary(&format!("get {key}")).namespace(), None, "{key}");
     }
 }
 
@@ -25,16 +25,16 @@ fn names_of_keys_are_shown_and_no_passwords() {
         ("config set requirepass secret", ""),
         ("json.get doc", "doc"),
     ] {
-        assert_eq!(asked(line).key(), key.as_bytes(), "{line}");
+        assert_eq!(summary(line).key(), key.as_bytes(), "{line}");
     }
     let long = "k".repeat(500);
-    assert_eq!(asked(&format!("get {long}")).key(), &long.as_bytes()[..SHOWN_KEY_BYTES]);
+    assert_eq!(summary(&format!("get {long}")).key(), &long.as_bytes()[..SHOWN_KEY_BYTES]);
 }
 
 #[test]
 fn the_beginning_of_a_reply_says_what_came_of_a_command() {
     let check = |line: &str, reply: &str, want: &str| {
-        assert_eq!(Outcome::of(asked(line).command, reply.as_bytes()).name(), want, "{line}: {reply}");
+        assert_eq!(Outcome::of(summary(line).command, reply.as_bytes()).name(), want, "{line}: {reply}");
     };
     check("get a", "$1\r\n1\r\n", "hit");
     check("get a", "$-1\r\n", "miss");

@@ -1,7 +1,7 @@
 //! The log on a disk that fails, or loses power, at each of its calls in turn.
 
 use super::*;
-use crate::tenants::Common;
+use crate::tenants::Shared;
 use crate::tenants::durable_keys::DurableKeys;
 use basics::{KIB, MemoryBudget};
 use cache_engine::{Caller, EngineSettings, SharedMemory};
@@ -26,7 +26,7 @@ struct Running {
 impl Running {
     fn start(disk: &FaultyDisk) -> Result<Running, CacheProxyError> {
         let memory = SharedMemory::new(MemoryBudget::new(1 << 30), 1 << 29, true);
-        let tenants = Tenants::new(Common {
+        let tenants = Tenants::new(Shared {
             settings: EngineSettings { memory, namespaces: Vec::new(), seed: 7 },
             clients: Arc::default(),
             clock: Arc::new(SystemClock::new()),

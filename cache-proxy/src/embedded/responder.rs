@@ -13,7 +13,7 @@
 use super::output::Output;
 use super::session::{Next, Session, is_login};
 use crate::cache::Cache;
-use crate::command::{Asked, Outcome, is_for_scripts, may_take_long};
+use crate::command::{Outcome, RequestSummary, is_for_scripts, may_take_long};
 use crate::durable::Syncing;
 use crate::limits::{COMMANDS_PER_CLOCK_CHECK, COMMANDS_PER_TURN, LONG_REQUEST_BYTES, REPLIES_BYTES, TURN_TIME};
 use crate::request_reader::{Incoming, Peeked, RequestReader};
@@ -62,7 +62,7 @@ impl Responder {
     pub(crate) fn new(client: Arc<Client>, cache: Arc<Cache>) -> Responder {
         let session = Session::new(&cache, Arc::clone(&client));
         Responder {
-            sampler: Sampler::new(&cache.observed, &client),
+            sampler: Sampler::new(&cache.telemetry, &client),
             reader: RequestReader::default(),
             out: Output::new(session.budget(&cache)),
             session,
@@ -216,7 +216,12 @@ impl Responder {
         self.sampler.count(outcome);
         if is_timed || matches!(outcome, Outcome::Error(_)) {
             let ended = Instant::now();
-            self.sampler.note(&Asked::of(command, &request, asked_at.unwrap_or(ended)), outcome, ended, is_sampled);
+            self.sampler.note(
+                &RequestSummary::of(command, &request, asked_at.unwrap_or(ended)),
+                outcome,
+                ended,
+                is_sampled,
+            );
         }
         if turn.engine.has_messages() {
             // Messages for this client follow its reply directly.

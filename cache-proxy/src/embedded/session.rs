@@ -72,10 +72,10 @@ impl Session {
             Caller { client: client.id, database: 0, protocol: Protocol::Two, is_tracking: false, may_wait: true };
         let identity = Identity::new(&cache.auth);
         {
-            let mut facts = client.facts();
+            let mut info = client.info();
             // Until it has logged in, no tenant can list or kill it.
-            facts.tenant = (identity.trust == Trust::Known).then(|| Arc::clone(&tenant));
-            facts.user = "default".to_owned();
+            info.tenant = (identity.trust == Trust::Known).then(|| Arc::clone(&tenant));
+            info.user = "default".to_owned();
         }
         let mut session = Session {
             client,
@@ -115,7 +115,7 @@ impl Session {
 
     /// Whether it may see counts of all tenants.
     fn is_admin(&self) -> bool {
-        self.client.facts().caller.as_ref().is_none_or(|caller| caller.scopes.has(Scope::Admin))
+        self.client.info().caller.as_ref().is_none_or(|caller| caller.scopes.has(Scope::Admin))
     }
 
     /// How many steps a request is going to take; see [`cache_engine::LONG_EFFORT`].
@@ -302,7 +302,7 @@ impl Session {
             out.bytes.extend_from_slice(&reply);
         }
         if matches!(next, Next::Wait(_)) {
-            self.client.facts().keys_in_late_reply = prefixed.keys_in_reply;
+            self.client.info().keys_in_late_reply = prefixed.keys_in_reply;
         }
         next
     }
@@ -355,7 +355,7 @@ impl Session {
     fn note_subscriptions(&mut self, turn: &Turn<'_>) {
         let count = turn.engine.subscriptions(self.client.id);
         self.subscriptions = count.plain + count.shard;
-        self.client.facts().subscriptions = self.subscriptions;
+        self.client.info().subscriptions = self.subscriptions;
     }
 }
 

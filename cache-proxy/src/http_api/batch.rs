@@ -1,7 +1,7 @@
 //! `/v1/batch`: puts, deletes and gets of many keys in one atomic step.
 //!
 //! Always true:
-//! - the whole request is parsed and admitted before anything is written, so a mistake changes nothing;
+//! - the whole request is parsed and admitted before anything is written, so an invalid one changes nothing;
 //! - a reservation travels with the data that it covers, so work that outlives its caller stays charged.
 
 mod request;

@@ -2,10 +2,10 @@
 
 use super::error::ApiError;
 use crate::cache::Cache;
-use crate::command::{Asked, Outcome};
+use crate::command::{Outcome, RequestSummary};
 use crate::limits::{BODY_BYTES_MAX, LONG_REQUEST_BYTES};
 use crate::rules::Rules;
-use crate::telemetry::Seen;
+use crate::telemetry::CompletedCommand;
 use crate::tenants::Tenant;
 use axum::extract::{FromRequestParts, Query};
 use axum::response::{IntoResponse, Response};
@@ -95,7 +95,7 @@ impl RequestContext {
         handler: impl Future<Output = ApiResult>,
     ) -> ApiResult {
         let request = OwnedRequest::of([command.name().as_bytes(), key]);
-        let asked = Asked::of(Some(command), &request.borrow(), Instant::now());
+        let summary = RequestSummary::of(Some(command), &request.borrow(), Instant::now());
         let result = handler.await;
         let outcome = match &result {
             Ok(response) if response.status() == StatusCode::NOT_FOUND => Outcome::Miss,
@@ -106,8 +106,10 @@ impl RequestContext {
         if let Some(rules) = &self.rules {
             rules.count(outcome);
         }
-        let (service, took) = ((&*self.caller.name).into(), asked.at().elapsed());
-        self.cache.observed.show(&Seen { service, tenant: &self.caller.tenant, asked: &asked, outcome, took }, false);
+        let (service, took) = ((&*self.caller.name).into(), summary.at().elapsed());
+        self.cache
+            .telemetry
+            .show(&CompletedCommand { service, tenant: &self.caller.tenant, summary: &summary, outcome, took }, false);
         result
     }
 
@@ -149,7 +151,7 @@ pub(super) async fn off_loop_if_long<T: Send + 'static>(
     if bytes <= LONG_REQUEST_BYTES {
         return work();
     }
-    context.cache.tenants.common().threads.spawn(work).await.map_err(|_| ApiError::Internal)?
+    context.cache.tenants.shared().threads.spawn(work).await.map_err(|_| ApiError::Internal)?
 }
 
 /// Query parameters. Their structs deny unknown fields, so a mistyped parameter is an error.

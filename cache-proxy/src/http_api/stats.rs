@@ -1,11 +1,11 @@
-//! Counts for operators: `/v1/stats`, `/v1/hot`, and `/v1/overview` for the page Caches.
+//! Counts for operators: `/v1/stats`, `/v1/hot`, and `/v1/overview` for the web UI.
 //!
 //! A caller sees the counts of its own tenant; with the scope `admin`, those of all tenants.
 
 use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
 use super::keys::keys_of;
-use super::usage::{HotKey, Stats, Usage, figures, usage};
+use super::usage::{HotKey, Stats, Usage, counters, usage};
 use crate::limits::HOT_KEYS_LISTED_MAX;
 use axum::extract::State;
 use http::Method;
@@ -107,13 +107,13 @@ async fn hot(context: RequestContext, Parameters(parameters): Parameters<HotPara
 }
 
 async fn overview(context: RequestContext, State(state): State<ApiState>) -> ApiResult {
-    let (cache, figures) = (&context.cache, figures(&context).await);
+    let (cache, counters) = (&context.cache, counters(&context).await);
     let (bounds, counts) = if context.is_admin() { state.turns.buckets() } else { context.tenant.seconds.buckets() };
     let backend = cache.backend.as_ref().filter(|_| context.is_admin() || context.owns_backend());
-    let tally = figures.tally;
+    let tally = counters.tally;
     context.json(&Overview {
-        usage: usage(&context, &figures),
-        evicts: cache.tenants.common().settings.memory.evicts(),
+        usage: usage(&context, &counters),
+        evicts: cache.tenants.shared().settings.memory.evicts(),
         port: cache.port,
         commands: CommandCounts { read: tally.reads, write: tally.writes, other: tally.others, refused: tally.refused },
         turns: Durations { bounds_seconds: bounds.to_vec(), counts },

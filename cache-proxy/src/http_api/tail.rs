@@ -44,7 +44,7 @@ async fn tail(context: RequestContext, Parameters(parameters): Parameters<TailPa
     }
     context.admit_to_all_keys()?;
     let filter = Filter { service: given(parameters.service), namespace: given(parameters.namespace), command };
-    let lines = context.cache.observed.tail.begin(&context.caller, filter);
+    let lines = context.cache.telemetry.tail.begin(&context.caller, filter);
     let lines =
         lines.ok_or_else(|| ApiError::TooOften(format!("{TAILS_MAX} tails are open already; try again later")))?;
     Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::new(lines)).into_response())

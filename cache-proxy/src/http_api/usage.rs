@@ -1,7 +1,7 @@
 //! The counts that `/v1/stats`, `/v1/hot` and `/v1/overview` report, and how they are read from the embedded engines.
 
 use super::context::RequestContext;
-use crate::tenants::counters::Figures;
+use crate::tenants::counters::Counters;
 use cache_engine::Counts;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -72,25 +72,25 @@ pub(super) struct HotKey {
     pub(super) bytes: Option<u64>,
 }
 
-/// Returns the figures of the embedded engines that the caller may see.
-pub(super) async fn figures(context: &RequestContext) -> Figures {
+/// Returns the counters of the embedded engines that the caller may see.
+pub(super) async fn counters(context: &RequestContext) -> Counters {
     if context.is_admin() {
-        return context.cache.tenants.figures();
+        return context.cache.tenants.counters();
     }
     let turn = context.tenant.turn().await;
-    let mut figures = Figures::of(&turn.engine, turn.tally);
+    let mut counters = Counters::of(&turn.engine, turn.tally);
     // Configured namespaces that this tenant does not use belong to other tenants.
-    figures.namespaces.retain(|namespace| namespace.counts != Counts::default());
-    figures
+    counters.namespaces.retain(|namespace| namespace.counts != Counts::default());
+    counters
 }
 
-pub(super) fn usage(context: &RequestContext, figures: &Figures) -> Usage {
+pub(super) fn usage(context: &RequestContext, counters: &Counters) -> Usage {
     let clients = &context.cache.clients;
-    let namespaces = figures.namespaces.iter();
+    let namespaces = counters.namespaces.iter();
     Usage {
-        counts: (&figures.counts).into(),
-        keys: figures.keys as u64,
-        limit_bytes: context.cache.tenants.common().settings.memory.bytes_max(),
+        counts: (&counters.counts).into(),
+        keys: counters.keys as u64,
+        limit_bytes: context.cache.tenants.shared().settings.memory.bytes_max(),
         clients: if context.is_admin() { clients.count() } else { clients.of_tenant(&context.tenant).len() },
         namespaces: namespaces
             .map(|namespace| NamespaceCounts { name: namespace.name.clone(), counts: (&namespace.counts).into() })

@@ -10,9 +10,9 @@ use cache_engine::{Defragmenter, Progress};
 
 /// Runs until it is dropped.
 pub(crate) async fn defragment(tenants: &Tenants) {
-    let common = tenants.common();
+    let shared = tenants.shared();
     loop {
-        common.freed.wait_for_many(&common.settings.memory).await;
+        shared.freed.wait_for_many(&shared.settings.memory).await;
         let mut defragmenter = Defragmenter::default();
         walk(tenants, &mut defragmenter).await;
         if defragmenter.begin_moving() {

@@ -140,7 +140,7 @@ impl ClientState {
             failed_login: None,
             queued_keys: Vec::new(),
         };
-        client.facts().tenant = Some(cache.tenants.get(&TenantName::default_tenant()));
+        client.info().tenant = Some(cache.tenants.get(&TenantName::default_tenant()));
         if let Some(caller) = by_certificate(&cache.auth, client) {
             state.identity.no_entry = caller.and_then(|caller| state.enter(caller)).err().unwrap_or(NO_AUTH);
         }
@@ -149,7 +149,7 @@ impl ClientState {
 
     /// Returns to the state of a client that has just connected.
     pub(super) fn reset(&mut self) {
-        self.client.facts().forget_caller();
+        self.client.info().forget_caller();
         *self = ClientState::new(&self.cache, &self.client);
     }
 
@@ -222,7 +222,7 @@ impl ClientState {
         match request.arg(1).get(..32).unwrap_or(request.arg(1)).to_ascii_lowercase().as_slice() {
             b"setname" if request.len() == 3 => match client_name(request.arg(2)) {
                 Ok(name) => {
-                    self.client.facts().name.clone_from(&name);
+                    self.client.info().name.clone_from(&name);
                     Plan::SetName(name.into_bytes())
                 }
                 Err(refusal) => error(&refusal),
@@ -264,7 +264,7 @@ impl ClientState {
             } else if word.eq_ignore_ascii_case(b"setname")
                 && let Ok(name) = client_name(request.arg(index + 1))
             {
-                self.client.facts().name.clone_from(&name);
+                self.client.info().name.clone_from(&name);
                 self.settings.name = Some(name.into_bytes());
                 naming = vec![word, request.arg(index + 1)];
                 index += 2;

@@ -13,11 +13,11 @@ use super::Relay;
 use super::client_state::{ClientState, Setting};
 use super::outgoing::{Dispatched, Next, Outgoing};
 use super::split::Stores;
-use crate::backend::near_cache::Forget;
+use crate::backend::near_cache::Invalidation;
 use crate::backend::reply_queue::{Expected, QueueStatus, ReplyQueue};
 use crate::backend::upstream::{BackendConnection, Closed, ConnectionUser, InFlight, Message, Recipient, Reply};
 use crate::backend::{
-    Backend, Cluster, ConnectionSettings, Layout, NO_SLOT, Node, SEVERAL_SLOTS, encode, not_carried_out,
+    Backend, Cluster, ConnectionSettings, NO_SLOT, Node, SEVERAL_SLOTS, Topology, encode, not_carried_out,
     outcome_unknown,
 };
 use crate::charge::Charge;
@@ -60,7 +60,7 @@ pub(super) struct Dedicated {
     /// Settings that apply once their request has succeeded, by the number of that request.
     settings: VecDeque<(u64, Setting)>,
     /// The near values that the open transaction may change.
-    changes: Option<Box<Forget>>,
+    changes: Option<Box<Invalidation>>,
     /// The number of the latest blocking request.
     last_blocking: Option<u64>,
     /// In a cluster, the connections to the other nodes of a client with tracking.
@@ -184,9 +184,9 @@ impl Relay {
         Continue(())
     }
 
-    /// Tells whether the layout puts a request's key on another node than that of the connection.
+    /// Tells whether the topology puts a request's key on another node than that of the connection.
     fn is_for_another_node(&self, outgoing: &Outgoing<'_>) -> bool {
-        let (Layout::Cluster(cluster), Some(connection)) = (&*self.layout, &self.dedicated.connection) else {
+        let (Topology::Cluster(cluster), Some(connection)) = (&*self.topology, &self.dedicated.connection) else {
             return false;
         };
         let index = outgoing.slot().unwrap_or_default().and_then(|slot| cluster.place(slot));
@@ -203,13 +203,13 @@ impl Relay {
         {
             return Break(Next::Wait);
         }
-        let layout = Arc::clone(&self.layout);
+        let topology = Arc::clone(&self.topology);
         // In a cluster, channels without a slot are on the first node, where messages are published too.
-        let index = match (&*layout, outgoing.slot()) {
-            (Layout::Cluster(cluster), Ok(Some(slot))) => cluster.place(slot).unwrap_or_default(),
+        let index = match (&*topology, outgoing.slot()) {
+            (Topology::Cluster(cluster), Ok(Some(slot))) => cluster.place(slot).unwrap_or_default(),
             _ => 0,
         };
-        let Some(node) = layout.nodes().get(index) else { return self.without_nodes(&layout, outgoing.arrived) };
+        let Some(node) = topology.nodes().get(index) else { return self.without_nodes(&topology, outgoing.arrived) };
         self.use_node(node);
         if self.dedicated.connection.as_ref().is_some_and(|connection| !connection.is_idle()) {
             // A new connection switches tracking on first, and that reply must not pass for a message.
@@ -315,33 +315,33 @@ impl Relay {
     }
 
     /// Returns the near values to forget before the client gets this reply. Queued commands change them only at `EXEC`.
-    fn changes_at_reply(&mut self, outgoing: &Outgoing<'_>) -> Option<Box<Forget>> {
+    fn changes_at_reply(&mut self, outgoing: &Outgoing<'_>) -> Option<Box<Invalidation>> {
         let near = self.backend.near.as_ref()?;
         if matches!(outgoing.command, Some(Command::Exec | Command::Discard)) {
             return self.dedicated.changes.take();
         }
-        let forget = Box::new(Forget::of(near, outgoing.command, &outgoing.request)?);
+        let forget = Box::new(Invalidation::of(near, outgoing.command, &outgoing.request)?);
         if !self.state.server_state.in_multi {
             return Some(forget);
         }
         // If the server has refused MULTI, the command runs at once.
-        self.dedicated.changes.get_or_insert_with(|| Box::new(Forget::nothing(near))).add(&forget);
+        self.dedicated.changes.get_or_insert_with(|| Box::new(Invalidation::nothing(near))).add(&forget);
         Some(forget)
     }
 
     /// Points the connection at the node for a request. `Break` has the result of a request that is not sent now.
     fn choose_node(&mut self, outgoing: &Outgoing<'_>) -> ControlFlow<Dispatched> {
-        if matches!(*self.layout, Layout::One(_)) && self.dedicated.connection.is_some() {
+        if matches!(*self.topology, Topology::One(_)) && self.dedicated.connection.is_some() {
             return Continue(());
         }
-        let layout = Arc::clone(&self.layout);
-        match &*layout {
-            Layout::Unknown | Layout::Away(_) => Break(self.without_nodes(&layout, outgoing.arrived)),
-            Layout::One(node) => {
+        let topology = Arc::clone(&self.topology);
+        match &*topology {
+            Topology::Unknown | Topology::Away(_) => Break(self.without_nodes(&topology, outgoing.arrived)),
+            Topology::One(node) => {
                 self.use_node(node);
                 Continue(())
             }
-            Layout::Cluster(cluster) => self.choose_cluster_node(cluster, outgoing),
+            Topology::Cluster(cluster) => self.choose_cluster_node(cluster, outgoing),
         }
     }
 
@@ -519,10 +519,10 @@ impl ConnectionUser for Owner<'_> {
             }
             if bytes.starts_with(b"-READONLY") {
                 *self.is_demoted = true;
-                self.backend.doubt_layout();
+                self.backend.doubt_topology();
             }
             if bytes.starts_with(b"-MOVED ") || bytes.starts_with(b"-ASK ") {
-                self.backend.doubt_layout();
+                self.backend.doubt_topology();
                 bytes = if in_flight.is_apart { APART } else { MOVED };
             }
         }

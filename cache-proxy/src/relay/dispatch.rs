@@ -9,8 +9,8 @@ use super::client_state::{Plan, Setting};
 use super::outgoing::{Dispatched, Next, Outgoing};
 use crate::backend::reply_queue::Expected;
 use crate::backend::rewrite::Rewrite;
-use crate::backend::{Layout, encode, not_carried_out};
-use crate::command::{Asked, OK, first_key};
+use crate::backend::{Topology, encode, not_carried_out};
+use crate::command::{OK, RequestSummary, first_key};
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES};
 use crate::request_reader::{Incoming, Peeked, RequestReader};
 use crate::rules::prefix::KeysIn;
@@ -24,7 +24,7 @@ use tokio::time::Instant;
 impl Relay {
     /// Dispatches the buffered requests, as far as possible.
     pub(super) fn take_requests(&mut self, reader: &mut RequestReader) -> Next {
-        if !self.refresh_layout() {
+        if !self.refresh_topology() {
             return Next::Wait;
         }
         let now = Instant::now();
@@ -51,16 +51,16 @@ impl Relay {
         next
     }
 
-    /// Adopts a new layout while nothing is in flight, so no request overtakes one that went to another node. Returns `false`
+    /// Adopts a new topology while nothing is in flight, so no request overtakes one that went to another node. Returns `false`
     /// if requests have to wait for that.
-    fn refresh_layout(&mut self) -> bool {
-        if !self.layouts.has_changed().unwrap_or(false) || self.state.server_state.in_transaction() {
+    fn refresh_topology(&mut self) -> bool {
+        if !self.topologies.has_changed().unwrap_or(false) || self.state.server_state.in_transaction() {
             return true;
         }
         if self.replies.status().pending > 0 {
             return self.dedicated.is_active;
         }
-        self.layout = self.layouts.borrow_and_update().clone();
+        self.topology = self.topologies.borrow_and_update().clone();
         self.router.forget_connections();
         true
     }
@@ -78,7 +78,7 @@ impl Relay {
             // Its reply would be discarded.
             return Continue(());
         }
-        self.current = Some(Asked::of(command, &request, now));
+        self.current = Some(RequestSummary::of(command, &request, now));
         if !std::mem::replace(&mut self.is_admitted, true)
             && let Err(refusal) = self.state.identity.admit(command, &request)
         {
@@ -168,7 +168,7 @@ impl Relay {
         // `CLIENT CACHING` holds for one command or transaction, even one that no server sees.
         if self.dedicated.is_tracking()
             && !self.state.server_state.in_multi
-            && self.current.as_ref().and_then(Asked::command) != Some(Command::Client)
+            && self.current.as_ref().and_then(RequestSummary::command) != Some(Command::Client)
         {
             self.dedicated.take_caching();
         }
@@ -195,13 +195,13 @@ impl Relay {
         self.answered(format!("-{error}\r\n").as_bytes(), now)
     }
 
-    /// Deals with a request while the layout has no nodes.
-    pub(super) fn without_nodes(&mut self, layout: &Layout, now: Instant) -> Dispatched {
-        let Layout::Away(reason) = layout else { return Break(Next::LearnLayout) };
+    /// Deals with a request while the topology has no nodes.
+    pub(super) fn without_nodes(&mut self, topology: &Topology, now: Instant) -> Dispatched {
+        let Topology::Away(reason) = topology else { return Break(Next::LearnTopology) };
         self.backend.failed.fetch_add(1, Ordering::Relaxed);
         // The rest of the transaction would run outside it as soon as a node answers.
         self.is_ending |=
-            matches!(self.current.as_ref().and_then(Asked::command), Some(Command::Multi | Command::Watch));
+            matches!(self.current.as_ref().and_then(RequestSummary::command), Some(Command::Multi | Command::Watch));
         self.refuse(&format!("UNAVAILABLE {}", not_carried_out(reason)), now)
     }
 
@@ -232,7 +232,7 @@ impl Relay {
         if self.state.settings.database.is_none()
             && let Some(key) = first_key(outgoing.command, &outgoing.request)
         {
-            self.cache.observed.hot.count(key, outgoing.arrived);
+            self.cache.telemetry.hot.count(key, outgoing.arrived);
         }
     }
 }

@@ -14,7 +14,7 @@ pub(super) enum Next {
     },
     /// Earlier requests have to be sent or answered, or their replies read.
     Wait,
-    LearnLayout,
+    LearnTopology,
     /// A wrong password is answered only after a delay.
     Punish(&'static str),
     /// This request goes over a new connection, and is answered before the next one is looked at.

@@ -8,11 +8,11 @@
 use super::Relay;
 use super::outgoing::{Dispatched, Next, Outgoing};
 use super::split::{Part, Parts, stride};
-use crate::backend::near_cache::{Forget, Near, Waiter, asked, is_kept};
+use crate::backend::near_cache::{Invalidation, NearCache, Waiter, asked, is_kept};
 use crate::backend::reply_queue::{Expected, QueueStatus};
 use crate::backend::rewrite::{Join, Rewrite, cursor_of};
 use crate::backend::upstream::{Class, InFlight, MultiplexedConnection, Multiplexer, Recipient};
-use crate::backend::{Cluster, ConnectionSettings, Layout, NO_SLOT, SEVERAL_SLOTS, encode};
+use crate::backend::{Cluster, ConnectionSettings, NO_SLOT, SEVERAL_SLOTS, Topology, encode};
 use crate::limits::{
     CLUSTER_PIPELINE_MAX, FIRST_READS_MAX, LAST_READS_MAX, MULTIPLEXED_PIPELINE_MAX, MULTIPLEXED_REQUEST_BYTES_MAX,
     NEAR_GRACE, SINGLE_REQUESTS,
@@ -80,7 +80,7 @@ impl Router {
         }
     }
 
-    /// Must be called when the layout or the client's settings change.
+    /// Must be called when the topology or the client's settings change.
     pub(super) fn forget_connections(&mut self) {
         self.connections.clear();
     }
@@ -141,7 +141,7 @@ impl Router {
     #[inline]
     fn connection(
         &mut self,
-        layout: &Layout,
+        topology: &Topology,
         settings: &ConnectionSettings,
         (index, class): (usize, Class),
     ) -> Option<&MultiplexedConnection> {
@@ -150,7 +150,7 @@ impl Router {
         }
         let known = &mut self.connections[index][class as usize];
         if known.is_none() {
-            *known = self.multiplexer.connection(layout.nodes().get(index)?, settings, class);
+            *known = self.multiplexer.connection(topology.nodes().get(index)?, settings, class);
         }
         known.as_deref()
     }
@@ -211,7 +211,7 @@ impl Relay {
             && let Some(command) = outgoing.command
             && stride(outgoing.command, &outgoing.request).is_some()
             && outgoing.slot().is_err()
-            && let Layout::Cluster(cluster) = &*Arc::clone(&self.layout)
+            && let Topology::Cluster(cluster) = &*Arc::clone(&self.topology)
         {
             return self.send_split(cluster, outgoing, command);
         }
@@ -231,7 +231,7 @@ impl Relay {
         for (index, Part { node, request, group }) in (0..).zip(&parts) {
             let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), request.len());
             let in_flight = InFlight { is_read, needs_whole_reply: true, group: *group, part: Some(index), ..plain };
-            match self.router.connection(&self.layout, &self.state.settings, (*node, class)) {
+            match self.router.connection(&self.topology, &self.state.settings, (*node, class)) {
                 Some(connection) => self.router.is_congested = connection.send(in_flight, request),
                 None => in_flight.fail(&self.backend, TOO_MANY_CONNECTIONS),
             }
@@ -241,7 +241,7 @@ impl Relay {
 
     /// Leaves the dedicated connection, and returns the near values that the request may change.
     #[inline]
-    fn begin_multiplexed(&mut self, outgoing: &Outgoing<'_>) -> ControlFlow<Next, Option<Box<Forget>>> {
+    fn begin_multiplexed(&mut self, outgoing: &Outgoing<'_>) -> ControlFlow<Next, Option<Box<Invalidation>>> {
         let Outgoing { command, request, queue, arrived, .. } = *outgoing;
         if self.dedicated.is_active {
             if queue.pending > 0 {
@@ -251,7 +251,8 @@ impl Relay {
             self.dedicated.take_caching();
             self.replies.forget_long_replies();
         }
-        let forget = self.backend.near.as_ref().and_then(|near| Forget::of(near, command, &request)).map(Box::new);
+        let forget =
+            self.backend.near.as_ref().and_then(|near| Invalidation::of(near, command, &request)).map(Box::new);
         if forget.is_some() && self.router.last_near.is_some_and(|number| !queue.is_answered(number)) {
             // An earlier read of this client is in flight on the near cache's connection.
             return Break(Next::Wait);
@@ -263,17 +264,17 @@ impl Relay {
     pub(super) fn send_multiplexed(&mut self, outgoing: &Outgoing<'_>) -> Dispatched {
         let Outgoing { command, request, queue, arrived, .. } = *outgoing;
         let forget = self.begin_multiplexed(outgoing)?;
-        let route = match &*self.layout {
-            Layout::Unknown | Layout::Away(_) => return self.without_nodes(&Arc::clone(&self.layout), arrived),
-            Layout::One(_) => Route::Node(0),
-            Layout::Cluster(cluster) => match route_in(cluster, outgoing) {
+        let route = match &*self.topology {
+            Topology::Unknown | Topology::Away(_) => return self.without_nodes(&Arc::clone(&self.topology), arrived),
+            Topology::One(_) => Route::Node(0),
+            Topology::Cluster(cluster) => match route_in(cluster, outgoing) {
                 refused @ Route::Refused(_) => refused,
                 // On a single server it would run after all earlier requests: a message, say, after the change that it announces.
                 _ if queue.pending > 0 && !matches!(outgoing.slot(), Ok(Some(_))) => return Break(Next::Wait),
                 route => route,
             },
         };
-        let nodes = self.layout.nodes().len();
+        let nodes = self.topology.nodes().len();
         match route {
             Route::Refused(error) => self.refuse(error, arrived),
             Route::Node(index) => {
@@ -295,12 +296,12 @@ impl Relay {
     }
 
     pub(super) fn is_cluster(&self) -> bool {
-        matches!(*self.layout, Layout::Cluster(_))
+        matches!(*self.topology, Topology::Cluster(_))
     }
 
     /// One connection does not reach all nodes of a cluster, and does not use the near cache.
     fn may_dedicate_pipelines(&self) -> bool {
-        matches!(*self.layout, Layout::One(_)) && self.backend.near.is_none()
+        matches!(*self.topology, Topology::One(_)) && self.backend.near.is_none()
     }
 
     /// Chooses the class of connection, and adds the slot for the reply. Returns the slot's number and the class.
@@ -309,7 +310,7 @@ impl Relay {
         &mut self,
         outgoing: &Outgoing<'_>,
         rewrite: Option<Box<Rewrite>>,
-        forget: Option<Box<Forget>>,
+        forget: Option<Box<Invalidation>>,
     ) -> ControlFlow<Next, (u64, Class)> {
         let queue = outgoing.queue;
         // Slow start: a new client has few reads in flight until its replies have turned out to be short.
@@ -357,10 +358,10 @@ impl Relay {
             return Continue(());
         }
         let is_full = |index| {
-            let connection = self.router.connection(&self.layout, &self.state.settings, (index, Class::LastRead));
+            let connection = self.router.connection(&self.topology, &self.state.settings, (index, Class::LastRead));
             connection.is_some_and(|connection| connection.waiting() >= LAST_READS_MAX)
         };
-        if (0..self.layout.nodes().len()).any(is_full) {
+        if (0..self.topology.nodes().len()).any(is_full) {
             return self.refuse(TOO_MANY_LAST_READS, outgoing.arrived);
         }
         self.send_by_route(outgoing)
@@ -372,7 +373,7 @@ impl Relay {
         nodes: std::ops::Range<usize>,
         outgoing: &Outgoing<'_>,
         rewrite: Option<Box<Rewrite>>,
-        forget: Option<Box<Forget>>,
+        forget: Option<Box<Invalidation>>,
     ) -> Dispatched {
         let (Outgoing { request, raw, .. }, is_read) = (*outgoing, outgoing.is_read());
         let rewrite = self.without_prefix(outgoing.keys_in_reply, rewrite);
@@ -380,7 +381,7 @@ impl Relay {
         let (number, class) = self.expect_multiplexed(outgoing, rewrite, forget)?;
         let group = if is_read { self.backend.reads.group_of(request.arg(1)) } else { 0 };
         for index in nodes {
-            let Some(connection) = self.router.connection(&self.layout, &self.state.settings, (index, class)) else {
+            let Some(connection) = self.router.connection(&self.topology, &self.state.settings, (index, class)) else {
                 self.backend.failed.fetch_add(1, Ordering::Relaxed);
                 self.replies.fail(number, TOO_MANY_CONNECTIONS);
                 break;
@@ -393,7 +394,7 @@ impl Relay {
 
     /// Returns the near cache if it may answer this request. It may not while the client has a change in flight, which it must
     /// see, and not for other databases than the default one, because invalidations do not name a database.
-    fn near_for(&self, outgoing: &Outgoing<'_>) -> Option<Arc<Near>> {
+    fn near_for(&self, outgoing: &Outgoing<'_>) -> Option<Arc<NearCache>> {
         let near = self.backend.near.as_ref()?;
         let may_answer = outgoing.command.is_some_and(is_kept)
             && near.keeps(outgoing.request.arg(1))
@@ -403,7 +404,7 @@ impl Relay {
     }
 
     /// Answers from the near cache, or waits for the one fetch that serves all clients that miss this value.
-    fn send_near(&mut self, near: &Near, index: usize, outgoing: &Outgoing<'_>) -> Dispatched {
+    fn send_near(&mut self, near: &NearCache, index: usize, outgoing: &Outgoing<'_>) -> Dispatched {
         let Outgoing { command, request, raw, arrived, .. } = *outgoing;
         let (key, asked) = (request.arg(1), asked(command, raw));
         let protocol = if self.state.settings.hello.as_deref() == Some(b"3") { Protocol::Three } else { Protocol::Two };
@@ -413,7 +414,7 @@ impl Relay {
             return Continue(());
         }
         let tracking = ConnectionSettings { hello: Some(b"3".to_vec()), is_tracking: true, ..Default::default() };
-        let node = self.layout.nodes().get(index);
+        let node = self.topology.nodes().get(index);
         let Some(connection) = node.and_then(|node| self.router.multiplexer.connection(node, &tracking, Class::Read))
         else {
             return self.refuse(&format!("UNAVAILABLE {TOO_MANY_CONNECTIONS}"), arrived);
@@ -425,7 +426,7 @@ impl Relay {
         {
             let pttl = encode([b"PTTL".as_slice(), key]);
             for (fetch, request) in [(fetch.clone(), raw), (fetch.time(), &pttl)] {
-                let plain = InFlight::new(Recipient::Near(fetch), request.len());
+                let plain = InFlight::new(Recipient::NearCache(fetch), request.len());
                 connection.send(InFlight { is_read: true, needs_whole_reply: true, ..plain }, request);
             }
         }

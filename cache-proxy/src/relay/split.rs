@@ -10,7 +10,7 @@
 
 use super::Relay;
 use super::outgoing::{Dispatched, Next, Outgoing};
-use crate::backend::near_cache::Forget;
+use crate::backend::near_cache::Invalidation;
 use crate::backend::rewrite::Rewrite;
 use crate::backend::split_reply::Split;
 use crate::backend::{Cluster, NO_SLOT, encode};
@@ -31,7 +31,7 @@ pub(super) struct Part {
 pub(super) struct Parts {
     pub(super) parts: Vec<Part>,
     pub(super) rewrite: Box<Rewrite>,
-    pub(super) forget: Option<Box<Forget>>,
+    pub(super) forget: Option<Box<Invalidation>>,
 }
 
 /// The commands of an open transaction, while all of them only store values or set expiry times.
@@ -136,9 +136,9 @@ impl Relay {
     }
 
     /// The near values that requests may change.
-    pub(super) fn changes_of(&self, requests: &[(Command, Request<'_>)]) -> Option<Box<Forget>> {
+    pub(super) fn changes_of(&self, requests: &[(Command, Request<'_>)]) -> Option<Box<Invalidation>> {
         let near = self.backend.near.as_ref()?;
-        let each = requests.iter().filter_map(|(command, request)| Forget::of(near, Some(*command), request));
+        let each = requests.iter().filter_map(|(command, request)| Invalidation::of(near, Some(*command), request));
         each.map(Box::new).reduce(|mut all, more| {
             all.add(&more);
             all

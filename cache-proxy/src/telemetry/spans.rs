@@ -4,7 +4,7 @@
 //! The Redis protocol carries no trace context, so its spans start new traces. Over HTTP a span joins the caller's
 //! trace.
 
-use super::Seen;
+use super::CompletedCommand;
 use crate::command::Outcome;
 use crate::limits::NOTABLE_SPANS_PER_SECOND;
 use basics::Clock;
@@ -36,24 +36,24 @@ impl Spans {
     }
 
     /// Reports the span of a command that has ended at this moment.
-    pub(super) fn report(&self, seen: &Seen<'_>, trace: &TraceContext) {
-        let name = seen.asked.name();
+    pub(super) fn report(&self, completed: &CompletedCommand<'_>, trace: &TraceContext) {
+        let name = completed.summary.name();
         let Some(span) = SpanReport::below(trace, SpanKind::Client, name) else { return };
         let mut span = span
             .with("db.system.name", "redis")
             .with("db.operation.name", name)
             .with("server.address", self.server.clone())
-            .with("service", seen.service.to_string())
-            .with("cache.outcome", seen.outcome.name().to_owned());
-        if let Some(namespace) = seen.asked.namespace() {
+            .with("service", completed.service.to_string())
+            .with("cache.outcome", completed.outcome.name().to_owned());
+        if let Some(namespace) = completed.summary.namespace() {
             span = span.with("db.namespace", namespace.to_owned());
         }
-        if let Outcome::Error(word) = seen.outcome {
+        if let Outcome::Error(word) = completed.outcome {
             span =
                 span.with("db.response.status_code", word.to_owned()).with("error.type", word.to_owned()).failed(word);
         }
         let ended = self.clock.now();
-        span.report(seen.tenant, ended.saturating_sub(seen.took), ended);
+        span.report(completed.tenant, ended.saturating_sub(completed.took), ended);
     }
 }
 

@@ -4,7 +4,7 @@
 //! - a viewer is never waited for: lines that it cannot take are dropped and counted;
 //! - a command is shown only to viewers that may see its tenant.
 
-use super::Seen;
+use super::CompletedCommand;
 use crate::command::Outcome;
 use crate::limits::{TAIL_LINES_PER_SECOND, TAIL_LINES_WAITING, TAILS_MAX};
 use basics::Clock;
@@ -31,10 +31,10 @@ pub(crate) struct Filter {
 }
 
 impl Filter {
-    fn admits(&self, seen: &Seen<'_>) -> bool {
-        let key = seen.asked.key();
-        self.service.as_ref().is_none_or(|service| *service == seen.service)
-            && self.command.as_ref().is_none_or(|command| command == seen.asked.name())
+    fn admits(&self, completed: &CompletedCommand<'_>) -> bool {
+        let key = completed.summary.key();
+        self.service.as_ref().is_none_or(|service| *service == completed.service)
+            && self.command.as_ref().is_none_or(|command| command == completed.summary.name())
             && self.namespace.as_ref().is_none_or(|namespace| {
                 key.strip_prefix(namespace.as_bytes()).is_some_and(|rest| rest.first() == Some(&b':'))
             })
@@ -82,19 +82,19 @@ impl Tail {
     }
 
     /// Shows a command to those who want to see it.
-    pub(super) fn show(&self, seen: &Seen<'_>) {
+    pub(super) fn show(&self, completed: &CompletedCommand<'_>) {
         if !self.is_on() {
             return;
         }
         let now = Instant::now();
         let mut viewers = self.lock();
-        let wanting = viewers.iter_mut().filter(|viewer| viewer.caller.tenant == *seen.tenant);
-        for viewer in wanting.filter(|viewer| viewer.filter.admits(seen)) {
+        let wanting = viewers.iter_mut().filter(|viewer| viewer.caller.tenant == *completed.tenant);
+        for viewer in wanting.filter(|viewer| viewer.filter.admits(completed)) {
             if !viewer.takes_one(now) {
                 viewer.left_out += 1;
                 continue;
             }
-            let line = self.line(seen, viewer.left_out);
+            let line = self.line(completed, viewer.left_out);
             match viewer.lines.try_send(line) {
                 Ok(()) => viewer.left_out = 0,
                 Err(_) => viewer.left_out += 1,
@@ -122,16 +122,16 @@ impl Tail {
         self.count.store(viewers.len(), Ordering::Relaxed);
     }
 
-    fn line(&self, seen: &Seen<'_>, left_out: u64) -> Bytes {
+    fn line(&self, completed: &CompletedCommand<'_>, left_out: u64) -> Bytes {
         let mut line = json!({
             "time": self.clock.now().to_string(),
-            "service": seen.service,
-            "command": seen.asked.name(),
-            "key": String::from_utf8_lossy(seen.asked.key()),
-            "outcome": seen.outcome.name(),
-            "took_us": u64::try_from(seen.took.as_micros()).unwrap_or(u64::MAX),
+            "service": completed.service,
+            "command": completed.summary.name(),
+            "key": String::from_utf8_lossy(completed.summary.key()),
+            "outcome": completed.outcome.name(),
+            "took_us": u64::try_from(completed.took.as_micros()).unwrap_or(u64::MAX),
         });
-        if matches!(seen.outcome, Outcome::Error(_)) {
+        if matches!(completed.outcome, Outcome::Error(_)) {
             line["is_error"] = json!(true);
         }
         if left_out > 0 {

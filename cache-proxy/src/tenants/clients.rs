@@ -4,7 +4,7 @@ mod mailbox;
 
 use super::Tenant;
 use crate::rules::prefix::{KeysIn, Prefix};
-use crate::rules::{Connected, Rules};
+use crate::rules::{ConnectionPermit, Rules};
 use basics::{MemoryBudget, Timestamp};
 use cache_engine::{ClientId, PushMessage};
 pub(crate) use mailbox::{Mail, Mailbox};
@@ -19,7 +19,7 @@ use std::time::Duration;
 
 /// What is known about a client besides its connection, as shown by `CLIENT LIST`.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct ClientFacts {
+pub(crate) struct ClientInfo {
     pub(crate) tenant: Option<Arc<Tenant>>,
     pub(crate) user: String,
     pub(crate) name: String,
@@ -32,13 +32,13 @@ pub(crate) struct ClientFacts {
     /// The caller that it has authenticated as.
     pub(crate) caller: Option<Caller>,
     /// Its connection counts against its service.
-    pub(crate) connected: Option<Arc<Connected>>,
+    pub(crate) connected: Option<Arc<ConnectionPermit>>,
     /// Its service's key prefix, and the positions of keys in the reply that it waits for.
     pub(crate) prefix: Option<Arc<Prefix>>,
     pub(crate) keys_in_late_reply: KeysIn,
 }
 
-impl ClientFacts {
+impl ClientInfo {
     /// Makes it unauthenticated again, so that it counts against no service.
     pub(crate) fn forget_caller(&mut self) {
         (self.caller, self.connected, self.prefix) = (None, None, None);
@@ -59,8 +59,8 @@ pub(crate) struct Client {
     last_seen: AtomicI64,
     /// The index of its last command in the list of commands; see [`Client::note_command`].
     last_command: AtomicU16,
-    facts: Mutex<ClientFacts>,
-    /// Lets most requests skip locking the facts.
+    info: Mutex<ClientInfo>,
+    /// Lets most requests skip locking `info`.
     has_rules: AtomicBool,
     has_left: AtomicBool,
     /// The certificate that it has shown, when it speaks TLS.
@@ -68,8 +68,8 @@ pub(crate) struct Client {
 }
 
 impl Client {
-    pub(crate) fn facts(&self) -> MutexGuard<'_, ClientFacts> {
-        self.facts.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn info(&self) -> MutexGuard<'_, ClientInfo> {
+        self.info.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Notes that it has closed the connection during a long turn.
@@ -96,7 +96,7 @@ impl Client {
     /// Runs `work` with the rules of its service, if there are any.
     pub(crate) fn with_rules(&self, work: impl FnOnce(&Rules)) {
         if self.has_rules.load(Ordering::Relaxed)
-            && let Some(connected) = &self.facts().connected
+            && let Some(connected) = &self.info().connected
         {
             work(&connected.0);
         }
@@ -104,7 +104,7 @@ impl Client {
 
     /// Whether it belongs to a tenant.
     pub(crate) fn is_of(&self, tenant: &Tenant) -> bool {
-        self.facts().tenant.as_ref().is_some_and(|own| own.number == tenant.number)
+        self.info().tenant.as_ref().is_some_and(|own| own.number == tenant.number)
     }
 
     /// Records its activity, which decides on eviction at the connection limit.
@@ -129,16 +129,16 @@ impl Client {
         self.with_rules(|rules| rules.seconds.iter().for_each(|seconds| seconds.observe(took.as_secs_f64())));
     }
 
-    /// Notes whether its service has rules, as its facts say.
+    /// Notes whether its service has rules, as its [`ClientInfo`] says.
     pub(crate) fn note_rules(&self, has_rules: bool) {
         self.has_rules.store(has_rules, Ordering::Relaxed);
     }
 
     /// A message as this client is to read it: without the prefix of its service.
     pub(crate) fn without_prefix(&self, message: PushMessage) -> PushMessage {
-        let facts = self.facts();
-        let Some(prefix) = facts.prefix.as_ref().filter(|_| !message.is_overflow()) else { return message };
-        let keys = if message.is_reply { &facts.keys_in_late_reply } else { &KeysIn::Message };
+        let info = self.info();
+        let Some(prefix) = info.prefix.as_ref().filter(|_| !message.is_overflow()) else { return message };
+        let keys = if message.is_reply { &info.keys_in_late_reply } else { &KeysIn::Message };
         PushMessage { bytes: prefix.take_off(keys, &message.bytes).into(), ..message }
     }
 
@@ -158,16 +158,16 @@ impl Client {
 
     /// A line of `CLIENT LIST`.
     pub(crate) fn line(&self, now: Timestamp) -> String {
-        let facts = self.facts().clone();
+        let info = self.info().clone();
         let age = now.since(self.since).as_secs();
         let idle = now.since(Timestamp(self.last_seen.load(Ordering::Relaxed))).as_secs();
-        let flags = match (facts.subscriptions, facts.is_in_transaction) {
+        let flags = match (info.subscriptions, info.is_in_transaction) {
             (0, false) => "N",
             (0, true) => "x",
             _ => "P",
         };
-        let transaction = if facts.is_in_transaction { 0 } else { -1 };
-        let version = if facts.protocol == Protocol::Three { 3 } else { 2 };
+        let transaction = if info.is_in_transaction { 0 } else { -1 };
+        let version = if info.protocol == Protocol::Three { 3 } else { 2 };
         format!(
             "id={} addr={} laddr={} fd=0 name={} age={age} idle={idle} flags={flags} db={} sub={} psub=0 ssub=0 \
              multi={transaction} qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 \
@@ -175,13 +175,13 @@ impl Client {
             self.id,
             self.peer,
             self.local,
-            facts.name,
-            facts.database,
-            facts.subscriptions,
+            info.name,
+            info.database,
+            info.subscriptions,
             self.last_command(),
-            facts.user,
-            facts.library,
-            facts.library_version,
+            info.user,
+            info.library,
+            info.library_version,
         )
     }
 }
@@ -217,7 +217,7 @@ impl Clients {
             place,
             last_seen: AtomicI64::new(now.0),
             last_command: AtomicU16::new(u16::MAX),
-            facts: Mutex::default(),
+            info: Mutex::default(),
             has_rules: AtomicBool::new(false),
             has_left: AtomicBool::new(false),
             tls: OnceLock::new(),
@@ -270,7 +270,7 @@ impl Clients {
     /// Closes the connections whose token was removed from the token file.
     pub(crate) fn close_revoked(&self) {
         for client in self.lock().values() {
-            let is_revoked = client.facts().caller.as_ref().is_some_and(|caller| !caller.may_still(Scope::Cache));
+            let is_revoked = client.info().caller.as_ref().is_some_and(|caller| !caller.may_still(Scope::Cache));
             if is_revoked {
                 tracing::info!(peer = %client.peer, "connection to the cache closed: its token was revoked");
                 client.mailbox.close();

@@ -29,7 +29,7 @@ impl Tally {
 
 /// Key counters of one tenant, or of several.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Figures {
+pub(crate) struct Counters {
     pub(crate) tally: Tally,
     pub(crate) counts: Counts,
     pub(crate) keys: usize,
@@ -41,19 +41,19 @@ pub(crate) struct Figures {
     pub(crate) namespaces: Vec<Namespace>,
 }
 
-impl Figures {
+impl Counters {
     /// Creates counters that are all zero.
-    pub(crate) fn new(namespaces: &[NamespaceSettings]) -> Figures {
+    pub(crate) fn new(namespaces: &[NamespaceSettings]) -> Counters {
         let named = |settings: &NamespaceSettings| Namespace {
             name: settings.name.clone(),
             is_durable: settings.is_durable,
             counts: Counts::default(),
         };
-        Figures { namespaces: namespaces.iter().map(named).collect(), ..Figures::default() }
+        Counters { namespaces: namespaces.iter().map(named).collect(), ..Counters::default() }
     }
 
-    pub(crate) fn of(engine: &Engine, tally: Tally) -> Figures {
-        Figures {
+    pub(crate) fn of(engine: &Engine, tally: Tally) -> Counters {
+        Counters {
             tally,
             counts: engine.counts(),
             keys: engine.key_count(),
@@ -63,7 +63,7 @@ impl Figures {
         }
     }
 
-    pub(crate) fn add(&mut self, other: &Figures) {
+    pub(crate) fn add(&mut self, other: &Counters) {
         self.tally.add(other.tally);
         self.counts.add(&other.counts);
         self.keys += other.keys;

@@ -88,7 +88,7 @@ impl Statistics {
         if !(0..=micros).contains(&self.slow_micros) {
             return;
         }
-        let client_name = client.facts().name.chars().take(SLOWLOG_ARGUMENT_BYTES_MAX).collect();
+        let client_name = client.info().name.chars().take(SLOWLOG_ARGUMENT_BYTES_MAX).collect();
         let (id, peer) = (self.next_id, client.peer.to_string());
         self.slow.push_front(SlowEntry { id, at_s, micros, arguments: shortened(request), peer, client_name });
         self.slow.truncate(self.slow_entries_max);

@@ -9,7 +9,7 @@ use std::task::{Context, Waker};
 
 fn tenants() -> Tenants {
     let budget = MemoryBudget::new(1 << 30);
-    Tenants::new(Common {
+    Tenants::new(Shared {
         settings: EngineSettings { memory: SharedMemory::new(budget, 1 << 29, true), namespaces: Vec::new(), seed: 7 },
         scripts: crate::config::ScriptsConfig::default().settings(),
         clients: Arc::default(),
@@ -30,7 +30,7 @@ fn a_tenant_waits_for_no_other_one() {
     let (busy, other) = (named(&tenants, "busy"), named(&tenants, "other"));
     let _turn = busy.try_turn().unwrap();
     assert!(other.try_turn().is_some());
-    assert_eq!(tenants.figures().keys, 0, "figures of a busy one are those of before");
+    assert_eq!(tenants.counters().keys, 0, "figures of a busy one are those of before");
 }
 
 #[test]

@@ -32,7 +32,7 @@ impl Failures {
             return;
         }
         let is_room = self.waiting.fetch_add(1, Ordering::Relaxed) < DELAYED_FAILURES_MAX;
-        let _leave = Leave(&self.waiting);
+        let _waiting = WaitingGuard(&self.waiting);
         if is_room {
             tokio::time::sleep(FAILURE_DELAY).await;
         }
@@ -65,9 +65,9 @@ fn make_room(by_peer: &mut HashMap<IpAddr, Window>, now: Instant) {
     }
 }
 
-struct Leave<'a>(&'a AtomicUsize);
+struct WaitingGuard<'a>(&'a AtomicUsize);
 
-impl Drop for Leave<'_> {
+impl Drop for WaitingGuard<'_> {
     fn drop(&mut self) {
         self.0.fetch_sub(1, Ordering::Relaxed);
     }

@@ -13,11 +13,11 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::local_service::LocalService;
-use super::request::Answerer;
+use super::request::RequestHandler;
 use super::stream::{Stream, WatchedStream};
 use super::wake_filter::when_woken;
 use super::watch::{Verdict, Watch, verdict};
-use super::websocket::Handover;
+use super::websocket::PendingUpgrade;
 use super::{Server, ServerSettings};
 use crate::access_control::AccessControl;
 use crate::clock::random_u64;
@@ -75,8 +75,8 @@ impl Connection {
         let watch = Arc::new(Watch::new(slot.notes(), self.access_control.wants_credentials()));
         let stream = WatchedStream::new(stream, Arc::clone(&watch));
         let settings = &self.server.settings;
-        let websocket = Handover::default();
-        let answerer = Arc::new(Answerer {
+        let websocket = PendingUpgrade::default();
+        let handler = Arc::new(RequestHandler {
             server: Arc::clone(&self.server),
             access_control: self.access_control,
             watch: Arc::clone(&watch),
@@ -84,7 +84,7 @@ impl Connection {
             app: self.app,
             websocket: websocket.clone(),
         });
-        let service = hyper::service::service_fn(move |request| Arc::clone(&answerer).answer(request));
+        let service = hyper::service::service_fn(move |request| Arc::clone(&handler).answer(request));
         let builder = http_builder(settings);
         let mut connection = pin!(builder.serve_connection_with_upgrades(TokioIo::new(stream), service));
 

@@ -22,7 +22,7 @@ use super::Server;
 use super::body::Body;
 use super::local_service::LocalService;
 use super::watch::Watch;
-use super::websocket::Handover;
+use super::websocket::PendingUpgrade;
 use crate::access_control::AccessControl;
 use crate::caller::{Caller, Proof};
 use crate::connection_info::ConnectionInfo;
@@ -33,33 +33,33 @@ use crate::response_body::{BoxError, ResponseBody};
 use crate::telemetry::{quietly, request_span};
 
 /// Answers the requests of one connection.
-pub(crate) struct Answerer {
+pub(crate) struct RequestHandler {
     pub(crate) server: Arc<Server>,
     pub(crate) access_control: Arc<AccessControl>,
     pub(crate) watch: Arc<Watch>,
     pub(crate) info: ConnectionInfo,
     pub(crate) app: LocalService,
-    pub(crate) websocket: Handover,
+    pub(crate) websocket: PendingUpgrade,
 }
 
 /// What is kept of a request for the answer to a panic of its handler. A copy of the whole head would cost several allocations.
-struct Asked {
+struct RequestSummary {
     method: Method,
     uri: Uri,
-    headers: [Option<HeaderValue>; ASKED_HEADERS.len()],
+    headers: [Option<HeaderValue>; SUMMARY_HEADERS.len()],
     caller: Caller,
 }
 
 /// The headers that a refusal depends on: its format, and who is named as its sender.
-static ASKED_HEADERS: [HeaderName; 2] = [header::CONTENT_TYPE, header::USER_AGENT];
+static SUMMARY_HEADERS: [HeaderName; 2] = [header::CONTENT_TYPE, header::USER_AGENT];
 
-impl Answerer {
+impl RequestHandler {
     /// Answers one request. The answer is in flight until the last byte of its body has been passed to the kernel.
     pub(crate) fn answer(
         self: Arc<Self>,
         request: Request<Incoming>,
     ) -> impl Future<Output = Result<Response<WatchedBody>, Infallible>> + Send + use<> {
-        let mark = Mark::new(Arc::clone(&self.watch));
+        let in_flight = InFlightGuard::new(Arc::clone(&self.watch));
         self.server.counts.requests.fetch_add(1, Ordering::Relaxed);
         let (mut parts, incoming) = request.into_parts();
         parts.extensions.insert(self.info.clone());
@@ -67,19 +67,19 @@ impl Answerer {
         async move {
             let origin = self.access_control.listed_origin(&parts);
             if let Some(permission) = origin.as_ref().and_then(|_| cors::preflight(&parts)) {
-                return Ok(self.finish(permission, origin.as_ref(), mark));
+                return Ok(self.finish(permission, origin.as_ref(), in_flight));
             }
             let caller = match self.access_control.admit(&mut parts, &self.info).await {
                 Ok(caller) => caller,
-                Err(refusal) => return Ok(self.finish(self.refuse(&refusal, &parts), origin.as_ref(), mark)),
+                Err(refusal) => return Ok(self.finish(self.refuse(&refusal, &parts), origin.as_ref(), in_flight)),
             };
             self.note_caller(&caller);
             let span = request_span::begin(&parts, &caller);
             let upgrade = parts.extensions.remove::<hyper::upgrade::OnUpgrade>();
-            let asked = Asked::of(&parts, caller.clone());
+            let summary = RequestSummary::of(&parts, caller.clone());
             parts.extensions.insert(caller);
             let body = Body::paced(incoming, self.server.settings.pace(), Arc::clone(&self.watch));
-            let is_own = asked.caller.is_own();
+            let is_own = summary.caller.is_own();
             let mut handler = guarded(&span, is_own, || (self.app)(Request::from_parts(parts, body)));
             let answered = poll_fn(|cx| {
                 let polled = handler.as_mut().and_then(|work| guarded(&span, is_own, || work.as_mut().poll(cx)));
@@ -90,14 +90,14 @@ impl Answerer {
                 Some(response) => response,
                 None => {
                     self.server.counts.panics.fetch_add(1, Ordering::Relaxed);
-                    self.access_control.refuse(&Refusal::Internal, &asked.to_parts())
+                    self.access_control.refuse(&Refusal::Internal, &summary.to_parts())
                 }
             };
             if let Some(upgrade) = upgrade {
                 self.websocket.note(upgrade, &mut response);
             }
-            request_span::end(&span, &asked.method, response.status());
-            Ok(self.finish(response, origin.as_ref(), mark))
+            request_span::end(&span, &summary.method, response.status());
+            Ok(self.finish(response, origin.as_ref(), in_flight))
         }
     }
 
@@ -122,23 +122,23 @@ impl Answerer {
         &self,
         response: Response<ResponseBody>,
         origin: Option<&HeaderValue>,
-        mark: Mark,
+        in_flight: InFlightGuard,
     ) -> Response<WatchedBody> {
-        mark.watch.note_answer_waits(mark.number);
-        self.access_control.finish(response, origin).map(|inner| WatchedBody::new(inner, mark))
+        in_flight.watch.note_answer_waits(in_flight.number);
+        self.access_control.finish(response, origin).map(|inner| WatchedBody::new(inner, in_flight))
     }
 }
 
-impl Asked {
-    fn of(request: &Parts, caller: Caller) -> Asked {
-        let headers = ASKED_HEADERS.each_ref().map(|name| request.headers.get(name).cloned());
-        Asked { method: request.method.clone(), uri: request.uri.clone(), headers, caller }
+impl RequestSummary {
+    fn of(request: &Parts, caller: Caller) -> RequestSummary {
+        let headers = SUMMARY_HEADERS.each_ref().map(|name| request.headers.get(name).cloned());
+        RequestSummary { method: request.method.clone(), uri: request.uri.clone(), headers, caller }
     }
 
     fn to_parts(&self) -> Parts {
         let (mut parts, ()) = Request::new(()).into_parts();
         (parts.method, parts.uri) = (self.method.clone(), self.uri.clone());
-        let headers = ASKED_HEADERS.iter().zip(&self.headers);
+        let headers = SUMMARY_HEADERS.iter().zip(&self.headers);
         parts.headers.extend(headers.filter_map(|(name, value)| Some((name.clone(), value.clone()?))));
         parts.extensions.insert(self.caller.clone());
         parts
@@ -184,19 +184,19 @@ where
 }
 
 /// Counts a request as in flight while it lives.
-struct Mark {
+struct InFlightGuard {
     watch: Arc<Watch>,
     number: u64,
 }
 
-impl Mark {
-    fn new(watch: Arc<Watch>) -> Mark {
+impl InFlightGuard {
+    fn new(watch: Arc<Watch>) -> InFlightGuard {
         let number = watch.note_request();
-        Mark { watch, number }
+        InFlightGuard { watch, number }
     }
 }
 
-impl Drop for Mark {
+impl Drop for InFlightGuard {
     fn drop(&mut self) {
         self.watch.note_request_over(self.number);
     }
@@ -210,13 +210,13 @@ pub(crate) struct WatchedBody {
     inner: ResponseBody,
     /// What is left of the frame that is being cut.
     rest: Bytes,
-    mark: Arc<Mark>,
+    in_flight: Arc<InFlightGuard>,
 }
 
 /// Outgoing bytes. The writer drops them once the kernel has them.
 struct OutgoingPiece {
     bytes: Bytes,
-    mark: Arc<Mark>,
+    in_flight: Arc<InFlightGuard>,
 }
 
 impl AsRef<[u8]> for OutgoingPiece {
@@ -227,19 +227,19 @@ impl AsRef<[u8]> for OutgoingPiece {
 
 impl Drop for OutgoingPiece {
     fn drop(&mut self) {
-        self.mark.watch.note_answer_taken(self.mark.number);
+        self.in_flight.watch.note_answer_taken(self.in_flight.number);
     }
 }
 
 impl WatchedBody {
-    fn new(inner: ResponseBody, mark: Mark) -> WatchedBody {
-        WatchedBody { inner, rest: Bytes::new(), mark: Arc::new(mark) }
+    fn new(inner: ResponseBody, in_flight: InFlightGuard) -> WatchedBody {
+        WatchedBody { inner, rest: Bytes::new(), in_flight: Arc::new(in_flight) }
     }
 
     fn next_piece(&mut self) -> Bytes {
         let bytes = self.rest.split_to(self.rest.len().min(PIECE_BYTES));
-        self.mark.watch.note_answer_waits(self.mark.number);
-        Bytes::from_owner(OutgoingPiece { bytes, mark: Arc::clone(&self.mark) })
+        self.in_flight.watch.note_answer_waits(self.in_flight.number);
+        Bytes::from_owner(OutgoingPiece { bytes, in_flight: Arc::clone(&self.in_flight) })
     }
 }
 
@@ -259,12 +259,12 @@ impl HttpBody for WatchedBody {
                     Poll::Ready(Some(Ok(Frame::data(this.next_piece()))))
                 }
                 Err(trailers) => {
-                    this.mark.watch.note_answer_waits(this.mark.number);
+                    this.in_flight.watch.note_answer_waits(this.in_flight.number);
                     Poll::Ready(Some(Ok(trailers)))
                 }
             },
             ended => {
-                this.mark.watch.note_answer_moves(this.mark.number);
+                this.in_flight.watch.note_answer_moves(this.in_flight.number);
                 ended
             }
         }

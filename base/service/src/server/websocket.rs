@@ -46,7 +46,7 @@ struct Messages(Arc<Mutex<Option<ResponseBody>>>);
 
 /// Passes an accepted WebSocket from its request to the task of its connection.
 #[derive(Clone, Default)]
-pub(crate) struct Handover(Arc<Mutex<Option<(OnUpgrade, ResponseBody)>>>);
+pub(crate) struct PendingUpgrade(Arc<Mutex<Option<(OnUpgrade, ResponseBody)>>>);
 
 /// Answers the opening handshake; each frame of `messages` is then sent as a text message. `None` if the request is not
 /// such a handshake.
@@ -64,7 +64,7 @@ pub fn accept_websocket(request: &HeaderMap, messages: ResponseBody) -> Option<R
     Some(response)
 }
 
-impl Handover {
+impl PendingUpgrade {
     /// Takes the messages out of a response that accepts a WebSocket.
     pub(crate) fn note(&self, upgrade: OnUpgrade, response: &mut Response<ResponseBody>) {
         let Some(Messages(messages)) = response.extensions_mut().remove() else { return };

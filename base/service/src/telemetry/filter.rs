@@ -1,6 +1,6 @@
 //! Filters what reaches the console and the exporters: by level, by origin and by rate.
 //!
-//! The gate comes before all of them, so that they agree. It also enforces [`quiet`](super::quiet).
+//! The filter comes before all of them, so that they agree. It also enforces [`quiet`](super::quiet).
 
 use std::sync::Arc;
 
@@ -40,15 +40,20 @@ pub(crate) enum SpansWanted {
 }
 
 /// Decides about every log record and span of the process.
-pub(crate) struct Gate {
+pub(crate) struct TelemetryFilter {
     level: LevelFilter,
     spans: SpansWanted,
     repeats: Arc<Repeats>,
     clock: Arc<dyn Clock>,
 }
 
-impl Gate {
-    pub(crate) fn new(level: LogLevel, spans: SpansWanted, repeats: Arc<Repeats>, clock: Arc<dyn Clock>) -> Gate {
+impl TelemetryFilter {
+    pub(crate) fn new(
+        level: LogLevel,
+        spans: SpansWanted,
+        repeats: Arc<Repeats>,
+        clock: Arc<dyn Clock>,
+    ) -> TelemetryFilter {
         let level = match level {
             LogLevel::Error => LevelFilter::ERROR,
             LogLevel::Warn => LevelFilter::WARN,
@@ -56,7 +61,7 @@ impl Gate {
             LogLevel::Debug => LevelFilter::DEBUG,
             LogLevel::Trace => LevelFilter::TRACE,
         };
-        Gate { level, spans, repeats, clock }
+        TelemetryFilter { level, spans, repeats, clock }
     }
 
     /// Decides by the static metadata of a call site.
@@ -81,7 +86,7 @@ impl Gate {
     }
 }
 
-impl<S: Subscriber> Layer<S> for Gate {
+impl<S: Subscriber> Layer<S> for TelemetryFilter {
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
         // Never `always`: `quiet` has to be checked each time.
         if self.admits(metadata) { Interest::sometimes() } else { Interest::never() }

@@ -1,4 +1,4 @@
-//! What the process kit counts about the process and about telemetry itself, in one list.
+//! The metrics about the process and about telemetry itself, in one list.
 
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -7,7 +7,7 @@ use super::process;
 use super::repeats::Repeats;
 use crate::metrics::{Counter, MetricDef, Registry, Samples};
 
-/// Every metric of the process kit; docs/operations/metrics.md lists them.
+/// Every metric of the process and its telemetry; docs/operations/metrics.md lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Metric {
     /// Exports that arrived.

@@ -25,23 +25,23 @@ impl Reader {
     }
 }
 
-fn near() -> Near {
+fn near() -> NearCache {
     let namespace = NamespaceConfig {
         name: "a".to_owned(),
         durable: false,
         near: true,
         old_values_while_down: Some("1m".parse().unwrap()),
     };
-    Near::new(&[namespace], 1 << 20, MemoryBudget::new(1 << 24)).unwrap()
+    NearCache::new(&[namespace], 1 << 20, MemoryBudget::new(1 << 24)).unwrap()
 }
 
-fn get(near: &Near, now: Instant) -> Option<String> {
+fn get(near: &NearCache, now: Instant) -> Option<String> {
     let reply = near.get(b"a:1", b"get", Protocol::Three, now)?;
     Some(String::from_utf8(reply.to_vec()).unwrap())
 }
 
 /// Fetches the value `reply` with a time to live.
-fn fetch(near: &Near, reader: &Reader, reply: &str, time: &str) {
+fn fetch(near: &NearCache, reader: &Reader, reply: &str, time: &str) {
     let fetch = near.wait(b"a:1", b"get", reader.1, reader.waiter()).unwrap();
     near.deliver(&fetch, reply.as_bytes());
     near.deliver(&fetch.time(), time.as_bytes());

@@ -47,7 +47,7 @@ fn half_a_reply_ends_the_connection() {
     assert_eq!(told(&replies), "$5\r\nab");
     replies.fail(number, "gone");
     let mut context = Context::from_waker(Waker::noop());
-    assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(Spoiled::HalfReply)));
+    assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::HalfReply)));
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn replies_beyond_the_memory_are_refused() {
     let number = replies.expect(Expected::at(now), None);
     replies.deliver(number, &vec![b'x'; 2 << 20], false, now);
     let mut context = Context::from_waker(Waker::noop());
-    assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(Spoiled::NoMemory)));
+    assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::NoMemory)));
 }
 
 /// One server of a cluster may answer at length while the client still waits for another.
@@ -76,7 +76,7 @@ fn replies_that_wait_for_an_earlier_one_are_charged_until_they_leave() {
     }
     let [_first, second, third] = [0, 0, 0].map(|_| replies.expect(Expected::at(now), None));
     [second, second, third].iter().for_each(|number| replies.deliver(*number, &half, false, now));
-    assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(Spoiled::NoMemory)));
+    assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::NoMemory)));
 }
 
 #[test]
@@ -95,5 +95,5 @@ fn what_some_servers_have_answered_is_charged_while_the_others_are_waited_for() 
         replies.expect(Expected { rewrite: Some(Box::new(Rewrite::join(2, Join::List))), ..Expected::at(now) }, None);
     replies.deliver(number, list(&"x".repeat(2 << 20)).as_bytes(), true, now);
     let mut context = Context::from_waker(Waker::noop());
-    assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(Spoiled::NoMemory)));
+    assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::NoMemory)));
 }

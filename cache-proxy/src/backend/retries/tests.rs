@@ -2,7 +2,7 @@ use super::*;
 
 #[test]
 fn a_tenth_of_the_answers_may_be_retries() {
-    let (retries, start) = (Retries::default(), Instant::now());
+    let (retries, start) = (RetryBudget::default(), Instant::now());
     let taken = |answered, now| (0..1000).filter(|_| retries.take(answered, now)).count();
     assert_eq!(
         u64::try_from(taken(5_000, start)).unwrap(),

@@ -12,7 +12,7 @@ use crate::backend::reply_queue::ReplyQueue;
 use crate::backend::{Backend, ConnectionSettings, Node};
 use crate::charge::Charge;
 use crate::limits::{BACKLOG_BYTES, READ_BYTES};
-use crate::stream::Wire;
+use crate::stream::Stream;
 use basics::MemoryBudget;
 use resp::{ReplyScanner, Scanned};
 use std::collections::VecDeque;
@@ -34,7 +34,7 @@ pub(crate) enum Recipient {
     /// A client's reply queue, and the number of the request in it.
     Client(Arc<ReplyQueue>, u64),
     /// The near cache, for all clients that wait for the value.
-    Near(Fetch),
+    NearCache(Fetch),
     /// The connection itself, which has asked whether its node is still a primary.
     RoleCheck,
     /// The request only prepares the next one, and its reply is dropped.
@@ -90,8 +90,8 @@ impl InFlight {
                     Some(part) => replies.deliver_part(*number, part, reply, now),
                 }
             }
-            (Recipient::Near(fetch), Some(near)) => near.deliver(fetch, reply),
-            (Recipient::Near(_), None) | (Recipient::RoleCheck | Recipient::None, _) => {}
+            (Recipient::NearCache(fetch), Some(near)) => near.deliver(fetch, reply),
+            (Recipient::NearCache(_), None) | (Recipient::RoleCheck | Recipient::None, _) => {}
         }
     }
 
@@ -105,8 +105,8 @@ impl InFlight {
                     Some(_) => self.complete(backend, format!("-UNAVAILABLE {error}\r\n").as_bytes(), Instant::now()),
                 }
             }
-            (Recipient::Near(fetch), Some(near)) => near.fail(fetch, error, Instant::now()),
-            (Recipient::Near(_), None) | (Recipient::RoleCheck | Recipient::None, _) => {}
+            (Recipient::NearCache(fetch), Some(near)) => near.fail(fetch, error, Instant::now()),
+            (Recipient::NearCache(_), None) | (Recipient::RoleCheck | Recipient::None, _) => {}
         }
     }
 }
@@ -196,14 +196,14 @@ pub(crate) struct Unanswered<'r> {
     pub(crate) is_begun: bool,
 }
 
-type Connecting = Pin<Box<dyn Future<Output = Result<(Wire, u64), BackendError>> + Send>>;
+type Connecting = Pin<Box<dyn Future<Output = Result<(Stream, u64), BackendError>> + Send>>;
 
 enum State {
     /// Nothing has had to be sent yet.
     Idle,
     Connecting(Connecting),
     /// With the [`Backend::failovers`] at which it was opened.
-    Open(Wire, u64),
+    Open(Stream, u64),
 }
 
 /// One connection. After [`Closed`], its user answers what is [`BackendConnection::unanswered`] and drops it.
@@ -474,7 +474,7 @@ impl BackendConnection {
 }
 
 /// Writes as much as the stream takes, from `written` on, and flushes when all is written.
-fn write(stream: &mut Wire, bytes: &[u8], written: &mut usize, context: &mut Context<'_>) -> Result<(), Closed> {
+fn write(stream: &mut Stream, bytes: &[u8], written: &mut usize, context: &mut Context<'_>) -> Result<(), Closed> {
     while *written < bytes.len() {
         match Pin::new(&mut *stream).poll_write(context, &bytes[*written..]) {
             Poll::Ready(Ok(count @ 1..)) => *written += count,

@@ -136,7 +136,7 @@ impl Task<'_> {
         if let Some(near) = backend.near.as_ref().filter(|_| self.handle.settings.is_tracking) {
             near.note_lost(Instant::now());
         }
-        backend.doubt_layout();
+        backend.doubt_topology();
         let event = closed.event();
         let sent = outcome_unknown(event);
         let unsent = format!(
@@ -147,7 +147,7 @@ impl Task<'_> {
         for Unanswered { in_flight, request, is_sent, is_begun } in unanswered.into_iter().rev() {
             let client = match &in_flight.recipient {
                 Recipient::Client(replies, _) => Some(Arc::as_ptr(replies)),
-                Recipient::Near(_) | Recipient::RoleCheck | Recipient::None => None,
+                Recipient::NearCache(_) | Recipient::RoleCheck | Recipient::None => None,
             };
             let is_overtaken = client.is_some_and(|client| failed_clients.contains(&client));
             if in_flight.is_read && in_flight.resends == 0 && !is_begun && !is_overtaken && backend.take_retry() {

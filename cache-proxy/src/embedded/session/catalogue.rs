@@ -1,4 +1,4 @@
-//! `COMMAND`: what commands there are, with their arities, flags and keys.
+//! `COMMAND`: lists the commands with their arities, flags and keys.
 
 use super::coverage;
 use cache_engine::{check_pattern, matches_pattern};

@@ -90,12 +90,12 @@ impl Session {
                 Ok(())
             }
             (b"getname", 2) => {
-                let name = self.client.facts().name.clone();
+                let name = self.client.info().name.clone();
                 reply.bulk_or_null((!name.is_empty()).then_some(name.as_bytes()));
                 Ok(())
             }
             (b"setname", 3) => client_name(request.arg(2)).map(|name| {
-                self.client.facts().name = name;
+                self.client.info().name = name;
                 reply.ok();
             }),
             (b"setinfo", 4) => self.set_info(request, reply),
@@ -141,10 +141,10 @@ impl Session {
         let value = client_name(request.arg(3)).map_err(|_| {
             "ERR lib-name and lib-ver cannot contain spaces, newlines or special characters.".to_owned()
         })?;
-        let mut facts = self.client.facts();
+        let mut info = self.client.info();
         match request.arg(2).to_ascii_lowercase().as_slice() {
-            b"lib-name" => facts.library = value,
-            b"lib-ver" => facts.library_version = value,
+            b"lib-name" => info.library = value,
+            b"lib-ver" => info.library_version = value,
             other => return Err(format!("ERR Unrecognized option '{}'", String::from_utf8_lossy(other))),
         }
         reply.ok();
@@ -161,8 +161,8 @@ impl Session {
                 Box::new(move |client| ids.contains(&client.id))
             }
             Some(b"type") if request.len() == 4 => match request.arg(3).to_ascii_lowercase().as_slice() {
-                b"normal" => Box::new(|client| client.facts().subscriptions == 0),
-                b"pubsub" => Box::new(|client| client.facts().subscriptions > 0),
+                b"normal" => Box::new(|client| client.info().subscriptions == 0),
+                b"pubsub" => Box::new(|client| client.info().subscriptions > 0),
                 b"master" | b"replica" | b"slave" => Box::new(|_| false),
                 other => return Err(format!("ERR Unknown client type '{}'", String::from_utf8_lossy(other))),
             },
@@ -198,9 +198,9 @@ impl Session {
                 }
                 b"addr" => victims.retain(|client| client.peer.to_string() == value),
                 b"laddr" => victims.retain(|client| client.local.to_string() == value),
-                b"user" => victims.retain(|client| client.facts().user.eq_ignore_ascii_case(&value)),
+                b"user" => victims.retain(|client| client.info().user.eq_ignore_ascii_case(&value)),
                 b"type" if matches!(value.as_str(), "normal" | "pubsub" | "master" | "replica" | "slave") => {
-                    victims.retain(|client| match client.facts().subscriptions {
+                    victims.retain(|client| match client.info().subscriptions {
                         0 => value == "normal",
                         _ => value == "pubsub",
                     });
@@ -248,7 +248,7 @@ impl Session {
                     let id = parse_unsigned(id).ok_or("ERR value is not an integer or out of range")?;
                     let other = cache.clients.get(id).filter(|other| other.is_of(&self.tenant));
                     let other = other.ok_or("ERR The client ID you want redirect to does not exist")?;
-                    settings.redirect = Some((id, other.facts().protocol));
+                    settings.redirect = Some((id, other.info().protocol));
                     place += 1;
                 }
                 (b"prefix", Some(prefix)) => {
@@ -412,5 +412,5 @@ fn number(id: ClientId) -> i64 {
 }
 
 fn protocol_of(client: &Client) -> Protocol {
-    client.facts().protocol
+    client.info().protocol
 }

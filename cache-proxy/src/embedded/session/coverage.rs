@@ -1,6 +1,6 @@
 //! Which commands and subcommands of Redis the embedded cache has, and the refusal of the others by name.
 //!
-//! Always true: a command that is lacking is refused before it is queued, so no part of its transaction runs.
+//! Always true: an unsupported command is refused before it is queued, so no part of its transaction runs.
 
 use cache_engine::CommandError;
 use resp::{Command, Group, Reply, Request};

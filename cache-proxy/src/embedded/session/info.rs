@@ -3,23 +3,23 @@
 
 use crate::cache::Cache;
 use crate::tenants::Turn;
-use crate::tenants::counters::Figures;
+use crate::tenants::counters::Counters;
 use cache_scripts::REDIS_VERSION;
 
 /// The asked sections; without any, all except `Commandstats`.
 pub(super) fn text(cache: &Cache, turn: &Turn<'_>, database: usize, is_admin: bool, wanted: &[Vec<u8>]) -> String {
-    let own = Figures::of(&turn.engine, turn.tally);
-    let figures = if is_admin { cache.tenants.figures_beside(turn.tenant(), own) } else { own };
+    let own = Counters::of(&turn.engine, turn.tally);
+    let counters = if is_admin { cache.tenants.counters_beside(turn.tenant(), own) } else { own };
     let clients = if is_admin { cache.clients.count() } else { cache.clients.of_tenant(turn.tenant()).len() };
     let has = |name: &str| wanted.iter().any(|word| word.eq_ignore_ascii_case(name.as_bytes()));
     let is_default = wanted.is_empty() || has("default");
     let is_wanted = |name| has(name) || has("all") || has("everything") || (is_default && name != "Commandstats");
     let sections: [(&str, &dyn Fn() -> Vec<String>); 10] = [
         ("Server", &|| server(cache)),
-        ("Clients", &|| about_clients(cache, &figures, clients)),
-        ("Memory", &|| memory(cache, turn, &figures, policy(turn, database))),
+        ("Clients", &|| about_clients(cache, &counters, clients)),
+        ("Memory", &|| memory(cache, turn, &counters, policy(turn, database))),
         ("Persistence", &|| vec!["loading:0".to_owned(), "async_loading:0".to_owned()]),
-        ("Stats", &|| stats(cache, turn, &figures, is_admin)),
+        ("Stats", &|| stats(cache, turn, &counters, is_admin)),
         ("Replication", &|| replication(cache)),
         ("CPU", &|| cpu(is_admin)),
         ("Commandstats", &|| turn.statistics.lines()),
@@ -52,12 +52,12 @@ fn server(cache: &Cache) -> Vec<String> {
     ]
 }
 
-fn about_clients(cache: &Cache, figures: &Figures, count: usize) -> Vec<String> {
+fn about_clients(cache: &Cache, counters: &Counters, count: usize) -> Vec<String> {
     vec![
         format!("connected_clients:{count}"),
         format!("maxclients:{}", cache.places.total_max()),
-        format!("blocked_clients:{}", figures.waiting),
-        format!("tracking_clients:{}", figures.tracking.0),
+        format!("blocked_clients:{}", counters.waiting),
+        format!("tracking_clients:{}", counters.tracking.0),
     ]
 }
 
@@ -66,9 +66,9 @@ pub(super) fn policy(turn: &Turn<'_>, database: usize) -> &'static str {
     if turn.engine.may_evict_in(database) { "allkeys-lfu" } else { "noeviction" }
 }
 
-fn memory(cache: &Cache, turn: &Turn<'_>, figures: &Figures, policy: &str) -> Vec<String> {
-    let memory = &cache.tenants.common().settings.memory;
-    let bytes = figures.counts.bytes;
+fn memory(cache: &Cache, turn: &Turn<'_>, counters: &Counters, policy: &str) -> Vec<String> {
+    let memory = &cache.tenants.shared().settings.memory;
+    let bytes = counters.counts.bytes;
     vec![
         format!("used_memory:{bytes}"),
         format!("used_memory_rss:{}", service::telemetry::resident_bytes().unwrap_or(0)),
@@ -79,20 +79,20 @@ fn memory(cache: &Cache, turn: &Turn<'_>, figures: &Figures, policy: &str) -> Ve
     ]
 }
 
-fn stats(cache: &Cache, turn: &Turn<'_>, figures: &Figures, is_admin: bool) -> Vec<String> {
+fn stats(cache: &Cache, turn: &Turn<'_>, counters: &Counters, is_admin: bool) -> Vec<String> {
     let (accepted, refused) = if is_admin { cache.clients.totals() } else { (0, 0) };
-    let counts = figures.counts;
+    let counts = counters.counts;
     let (readings, prefixes) = turn.engine.tracked_readings_and_prefixes();
     vec![
         format!("total_connections_received:{accepted}"),
         format!("rejected_connections:{refused}"),
-        format!("total_commands_processed:{}", figures.tally.total()),
-        format!("total_error_replies:{}", figures.tally.refused),
+        format!("total_commands_processed:{}", counters.tally.total()),
+        format!("total_error_replies:{}", counters.tally.refused),
         format!("expired_keys:{}", counts.expired),
         format!("evicted_keys:{}", counts.evicted),
         format!("keyspace_hits:{}", counts.hits),
         format!("keyspace_misses:{}", counts.misses),
-        format!("tracking_total_keys:{}", figures.tracking.1),
+        format!("tracking_total_keys:{}", counters.tracking.1),
         format!("tracking_total_items:{readings}"),
         format!("tracking_total_prefixes:{prefixes}"),
     ]

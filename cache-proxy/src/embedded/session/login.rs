@@ -112,7 +112,7 @@ impl Session {
             None => reply.error("ERR DB index is out of range"),
             Some(number) => {
                 self.caller.database = number;
-                self.client.facts().database = number;
+                self.client.info().database = number;
                 reply.ok();
             }
         }
@@ -149,8 +149,8 @@ impl Session {
         self.identity.enter(cache, &self.client, caller)?;
         self.become_tenant(cache, &tenant);
         self.client.note_tenant(&tenant);
-        self.client.facts().tenant = Some(Arc::clone(&self.tenant));
-        self.client.facts().user = user;
+        self.client.info().tenant = Some(Arc::clone(&self.tenant));
+        self.client.info().user = user;
         Ok(())
     }
 
@@ -162,7 +162,7 @@ impl Session {
         self.tenant.forget(self.client.id);
         (self.subscriptions, self.watched) = (0, 0);
         self.tenant = cache.tenants.get(name);
-        self.client.facts().subscriptions = 0;
+        self.client.info().subscriptions = 0;
     }
 
     /// Resets the session, as if the client had just connected.
@@ -176,16 +176,16 @@ impl Session {
         if cache.auth.is_configured() {
             self.identity.trust = Trust::Anonymous;
             self.identity.rules = None;
-            self.client.facts().tenant = None;
+            self.client.info().tenant = None;
         }
         self.caller.database = 0;
         {
-            let mut facts = self.client.facts();
-            facts.name.clear();
-            facts.database = 0;
-            facts.subscriptions = 0;
-            facts.is_in_transaction = false;
-            facts.forget_caller();
+            let mut info = self.client.info();
+            info.name.clear();
+            info.database = 0;
+            info.subscriptions = 0;
+            info.is_in_transaction = false;
+            info.forget_caller();
         }
         self.become_tenant(cache, &TenantName::default_tenant());
         self.log_in_by_certificate(cache);
@@ -193,7 +193,7 @@ impl Session {
 
     async fn set_protocol(&mut self, protocol: Protocol) {
         self.caller.protocol = protocol;
-        self.client.facts().protocol = protocol;
+        self.client.info().protocol = protocol;
         self.tenant.turn().await.engine.set_protocol(self.client.id, protocol);
     }
 
@@ -236,7 +236,7 @@ impl Session {
             return Err(refusal.to_owned());
         }
         if let Some(name) = name {
-            self.client.facts().name = name;
+            self.client.info().name = name;
         }
         Ok(protocol)
     }

@@ -1,4 +1,4 @@
-//! `EVAL` and `SCRIPT`, and what the other clients of a tenant hear while a script runs for long.
+//! `EVAL` and `SCRIPT`, and the `BUSY` replies that a tenant's other clients get during a long script.
 //!
 //! Always true: a script's commands take the same path as its client's own, with the rules and the prefix of its service. Only
 //! the rate limit counts the whole script as one command, since a refusal half way would leave half of its writes.
@@ -96,7 +96,7 @@ impl ScriptHost<'_, '_> {
 
     fn restore_caller(&mut self) {
         if self.session.caller.database != self.caller.database {
-            self.session.client.facts().database = self.caller.database;
+            self.session.client.info().database = self.caller.database;
         }
         self.session.caller = self.caller;
     }

@@ -1,4 +1,4 @@
-//! What clients ask of a server: `INFO`, `CONFIG`, `COMMAND`, `TIME`, and what a single server says about clusters and replicas.
+//! Server commands: `INFO`, `CONFIG`, `COMMAND`, `TIME`, and the replies of a standalone server about clusters and replicas.
 
 use super::{Session, catalogue, info, settings};
 use crate::cache::Cache;
@@ -61,7 +61,7 @@ impl Session {
             Command::Readonly | Command::Readwrite | Command::Asking => {
                 return Err("ERR This instance has cluster support disabled".to_owned());
             }
-            Command::Acl if word == b"whoami" => reply.bulk(self.client.facts().user.as_bytes()),
+            Command::Acl if word == b"whoami" => reply.bulk(self.client.info().user.as_bytes()),
             Command::Slowlog => turn.statistics.answer(request, reply)?,
             Command::Latency if matches!(word.as_slice(), b"latest" | b"history") => reply.array(0),
             Command::Latency if word == b"reset" => reply.integer(0),

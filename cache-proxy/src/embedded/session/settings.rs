@@ -1,6 +1,6 @@
 //! `CONFIG`: the settings that clients and their tests ask for, by the names of Redis.
 //!
-//! What the configuration file decides can be read here and is changed there.
+//! Settings from the configuration file are read-only.
 
 use crate::cache::Cache;
 use crate::limits::SLOWLOG_ENTRIES_MAX;
@@ -75,7 +75,7 @@ pub(super) fn answer(
 }
 
 fn values(cache: &Cache, turn: &Turn<'_>, database: usize) -> Vec<(&'static str, String)> {
-    let memory = &cache.tenants.common().settings.memory;
+    let memory = &cache.tenants.shared().settings.memory;
     let policy = super::info::policy(turn, database);
     let mut all: Vec<(&str, String)> = FIXED.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
     all.push(("maxclients", cache.places.total_max().to_string()));

@@ -127,14 +127,14 @@ impl Session {
 
     pub(super) fn begin_transaction(&mut self, reply: &mut Reply<'_>) {
         self.transaction = Some(Transaction::default());
-        self.client.facts().is_in_transaction = true;
+        self.client.info().is_in_transaction = true;
         reply.ok();
     }
 
     /// Forgets the transaction without the engine. Its watches end at the next turn.
     pub(super) fn abandon_transaction(&mut self) {
         (self.transaction, self.has_stale_watches) = (None, true);
-        self.client.facts().is_in_transaction = false;
+        self.client.info().is_in_transaction = false;
     }
 
     /// Forgets what is watched, and tells whether any of it has changed.
@@ -146,7 +146,7 @@ impl Session {
     /// Forgets the transaction, and tells whether anything that is watched has changed.
     pub(super) fn end_transaction(&mut self, turn: &mut Turn<'_>) -> bool {
         if self.transaction.take().is_some() {
-            self.client.facts().is_in_transaction = false;
+            self.client.info().is_in_transaction = false;
         }
         self.end_watch(turn)
     }
@@ -154,7 +154,7 @@ impl Session {
     fn execute(&mut self, cache: &Cache, turn: &mut Turn<'_>, out: &mut Output) -> Next {
         let transaction = self.transaction.take();
         let has_changed = self.end_transaction(turn);
-        self.client.facts().is_in_transaction = false;
+        self.client.info().is_in_transaction = false;
         let mut reply = out.reply(self.caller.protocol);
         let Some(transaction) = transaction else {
             reply.error("ERR EXEC without MULTI");

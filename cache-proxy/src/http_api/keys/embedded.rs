@@ -12,7 +12,7 @@ use crate::http_api::batch_writer::BatchWriter;
 use crate::http_api::context::{RequestContext, reserve};
 use crate::http_api::error::ApiError;
 use crate::http_api::key_description::{KeyDescription, LAST_SHOWN_INDEX, count_command};
-use crate::http_api::usage::{HotKey, Stats, figures, usage};
+use crate::http_api::usage::{HotKey, Stats, counters, usage};
 use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_POLL_INTERVAL, LONG_REQUEST_BYTES};
 use crate::tenants::Turn;
 use bytes::Bytes;
@@ -179,9 +179,9 @@ impl Keys for EmbeddedKeys<'_> {
 
     fn stats(&self) -> KeysFuture<'_, Stats> {
         Box::pin(async {
-            let figures = figures(self.context).await;
-            let (commands, refused) = (figures.tally.total(), figures.tally.refused);
-            Ok(Stats { usage: usage(self.context, &figures), commands, refused })
+            let counters = counters(self.context).await;
+            let (commands, refused) = (counters.tally.total(), counters.tally.refused);
+            Ok(Stats { usage: usage(self.context, &counters), commands, refused })
         })
     }
 

@@ -252,7 +252,7 @@ impl Keys for RemoteKeys<'_> {
     fn hot(&self, limit: usize) -> KeysFuture<'_, Vec<HotKey>> {
         Box::pin(async move {
             let mut keys = Vec::new();
-            for (key, frequency) in self.context.cache.observed.hot.most(limit, Instant::now()) {
+            for (key, frequency) in self.context.cache.telemetry.hot.most(limit, Instant::now()) {
                 // The backend may refuse these commands, and the key may be gone.
                 let mut replies = self.query(&key, &[&[b"TYPE", &key], &[b"MEMORY", b"USAGE", &key]]).await.ok();
                 keys.push(HotKey {

@@ -12,7 +12,7 @@ use super::{Dedicated, Owner};
 use crate::backend::reply_queue::Expected;
 use crate::backend::rewrite::{Join, Rewrite};
 use crate::backend::upstream::{BackendConnection, Closed, InFlight, Recipient};
-use crate::backend::{Cluster, Layout, NO_SLOT, Node};
+use crate::backend::{Cluster, NO_SLOT, Node, Topology};
 use crate::command::OK;
 use crate::limits::TRACKING_REQUESTS_MAX;
 use crate::relay::Relay;
@@ -31,7 +31,7 @@ const INVALIDATE_ALL: &[u8] = b">2\r\n$10\r\ninvalidate\r\n_\r\n";
 const NO_REDIRECT: &str = "ERR REDIRECT is not passed on to a cluster; connect with RESP3 (HELLO 3), which carries \
                            invalidations on the same connection";
 
-type LayoutChange = Pin<Box<dyn Future<Output = watch::Receiver<Arc<Layout>>> + Send>>;
+type LayoutChange = Pin<Box<dyn Future<Output = watch::Receiver<Arc<Topology>>> + Send>>;
 
 /// What a client with tracking has on a cluster.
 pub(super) struct Tracking {
@@ -43,7 +43,7 @@ pub(super) struct Tracking {
     caching: Option<Vec<u8>>,
     /// The connections to the nodes other than the current one.
     others: Vec<BackendConnection>,
-    layout_change: LayoutChange,
+    topology_change: LayoutChange,
 }
 
 /// One `CLIENT TRACKING ON`.
@@ -60,12 +60,12 @@ impl Tracking {
     }
 }
 
-fn next_change(mut layouts: watch::Receiver<Arc<Layout>>) -> LayoutChange {
+fn next_change(mut topologies: watch::Receiver<Arc<Topology>>) -> LayoutChange {
     Box::pin(async move {
-        if layouts.changed().await.is_err() {
+        if topologies.changed().await.is_err() {
             std::future::pending::<()>().await;
         }
-        layouts
+        topologies
     })
 }
 
@@ -119,7 +119,7 @@ impl Relay {
             () if self.state.server_state.in_transaction() => {
                 Some("ERR a client of a cluster cannot switch tracking during a transaction")
             }
-            () if is_on && self.layout.nodes().is_empty() => Some(NO_SLOT),
+            () if is_on && self.topology.nodes().is_empty() => Some(NO_SLOT),
             () if is_on && has_word("redirect") => Some(NO_REDIRECT),
             () if is_on && (requests >= TRACKING_REQUESTS_MAX || raw.len() > crate::limits::CONTROL_BYTES_MAX) => {
                 Some("LIMIT too many or too long prefixes; switch tracking off, and on again with fewer")
@@ -137,20 +137,20 @@ impl Relay {
             self.dedicated.end_tracking();
             return Some(self.answered(OK, arrived));
         }
-        let layout = Arc::clone(&self.layout);
-        let layout_change = next_change(self.layouts.clone());
+        let topology = Arc::clone(&self.topology);
+        let topology_change = next_change(self.topologies.clone());
         self.dedicated.tracking.get_or_insert_with(|| {
             Box::new(Tracking {
                 requests: Vec::new(),
                 unsettled: None,
                 caching: None,
                 others: Vec::new(),
-                layout_change,
+                topology_change,
             })
         });
-        let rewrite = Some(Box::new(Rewrite::join(layout.nodes().len(), Join::Any)));
+        let rewrite = Some(Box::new(Rewrite::join(topology.nodes().len(), Join::Any)));
         let number = self.expect(Expected { rewrite, ..Expected::at(arrived) });
-        for node in layout.nodes() {
+        for node in topology.nodes() {
             self.use_node(node);
             let plain = InFlight::new(Recipient::Client(Arc::clone(&self.replies), number), 0);
             self.dedicated.push(InFlight { needs_whole_reply: true, ..plain }, raw);
@@ -233,14 +233,14 @@ impl Relay {
         Continue(())
     }
 
-    /// Does the I/O of the connections to the other nodes, and follows the layout. Ready after progress.
+    /// Does the I/O of the connections to the other nodes, and follows the topology. Ready after progress.
     pub(super) fn poll_tracking(&mut self, context: &mut Context<'_>) -> Poll<()> {
         let Some(tracking) = &mut self.dedicated.tracking else { return Poll::Pending };
-        if let Poll::Ready(mut layouts) = tracking.layout_change.as_mut().poll(context) {
-            let layout = layouts.borrow_and_update().clone();
-            tracking.layout_change = next_change(layouts);
+        if let Poll::Ready(mut topologies) = tracking.topology_change.as_mut().poll(context) {
+            let topology = topologies.borrow_and_update().clone();
+            tracking.topology_change = next_change(topologies);
             // A new primary must report changes to the prefixes of BCAST although nothing is read from it.
-            layout.nodes().iter().for_each(|node| _ = self.connect_tracked(node));
+            topology.nodes().iter().for_each(|node| _ = self.connect_tracked(node));
             if self.state.settings.hello.as_deref() == Some(b"3") {
                 self.replies.push_between(INVALIDATE_ALL);
             }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::command::Asked;
+use crate::command::RequestSummary;
 use basics::TenantName;
 use resp::{Command, OwnedRequest};
 use serde_json::Value;
@@ -9,9 +9,9 @@ use std::time::Duration;
 fn show(tail: &Tail, service: &str, tenant: &TenantName, line: &str) {
     let request = OwnedRequest::of(line.split(' ').map(str::as_bytes));
     let request = request.borrow();
-    let asked = Asked::of(Command::find(request.arg(0)), &request, Instant::now());
+    let summary = RequestSummary::of(Command::find(request.arg(0)), &request, Instant::now());
     let took = Duration::from_micros(250);
-    tail.show(&Seen { service: service.into(), tenant, asked: &asked, outcome: Outcome::Done, took });
+    tail.show(&CompletedCommand { service: service.into(), tenant, summary: &summary, outcome: Outcome::Done, took });
 }
 
 fn told(lines: &mut Lines) -> Vec<Value> {

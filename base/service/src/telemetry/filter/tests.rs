@@ -38,8 +38,8 @@ impl<S: Subscriber> Layer<S> for Passed {
 
 fn passing(level: LogLevel, spans: SpansWanted, work: impl FnOnce()) -> Vec<String> {
     let passed = Passed::default();
-    let gate = Gate::new(level, spans, Arc::default(), Arc::new(StoppedClock));
-    let subscriber = tracing_subscriber::registry().with(passed.clone()).with(gate);
+    let filter = TelemetryFilter::new(level, spans, Arc::default(), Arc::new(StoppedClock));
+    let subscriber = tracing_subscriber::registry().with(passed.clone()).with(filter);
     tracing::subscriber::with_default(subscriber, work);
     std::mem::take(&mut *passed.0.lock().unwrap())
 }
