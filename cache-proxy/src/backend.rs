@@ -1,30 +1,38 @@
 //! The Redis or Valkey deployment behind the proxy, if one is configured: its nodes, their health, and how to connect to them.
 //!
 //! The proxy's own commands (topology, health checks, the HTTP API) use the `redis` crate: see `client`. Requests of Redis
-//! clients are relayed as bytes, over streams that [`Backend::connect`] opens.
+//! clients are relayed as bytes, over streams that [`Backend::connect`] opens: `upstream` sends them, and puts the replies
+//! into the `reply_queue` of each client. `near_cache` keeps copies of values in this process.
 
 mod address;
 mod breaker;
 mod calls;
 mod client;
-mod layout;
+mod error;
+pub(crate) mod near_cache;
 mod reads;
+pub(crate) mod reply_queue;
 mod retries;
+pub(crate) mod rewrite;
 mod sentinels;
+pub(crate) mod split_reply;
+mod topology;
+pub(crate) mod upstream;
 
 use crate::config::CacheProxyConfig;
+use crate::config::backend_url::BackendUrl;
 use crate::limits::BACKEND_CONNECT_TIMEOUT;
-use crate::near::Near;
-use crate::wire::Wire;
+use crate::stream::Stream;
 use breaker::Breaker;
 pub(crate) use calls::{Call, CallError, Replies};
 use calls::{Pool, command_of};
 use client::RedisClient;
-pub(crate) use layout::{Cluster, Layout, Redirect};
+use error::BackendError;
+use near_cache::NearCache;
 use reads::Reads;
 use redis::{RedisConnectionInfo, Value};
 use resp::ReplyScanner;
-use retries::Retries;
+use retries::RetryBudget;
 use service::Secret;
 use service::tls::{ClientTlsFiles, TlsError, client_config};
 use std::fmt::{self, Display};
@@ -36,50 +44,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, timeout};
 use tokio_rustls::TlsConnector;
+pub(crate) use topology::{Cluster, Redirect, Topology};
 
 pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command are in several slots of the cluster; send one \
                                         command for each key, or give the keys a common {tag}";
 pub(crate) const NO_SLOT: &str = "CLUSTERDOWN no server of the cluster has the slot of this key";
 pub(crate) const TOO_MANY_REDIRECTS: &str = "the cluster sends this command from server to server; try again later";
-
-/// A server as `redis://[user[:password]@]host[:port][/database]` names it.
-#[derive(Debug, Clone)]
-pub(crate) struct BackendUrl {
-    /// Host and port.
-    pub(crate) address: String,
-    /// The host alone. With Sentinels it is the name of the primary that they monitor.
-    host: String,
-    user: String,
-    password: Option<Secret<String>>,
-    /// The database that clients start in.
-    pub(crate) database: usize,
-    /// It is reached by TLS.
-    pub(crate) is_encrypted: bool,
-}
-
-impl BackendUrl {
-    /// Reads a URL; an error says what is wrong with it, without repeating a password.
-    pub(crate) fn parse(text: &str) -> Result<BackendUrl, &'static str> {
-        let is_encrypted = text.starts_with("rediss://");
-        let rest = text.strip_prefix("redis://").or_else(|| text.strip_prefix("rediss://"));
-        let rest = rest.ok_or("a backend begins with redis://, or with rediss:// for TLS")?;
-        let (login, place) = rest.rsplit_once('@').map_or((None, rest), |(login, place)| (Some(login), place));
-        let (address, database) = place.split_once('/').unwrap_or((place, ""));
-        let database = if database.is_empty() { Ok(0) } else { database.parse() };
-        let database = database.map_err(|_| "the path of a backend URL must be a database number")?;
-        if address.is_empty() || address.starts_with(':') {
-            return Err("a backend has a host: redis://HOST:PORT");
-        }
-        let has_port = address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-        let host = address.rsplit_once(':').filter(|_| has_port).map_or(address, |(host, _)| host).to_owned();
-        let address = if has_port { address.to_owned() } else { format!("{address}:6379") };
-        let (user, password) = match login.map(|login| login.split_once(':').unwrap_or((login, ""))) {
-            None => (String::new(), None),
-            Some((user, password)) => (user.to_owned(), Some(Secret::new(password.to_owned()))),
-        };
-        Ok(BackendUrl { address, host, user, password, database, is_encrypted })
-    }
-}
 
 /// The state of a relayed connection that is restored when it reconnects.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
@@ -90,28 +60,6 @@ pub(crate) struct ConnectionSettings {
     pub(crate) name: Option<Vec<u8>>,
     /// The backend reports changes to keys that were read.
     pub(crate) is_tracking: bool,
-}
-
-/// Why a backend cannot be used.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum BackendError {
-    #[error("it does not answer ({0})")]
-    Away(#[from] io::Error),
-    #[error("it refuses the login or the database of cache.backend.url")]
-    Login,
-    /// This concerns only the clients that have chosen the setting.
-    #[error("it refuses a setting of this connection ({0})")]
-    Setting(String),
-    #[error("it is BUSY running a script, which SCRIPT KILL or FUNCTION KILL can end")]
-    Busy,
-    #[error("no Sentinel of cache.backend.sentinels knows its primary")]
-    NoPrimary,
-    #[error("it reports that it is not a primary")]
-    Replica,
-    #[error("it did not answer a moment ago, and is tried again soon")]
-    Paused,
-    #[error("its reply does not fit into the memory that is left (memory.budget)")]
-    NoMemory,
 }
 
 /// One server.
@@ -156,16 +104,16 @@ pub(crate) struct Backend {
     tls: Option<TlsConnector>,
     /// How long a reply may take.
     pub(crate) timeout: Duration,
-    layout: watch::Sender<Arc<Layout>>,
-    /// Notified when a redirect or a failure suggests that the layout, or the server behind the address, has changed.
+    topology: watch::Sender<Arc<Topology>>,
+    /// Notified when a redirect or a failure suggests that the topology, or the server behind the address, has changed.
     outdated: Notify,
     /// Values that are also kept in this process, if a namespace asks for that.
-    pub(crate) near: Option<Arc<Near>>,
+    pub(crate) near: Option<Arc<NearCache>>,
     /// Replies that were passed on.
     pub(crate) answered: AtomicU64,
     /// Requests that were answered with an error of the proxy.
     pub(crate) failed: AtomicU64,
-    retries: Retries,
+    retries: RetryBudget,
     pub(crate) reads: Reads,
 }
 
@@ -181,12 +129,12 @@ impl Backend {
     pub(crate) fn new(
         url: BackendUrl,
         config: &CacheProxyConfig,
-        near: Option<Arc<Near>>,
+        near: Option<Arc<NearCache>>,
     ) -> Result<Backend, TlsError> {
         let files = ClientTlsFiles { ca: config.backend.ca_file.clone(), identity: None };
         let tls = url.is_encrypted.then(|| client_config(&files)).transpose()?;
         let (sentinels, timeout) = (config.backend.sentinels.clone(), config.backend.timeout.0);
-        let layout = if sentinels.is_empty() { Layout::Unknown } else { Layout::One(Arc::default()) };
+        let topology = if sentinels.is_empty() { Topology::Unknown } else { Topology::One(Arc::default()) };
         Ok(Backend {
             url,
             tls: tls.map(|tls| TlsConnector::from(Arc::new(tls))),
@@ -195,20 +143,20 @@ impl Backend {
             failovers: AtomicU64::new(0),
             failed_over: Notify::new(),
             timeout,
-            layout: watch::Sender::new(Arc::new(layout)),
+            topology: watch::Sender::new(Arc::new(topology)),
             outdated: Notify::new(),
             near,
             answered: AtomicU64::new(0),
             failed: AtomicU64::new(0),
-            retries: Retries::default(),
+            retries: RetryBudget::default(),
             reads: Reads::new(&config.namespaces),
         })
     }
 
     /// Tells whether each node answered when it was last tried.
     pub(crate) fn is_up(&self) -> bool {
-        let layout = self.layout.borrow();
-        !layout.nodes().is_empty() && layout.nodes().iter().all(|node| node.breaker.is_closed())
+        let topology = self.topology.borrow();
+        !topology.nodes().is_empty() && topology.nodes().iter().all(|node| node.breaker.is_closed())
     }
 
     /// Tells whether Sentinels may replace the primary.
@@ -250,7 +198,7 @@ impl Backend {
         &self,
         node: &Node,
         settings: &ConnectionSettings,
-    ) -> Result<(Wire, u64), BackendError> {
+    ) -> Result<(Stream, u64), BackendError> {
         let opening = async {
             let (mut stream, failovers) = self.reach(node.address.as_deref()).await?;
             let last_reply = handshake(&mut stream, &self.handshake_requests(settings)).await?;
@@ -265,13 +213,13 @@ impl Backend {
     /// Sends a command to all nodes over new connections, so it does not queue behind the script or pause that it is to end.
     /// Returns the reply of a node that reports a running function, else any that is no error, else the last error.
     pub(crate) async fn call_urgently(&self, words: &[&[u8]], hello: Option<&[u8]>) -> Vec<u8> {
-        let layout = self.layout.borrow().clone();
+        let topology = self.topology.borrow().clone();
         // A busy server refuses SELECT.
         let hello = hello.map(|version| encode([b"HELLO".as_slice(), version]));
         let requests = [self.login_request(), hello, Some(encode(words.iter().copied()))].into_iter().flatten();
         let requests: Vec<_> = requests.map(|bytes| SetupRequest { bytes, is_from_client: false }).collect();
         let mut best = format!("-UNAVAILABLE {}\r\n", not_carried_out("its address is not known")).into_bytes();
-        for node in layout.nodes() {
+        for node in topology.nodes() {
             let call = async { handshake(&mut self.reach(node.address.as_deref()).await?.0, &requests).await };
             let reply = within(self.timeout, call).await.unwrap_or_else(|error| {
                 format!("-UNAVAILABLE the backend of the cache cannot be used: {error}\r\n").into_bytes()
@@ -300,7 +248,7 @@ impl Backend {
                 if matches!(error, BackendError::Away(error) if error.kind() == io::ErrorKind::TimedOut) {
                     node.note_timeout();
                 }
-                self.doubt_layout();
+                self.doubt_topology();
                 let address = node.address.as_deref().unwrap_or(&self.url.address);
                 tracing::warn!(backend = address, error = %error, "the backend of the cache cannot be used");
             }
@@ -325,12 +273,12 @@ impl Backend {
     }
 
     /// Opens a stream to a node, or to the primary. Also returns the current [`Backend::failovers`].
-    async fn reach(&self, address: Option<&str>) -> Result<(Wire, u64), BackendError> {
+    async fn reach(&self, address: Option<&str>) -> Result<(Stream, u64), BackendError> {
         let (address, failovers) = match address {
             None if self.may_fail_over() => self.find_primary().await.ok_or(BackendError::NoPrimary)?,
             address => (address.unwrap_or(&self.url.address).to_owned(), self.failovers()),
         };
-        Ok((Wire::connect(&address, self.tls.as_ref()).await?, failovers))
+        Ok((Stream::connect(&address, self.tls.as_ref()).await?, failovers))
     }
 
     /// Asks the Sentinels for the primary, and notes a change. Also returns the current [`Backend::failovers`].
@@ -418,7 +366,7 @@ async fn within<T>(limit: Duration, work: impl Future<Output = Result<T, Backend
 /// Sends requests in one write, and returns the reply to the last. All others must succeed.
 ///
 /// The `redis` crate cannot do this: it does not give a stream back.
-async fn handshake(stream: &mut Wire, requests: &[SetupRequest]) -> Result<Vec<u8>, BackendError> {
+async fn handshake(stream: &mut Stream, requests: &[SetupRequest]) -> Result<Vec<u8>, BackendError> {
     let bytes: Vec<u8> = requests.iter().flat_map(|request| &request.bytes).copied().collect();
     stream.write_all(&bytes).await?;
     stream.flush().await?;
@@ -446,6 +394,3 @@ async fn handshake(stream: &mut Wire, requests: &[SetupRequest]) -> Result<Vec<u
         }
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -5,19 +5,16 @@
 //!
 //! Always true:
 //! - a turn's changes are added to one entry while their tenant's engine is locked, so they are atomic and in order;
-//! - a client hears of a durable key only when all changes of its tenant up to then are on disk;
+//! - a client gets a reply about a durable key only when all changes of its tenant up to then are on disk;
 //! - a change that the log refused was answered with an error, and is logged before any later one.
 
 mod entry;
 mod log;
 mod restore;
 
-use crate::config::CacheProxyConfig;
 use crate::error::CacheProxyError;
 use crate::limits::{CHECKPOINT_BYTES, DURABLE_LOG_BYTES, DURABLE_SEGMENT_BYTES, REWRITE_BYTES};
 use crate::tenants::{Tenant, Tenants, Turn};
-use basics::TenantName;
-use cache_engine::limits::DATABASES;
 use log::Log;
 pub(crate) use log::{Syncing, is_durable};
 use service::{Environment, Tasks, ThreadKind};
@@ -28,33 +25,6 @@ use wal::{Opened, Wal, WalSettings};
 /// Why a write is not durable, for clients. What exactly failed is in the log of the process.
 pub(crate) const NOT_DURABLE: &str =
     "MISCONF the change is in memory and could not be made durable; the log of the process says why";
-
-/// Which keys are durable beside those of namespaces, and whether they may be changed at the moment.
-#[derive(Debug, Default)]
-pub(crate) struct DurableKeys {
-    databases: Vec<u8>,
-    tenants: Vec<String>,
-    is_stalled: Arc<AtomicBool>,
-}
-
-impl DurableKeys {
-    /// `None` if no key is durable.
-    pub(crate) fn of(config: &CacheProxyConfig) -> Option<DurableKeys> {
-        let (databases, tenants) = (config.durable_databases.clone(), config.durable_tenants.clone());
-        let is_any = config.namespaces.iter().any(|namespace| namespace.durable) || databases.len() + tenants.len() > 0;
-        is_any.then(|| DurableKeys { databases, tenants, is_stalled: Arc::default() })
-    }
-
-    /// The databases of a tenant whose keys are all durable.
-    pub(crate) fn databases_of(&self, tenant: &TenantName) -> Vec<usize> {
-        let is_listed = self.tenants.iter().any(|name| name == tenant.as_str());
-        if is_listed { (0..DATABASES).collect() } else { self.databases.iter().copied().map(usize::from).collect() }
-    }
-
-    pub(crate) fn is_stalled(&self) -> bool {
-        self.is_stalled.load(Ordering::Relaxed)
-    }
-}
 
 /// The log of durable keys.
 pub(crate) struct Durable {
@@ -76,7 +46,7 @@ impl Durable {
     ) -> Result<Durable, CacheProxyError> {
         let mut settings = WalSettings::new(environment.data_dir.join("cache/wal"));
         settings.segment_bytes = DURABLE_SEGMENT_BYTES;
-        let keys_bytes_max = tenants.common().settings.memory.bytes_max();
+        let keys_bytes_max = tenants.shared().settings.memory.bytes_max();
         let full_bytes = DURABLE_LOG_BYTES.max(keys_bytes_max.saturating_mul(4));
         settings.budget_bytes = full_bytes.saturating_add(keys_bytes_max.saturating_mul(2));
         let Opened { wal, writer, preparer, .. } =
@@ -89,11 +59,11 @@ impl Durable {
 
     fn restore(wal: Wal, tenants: &Tenants, full_bytes: u64) -> Result<Durable, CacheProxyError> {
         let is_damaged = restore::restore(&wal, wal.stats().first, tenants)?;
-        let is_stalled = tenants.common().durable.as_ref().map(|keys| Arc::clone(&keys.is_stalled));
+        let is_stalled = tenants.shared().durable.as_ref().map(|keys| Arc::clone(&keys.is_stalled));
         Ok(Durable {
             log: Log::new(wal, is_stalled.unwrap_or_default()),
             full_bytes,
-            rewritten_bytes: tenants.figures().counts.bytes.into(),
+            rewritten_bytes: tenants.counters().counts.bytes.into(),
             is_damaged: is_damaged.into(),
         })
     }
@@ -127,7 +97,7 @@ impl Durable {
 
     /// Rewrites the log when it has grown.
     pub(crate) async fn maintain(&self, tenants: &Tenants) {
-        let live_bytes = self.rewritten_bytes.load(Ordering::Relaxed).min(tenants.figures().counts.bytes);
+        let live_bytes = self.rewritten_bytes.load(Ordering::Relaxed).min(tenants.counters().counts.bytes);
         let is_long = self.log.wal.stats().used_bytes >= (CHECKPOINT_BYTES + live_bytes * 2).min(self.full_bytes);
         if (is_long || self.is_damaged.load(Ordering::Relaxed))
             && !self.log.is_failing()

@@ -1,7 +1,7 @@
 //! The cache over plain HTTP, for callers without a Redis client.
 //!
-//! `/v1/cache/NAMESPACE/KEY` is the key `NAMESPACE:KEY`. The handlers are written once, against [`keys::Keys`]; `embedded` and
-//! `remote` implement it for the embedded engine and for a backend.
+//! `/v1/cache/NAMESPACE/KEY` is the key `NAMESPACE:KEY`. The handlers are written once, against [`keys::Keys`]; `keys::embedded`
+//! and `keys::remote` implement it for the embedded engine and for a backend.
 //!
 //! Always true:
 //! - a body is charged to the caller's tenant as it arrives, and a response until it is sent;
@@ -9,19 +9,22 @@
 //!
 //! Start at [`routes`].
 
+pub(crate) mod app;
 mod batch;
+mod batch_writer;
 mod context;
-mod embedded;
 mod error;
 mod inspect;
+mod key_description;
 mod keys;
-mod remote;
 mod stats;
 mod tail;
+mod usage;
 mod values;
 
 use crate::cache::Cache;
 use axum::Router;
+use context::ApiState;
 use error::{ApiError, ErrorBody};
 use http::{Method, Request, Response, Uri};
 use http_body_util::BodyExt;
@@ -39,14 +42,6 @@ const DOCUMENT: Document = Document {
 };
 
 static OPERATIONS: LazyLock<Vec<Operation>> = LazyLock::new(|| routes().into_parts().1);
-
-/// The state of all handlers.
-#[derive(Clone)]
-struct ApiState {
-    cache: Arc<Cache>,
-    /// Durations of turns, of all tenants.
-    turns: Histogram,
-}
 
 /// The API. Clones share everything.
 #[derive(Clone)]

@@ -1,4 +1,4 @@
-//! The process kit: what every service needs to be a well-behaved process.
+//! The runtime that all services share: configuration, listeners, authentication, tasks and telemetry.
 //!
 //! It reads the configuration ([`config`]), inspects the machine ([`clock`], [`machine`], [`platform`]), binds the ports ([`bind`]),
 //! serves HTTP and gRPC on them ([`server`], protected by [`access_control`], [`guard`] and [`auth`]), starts and stops
@@ -7,7 +7,7 @@
 //!
 //! Always true:
 //! - nothing here knows a signal, a store or a queue: services pass in handlers and settings;
-//! - every wait has a deadline and every table a ceiling ([`limits`]);
+//! - every wait has a deadline and every table a size limit ([`limits`]);
 //! - no text from outside reaches a console unescaped ([`escape`]).
 //!
 //! Start at [`server::serve`] for the network, at [`config::load`] for settings.
@@ -19,6 +19,7 @@ pub mod bind;
 pub mod caller;
 pub mod clock;
 pub mod config;
+mod connection_info;
 pub mod connections;
 mod cors;
 pub mod data_lock;
@@ -33,7 +34,6 @@ mod idle;
 pub mod json;
 pub mod limits;
 pub mod listener_group;
-mod local_service;
 mod loop_watch;
 pub mod machine;
 mod maintenance_lock;
@@ -44,6 +44,8 @@ mod priority;
 pub mod refusal;
 mod reload;
 pub mod request_metrics;
+mod response_body;
+mod scope;
 pub mod secret;
 pub mod server;
 pub mod session;
@@ -56,8 +58,9 @@ pub mod tls;
 pub use access_control::{AccessControl, ShownCredential};
 pub use api_error::ApiError;
 pub use bind::{BindError, BindRequest, bind};
-pub use caller::{Access, Caller, Proof, Revocable, Scope, Scopes, Standing, Tenants};
+pub use caller::{Access, Caller, Proof, Revocable, Standing, Tenants};
 pub use clock::{SystemClock, fill_random};
+pub use connection_info::ConnectionInfo;
 pub use connections::{Activity, ConnectionSlot, Connections};
 pub use data_lock::{DataLock, DataLockError};
 pub use descriptors::ConnectionPlan;
@@ -67,17 +70,16 @@ pub use guard::Guard;
 pub use health::{Health, status_page};
 pub use idle::{note_thread_idle, set_idle_hook};
 pub use listener_group::{ListenerGroup, reachable};
-pub use local_service::{LocalAnswer, LocalService};
 pub use loop_watch::watch_loop;
 pub use maintenance_lock::{MaintenanceGuard, MaintenanceLock};
 pub use metrics::{MetricDef, Registry};
 pub use priority::{BackgroundThreads, stand_back};
 pub use refusal::{Refusal, full};
 pub use request_metrics::RequestMetrics;
+pub use response_body::{BoxError, ResponseBody};
+pub use scope::{Scope, Scopes};
 pub use secret::Secret;
-pub use server::{
-    Body, BodyError, BodyLimits, BoxError, CollectError, ConnectionInfo, Listener, ResponseBody, Server,
-    ServerSettings, collect, paid, serve,
-};
+pub use server::local_service::{LocalAnswer, LocalService};
+pub use server::{Body, BodyError, BodyLimits, CollectError, Listener, Server, ServerSettings, collect, paid, serve};
 pub use stop_flag::StopFlag;
 pub use tasks::{BoxFuture, Shutdown, Tasks, ThreadKind};

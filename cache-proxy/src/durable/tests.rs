@@ -1,7 +1,8 @@
 //! The log on a disk that fails, or loses power, at each of its calls in turn.
 
 use super::*;
-use crate::tenants::Common;
+use crate::tenants::Shared;
+use crate::tenants::durable_keys::DurableKeys;
 use basics::{KIB, MemoryBudget};
 use cache_engine::{Caller, EngineSettings, SharedMemory};
 use resp::{Command, OwnedRequest, Protocol, Reply};
@@ -25,14 +26,14 @@ struct Running {
 impl Running {
     fn start(disk: &FaultyDisk) -> Result<Running, CacheProxyError> {
         let memory = SharedMemory::new(MemoryBudget::new(1 << 30), 1 << 29, true);
-        let tenants = Tenants::new(Common {
+        let tenants = Tenants::new(Shared {
             settings: EngineSettings { memory, namespaces: Vec::new(), seed: 7 },
             clients: Arc::default(),
             clock: Arc::new(SystemClock::new()),
             scripts: crate::config::ScriptsConfig::default().settings(),
             durable: Some(DurableKeys { tenants: vec!["shop".to_owned()], ..DurableKeys::default() }),
             threads: BackgroundThreads::new("test"),
-            freed: crate::freed::FreedBytes::default(),
+            freed: crate::tenants::freed::FreedBytes::default(),
         });
         let mut settings = WalSettings::new(Path::new("/wal").to_owned());
         (settings.segment_bytes, settings.probe_interval) = (1024 * KIB, Duration::from_millis(1));

@@ -1,14 +1,11 @@
 //! The request context: who the caller is, what its service may do, and whose memory it uses.
 
-use super::ApiState;
-use super::embedded::EmbeddedKeys;
 use super::error::ApiError;
-use super::keys::Keys;
-use super::remote::RemoteKeys;
 use crate::cache::Cache;
-use crate::limits::BODY_BYTES_MAX;
-use crate::observed::{Asked, Outcome, Seen};
-use crate::services::Rules;
+use crate::command::{Outcome, RequestSummary};
+use crate::limits::{BODY_BYTES_MAX, LONG_REQUEST_BYTES};
+use crate::rules::Rules;
+use crate::telemetry::CompletedCommand;
 use crate::tenants::Tenant;
 use axum::extract::{FromRequestParts, Query};
 use axum::response::{IntoResponse, Response};
@@ -20,6 +17,7 @@ use resp::{Command, OwnedRequest};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use service::config::ConfigDuration;
+use service::metrics::Histogram;
 use service::openapi::JSON;
 use service::{BodyLimits, Caller, CollectError, Scope, collect, paid};
 use std::sync::Arc;
@@ -28,6 +26,14 @@ use tokio::time::Instant;
 
 /// The result of a handler.
 pub(super) type ApiResult = Result<Response, ApiError>;
+
+/// The state of all handlers.
+#[derive(Clone)]
+pub(super) struct ApiState {
+    pub(super) cache: Arc<Cache>,
+    /// Durations of turns, of all tenants.
+    pub(super) turns: Histogram,
+}
 
 /// One request's view of the cache.
 pub(super) struct RequestContext {
@@ -49,19 +55,6 @@ impl FromRequestParts<ApiState> for RequestContext {
 }
 
 impl RequestContext {
-    /// Returns the caller's keys: those of the backend if there is one, else those of its tenant's engine.
-    pub(super) fn keys(&self) -> Result<Box<dyn Keys + '_>, ApiError> {
-        let Some(backend) = &self.cache.backend else { return Ok(Box::new(EmbeddedKeys::new(self))) };
-        if self.owns_backend() {
-            return Ok(Box::new(RemoteKeys::new(self, backend)));
-        }
-        Err(ApiError::NotAllowed(format!(
-            "the keys of a backend belong to the tenant `default`, and this request is for `{}`; a token that may act for \
-             both names the first in X-Scope-OrgID",
-            self.caller.tenant.as_str()
-        )))
-    }
-
     /// A backend has one set of keys, which belongs to the tenant `default`.
     pub(super) fn owns_backend(&self) -> bool {
         self.caller.tenant == TenantName::default_tenant()
@@ -102,7 +95,7 @@ impl RequestContext {
         handler: impl Future<Output = ApiResult>,
     ) -> ApiResult {
         let request = OwnedRequest::of([command.name().as_bytes(), key]);
-        let asked = Asked::of(Some(command), &request.borrow(), Instant::now());
+        let summary = RequestSummary::of(Some(command), &request.borrow(), Instant::now());
         let result = handler.await;
         let outcome = match &result {
             Ok(response) if response.status() == StatusCode::NOT_FOUND => Outcome::Miss,
@@ -113,8 +106,10 @@ impl RequestContext {
         if let Some(rules) = &self.rules {
             rules.count(outcome);
         }
-        let (service, took) = ((&*self.caller.name).into(), asked.at().elapsed());
-        self.cache.observed.show(&Seen { service, tenant: &self.caller.tenant, asked: &asked, outcome, took }, false);
+        let (service, took) = ((&*self.caller.name).into(), summary.at().elapsed());
+        self.cache
+            .telemetry
+            .show(&CompletedCommand { service, tenant: &self.caller.tenant, summary: &summary, outcome, took }, false);
         result
     }
 
@@ -145,6 +140,18 @@ impl RequestContext {
 
 pub(super) fn reserve(budget: &MemoryBudget, bytes: usize) -> Result<Reservation, ApiError> {
     budget.try_reserve(u64::try_from(bytes).unwrap_or(u64::MAX)).ok_or(ApiError::NoMemory)
+}
+
+/// Runs `work` at once if it handles few bytes, else on a background thread.
+pub(super) async fn off_loop_if_long<T: Send + 'static>(
+    context: &RequestContext,
+    bytes: usize,
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    if bytes <= LONG_REQUEST_BYTES {
+        return work();
+    }
+    context.cache.tenants.shared().threads.spawn(work).await.map_err(|_| ApiError::Internal)?
 }
 
 /// Query parameters. Their structs deny unknown fields, so a mistyped parameter is an error.

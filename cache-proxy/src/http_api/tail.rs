@@ -1,10 +1,9 @@
 //! `/v1/tail`: commands as they are answered, one JSON object a line, until either side ends the response.
 
-use super::ApiState;
-use super::context::{ApiResult, Parameters, RequestContext};
+use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
 use crate::limits::TAILS_MAX;
-use crate::observed::Filter;
+use crate::telemetry::Filter;
 use axum::body::Body;
 use axum::response::IntoResponse;
 use http::{Method, header};
@@ -45,7 +44,7 @@ async fn tail(context: RequestContext, Parameters(parameters): Parameters<TailPa
     }
     context.admit_to_all_keys()?;
     let filter = Filter { service: given(parameters.service), namespace: given(parameters.namespace), command };
-    let lines = context.cache.observed.tail.begin(&context.caller, filter);
+    let lines = context.cache.telemetry.tail.begin(&context.caller, filter);
     let lines =
         lines.ok_or_else(|| ApiError::TooOften(format!("{TAILS_MAX} tails are open already; try again later")))?;
     Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::new(lines)).into_response())

@@ -6,77 +6,25 @@
 
 use super::Relay;
 use super::client_state::{Plan, Setting};
-use super::reply_queue::{Expected, QueueStatus};
-use super::rewrite::Rewrite;
-use crate::backend::{Layout, encode, not_carried_out};
+use super::outgoing::{Dispatched, Next, Outgoing};
+use crate::backend::reply_queue::Expected;
+use crate::backend::rewrite::Rewrite;
+use crate::backend::{Topology, encode, not_carried_out};
+use crate::command::{OK, RequestSummary, first_key};
 use crate::limits::{HOT_KEYS_SAMPLED, RELAYED_BYTES};
-use crate::observed::{Asked, first_key, pause};
-use crate::prefix::KeysIn;
 use crate::request_reader::{Incoming, Peeked, RequestReader};
-use resp::{Command, OwnedRequest, Request, SeveralSlots};
-use std::ops::ControlFlow::{self, Break, Continue};
+use crate::rules::prefix::KeysIn;
+use crate::telemetry::pause;
+use resp::Command;
+use std::ops::ControlFlow::{Break, Continue};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::time::Instant;
 
-pub(super) const OK: &[u8] = b"+OK\r\n";
-
-/// What has to happen before more requests can be dispatched.
-pub(super) enum Next {
-    /// The client has to send more of a request of at least this length.
-    Read {
-        at_least: usize,
-    },
-    /// Earlier requests have to be sent or answered, or their replies read.
-    Wait,
-    LearnLayout,
-    /// A wrong password is answered only after a delay.
-    Punish(&'static str),
-    /// This request goes over a new connection, and is answered before the next one is looked at.
-    CallUrgently(OwnedRequest),
-}
-
-/// `Continue` if the request is dealt with. After `Break` it is dispatched again.
-pub(super) type Dispatched = ControlFlow<Next>;
-
-/// A request as the backend will see it.
-#[derive(Clone, Copy)]
-pub(super) struct Outgoing<'r> {
-    pub(super) command: Option<Command>,
-    pub(super) request: Request<'r>,
-    pub(super) raw: &'r [u8],
-    /// What the client has sent behind it.
-    pub(super) rest: &'r [u8],
-    /// Where the reply names keys, whose prefix must be removed.
-    pub(super) keys_in_reply: &'r KeysIn,
-    pub(super) arrived: Instant,
-    /// The client's reply queue just before this request.
-    pub(super) queue: QueueStatus,
-}
-
-impl Outgoing<'_> {
-    /// Returns the slot of the request; `None` if any node will do.
-    pub(super) fn slot(&self) -> Result<Option<u16>, SeveralSlots> {
-        match self.command {
-            Some(command) => command.slot(&self.request),
-            // Commands of modules have their key first.
-            None => Ok(self.request.get(1).map(resp::slot_of)),
-        }
-    }
-
-    pub(super) fn may_block(&self) -> bool {
-        self.command.is_some_and(|command| command.flags().blocks() || command == Command::Wait)
-    }
-
-    pub(super) fn is_read(&self) -> bool {
-        self.command.is_some_and(|command| command.flags().reads())
-    }
-}
-
 impl Relay {
     /// Dispatches the buffered requests, as far as possible.
     pub(super) fn take_requests(&mut self, reader: &mut RequestReader) -> Next {
-        if !self.refresh_layout() {
+        if !self.refresh_topology() {
             return Next::Wait;
         }
         let now = Instant::now();
@@ -103,16 +51,16 @@ impl Relay {
         next
     }
 
-    /// Adopts a new layout while nothing is in flight, so no request overtakes one that went to another node. Returns `false`
+    /// Adopts a new topology while nothing is in flight, so no request overtakes one that went to another node. Returns `false`
     /// if requests have to wait for that.
-    fn refresh_layout(&mut self) -> bool {
-        if !self.layouts.has_changed().unwrap_or(false) || self.state.server_state.in_transaction() {
+    fn refresh_topology(&mut self) -> bool {
+        if !self.topologies.has_changed().unwrap_or(false) || self.state.server_state.in_transaction() {
             return true;
         }
         if self.replies.status().pending > 0 {
             return self.dedicated.is_active;
         }
-        self.layout = self.layouts.borrow_and_update().clone();
+        self.topology = self.topologies.borrow_and_update().clone();
         self.router.forget_connections();
         true
     }
@@ -130,7 +78,7 @@ impl Relay {
             // Its reply would be discarded.
             return Continue(());
         }
-        self.current = Some(Asked::of(command, &request, now));
+        self.current = Some(RequestSummary::of(command, &request, now));
         if !std::mem::replace(&mut self.is_admitted, true)
             && let Err(refusal) = self.state.identity.admit(command, &request)
         {
@@ -220,7 +168,7 @@ impl Relay {
         // `CLIENT CACHING` holds for one command or transaction, even one that no server sees.
         if self.dedicated.is_tracking()
             && !self.state.server_state.in_multi
-            && self.current.as_ref().and_then(Asked::command) != Some(Command::Client)
+            && self.current.as_ref().and_then(RequestSummary::command) != Some(Command::Client)
         {
             self.dedicated.take_caching();
         }
@@ -247,13 +195,13 @@ impl Relay {
         self.answered(format!("-{error}\r\n").as_bytes(), now)
     }
 
-    /// Deals with a request while the layout has no nodes.
-    pub(super) fn without_nodes(&mut self, layout: &Layout, now: Instant) -> Dispatched {
-        let Layout::Away(reason) = layout else { return Break(Next::LearnLayout) };
+    /// Deals with a request while the topology has no nodes.
+    pub(super) fn without_nodes(&mut self, topology: &Topology, now: Instant) -> Dispatched {
+        let Topology::Away(reason) = topology else { return Break(Next::LearnTopology) };
         self.backend.failed.fetch_add(1, Ordering::Relaxed);
         // The rest of the transaction would run outside it as soon as a node answers.
         self.is_ending |=
-            matches!(self.current.as_ref().and_then(Asked::command), Some(Command::Multi | Command::Watch));
+            matches!(self.current.as_ref().and_then(RequestSummary::command), Some(Command::Multi | Command::Watch));
         self.refuse(&format!("UNAVAILABLE {}", not_carried_out(reason)), now)
     }
 
@@ -284,7 +232,7 @@ impl Relay {
         if self.state.settings.database.is_none()
             && let Some(key) = first_key(outgoing.command, &outgoing.request)
         {
-            self.cache.observed.hot.count(key, outgoing.arrived);
+            self.cache.telemetry.hot.count(key, outgoing.arrived);
         }
     }
 }

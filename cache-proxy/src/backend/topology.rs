@@ -1,0 +1,270 @@
+//! The topology of the backend: one server, or the primaries of a cluster with their slots.
+//!
+//! The server of the URL is asked which it is. A cluster is asked again after a redirect, after a failure, and periodically.
+//! Sentinels are asked periodically too, and so is the address of a single server (`address`).
+//! A node whose circuit breaker is open gets health checks, so it counts as up again even while no client uses it.
+//!
+//! Start at [`Backend::monitor`].
+
+use super::client::RedisClient;
+use super::error::BackendError;
+use super::sentinels::join_address;
+use super::{Backend, Node, within};
+use crate::limits::{
+    BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX, NEAR_TOPOLOGY_INTERVAL, SENTINEL_INTERVAL,
+    TOPOLOGY_INTERVAL,
+};
+use redis::{Value, from_redis_value_ref};
+use resp::SLOTS;
+use std::sync::Arc;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+/// The nodes of the backend.
+#[derive(Debug)]
+pub(crate) enum Topology {
+    /// The first answer is still to come.
+    Unknown,
+    /// No node has answered yet, for this reason.
+    Away(String),
+    One(Arc<Node>),
+    Cluster(Cluster),
+}
+
+/// Where a cluster has sent a request.
+pub(crate) struct Redirect {
+    pub(crate) node: Arc<Node>,
+    /// The slot is still moving, and the request must follow an `ASKING`.
+    pub(crate) is_ask: bool,
+}
+
+/// A redirect to an address that is not trusted.
+pub(crate) struct UntrustedRedirect;
+
+impl Topology {
+    /// All servers that are known, always in the same order.
+    pub(crate) fn nodes(&self) -> &[Arc<Node>] {
+        match self {
+            Topology::Unknown | Topology::Away(_) => &[],
+            Topology::One(node) => std::slice::from_ref(node),
+            Topology::Cluster(cluster) => cluster.nodes(),
+        }
+    }
+}
+
+/// The primaries of a cluster.
+#[derive(Debug)]
+pub(crate) struct Cluster {
+    nodes: Vec<Arc<Node>>,
+    /// For each slot, the index of its node.
+    places: Vec<Option<u16>>,
+}
+
+impl Cluster {
+    /// All primaries, always in the same order.
+    pub(crate) fn nodes(&self) -> &[Arc<Node>] {
+        &self.nodes
+    }
+
+    /// Returns the index of the node that has a slot.
+    pub(crate) fn place(&self, slot: u16) -> Option<usize> {
+        self.places.get(usize::from(slot)).copied().flatten().map(usize::from)
+    }
+
+    /// Reads the reply to `CLUSTER SLOTS`. Known nodes keep their state. Returns `None` if no node has slots.
+    fn read(reply: &Value, asked: &str, known: &[Arc<Node>]) -> Option<Cluster> {
+        let host = asked.rsplit_once(':').map_or(asked, |(host, _)| host);
+        let number = |value: &Value| from_redis_value_ref::<u16>(value).ok();
+        let mut ranges = Vec::new();
+        for range in reply.as_sequence()? {
+            let Some([first, last, primary, ..]) = range.as_sequence() else { continue };
+            let Some([name, port, ..]) = primary.as_sequence() else { continue };
+            // A node that does not know its own name is on the host that was asked.
+            let name = from_redis_value_ref::<String>(name).ok().filter(|name| !name.is_empty() && name != "?");
+            let port = number(port)?;
+            let address = name.map_or_else(|| format!("{host}:{port}"), |name| join_address(&name, port));
+            ranges.push((address, number(first)?, number(last)?));
+        }
+        let mut addresses: Vec<&String> = ranges.iter().map(|(address, ..)| address).collect();
+        addresses.sort();
+        addresses.dedup();
+        let mut places = vec![None; usize::from(SLOTS)];
+        for (address, first, last) in &ranges {
+            let place = addresses.binary_search(&address).ok().and_then(|place| u16::try_from(place).ok());
+            places.get_mut(usize::from(*first)..=usize::from(*last))?.fill(place);
+        }
+        let node = |address: &String| {
+            let known = known.iter().find(|node| node.address.as_ref() == Some(address));
+            known.cloned().unwrap_or_else(|| Arc::new(Node { address: Some(address.clone()), ..Node::default() }))
+        };
+        let nodes: Vec<Arc<Node>> = addresses.into_iter().map(node).collect();
+        (!nodes.is_empty()).then_some(Cluster { nodes, places })
+    }
+
+    /// The slots that had another server before.
+    fn moved_since(&self, old: &Cluster) -> impl Iterator<Item = u16> {
+        (0..SLOTS).filter(move |slot| self.address(*slot) != old.address(*slot))
+    }
+
+    fn address(&self, slot: u16) -> Option<&str> {
+        self.nodes.get(self.place(slot)?)?.address.as_deref()
+    }
+
+    fn is_like(&self, other: &Cluster) -> bool {
+        self.places == other.places
+            && self.nodes.iter().map(|node| &node.address).eq(other.nodes.iter().map(|node| &node.address))
+    }
+}
+
+/// The connection over which the slots were last read, with its address.
+type LastAsked = Option<(String, RedisClient)>;
+
+impl Backend {
+    /// Subscribes to the topology.
+    pub(crate) fn topology(&self) -> watch::Receiver<Arc<Topology>> {
+        self.topology.subscribe()
+    }
+
+    /// Returns the topology. Right after the start, waits briefly until it is known.
+    pub(crate) async fn wait_for_topology(&self) -> Arc<Topology> {
+        let mut topologies = self.topology();
+        match timeout(BACKEND_CONNECT_TIMEOUT, topologies.wait_for(|topology| !matches!(**topology, Topology::Unknown)))
+            .await
+        {
+            Ok(Ok(topology)) => Arc::clone(&topology),
+            Ok(Err(_)) | Err(_) => Arc::new(Topology::Away("it does not answer".to_owned())),
+        }
+    }
+
+    /// Has the topology and the health of the nodes checked soon.
+    pub(crate) fn doubt_topology(&self) {
+        self.outdated.notify_one();
+    }
+
+    /// Reads an error reply of `from`, without its `-`. Returns `None` unless it is a redirect of a cluster.
+    ///
+    /// A script can forge a redirect, to lead the backend's password to any address. So an address outside the known topology
+    /// is followed only if `is_genuine` rules that out; a new node without slots is known from redirects alone.
+    pub(crate) fn redirect(
+        &self,
+        from: &Node,
+        error: &[u8],
+        is_genuine: impl FnOnce() -> bool,
+    ) -> Option<Result<Redirect, UntrustedRedirect>> {
+        let mut words = str::from_utf8(error).ok()?.split_ascii_whitespace();
+        let is_ask = words.next().filter(|code| matches!(*code, "MOVED" | "ASK"))? == "ASK";
+        let (slot, address) = (words.next()?, words.next()?);
+        let topology = self.topology.borrow().clone();
+        if matches!(*topology, Topology::One(_)) {
+            return None;
+        }
+        if !is_ask {
+            self.doubt_topology();
+            if let (Some(near), Ok(slot)) = (&self.near, slot.parse()) {
+                near.note_moved(slot);
+            }
+        }
+        let own_host = from.address.as_deref().and_then(|own| own.rsplit_once(':')).map_or("", |(host, _)| host);
+        let address = Some(if address.starts_with(':') { format!("{own_host}{address}") } else { address.to_owned() });
+        let node = match topology.nodes().iter().find(|node| node.address == address) {
+            Some(node) => Arc::clone(node),
+            None if matches!(*topology, Topology::Cluster(_)) && is_genuine() => {
+                Arc::new(Node { address, ..Node::default() })
+            }
+            None => return Some(Err(UntrustedRedirect)),
+        };
+        Some(Ok(Redirect { node, is_ask }))
+    }
+
+    /// Keeps the topology and the health of the nodes up to date. Never returns.
+    pub(crate) async fn monitor(&self) {
+        tokio::join!(self.follow_topology(), self.follow_primary(), self.follow_address(), self.check_health());
+    }
+
+    /// Notices a failover that no connection does: the old primary may hang, or go on accepting writes that are then lost.
+    async fn follow_primary(&self) {
+        while self.may_fail_over() {
+            self.find_primary().await;
+            sleep(SENTINEL_INTERVAL).await;
+        }
+    }
+
+    /// Returns once the backend is known to be a single server.
+    async fn follow_topology(&self) {
+        let interval = if self.near.is_some() { NEAR_TOPOLOGY_INTERVAL } else { TOPOLOGY_INTERVAL };
+        let mut last = None;
+        while !matches!(**self.topology.borrow(), Topology::One(_)) {
+            let found = self.discover(&mut last).await;
+            // The server may close a connection that is idle for long.
+            last = last.filter(|_| self.near.is_some());
+            let is_cluster = matches!(found, Topology::Cluster(_));
+            self.topology.send_if_modified(|topology| self.update(topology, found));
+            // While a node is down, a replica is about to replace it.
+            let pause = if is_cluster && self.is_up() { interval } else { BACKEND_PAUSE };
+            tokio::select! {
+                () = sleep(pause) => {}
+                () = self.outdated.notified(), if is_cluster => sleep(BACKEND_PAUSE).await,
+            }
+        }
+    }
+
+    /// Probes the nodes that are down. Only a success is reported to the breaker, so a probe never delays a client.
+    async fn check_health(&self) {
+        loop {
+            sleep(BACKEND_PAUSE_MAX).await;
+            let topology = self.topology.borrow().clone();
+            for node in topology.nodes().iter().filter(|node| !node.breaker.is_closed()) {
+                if within(BACKEND_CONNECT_TIMEOUT, self.healthy_client(node)).await.is_ok() {
+                    node.breaker.note_success();
+                }
+            }
+        }
+    }
+
+    /// Replaces the topology if `found` differs, and tells whether it did.
+    fn update(&self, topology: &mut Arc<Topology>, found: Topology) -> bool {
+        match (&**topology, &found, &self.near) {
+            (Topology::Cluster(old), Topology::Cluster(new), _) if old.is_like(new) => return false,
+            // The last known topology holds until a node answers.
+            (Topology::Cluster(_), Topology::Away(_), _) => return false,
+            (Topology::Cluster(old), Topology::Cluster(new), Some(near)) => {
+                new.moved_since(old).for_each(|slot| near.note_moved(slot));
+            }
+            _ => {}
+        }
+        *topology = Arc::new(found);
+        true
+    }
+
+    async fn discover(&self, last: &mut LastAsked) -> Topology {
+        let known = self.topology.borrow().nodes().to_vec();
+        let mut reason = String::new();
+        let addresses = known.iter().filter_map(|node| node.address.as_deref());
+        for address in addresses.chain([self.url.address.as_str()]) {
+            reason = match within(BACKEND_CONNECT_TIMEOUT, self.slots(address, last)).await {
+                Ok(Value::ServerError(error)) if error.code() == "LOADING" => "it is loading its data".to_owned(),
+                // The server is not part of a cluster, or does not allow the command.
+                Ok(Value::ServerError(_)) if known.is_empty() => return Topology::One(Arc::default()),
+                Ok(reply) => match Cluster::read(&reply, address, &known) {
+                    Some(cluster) => return Topology::Cluster(cluster),
+                    None => "no server of its cluster has slots".to_owned(),
+                },
+                Err(error) => error.to_string(),
+            };
+        }
+        Topology::Away(reason)
+    }
+
+    async fn slots(&self, address: &str, last: &mut LastAsked) -> Result<Value, BackendError> {
+        let mut client = match last.take_if(|(asked, _)| asked == address) {
+            Some((_, client)) => client,
+            None => RedisClient::open(self.reach(Some(address)).await?.0, &self.login()).await?,
+        };
+        let reply = client.query(super::command_of(&[b"CLUSTER", b"SLOTS"])).await?;
+        *last = Some((address.to_owned(), client));
+        Ok(reply)
+    }
+}
+
+#[cfg(test)]
+mod tests;
