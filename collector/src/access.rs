@@ -103,7 +103,7 @@ pub(crate) fn refuse_on_web(refusal: &Refusal, request: &Parts) -> Response<Resp
 }
 
 pub(crate) fn error_page(status: StatusCode, class: ErrorClass, message: &str) -> Response<ResponseBody> {
-    let body = json!({ "error": { "class": class.name(), "message": message } });
+    let body = json!(service::ApiError::new(class, message).into_body());
     let mut response = Response::new(full(body.to_string()));
     *response.status_mut() = status;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));

@@ -161,7 +161,7 @@ impl Endpoint {
                  the {name}",
                 file.display()
             )),
-            (StatusCode::FORBIDDEN, _) if answer["error"] == "scope" || answer["error"]["code"] == "scope" => {
+            (StatusCode::FORBIDDEN, _) if answer["error"]["code"] == "scope" => {
                 Failure::credential(format!("{text}\n  {how_to_get_one}"))
             }
             (StatusCode::FORBIDDEN, _) => Failure::credential(text),

@@ -8,29 +8,17 @@ use http::{HeaderValue, StatusCode, header};
 use queue_engine::QueueError;
 use schemars::JsonSchema;
 use serde::Serialize;
+use service::api_error::{ErrorBody, ErrorDetails};
 use service::{CollectError, Refusal, ResponseBody};
 
 /// The message that callers get when the disk fails.
 const DISK_FAILED: &str = "the queue cannot use its disk at the moment";
 
-/// The body of every error response.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "Error")]
+/// A failed request. It has the error body of all our APIs, and the queue's own statuses.
+#[derive(Debug)]
 pub(crate) struct ApiError {
-    #[serde(skip)]
-    status: StatusCode,
-    #[serde(skip)]
     class: ErrorClass,
-    error: Reason,
-}
-
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct Reason {
-    /// The kind of error, such as `invalid`, `not_found` or `overloaded`.
-    class: &'static str,
-    /// The exact reason, as one word for programs.
     code: &'static str,
-    /// The reason, for people.
     message: String,
 }
 
@@ -38,8 +26,7 @@ impl ApiError {
     pub(crate) fn new(class: ErrorClass, code: &'static str, message: impl Into<String>) -> ApiError {
         let mut message: String = message.into();
         message.truncate(message.floor_char_boundary(ERROR_BYTES_MAX));
-        let error = Reason { class: class.name(), code, message };
-        ApiError { status: status_of(class, code), class, error }
+        ApiError { class, code, message }
     }
 
     /// The request contradicts itself or a rule.
@@ -54,28 +41,22 @@ impl ApiError {
 
     /// The reason in one word.
     pub(crate) fn code(&self) -> &'static str {
-        self.error.code
+        self.code
     }
 
     /// The reason, for people.
     pub(crate) fn message(&self) -> &str {
-        &self.error.message
+        &self.message
     }
 
     /// Converts it to an entry of a list of results.
-    pub(crate) fn into_reason(self) -> Reason {
-        self.error
+    pub(crate) fn into_reason(self) -> ErrorDetails {
+        service::ApiError::new(self.class, self.message).with_code(self.code).into_body().error
     }
 }
 
 /// The map from class and code to status. 507 tells a publisher that waiting alone does not help; 504 that the message may
 /// have been stored.
-/// Answers a request that was refused before it reached a route, in the form of all other errors.
-pub(crate) fn refuse(refusal: &Refusal, _request: &http::request::Parts) -> http::Response<ResponseBody> {
-    let error = ApiError::new(refusal.class(), refusal.name(), refusal.to_string());
-    service::refusal::refuse_with(refusal, &serde_json::json!(error))
-}
-
 fn status_of(class: ErrorClass, code: &str) -> StatusCode {
     match (class, code) {
         (_, "id_reused" | "has_dead_letters") => StatusCode::CONFLICT,
@@ -129,8 +110,8 @@ impl From<QueueError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let (status, is_retryable) = (self.status, self.class.is_retryable());
-        let mut response = (status, Json(self)).into_response();
+        let (status, is_retryable) = (status_of(self.class, self.code), self.class.is_retryable());
+        let mut response = (status, Json(ErrorBody { error: self.into_reason() })).into_response();
         if is_retryable {
             response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
         }

@@ -136,9 +136,7 @@ impl Prepared {
         let waiters = state.waiters.clone();
         metrics::show(&registry, state.engine.clone(), waiters.clone(), state.clock.clone());
         let metrics = RequestMetrics::new(&registry, "queue_http");
-        let front = Arc::new(
-            AccessControl::new(guard, auth, Arc::new(app::access)).refusing_with(Arc::new(crate::api_error::refuse)),
-        );
+        let front = Arc::new(AccessControl::new(guard, auth, Arc::new(app::access)));
         let listeners = ListenerGroup::new();
         let pusher = Pusher::new(state.clone(), PushCounts::new(&registry), server.settings.connections_max / 2);
         listeners.spawn("push of messages", |_| pusher.run());

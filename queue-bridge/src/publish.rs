@@ -1,7 +1,7 @@
 //! Publishing: one message as a plain request body or as a CloudEvent, or many at once.
 
 use crate::answers::{off_loop, unwritable};
-use crate::api_error::{ApiError, Reason};
+use crate::api_error::ApiError;
 use crate::body::{self, WholeBody};
 use crate::bounded_json::{List, Object};
 use crate::cloud_events::{self, BinaryEvent, PREFIX};
@@ -23,6 +23,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value};
+use service::api_error::ErrorDetails;
 use service::clock::random_u64;
 use service::config::ConfigDuration;
 use service::openapi::JSON;
@@ -63,7 +64,7 @@ struct Stored {
 #[serde(untagged)]
 enum Outcome {
     Stored(Stored),
-    Refused { id: String, error: Reason },
+    Refused { id: String, error: ErrorDetails },
 }
 
 /// One result for each message, in order.

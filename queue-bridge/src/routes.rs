@@ -19,6 +19,7 @@ use http::{Method, Request, Response};
 use http_body_util::BodyExt;
 use queue_engine::{Engine, Name, SubscriptionRef};
 use serde_json::Value;
+use service::api_error::ErrorBody;
 use service::openapi::{Document, Operation};
 use service::{Body, BoxError, Caller, ResponseBody, Scope};
 use std::collections::HashMap;
@@ -92,7 +93,7 @@ pub fn openapi_document() -> Value {
         description: "One address for the messages of every service.",
         error_description: "Why the request failed. 429, 503, 504 and 507 carry `Retry-After`. After 504 the change may have been stored.",
     };
-    document.generate::<ApiError>(&table().into_parts().1)
+    document.generate::<ErrorBody>(&table().into_parts().1)
 }
 
 fn table() -> Routes {

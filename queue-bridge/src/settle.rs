@@ -1,7 +1,7 @@
 //! Settles pulled messages: ack, nack, release, extend or reject.
 
 use crate::answers::off_loop;
-use crate::api_error::{ApiError, Reason};
+use crate::api_error::ApiError;
 use crate::body;
 use crate::bounded_json::List;
 use crate::durable::{durable, durable_off_loop};
@@ -14,6 +14,7 @@ use http::Method;
 use queue_engine::{Action, DeadReason, Receipt, Settled, WhenDurable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::api_error::ErrorDetails;
 use std::time::Duration;
 
 /// The result and the error code for a receipt of another queue.
@@ -67,7 +68,7 @@ struct ResultBody {
     result: &'static str,
     /// With `foreign_receipt`: what to do about it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<Reason>,
+    error: Option<ErrorDetails>,
 }
 
 impl ResultBody {

@@ -8,7 +8,7 @@
 mod code_words;
 mod confined;
 mod files;
-mod layers;
+mod groups;
 mod lock_file;
 mod manifest;
 mod manifests;
@@ -58,11 +58,12 @@ struct Rule {
 
 /// Every rule that refuses.
 const RULES: &[Rule] = &[
-    Rule { name: "members are known and listed layer by layer", check: layers::order },
-    Rule { name: "dependencies go down", check: layers::downward },
-    Rule { name: "services never import each other", check: layers::services },
-    Rule { name: "forbidden dependencies are absent", check: layers::absences },
-    Rule { name: "layers 0 to 4 are plain synchronous Rust", check: layers::synchronous },
+    Rule { name: "members are known and listed group by group", check: groups::order },
+    Rule { name: "dependencies go down", check: groups::downward },
+    Rule { name: "services never import each other", check: groups::services },
+    Rule { name: "forbidden dependencies are absent", check: groups::absences },
+    Rule { name: "crates without I/O are plain synchronous Rust", check: groups::synchronous },
+    Rule { name: "the crates of web/ stay small", check: groups::web_crates_are_small },
     Rule { name: "large outside crates stay in their places", check: confined::in_their_places },
     Rule { name: "a crate is named after its folder", check: manifests::names },
     Rule { name: "versions and features live in the root", check: manifests::versions },

@@ -1,5 +1,6 @@
 //! Why a request is refused before it reaches its handler.
 
+use crate::api_error::ApiError;
 use std::convert::Infallible;
 
 use basics::ErrorClass;
@@ -112,14 +113,10 @@ impl Refusal {
     }
 }
 
-/// Answers a refusal in JSON: `{"error":"…","message":"…"}`. Listeners with another protocol supply their own renderer.
+/// Responds to a refusal with our error body. Listeners with another protocol supply their own renderer.
 pub fn refuse_in_json(refusal: &Refusal, _request: &http::request::Parts) -> Response<ResponseBody> {
-    refuse_with(refusal, &serde_json::json!({ "error": refusal.name(), "message": refusal.to_string() }))
-}
-
-/// Answers a refusal with its status and headers, and a body in the listener's own form.
-pub fn refuse_with(refusal: &Refusal, body: &serde_json::Value) -> Response<ResponseBody> {
-    let mut response = Response::new(full(body.to_string()));
+    let error = ApiError::new(refusal.class(), refusal.to_string()).with_code(refusal.name());
+    let mut response = Response::new(full(serde_json::json!(error.into_body()).to_string()));
     *response.status_mut() = refusal.status();
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     if refusal.status() == StatusCode::UNAUTHORIZED {

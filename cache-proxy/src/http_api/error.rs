@@ -52,15 +52,6 @@ pub(super) enum ApiError {
     Internal,
 }
 
-/// The body of an error response.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(super) struct ErrorBody {
-    /// A stable name for programs, such as `not_found` or `changed`.
-    error: &'static str,
-    /// What went wrong, for people.
-    message: String,
-}
-
 impl ApiError {
     /// Reports a malformed request. The message is cut short, because it may quote megabytes of that request.
     pub(super) fn invalid(message: impl fmt::Display) -> ApiError {
@@ -127,12 +118,8 @@ impl From<CallError> for ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let (status, error) = self.status();
-        let mut response = (status, Json(ErrorBody { error, message: self.to_string() })).into_response();
-        if self.class().is_retryable() {
-            response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
-        }
-        response
+        let (status, code) = self.status();
+        (status, service::ApiError::new(self.class(), self.to_string()).with_code(code)).into_response()
     }
 }
 

@@ -1,11 +1,11 @@
 //! Words that product code, or any code, does not contain.
 
 use super::Finding;
-use super::layers::is_synchronous;
+use super::groups::is_synchronous;
 use super::rust_source::{RustFile, has_phrase};
 use super::tree::Tree;
 
-/// What a crate of layers 0 to 4 would reach the world with.
+/// What a crate without I/O would reach the world with.
 const WORLD: &[(&str, &str)] = &[
     ("thread::spawn", "the service crate starts and joins threads"),
     ("thread::Builder", "the service crate starts and joins threads"),
@@ -16,13 +16,13 @@ const WORLD: &[(&str, &str)] = &[
     ("std::env", "settings are arguments"),
     ("env::var", "settings are arguments"),
     ("env::args", "settings are arguments"),
-    ("std::net", "sockets belong in layer 5"),
-    ("std::os::unix::net", "sockets belong in layer 5"),
-    ("TcpListener", "sockets belong in layer 5"),
-    ("TcpStream", "sockets belong in layer 5"),
-    ("UdpSocket", "sockets belong in layer 5"),
+    ("std::net", "sockets belong in a crate with I/O"),
+    ("std::os::unix::net", "sockets belong in a crate with I/O"),
+    ("TcpListener", "sockets belong in a crate with I/O"),
+    ("TcpStream", "sockets belong in a crate with I/O"),
+    ("UdpSocket", "sockets belong in a crate with I/O"),
     ("std::process", "programs are started by the service crate and by tests"),
-    ("async fn", "layers 0 to 4 are plain synchronous Rust"),
+    ("async fn", "crates without I/O are plain synchronous Rust"),
     ("RandomState::new", "chance is an argument"),
 ];
 /// Crates whose input comes from strangers.
@@ -84,19 +84,23 @@ fn has_unbounded_channel(line: &str) -> bool {
     })
 }
 
-/// Layers 0 to 4 but `service` reach the world through what they are handed.
+/// Crates without I/O reach the world through what they are handed.
 pub(super) fn handed_in(tree: &Tree) -> Vec<Finding> {
     let mut files = tree.rust_files();
     files.retain(|file| is_synchronous(&file.crate_name) && !file.is_test);
     let mut findings = Vec::new();
     for (word, why) in WORLD {
-        findings.extend(with_word(&files, word, &format!("`{word}` in a lower layer: {why}")));
+        findings.extend(with_word(&files, word, &format!("`{word}` in a crate without I/O: {why}")));
     }
     for file in &files {
         for (number, line) in file.lines() {
             let is_group = has_phrase(line, "use std::{");
             if is_group && ["env", "net", "process"].iter().any(|module| has_phrase(line, module)) {
-                findings.push(Finding::at(&file.path, number, "lower layers reach neither environment nor network"));
+                findings.push(Finding::at(
+                    &file.path,
+                    number,
+                    "crates without I/O reach neither environment nor network",
+                ));
             }
         }
     }

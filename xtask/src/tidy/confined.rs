@@ -3,7 +3,7 @@
 //! A library can then be replaced in one place. The rule applies to product code only.
 
 use super::Finding;
-use super::layers::{TOOLING, folder_name, placement_of};
+use super::groups::{Group, folder_name, placement_of};
 use super::manifest::DependencyKind;
 use super::tree::Tree;
 
@@ -11,8 +11,8 @@ use super::tree::Tree;
 enum AllowedIn {
     /// These crates.
     Crates(&'static [&'static str]),
-    /// These crates, and every crate from this layer up.
-    CratesAndLayersFrom(&'static [&'static str], u8),
+    /// These crates, and every crate that does I/O.
+    WithIoAnd(&'static [&'static str]),
 }
 
 /// Outside crates by the prefix of their name, and where each is allowed.
@@ -25,14 +25,27 @@ const CONFINED: &[(&str, AllowedIn)] = &[
     ("redis", AllowedIn::Crates(&["cache-proxy", "queue-bridge"])),
     ("lapin", AllowedIn::Crates(&["queue-bridge"])),
     ("async-nats", AllowedIn::Crates(&["queue-bridge"])),
-    ("axum", AllowedIn::Crates(&["service", "receivers", "api", "ui", "cache-proxy", "queue-bridge"])),
+    (
+        "axum",
+        AllowedIn::Crates(&[
+            "service",
+            "receivers",
+            "api-core",
+            "grafana-apis",
+            "mcp",
+            "api",
+            "ui",
+            "cache-proxy",
+            "queue-bridge",
+        ]),
+    ),
     ("tonic", AllowedIn::Crates(&["service", "receivers", "api", "cache-proxy", "queue-bridge"])),
-    ("hyper", AllowedIn::CratesAndLayersFrom(&["service"], 5)),
-    ("rustls", AllowedIn::CratesAndLayersFrom(&["service"], 5)),
-    ("serde", AllowedIn::CratesAndLayersFrom(&["codecs", "service"], 5)),
-    ("schemars", AllowedIn::CratesAndLayersFrom(&["service"], 5)),
-    ("anyhow", AllowedIn::CratesAndLayersFrom(&[], 7)),
-    ("clap", AllowedIn::CratesAndLayersFrom(&[], 7)),
+    ("hyper", AllowedIn::WithIoAnd(&[])),
+    ("rustls", AllowedIn::WithIoAnd(&[])),
+    ("serde", AllowedIn::WithIoAnd(&["codecs"])),
+    ("schemars", AllowedIn::WithIoAnd(&[])),
+    ("anyhow", AllowedIn::Crates(&["outrigger"])),
+    ("clap", AllowedIn::Crates(&["outrigger"])),
 ];
 
 /// Refuses a confined crate anywhere else.
@@ -40,7 +53,7 @@ pub(super) fn in_their_places(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for member in tree.members() {
         let Some(placement) = placement_of(folder_name(&member.folder)) else { continue };
-        if placement.layer == TOOLING {
+        if placement.group == Group::Tooling {
             continue;
         }
         for dependency in member.manifest.dependencies() {
@@ -49,9 +62,7 @@ pub(super) fn in_their_places(tree: &Tree) -> Vec<Finding> {
             };
             let is_allowed = match allowed {
                 AllowedIn::Crates(crates) => crates.contains(&placement.name),
-                AllowedIn::CratesAndLayersFrom(crates, layer) => {
-                    crates.contains(&placement.name) || placement.layer >= *layer
-                }
+                AllowedIn::WithIoAnd(crates) => crates.contains(&placement.name) || placement.has_io,
             };
             if dependency.kind == DependencyKind::Product && !is_allowed {
                 let message = format!(

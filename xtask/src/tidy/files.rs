@@ -1,7 +1,7 @@
 //! How files are named and laid out.
 
 use super::Finding;
-use super::layers::folder_name;
+use super::groups::folder_name;
 use super::rust_source::has_phrase;
 use super::tree::Tree;
 

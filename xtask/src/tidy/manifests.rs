@@ -1,7 +1,7 @@
 //! What the manifests of members may say: their name, and what they take from the root.
 
 use super::Finding;
-use super::layers::folder_name;
+use super::groups::folder_name;
 use super::manifest::DependencyKind;
 use super::tree::Tree;
 

@@ -12,28 +12,30 @@ enum Plant {
     Append(&'static str, &'static str),
     /// One text in a file replaced by another.
     Swap(&'static str, &'static str, &'static str),
+    /// A file with this many lines.
+    Lines(&'static str, usize),
     /// A file removed.
     Remove(&'static str),
 }
-use Plant::{Append, File, Remove, Swap};
+use Plant::{Append, File, Lines, Remove, Swap};
 
 const ROOT: &str = r#"[workspace]
 default-members = ["outrigger"]
 members = [
-    # 0: shared by all services
+    # shared by all services
     "base/basics",
-    "collector/model",
     "base/wal",
     "base/service",
-    "cache-proxy/resp",
-    "collector/storage/engine",
+    "collector/model",
     "collector/codecs",
-    "collector/query/search-lang",
+    "collector/storage/engine",
     "collector/storage/record-store",
+    "collector/query/search-lang",
     "collector/ingest/pipeline",
     "collector/ingest/receivers",
     "collector/web/api",
     "collector",
+    "cache-proxy/resp",
     "outrigger",
     "base/testkit",
 ]
@@ -139,16 +141,12 @@ mod tests;
 const PLANTS: &[(&str, Plant, &str)] = &[
     ("every dependency is used", Append("base/wal/Cargo.toml", "unused.workspace = true"), "base/wal/Cargo.toml"),
     (
-        "members are known and listed layer by layer",
-        Swap(
-            "Cargo.toml",
-            "    \"base/basics\",\n    \"collector/model\",\n",
-            "    \"collector/model\",\n    \"base/basics\",\n",
-        ),
+        "members are known and listed group by group",
+        Swap("Cargo.toml", "    \"base/basics\",\n    \"base/wal\",\n", "    \"base/wal\",\n    \"base/basics\",\n"),
         "Cargo.toml",
     ),
     (
-        "members are known and listed layer by layer",
+        "members are known and listed group by group",
         Swap("Cargo.toml", "    \"outrigger\",\n", "    \"outrigger\",\n    \"base/annex\",\n"),
         "Cargo.toml",
     ),
@@ -160,12 +158,12 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ("dependencies go down", Append("base/basics/Cargo.toml", "wal.workspace = true"), "base/basics/Cargo.toml"),
     (
         "dependencies go down",
-        Append("collector/model/Cargo.toml", "[build-dependencies]\nservice.workspace = true"),
+        Append("collector/model/Cargo.toml", "[build-dependencies]\ncodecs.workspace = true"),
         "collector/model/Cargo.toml",
     ),
     (
         "dependencies go down",
-        Append("collector/model/Cargo.toml", "[target.'cfg(unix)'.dependencies]\nwal.workspace = true"),
+        Append("collector/model/Cargo.toml", "[target.'cfg(unix)'.dependencies]\nengine.workspace = true"),
         "collector/model/Cargo.toml",
     ),
     (
@@ -179,17 +177,17 @@ const PLANTS: &[(&str, Plant, &str)] = &[
         "collector/web/api/Cargo.toml",
     ),
     (
-        "dependencies go down",
+        "forbidden dependencies are absent",
         Append("collector/web/api/Cargo.toml", "receivers.workspace = true"),
         "collector/web/api/Cargo.toml",
     ),
     (
         "services never import each other",
-        Append("collector/codecs/Cargo.toml", "resp.workspace = true"),
-        "collector/codecs/Cargo.toml",
+        Append("cache-proxy/resp/Cargo.toml", "model.workspace = true"),
+        "cache-proxy/resp/Cargo.toml",
     ),
     (
-        "services never import each other",
+        "dependencies go down",
         Append("base/service/Cargo.toml", "[dev-dependencies]\nmodel.workspace = true"),
         "base/service/Cargo.toml",
     ),
@@ -209,27 +207,27 @@ const PLANTS: &[(&str, Plant, &str)] = &[
         "collector/web/api/Cargo.toml",
     ),
     (
-        "forbidden dependencies are absent",
+        "dependencies go down",
         Append("collector/storage/record-store/Cargo.toml", "search-lang.workspace = true"),
         "collector/storage/record-store/Cargo.toml",
     ),
     (
-        "forbidden dependencies are absent",
+        "crates without I/O are plain synchronous Rust",
         Append("collector/ingest/pipeline/Cargo.toml", "service.workspace = true"),
         "collector/ingest/pipeline/Cargo.toml",
     ),
     (
-        "forbidden dependencies are absent",
+        "services never import each other",
         Append("outrigger/Cargo.toml", "pipeline.workspace = true"),
         "outrigger/Cargo.toml",
     ),
     (
-        "layers 0 to 4 are plain synchronous Rust",
+        "crates without I/O are plain synchronous Rust",
         Append("collector/ingest/pipeline/Cargo.toml", "tokio.workspace = true"),
         "collector/ingest/pipeline/Cargo.toml",
     ),
     (
-        "layers 0 to 4 are plain synchronous Rust",
+        "crates without I/O are plain synchronous Rust",
         Append("base/basics/Cargo.toml", "getrandom.workspace = true"),
         "base/basics/Cargo.toml",
     ),
@@ -325,6 +323,7 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ),
     ("banned crates are absent", Remove("Cargo.lock"), "Cargo.lock"),
     ("crates with known holes are new enough", Swap("Cargo.lock", "0.4.20", "0.4.9"), "Cargo.lock"),
+    ("the crates of web/ stay small", Lines("collector/web/api/src/all.rs", 9_000), "collector/web/api/Cargo.toml"),
     ("no mod.rs", File("base/wal/src/segment/mod.rs", "//! Segments.\n"), "base/wal/src/segment/mod.rs"),
     ("a file says what it is for", File("base/wal/src/segment.rs", "pub struct Segment;\n"), "base/wal/src/segment.rs"),
     ("no file is named after nothing", File("base/wal/src/helpers.rs", "//! Helps.\n"), "base/wal/src/helpers.rs"),
@@ -430,6 +429,9 @@ fn plant(plant: &Plant) -> Tree {
             let text = tree.text(path).replacen(from, to, 1);
             tree.files.insert(path.to_string(), text);
         }
+        Lines(path, count) => {
+            tree.files.insert(path.to_string(), "//! Long.\n".repeat(count));
+        }
         Remove(path) => {
             tree.files.remove(path);
         }
@@ -490,17 +492,11 @@ fn a_long_file_is_a_warning() {
 }
 
 #[test]
-fn the_architecture_page_shows_every_crate_in_its_layer() {
+fn the_architecture_page_shows_every_crate_with_its_mark() {
     let page = include_str!("../../../docs/ARCHITECTURE.md");
-    for placement in layers::CRATES.iter().filter(|placement| placement.layer < layers::TOOLING) {
-        let row = format!("| {} |", placement.layer);
-        let rows = page.lines().filter(|line| line.starts_with(&row));
-        assert!(
-            rows.flat_map(|row| row.split('`')).any(|word| word == placement.name),
-            "{} is in layer {}",
-            placement.name,
-            placement.layer
-        );
+    for placement in groups::CRATES.iter().filter(|placement| placement.group != groups::Group::Tooling) {
+        let cell = format!("| `{}`{} |", placement.name, if placement.has_io { "" } else { " ○" });
+        assert!(page.contains(&cell), "{cell}");
     }
 }
 

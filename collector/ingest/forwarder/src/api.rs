@@ -6,6 +6,7 @@ pub use schema::operations;
 
 use crate::ForwardRoute;
 use crate::limits::SHOWN_MAX;
+use basics::ErrorClass;
 use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use schema::{ForwardRouteStatus, ForwardStatus, KeptRequest, RetriedRequests};
 use serde::Serialize;
@@ -40,7 +41,7 @@ impl ForwardApi {
             (&Method::POST, "/retry") => self.retry(request.uri().query().unwrap_or_default()),
             _ => {
                 let message = "GET /api/v1/forward shows destinations, POST /api/v1/forward/retry?destination=NAME sends refused requests again";
-                error(StatusCode::NOT_FOUND, "not_found", message)
+                error(StatusCode::NOT_FOUND, ErrorClass::NotFound, message)
             }
         }
     }
@@ -55,7 +56,7 @@ impl ForwardApi {
                 [] => "collector.forward names no destination".to_owned(),
                 known => format!("name the destination: ?destination=NAME, one of {}", known.join(", ")),
             };
-            return error(StatusCode::BAD_REQUEST, "invalid", &message);
+            return error(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &message);
         }
         for route in &chosen {
             route.is_retry_wanted.store(true, Ordering::Release);
@@ -90,8 +91,8 @@ fn shown(route: &ForwardRoute) -> ForwardRouteStatus {
     }
 }
 
-fn error(status: StatusCode, class: &str, message: &str) -> Response<ResponseBody> {
-    answer(status, &json!({ "error": { "class": class, "message": message } }))
+fn error(status: StatusCode, class: ErrorClass, message: &str) -> Response<ResponseBody> {
+    answer(status, &json!(service::ApiError::new(class, message).into_body()))
 }
 
 fn answer(status: StatusCode, body: &impl Serialize) -> Response<ResponseBody> {

@@ -87,7 +87,7 @@ impl Maintenance {
     }
 
     /// Does what is due for each store.
-    pub(crate) fn run_round(&mut self, stop: &StopFlag) {
+    pub fn run_round(&mut self, stop: &StopFlag) {
         for turn in 0..self.stores.len() {
             if stop.is_set() {
                 return;
@@ -99,7 +99,7 @@ impl Maintenance {
     }
 
     /// Seals the heads that a replay could not restore.
-    pub(crate) fn seal_unlogged(&mut self) {
+    pub fn seal_unlogged(&mut self) {
         for schedule in &mut self.stores {
             if schedule.plan.store.has_unlogged_data() && !schedule.plan.store.is_replaying() {
                 // The first seal is for a head that is frozen already.

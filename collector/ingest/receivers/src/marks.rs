@@ -120,7 +120,7 @@ fn refused(shared: &ReceiverState, refusal: &ReceiveError) -> Response<ReplyBody
 
 /// An error in the format of the API, which shares this port.
 fn failure(status: StatusCode, class: ErrorClass, message: &str) -> Response<ReplyBody> {
-    with_message(reply(status, &json!({ "error": { "class": class.name(), "message": message } })), message)
+    with_message(reply(status, &json!(service::ApiError::new(class, message).into_body())), message)
 }
 
 fn reply(status: StatusCode, body: &serde_json::Value) -> Response<ReplyBody> {

@@ -62,7 +62,7 @@ pub use traces::{
 pub use work::Work;
 
 /// What another crate needs to implement its own kind of query.
-pub mod engine {
+pub mod scanning {
     pub use crate::context::times_of;
     pub use crate::fields::{RecordFields, first_value};
     pub use crate::limits::ENTRY_BYTES;

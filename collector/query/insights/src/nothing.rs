@@ -14,7 +14,7 @@ use crate::limits::{
     NEAR_PER_CONDITION_MAX, NEAR_SAMPLE_RECORDS, NOTHING_CONDITIONS_MAX, NOTHING_COUNT_MAX, NOTHING_TIME,
 };
 use basics::Timestamp;
-use executor::engine::{Accumulator, ENTRY_BYTES, Held, Matches, Newest, Scan, Stop, Window, matches_of, times_of};
+use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, Newest, Scan, Stop, Window, matches_of, times_of};
 use executor::{CutShort, FieldsRequest, MatchingAnswer, QueryError, QueryGuard, fields};
 use model::{Field, Filter, Record, RecordPosition, Term, TextTarget, TimeRange, Value};
 use record_store::{RecordColumns, Snapshot};
@@ -427,7 +427,7 @@ fn note_words(
             record.attributes.iter().for_each(|(_, value)| strings_of(value, &mut texts));
         }
         TextTarget::Field(field) | TextTarget::Printed(field) => {
-            if let Some(value) = executor::engine::first_value(record, field, guard)? {
+            if let Some(value) = executor::scanning::first_value(record, field, guard)? {
                 strings_of(&value, &mut texts);
             }
         }

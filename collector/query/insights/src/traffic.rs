@@ -11,7 +11,7 @@ mod operations;
 pub(crate) use operations::OperationTables;
 
 use basics::Reservation;
-use executor::engine::{
+use executor::scanning::{
     Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, Window, scan_with_summaries,
 };
 use executor::{CutShort, QueryError, QueryGuard, Work};
@@ -340,7 +340,7 @@ pub fn for_each_stream(snapshot: &Snapshot, range: TimeRange, guard: &QueryGuard
         batch.streams().iter().filter(|stream| seen.insert(Arc::as_ptr(stream))).for_each(&mut *each);
     }
     let parts = snapshot.parts().iter().filter(|part| !part.entry().extent().intersect(range).is_empty());
-    for (part, _) in executor::engine::prefetching(parts, guard).filter(|(_, is_in_time)| *is_in_time) {
+    for (part, _) in executor::scanning::prefetching(parts, guard).filter(|(_, is_in_time)| *is_in_time) {
         // The scan reports a part that cannot be opened, or not in time.
         part.part().streams().iter().flat_map(|streams| streams.iter()).for_each(&mut *each);
     }

@@ -32,7 +32,7 @@ impl ArrivalText {
         ArrivalText::new(state.store.collector(), is_shared.then(|| state.clock.now()))
     }
 
-    pub(crate) fn new(own: CollectorId, now: Option<Timestamp>) -> ArrivalText {
+    pub fn new(own: CollectorId, now: Option<Timestamp>) -> ArrivalText {
         ArrivalText { own, now }
     }
 

@@ -60,7 +60,7 @@ impl Lacks {
     }
 
     /// True when both name the same collectors, whatever their times.
-    pub(crate) fn names_the_same_as(&self, other: &Lacks) -> bool {
+    pub fn names_the_same_as(&self, other: &Lacks) -> bool {
         self.0.iter().map(|missing| &missing.collector).eq(other.0.iter().map(|missing| &missing.collector))
     }
 

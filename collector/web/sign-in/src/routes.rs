@@ -57,7 +57,7 @@ impl RouteError {
 
     fn answer(self) -> Answer {
         let RouteError(status, class, message) = self;
-        let mut answer = json_answer(&json!({ "error": { "class": class.name(), "message": message } }));
+        let mut answer = json_answer(&json!(service::ApiError::new(class, message).into_body()));
         *answer.status_mut() = status;
         if class.is_retryable() {
             answer.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));

@@ -1,5 +1,6 @@
 use super::*;
 use crate::silences::tests::{DIR, clock, disk, labels};
+use crate::tenant_label::tenant_of;
 use rules::Group;
 use std::time::Duration;
 

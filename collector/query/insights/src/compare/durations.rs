@@ -3,7 +3,7 @@
 //! The classes of duration have round bounds, six to a power of ten, so each bound can be typed in a query.
 
 use crate::limits::{EVIDENCE_MIN, SLOW_OPERATIONS_COUNTED_MAX};
-use executor::engine::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
+use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, scan_all};
 use executor::{CutShort, QueryError, QueryGuard, Work};
 use model::{Filter, TimeRange, UNNAMED_SERVICE};
 use record_store::{RecordColumns, Snapshot};

@@ -5,7 +5,7 @@
 use super::{Side, Sides, count_sides};
 use crate::limits::{COMPARED_FIELDS_MAX, COMPARED_VALUE_BYTES_MAX};
 use basics::{Reservation, Timestamp};
-use executor::engine::{ENTRY_BYTES, RecordFields, Stop};
+use executor::scanning::{ENTRY_BYTES, RecordFields, Stop};
 use executor::{QueryError, QueryGuard};
 use model::{Field, Literal, Record, RecordField, Signal, TraceId, UNNAMED_SERVICE, Value};
 use std::collections::HashMap;

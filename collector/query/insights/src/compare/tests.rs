@@ -1,7 +1,7 @@
 use super::*;
 use crate::tests::fixture::{NOW, TENANT, guard_of, record_with, snapshot_of, standing_guard, text};
 use basics::Timestamp;
-use executor::engine::scrambled;
+use executor::scanning::scrambled;
 use executor::{MatchingRequest, matching};
 use model::{Present, Severity, SpanKind, TraceId, Value};
 use proptest::prelude::*;

@@ -8,7 +8,7 @@ use super::{CompareAnswer, Comparison, Relation, SIDES, Side, Sides};
 use crate::journey::{RequestStep, StepKind, journey};
 use crate::limits::{COMPARED_STEPS_MAX, COMPARED_TRACE_SPANS_MAX, COMPARED_TRACES, TRACE_MARGIN};
 use basics::Timestamp;
-use executor::engine::{of_id, scrambled};
+use executor::scanning::{of_id, scrambled};
 use executor::{QueryError, QueryGuard, SearchRequest};
 use model::{Filter, Record, Signal, TimeRange, TraceId};
 use record_store::Snapshot;

@@ -422,7 +422,7 @@ fn read_traces<'e>(
     }
     let mut by_times: BTreeMap<(Timestamp, Timestamp), Vec<Filter>> = BTreeMap::new();
     for (id, times) in times {
-        by_times.entry(times).or_default().extend(TraceId::new(id).map(executor::engine::of_id));
+        by_times.entry(times).or_default().extend(TraceId::new(id).map(executor::scanning::of_id));
     }
     let (mut traces, mut left) = (HashMap::<[u8; 16], TraceSpans>::new(), SPANS_MAX);
     for ((start, end), of_any) in by_times.into_iter().rev() {

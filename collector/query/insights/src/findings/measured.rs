@@ -5,7 +5,7 @@ use super::episodes::Cell;
 use crate::services::Requests;
 use crate::traffic::OperationTables;
 use basics::Timestamp;
-use executor::engine::{
+use executor::scanning::{
     Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all, scan_with_summaries,
 };
 use executor::{QueryError, QueryGuard};

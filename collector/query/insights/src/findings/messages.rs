@@ -8,7 +8,7 @@ use super::releases::Logged;
 use super::shared::{SAMPLE_RECORDS, SharedValue, shared};
 use basics::Timestamp;
 use executor::QueryError;
-use executor::engine::{PatternCell, PatternGrouping, count_patterns};
+use executor::scanning::{PatternCell, PatternGrouping, count_patterns};
 use model::{Filter, Record, Signal, TimeRange};
 use record_store::Snapshot;
 use std::collections::HashMap;

@@ -9,7 +9,7 @@ use super::{FindingsRequest, Inquiry};
 use crate::gate::{Effort, Sources};
 use basics::Timestamp;
 use engine::Activity;
-use executor::engine::{
+use executor::scanning::{
     Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_with_summaries,
 };
 use executor::{QueryError, QueryGuard};

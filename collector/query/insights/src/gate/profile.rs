@@ -8,7 +8,7 @@ use super::{Effort, Side, Sources};
 use crate::limits::{PROFILE_MESSAGES_MAX, PROFILE_NESTING_MAX, PROFILE_SPANS_MAX, PROFILE_STEPS_MAX};
 use crate::services::target_of;
 use crate::traffic::Senders;
-use executor::engine::{
+use executor::scanning::{
     Accumulator, Held, Matches, ParallelAccumulator, PatternGrouping, Stop, count_patterns, scan_all,
 };
 use executor::{QueryError, QueryGuard};

@@ -8,7 +8,7 @@ use crate::limits::{
     FEW_VALUES, FIELD_VALUES_MAX, FREQUENT_VALUE_ONE_IN, NAME_BYTES_MAX, SOURCE_FIELDS_MAX, SOURCE_VALUES_MAX,
     VALUE_BYTES_MAX, VALUE_REPEATS_MIN,
 };
-use executor::engine::{ENTRY_BYTES, Held, Stop};
+use executor::scanning::{ENTRY_BYTES, Held, Stop};
 use model::Value;
 use std::collections::HashMap;
 

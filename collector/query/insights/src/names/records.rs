@@ -15,7 +15,7 @@ use crate::limits::{
 };
 use basics::{Reservation, TextHash};
 use engine::AttributeColumn;
-use executor::engine::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, RecordFields, Stop, scan_all};
+use executor::scanning::{Accumulator, ENTRY_BYTES, Held, Matches, ParallelAccumulator, RecordFields, Stop, scan_all};
 use executor::{CutShort, QueryError, QueryGuard};
 use model::{Field, Filter, Record, RecordField, ServiceId, Signal, Stream, Telemetry, TimeRange, Value};
 use record_store::{LivePart, RecordColumns, Snapshot};

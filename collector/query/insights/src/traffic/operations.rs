@@ -2,7 +2,7 @@
 
 use super::UNUSABLE_SUMMARY;
 use executor::QueryGuard;
-use executor::engine::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
+use executor::scanning::{Accumulator, Held, Matches, ParallelAccumulator, Stop, SummarizedPiece, scan_all};
 use model::{Field, Filter, PEER_KEYS, PROXY_KEYS, PROXY_ROLE_KEY, Peer, RecordField, TimeRange};
 use record_store::RecordColumns;
 use record_store::traffic::{Classes, KEY_TEXT_BYTES_MAX, Table, Total, Totals};

@@ -130,8 +130,8 @@ async fn equal_questions_that_wait_are_answered_once_and_later_ones_anew() {
     let mut texts = waiting.join_all().await;
     texts.sort();
     texts.dedup();
-    assert_eq!(texts, [b"0", b"1", b"2"], "one for each question of each tenant, and none for the caller who has gone");
-    assert_eq!(ask("a", "up", answers.clone()).await, b"3");
+    assert_eq!(texts, ["0", "1", "2"], "one for each question of each tenant, and none for the caller who has gone");
+    assert_eq!(ask("a", "up", answers.clone()).await, "3");
 }
 
 #[tokio::test]
@@ -164,7 +164,7 @@ async fn one_that_goes_takes_no_answer_from_the_others() {
 #[tokio::test]
 async fn those_who_wait_are_limited_by_the_memory_that_they_take() {
     let settings = ApiSettings { query_threads: 1, query_memory_bytes: 1 << 20, ..ApiSettings::default() };
-    let pool = Arc::new(QueryPool::new(Arc::new(SystemClock::new()), &MemoryBudget::new(1 << 20), settings));
+    let pool = Arc::new(QueryPool::<()>::new(Arc::new(SystemClock::new()), &MemoryBudget::new(1 << 20), settings));
     let (greedy, modest, ends) = (tenant("greedy"), tenant("modest"), Arc::new(Barrier::new(2)));
     let second = ends.clone();
     let busy = move |_: &Begun| {

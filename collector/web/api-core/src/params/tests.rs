@@ -66,7 +66,7 @@ fn shared_parameters_are_as_strict_as_those_of_the_route() {
 /// What is refused about a range.
 fn range_refused(since: Option<&str>, start: Option<&str>) -> String {
     let refused = parse_range(since, start, None, Timestamp::from_seconds(1_700_000_000).into()).unwrap_err();
-    serde_json::to_value(&refused).unwrap()["error"]["message"].as_str().unwrap().to_owned()
+    refused.into_parts().1
 }
 
 #[test]

@@ -5,6 +5,7 @@ use scheduler::{ApiSettings, QueryPool};
 use service::SystemClock;
 use std::io::Write;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 

@@ -9,7 +9,7 @@ use crate::prometheus::{PrometheusError, answer};
 use api_core::query::Question;
 use api_core::response::Answer;
 use basics::Timestamp;
-use executor::engine::Stop;
+use executor::scanning::Stop;
 use executor::{CountAnswer, SeriesGuard, Windows};
 use logql::{LogqlError, MetricQuery, RangeQuery};
 use model::{FoundSeries, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource, TimeRange};

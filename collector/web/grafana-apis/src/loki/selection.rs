@@ -4,7 +4,7 @@ use super::params::{Request, invalid};
 use api_core::missing::Lacks;
 use api_core::query::{Question, hold_regexes};
 use basics::ErrorClass;
-use executor::engine::Stop;
+use executor::scanning::Stop;
 use executor::{
     CountAnswer, CountRequest, CutShort, LinesRequest, QueryError, QueryGuard, SearchAnswer, SeriesGuard, Windows,
 };

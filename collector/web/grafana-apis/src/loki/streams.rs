@@ -8,7 +8,7 @@ use api_core::limits::{LIMIT_DEFAULT, LIMIT_MAX};
 use api_core::query::Question;
 use api_core::response::{Answer, JSON};
 use basics::Reservation;
-use executor::engine::{ENTRY_BYTES, Stop};
+use executor::scanning::{ENTRY_BYTES, Stop};
 use executor::{LineSteps, LinesRequest, QueryGuard};
 use logql::{Entry, LabelKind, LogQuery};
 use model::{Record, TimeRange};

@@ -22,7 +22,7 @@ use axum::http::{HeaderMap, Method};
 use axum::response::Response;
 use basics::{Clock, ErrorClass, MemoryBudget, Timestamp};
 use bytes::Bytes;
-use executor::engine::Stop;
+use executor::scanning::Stop;
 use executor::{ArrivalCursor, LineSteps, LinesRequest, QueryGuard, TailRequest};
 use http_body_util::BodyExt;
 use logql::LogQuery;

@@ -1,4 +1,6 @@
 use super::*;
+use api_core::limits::BODY_BYTES_MAX;
+use axum::http::header;
 
 const NOW: Timestamp = Timestamp(1_795_516_200_000_000_000);
 
@@ -8,7 +10,7 @@ async fn parsed(content_type: &str, body: &str) -> Result<DeleteParams, ApiError
 }
 
 fn message(error: &ApiError) -> String {
-    serde_json::to_value(error).unwrap()["error"]["message"].as_str().unwrap().to_owned()
+    error.clone().into_parts().1
 }
 
 #[tokio::test]
