@@ -30,6 +30,7 @@ pub(crate) fn check() -> Result<(), Failure> {
     // The binary prints the OpenAPI document.
     let binary = Profile::Release.build_binary()?;
     stage::run(npm(&["run", "api", "--", "--check"]).env("OUTRIGGER_BIN", binary))?;
+    stage::run(&mut npm(&["run", "format:check"]))?;
     stage::run(&mut npm(&["run", "types"]))?;
     stage::run(&mut npm(&["run", "unit"]))?;
     stage::run(&mut npm(&["run", "build", "--", "--emptyOutDir", "--outDir", &folder]))?;

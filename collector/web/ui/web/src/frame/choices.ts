@@ -1,8 +1,8 @@
 // What the finder offers for a text, and where each choice leads.
 import { pages } from '../pages';
-import type { Name } from '../parts/names';
-import { phrase } from '../parts/question';
-import { traceIdIn } from '../parts/trace-id';
+import type { Name } from '../components/names';
+import { phrase } from '../components/query-syntax';
+import { traceIdIn } from '../components/trace-id';
 import { carried } from './range';
 import { href, hrefOf, path } from './router';
 import { language } from './texts';

@@ -1,8 +1,8 @@
 // The field that finds anything with a name, from every page: Ctrl K, or a click in the rail.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { pages } from '../pages';
-import { useNames, type Names } from '../parts/names';
-import { Failed } from '../parts/said';
+import { useNames, type Names } from '../components/names';
+import { ErrorNotice } from '../components/error-notice';
 import { choices, type Choice } from './choices';
 import { nameOf, showsFinder } from './keys';
 import { useLoad } from './load';
@@ -105,7 +105,7 @@ export function Finder() {
           </a>
         ))}
       </div>
-      {names.error && <Failed error={names.error} again={names.again} />}
+      {names.error && <ErrorNotice error={names.error} again={names.again} />}
       <footer>
         <span role="status">{note(list, typed, names.error ? undefined : names.value) || <span class="unseen">{text().count(list.length)}</span>}</span>
         <kbd>↑ ↓ {text().move}</kbd><kbd>Enter {text().open}</kbd><kbd>Esc {text().close}</kbd>

@@ -1,8 +1,8 @@
 // What the rail loads by itself: how many faults go on, how many alerts fire, and the saved views. It waits until the page has had its turn.
 import { useEffect, useState } from 'preact/hooks';
 import { present } from './file';
-import { useFiringCount } from '../parts/alerts';
-import { findings, goingOn } from '../parts/findings';
+import { useFiringCount } from '../components/alerts';
+import { findings, goingOn } from '../components/findings';
 import { useLoad } from './load';
 import { language, texts } from './texts';
 import { savedViews, views } from './views';

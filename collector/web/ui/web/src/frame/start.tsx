@@ -1,8 +1,8 @@
 // `/ui/`: leads to the page that can say something. Nothing ever received: how to send. Spans: the services. Else the logs.
 import { useEffect } from 'preact/hooks';
-import { collectors, withOthers } from '../parts/collectors';
-import { ledger, receivedOf } from '../parts/ledger';
-import { Failed } from '../parts/said';
+import { collectors, withOthers } from '../components/collectors';
+import { ledger, receivedOf } from '../components/ledger';
+import { ErrorNotice } from '../components/error-notice';
 import { useLoad } from './load';
 import { carried } from './range';
 import { go, href } from './router';
@@ -21,5 +21,5 @@ export function Start() {
   useEffect(() => {
     if (answer.value) go(href(firstPage(answer.value), carried()), 'replace');
   }, [answer.value]);
-  return answer.error ? <Failed error={answer.error} again={answer.again} /> : null;
+  return answer.error ? <ErrorNotice error={answer.error} again={answer.again} /> : null;
 }

@@ -2,8 +2,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import { pages } from '../pages';
-import { Failed } from '../parts/said';
-import { said } from '../parts/mistakes';
+import { ErrorNotice } from '../components/error-notice';
+import { said } from '../components/error-messages';
 import { nameOf } from './keys';
 import { useLoad } from './load';
 import { go, place } from './router';
@@ -66,7 +66,7 @@ export function ViewList() {
   return (
     <dialog ref={dialog} class="keys views" aria-label={text().title} onClose={close} onKeyDown={keys} onClick={(event) => event.target === dialog.current && close()}>
       <h2>{text().title} <small>{text().for}</small></h2>
-      {loaded.error && <Failed error={loaded.error} again={loaded.again} />}
+      {loaded.error && <ErrorNotice error={loaded.error} again={loaded.again} />}
       {list?.length === 0 && <p class="said">{text().none}</p>}
       <ul>
         {list?.map((view) => <Row key={view.name} view={view} change={change} choose={() => { close(); go(view.path); }} />)}

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { suggested } from '../../parts/tell-me';
+import { suggested } from '../../components/create-alert';
 import { nextMorning, runbookOf } from './calls';
 import { alternatives, limitOf } from './limit';
 

@@ -2,9 +2,9 @@
 import { ask, get, open, type Schemas } from '../../api/client';
 import { asked, type Range } from '../../frame/range';
 import { parse, written } from '../../frame/time';
-import { alertChanges } from '../../parts/alerts';
-import type { Labels, Line } from '../../parts/lines';
-import { width, widthMs } from '../../parts/scale';
+import { alertChanges } from '../../components/alerts';
+import type { Labels, Line } from '../../components/lines';
+import { width, widthMs } from '../../components/scale';
 import { limitOf } from './limit';
 
 export type Alerting = Schemas['Alerting'];

@@ -7,12 +7,12 @@ import { useLoad, type Loaded } from '../../frame/load';
 import { carried, range, toIncident } from '../../frame/range';
 import { href } from '../../frame/router';
 import { told, written, zone } from '../../frame/time';
-import { Chart } from '../../parts/chart';
-import { CopyText } from '../../parts/copy-text';
-import { findings, lasting } from '../../parts/findings';
-import { pipes } from '../../parts/question';
-import { Failed } from '../../parts/said';
-import { toFault, toService } from '../../parts/told';
+import { Chart } from '../../components/chart';
+import { CopyText } from '../../components/copy-text';
+import { findings, lasting } from '../../components/findings';
+import { pipes } from '../../components/query-syntax';
+import { ErrorNotice } from '../../components/error-notice';
+import { toFault, toService } from '../../components/finding-text';
 import { runbookOf, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { isBeyond, limitOf, writerOf } from './limit';
 import { Hush, useChange, when } from './silence';
@@ -39,7 +39,7 @@ export function Detail({ alert, rule, all, curves }: { alert: Alert | undefined;
     <div class="opened">
       <div>
         {rule.error && <p class="mistake"><b>{rule.error}</b></p>}
-        {curves.error && !rule.error && <Failed error={curves.error} again={curves.again} />}
+        {curves.error && !rule.error && <ErrorNotice error={curves.error} again={curves.again} />}
         {curves.value ? <Plot rule={rule} curves={curves.value} /> : !curves.error && !rule.error && <div class="unplotted" />}
         {!alert?.silence && (alert || !rule.error) && <Hush alert={alert} rule={rule} all={all} />}
         {!rule.error && <Would rule={rule} alert={alert} />}

@@ -8,12 +8,12 @@ import { carried, refresh, since } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
 import { told } from '../../frame/time';
 import { useTitle } from '../../frame/title';
-import { useAlertsKey } from '../../parts/alerts';
-import { Ask } from '../../parts/ask';
-import { CopyText } from '../../parts/copy-text';
-import { said } from '../../parts/mistakes';
-import { Failed } from '../../parts/said';
-import { When } from '../../parts/when';
+import { useAlertsKey } from '../../components/alerts';
+import { QueryBox } from '../../components/query-box';
+import { CopyText } from '../../components/copy-text';
+import { said } from '../../components/error-messages';
+import { ErrorNotice } from '../../components/error-notice';
+import { TimePicker } from '../../components/time-picker';
 import { matchersText, type Alert, type Alerting, type Rule } from './calls';
 import { Row } from './row';
 import { when, Why } from './silence';
@@ -59,8 +59,8 @@ export default function Alerts() {
   useKeys({ j: () => move(1), k: () => move(-1) });
   return (
     <>
-      <Ask question={find} label={text().label} hint={text().hint} run={run}><When /></Ask>
-      {loaded.error && <Failed error={loaded.error} again={loaded.again} />}
+      <QueryBox question={find} label={text().label} hint={text().hint} run={run}><TimePicker /></QueryBox>
+      {loaded.error && <ErrorNotice error={loaded.error} again={loaded.again} />}
       {all && !(isAwaited && all.rules.length === 0) && (
         <div class={loaded.isLate && loaded.error ? 'alerts late' : 'alerts'}>
           <div class="finding">
@@ -157,7 +157,7 @@ function Silences({ all }: { all: Alerting }) {
 function Saved({ all }: { all: Alerting }) {
   const saved = all.rules.filter((rule) => rule.saved);
   const { value, error, again } = useLoad(JSON.stringify(saved.map(({ name }) => name)), (signal) => get('/api/v1/rules/saved', {}, signal));
-  if (error) return <Failed error={error} again={again} />;
+  if (error) return <ErrorNotice error={error} again={again} />;
   if (saved.length === 0) return <p class="said">{text().noSaved}</p>;
   const yaml = value?.yaml ?? '';
   return (

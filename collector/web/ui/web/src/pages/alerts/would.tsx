@@ -3,8 +3,8 @@ import { useMemo } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { day, told } from '../../frame/time';
-import { Failed } from '../../parts/said';
-import { at } from '../../parts/scale';
+import { ErrorNotice } from '../../components/error-notice';
+import { at } from '../../components/scale';
 import { past, PAST_DAYS, type Alert, type Past, type Rule } from './calls';
 import { alternatives, limitOf, writerOf } from './limit';
 import { text } from './texts';
@@ -46,7 +46,7 @@ export function Would({ rule, alert }: { rule: Rule; alert: Alert | undefined })
         {[28, 21, 14, 7].map((back) => range.end - back * DAY_MS).map((time) => <small key={time} style={{ left: `${at(time, range) * 100}%` }}>{day(time)}</small>)}
       </p>
       {problem && <p class="cut">{problem}</p>}
-      {error && <Failed error={error} again={again} />}
+      {error && <ErrorNotice error={error} again={again} />}
     </div>
   );
 }

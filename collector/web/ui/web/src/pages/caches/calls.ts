@@ -1,5 +1,5 @@
 // What a cache says of itself: counts since its start. Two answers make rates and times of what happened between them.
-import { askBridge } from '../../parts/bridges';
+import { askBridge } from '../../components/bridges';
 
 export interface Counted {
   bytes: number;

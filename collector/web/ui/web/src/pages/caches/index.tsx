@@ -4,10 +4,10 @@ import { bytes, count, duration, share, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { change, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
-import { BridgeChoice, useBridge } from '../../parts/bridge-choice';
-import { Failed } from '../../parts/said';
-import { sought } from '../../parts/sought';
-import '../../parts/bridges.css';
+import { BridgeChoice, useBridge } from '../../components/bridge-choice';
+import { ErrorNotice } from '../../components/error-notice';
+import { sought } from '../../components/linked-row';
+import '../../components/bridges.css';
 import { between, hitsOf, hotKeys, missesOf, overview, readsOf, valueOf, type Overview, type Stretch } from './calls';
 import { text } from './texts';
 import './caches.css';
@@ -45,13 +45,13 @@ function Cache({ name }: { name: string }) {
     const next = setTimeout(again, value && stretches.length === 0 ? LOOK_MS / 2 : LOOK_MS);
     return () => clearTimeout(next);
   }, [value, error]);
-  if (!value) return error ? <Failed error={error} again={again} /> : null;
+  if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
   const latest = stretches.at(-1);
   const isUnused = readsOf(value) + value.commands.write + value.commands.other === 0 && value.keys === 0;
   return (
     <>
       <Finding cache={value} latest={latest} isUnused={isUnused} />
-      {error && <Failed error={error} again={again} />}
+      {error && <ErrorNotice error={error} again={again} />}
       <Figures cache={value} latest={latest} />
       {stretches.length > 2 && <Chart stretches={stretches} />}
       {!value.backend && <Look cache={name} />}
@@ -152,7 +152,7 @@ function Hot({ cache }: { cache: string }) {
   return (
     <section class="listed hot">
       <h2>{text().hot}</h2>
-      {error && <Failed error={error} again={again} />}
+      {error && <ErrorNotice error={error} again={again} />}
       {value?.length === 0 && <p class="said">{text().noHot}</p>}
       {value && value.length > 0 && (
         <table class="rows">
@@ -189,7 +189,7 @@ function Look({ cache }: { cache: string }) {
         <input class="q" aria-label={text().look} placeholder={text().lookHint} value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
         <button class="when act" type="submit">{text().show}</button>
       </form>
-      {wanted && error && <Failed error={error} again={again} />}
+      {wanted && error && <ErrorNotice error={error} again={again} />}
       {wanted && value && isShown && !error && (
         <>
           <p class="bar">

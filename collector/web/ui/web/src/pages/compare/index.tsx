@@ -8,22 +8,22 @@ import { carried, now, range, refresh, toMoments, type Range } from '../../frame
 import { change, go, href, hrefWith, param, path, type Changes } from '../../frame/router';
 import { zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
-import { Ask } from '../../parts/ask';
-import type { Signal } from '../../parts/compare-link';
-import { completion } from '../../parts/completion';
-import { CopyText } from '../../parts/copy-text';
-import { histogram, params, type Question } from '../../parts/counts';
-import { durationsOverTime, Heat } from '../../parts/heat';
-import { and, servicesIn } from '../../parts/question';
-import { Cut, Failed } from '../../parts/said';
-import { durationsIn, ofDurations, timesText, type Picked } from '../../parts/selection';
-import { TellMe } from '../../parts/tell-me';
-import { Water } from '../../parts/water';
-import { When } from '../../parts/when';
+import { QueryBox } from '../../components/query-box';
+import type { Signal } from '../../components/compare-link';
+import { completion } from '../../components/completion';
+import { CopyText } from '../../components/copy-text';
+import { histogram, params, type Question } from '../../components/counts';
+import { durationsOverTime, Heatmap } from '../../components/heatmap';
+import { and, servicesIn } from '../../components/query-syntax';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { durationsIn, ofDurations, timesText, type Picked } from '../../components/selection';
+import { CreateAlert } from '../../components/create-alert';
+import { VolumeChart } from '../../components/volume-chart';
+import { TimePicker } from '../../components/time-picker';
 import { Conditions, Steps } from './tables';
 import { text } from './texts';
 import { asText, clearest, findingOf, phraseOf, telling, type Answer, type Condition } from './words';
-import '../../parts/notes.css';
+import '../../components/notes.css';
 import './compare.css';
 
 const COMPLETE = { spans: completion('spans'), logs: completion('logs') };
@@ -62,14 +62,14 @@ export default function Compare() {
   };
   return (
     <div class="comparison">
-      <Ask question={question.q} label={text().label} hint={text().hint[signal]} run={run} complete={COMPLETE[signal]} error={error}><When /></Ask>
+      <QueryBox question={question.q} label={text().label} hint={text().hint[signal]} run={run} complete={COMPLETE[signal]} error={error}><TimePicker /></QueryBox>
       <div class={`finding${isLate ? ' late' : ''}`}>
         <h1>{finding ? <>{finding[0]}<b>{finding[1]}</b>{finding[2]}</> : error ? text().title : text().comparing}</h1>
         {shown && <p>{selectionText(shown)}</p>}
       </div>
       <Chart signal={signal} shown={shown} range={question.range} />
-      {error && error.mistake.parameter !== 'q' && <Failed error={error} again={again} />}
-      {shown?.answer.cut_short && <Cut reason={shown.answer.cut_short} onward={again} />}
+      {error && error.mistake.parameter !== 'q' && <ErrorNotice error={error} again={again} />}
+      {shown?.answer.cut_short && <PartialNotice reason={shown.answer.cut_short} onward={again} />}
       {shown?.answer.has_more_fields && <p class="cut">{text().moreFields}</p>}
       {shown && <Result key={JSON.stringify([shown.among, shown.selected, shown.during])} shown={shown} isLate={isLate} />}
     </div>
@@ -95,8 +95,8 @@ function Chart({ signal, shown, range: within }: { signal: Signal; shown: Shown 
     const { start, end } = toMoments(chosen.start, chosen.end);
     change({ q: question.q, selected: ofDurations(chosen), slowest: null, from: start, to: end });
   };
-  if (signal === 'spans') return <Heat durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} />;
-  return <Water bars={bars.value?.bars ?? []} interval={bars.value?.interval ?? 1} range={within} picked={picked} pick={pick} isLate={bars.isLate} />;
+  if (signal === 'spans') return <Heatmap durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} />;
+  return <VolumeChart bars={bars.value?.bars ?? []} interval={bars.value?.interval ?? 1} range={within} picked={picked} pick={pick} isLate={bars.isLate} />;
 }
 
 const toList = (signal: Signal, changes: Changes) => href(signal === 'spans' ? '/traces' : '/logs', { ...carried(), ...changes });
@@ -187,7 +187,7 @@ function Notes({ shown, chosen }: { shown: Shown; chosen: { condition: Condition
           {chosen && <li><a href={toList(signal, { q: chosen.q })}>{text().onlyValue(phraseOf(chosen.condition))}</a><kbd>Enter</kbd></li>}
           {chosen && !chosen.isElsewhere && <li><a href={toList(signal, { q: and(among, chosen.condition.not_q) })}>{text().allBut(phraseOf(chosen.condition))}</a></li>}
           <li><a href={toList(signal, { q: search, ...(during && toMoments(during.start, during.end)) })}>{text().onlySelected}</a></li>
-          {selected && <li><TellMe signal={signal} q={search} name={selectionText({ ...shown, during: null })} service={servicesIn(search)[0] ?? ''} /></li>}
+          {selected && <li><CreateAlert signal={signal} q={search} name={selectionText({ ...shown, during: null })} service={servicesIn(search)[0] ?? ''} /></li>}
         </ul>
       </section>
       {traces && traces.median_nano.others !== null && (

@@ -2,9 +2,9 @@
 import type { Schemas } from '../../api/client';
 import { count, share } from '../../frame/figures';
 import { language } from '../../frame/texts';
-import type { Signal } from '../../parts/compare-link';
-import { plain } from '../../parts/message';
-import { patternText } from '../../parts/patterns';
+import type { Signal } from '../../components/compare-link';
+import { plain } from '../../components/message';
+import { patternText } from '../../components/patterns';
 import { text } from './texts';
 
 export type Answer = Schemas['Compared'];

@@ -2,10 +2,10 @@
 import { ask, get } from '../../api/client';
 import { present } from '../../frame/file';
 import type { Range } from '../../frame/range';
-import { countsOf, courseOf, rowsOf, within, type Series } from '../../parts/course';
-import type { Fault, Findings, NewPattern } from '../../parts/findings';
-import { width, widthMs } from '../../parts/scale';
-import { tableOfSpans, type Span } from '../../parts/spans';
+import { countsOf, courseOf, rowsOf, within, type Series } from '../../components/request-series';
+import type { Fault, Findings, NewPattern } from '../../components/findings';
+import { width, widthMs } from '../../components/scale';
+import { tableOfSpans, type Span } from '../../components/spans';
 
 const MINUTE = 60_000;
 const BUCKETS = 120;

@@ -5,10 +5,10 @@ import { bytes, count, duration, share } from '../../frame/figures';
 import { carried, toMoments, type Range } from '../../frame/range';
 import { hrefOf, hrefWith } from '../../frame/router';
 import { clock, day, told, zone, zoneName } from '../../frame/time';
-import { toFaultComparison } from '../../parts/compare-link';
-import { sharedByAll, type Fault, type NewPattern } from '../../parts/findings';
-import { fullest, reasonText, type Instance } from '../../parts/instances';
-import { afterRelease, messageOf, othersOf, refusedOf, toService, took, whatOf, workOf } from '../../parts/told';
+import { toFaultComparison } from '../../components/compare-link';
+import { sharedByAll, type Fault, type NewPattern } from '../../components/findings';
+import { fullest, reasonText, type Instance } from '../../components/instances';
+import { afterRelease, messageOf, othersOf, refusedOf, toService, took, whatOf, workOf } from '../../components/finding-text';
 import { BEFORE_DAYS, timeOf, type Lane, type Toll } from './calls';
 import { text } from './texts';
 

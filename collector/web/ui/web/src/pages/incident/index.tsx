@@ -7,16 +7,16 @@ import { carried, now, range, refresh, toMoments, type Range } from '../../frame
 import { go, hrefWith, named, param } from '../../frame/router';
 import { told, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
-import { Ask } from '../../parts/ask';
-import { CopyText } from '../../parts/copy-text';
-import { findings, type Fault, type Findings } from '../../parts/findings';
-import { Found } from '../../parts/found';
-import { fleetOf } from '../../parts/instances';
-import { condition } from '../../parts/question';
-import { Cut, Failed } from '../../parts/said';
-import { TellMe } from '../../parts/tell-me';
-import { destination, toldFault, toService, whatOf, workOf } from '../../parts/told';
-import { When } from '../../parts/when';
+import { QueryBox } from '../../components/query-box';
+import { CopyText } from '../../components/copy-text';
+import { findings, type Fault, type Findings } from '../../components/findings';
+import { FindingBanner } from '../../components/finding-banner';
+import { fleetOf } from '../../components/instances';
+import { condition } from '../../components/query-syntax';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { CreateAlert } from '../../components/create-alert';
+import { destination, toldFault, toService, whatOf, workOf } from '../../components/finding-text';
+import { TimePicker } from '../../components/time-picker';
 import { alertsOf, faultIn, lanesOf, lastTime, messagesOf, ratesOf, servicesOf, tollOf } from './calls';
 import { chatText, factsOf, restartedIn, toCommon, type Known } from './facts';
 import { Lanes } from './lanes';
@@ -35,13 +35,13 @@ export default function IncidentPage() {
   useTitle(fault ? `${service}: ${whatOf(fault)}` : text().incident(service));
   return (
     <>
-      <Ask question={condition('service', service)} label={text().label} hint={text().hint} run={(asked) => { refresh(); go(destination(asked)); }}><When /></Ask>
-      {error && <Failed error={error} again={again} />}
+      <QueryBox question={condition('service', service)} label={text().label} hint={text().hint} run={(asked) => { refresh(); go(destination(asked)); }}><TimePicker /></QueryBox>
+      {error && <ErrorNotice error={error} again={again} />}
       {value && fault && <div class={isLate ? 'incident late' : 'incident'}><Incident key={`${fault.id} ${value.of}`} fault={fault} {...value} /></div>}
       {value && !fault && (
         <>
           <div class="finding"><h1>{text().incident(service)} {!Number.isNaN(at) && text().around(told(at))}</h1></div>
-          {value.found.cut_short ? <Cut reason={value.found.cut_short} onward={again} /> : <p class="cut">{text().absent} <a href={toService(service)}>{text().service}</a></p>}
+          {value.found.cut_short ? <PartialNotice reason={value.found.cut_short} onward={again} /> : <p class="cut">{text().absent} <a href={toService(service)}>{text().service}</a></p>}
         </>
       )}
     </>
@@ -69,19 +69,19 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
   useKeys({ c: () => go(toCommon(known)) });
   return (
     <>
-      <Found all={[{ ...toldFault(fault, within), href: '', onward: '', facts: [] }]} none="" />
+      <FindingBanner all={[{ ...toldFault(fault, within), href: '', onward: '', facts: [] }]} none="" />
       <div class="bar">
         <span><b>{text().services(services.length)}</b>{counts.map((one) => `, ${one}`)}</span>
         <CopyText value={address} label={text().link} hint="l" hasKey />
         <CopyText value={[head, ...lines].join('\n')} label={text().asText} hint="y" hasKey />
         {!isFile && <SaveFile service={fault.service} about={`${fault.service}: ${whatOf(fault)}`} range={within} link={address} />}
-        <TellMe signal="spans" q={fault.q} name={`${fault.service}: ${workOf(fault)}`} service={fault.service} {...rates} />
+        <CreateAlert signal="spans" q={fault.q} name={`${fault.service}: ${workOf(fault)}`} service={fault.service} {...rates} />
       </div>
-      {error && <Failed error={error} again={() => loads.forEach((load) => load.again())} />}
+      {error && <ErrorNotice error={error} again={() => loads.forEach((load) => load.again())} />}
       <dl class="facts">
         {factsOf(known).map(({ name, said, links }) => <div key={name}><dt>{name}</dt><dd>{said}{links.map((link) => <> <a href={link.href}>{link.text}</a></>)}</dd></div>)}
       </dl>
-      {cutShort && <Cut reason={cutShort} />}
+      {cutShort && <PartialNotice reason={cutShort} />}
       {lanes.value && <Lanes fault={fault} {...lanes.value} range={within} releases={releases} restarted={restarted} alerts={alerts.value ?? []} />}
       <Sample fault={fault} range={within} of={of} traces={toll.value?.traces} />
       <section class="chat">

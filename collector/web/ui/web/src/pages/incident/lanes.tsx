@@ -4,12 +4,12 @@ import { bytes, share } from '../../frame/figures';
 import { carried, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { clock, zone } from '../../frame/time';
-import type { Fault, Findings } from '../../parts/findings';
-import { reasonText, type Instance } from '../../parts/instances';
-import { at, ticks } from '../../parts/scale';
-import { coloursAmong } from '../../parts/services';
-import { lineOf, Requests } from '../../parts/spark';
-import { toService } from '../../parts/told';
+import type { Fault, Findings } from '../../components/findings';
+import { reasonText, type Instance } from '../../components/instances';
+import { at, ticks } from '../../components/scale';
+import { coloursAmong } from '../../components/services';
+import { lineOf, Requests } from '../../components/sparkline';
+import { toService } from '../../components/finding-text';
 import { firedAt, type Lane, type Rung } from './calls';
 import { text } from './texts';
 

@@ -4,8 +4,8 @@ import { address, ApiError, open } from '../../api/client';
 import { asked, type Range } from '../../frame/range';
 import { texts } from '../../frame/texts';
 import { told } from '../../frame/time';
-import { said } from '../../parts/mistakes';
-import '../../parts/tell-me.css';
+import { said } from '../../components/error-messages';
+import '../../components/create-alert.css';
 
 const text = texts({
   en: {

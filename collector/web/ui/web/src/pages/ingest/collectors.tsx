@@ -2,7 +2,7 @@
 import { bytes, count } from '../../frame/figures';
 import { texts } from '../../frame/texts';
 import { told } from '../../frame/time';
-import type { Collectors } from '../../parts/collectors';
+import type { Collectors } from '../../components/collectors';
 
 const text = texts({
   en: {

@@ -9,16 +9,16 @@ import { href } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { texts } from '../../frame/texts';
 import { zone } from '../../frame/time';
-import { AdviceList } from '../../parts/advice';
-import { collectors } from '../../parts/collectors';
-import { condition } from '../../parts/question';
-import { ledger, refusedOf, type Account, type Ledger, type Stored } from '../../parts/ledger';
-import { refusal } from '../../parts/refusals';
-import { Causes, causesOf, refusedRequests } from '../../parts/refused';
-import { Cut, Failed } from '../../parts/said';
-import { colourOf } from '../../parts/services';
-import { tableOfSpans } from '../../parts/spans';
-import { When } from '../../parts/when';
+import { AdviceList } from '../../components/advice';
+import { collectors } from '../../components/collectors';
+import { condition } from '../../components/query-syntax';
+import { ledger, refusedOf, type Account, type Ledger, type Stored } from '../../components/ledger';
+import { refusal } from '../../components/refusals';
+import { Causes, causesOf, refusedRequests } from '../../components/refused';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { colourOf } from '../../components/services';
+import { tableOfSpans } from '../../components/spans';
+import { TimePicker } from '../../components/time-picker';
 import { CollectorTable } from './collectors';
 import './ingest.css';
 
@@ -67,12 +67,12 @@ export default function Ingest() {
     const next = setTimeout(again, LOOK_MS);
     return () => clearTimeout(next);
   }, [value, error]);
-  if (!value) return error ? <Failed error={error} again={again} /> : null;
+  if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
   if (value.bucket.is_read_only) {
     return (
       <>
         <div class="finding"><h1>{text().readOnly}</h1><p>{text().readOnlyWhy}</p></div>
-        {error && <Failed error={error} again={again} />}
+        {error && <ErrorNotice error={error} again={again} />}
         <CollectorTable collectors={value.bucket.collectors} />
         <Advice />
         <Senders isReadOnly />
@@ -88,8 +88,8 @@ export default function Ingest() {
         <h1>{!isBalanced ? <b>{text().broken}</b> : lost > 0 ? <b>{text().lost(count(lost))}</b> : text().whole}</h1>
         <p>{isBalanced ? text().since : text().tell}</p>
       </div>
-      {error && <Failed error={error} again={again} />}
-      {value.replay.is_replaying && <Cut reason="replaying" />}
+      {error && <ErrorNotice error={error} again={again} />}
+      {value.replay.is_replaying && <PartialNotice reason="replaying" />}
       <Accounts accounts={value.accounts} />
       {value.bucket.has_bucket && <CollectorTable collectors={value.bucket.collectors} />}
       {causes.length > 0 && <section class="refusals"><h2>{text().refused} <span>{text().refusedWhy}</span></h2><Causes causes={causes} /></section>}
@@ -139,9 +139,9 @@ function Accounts({ accounts }: { accounts: Account[] }) {
 function Advice() {
   const chosen = range();
   const { value, error, again } = useLoad(`advice ${JSON.stringify(chosen)} ${now.value}`, (signal) => get('/api/v1/ingest/advice', { ...asked(chosen), tz: zone() }, signal));
-  if (error) return <Failed error={error} again={again} />;
+  if (error) return <ErrorNotice error={error} again={again} />;
   if (!value || (value.advice.length === 0 && !isCut(value.cut_short))) return null;
-  return <section class="refusals"><h2>{text().advice}</h2><AdviceList advice={value.advice} />{value.cut_short && <Cut reason={value.cut_short} />}</section>;
+  return <section class="refusals"><h2>{text().advice}</h2><AdviceList advice={value.advice} />{value.cut_short && <PartialNotice reason={value.cut_short} />}</section>;
 }
 
 function Rules({ accounts }: { accounts: Account[] }) {
@@ -218,8 +218,8 @@ function Senders({ isReadOnly = false }) {
   const { value, error, again } = useLoad(`${JSON.stringify(chosen)} ${now.value}`, (signal) => sendersOf(chosen, signal));
   return (
     <section class="senders">
-      <div class="bar"><span><b>{text().senders}</b></span><div class="ask"><When /></div>{!isReadOnly && <a class="act" href={href('/welcome')}>{text().another}</a>}</div>
-      {error && <Failed error={error} again={again} />}
+      <div class="bar"><span><b>{text().senders}</b></span><div class="ask"><TimePicker /></div>{!isReadOnly && <a class="act" href={href('/welcome')}>{text().another}</a>}</div>
+      {error && <ErrorNotice error={error} again={again} />}
       {value?.length === 0 && <p class="said">{text().none}</p>}
       {value && value.length > 0 && (
         <table class="ledger">

@@ -5,8 +5,8 @@ import { useLoad } from '../../frame/load';
 import { range, toMoments } from '../../frame/range';
 import { change, hrefWith, param } from '../../frame/router';
 import { ofNanoseconds, precise } from '../../frame/time';
-import { named } from '../../parts/question';
-import { Cut, Failed } from '../../parts/said';
+import { named } from '../../components/query-syntax';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { List } from './list';
 import { text } from './texts';
 
@@ -34,12 +34,12 @@ export function Around({ position }: { position: string }) {
         <button type="button" aria-pressed={of === 'stream'} onClick={() => change({ of: null }, 'replace')}>{text().stream}</button>
         <button type="button" aria-pressed={of === 'all'} onClick={() => change({ of: 'all' }, 'replace')}>{text().everything}</button>
       </div>
-      {error && <Failed error={error} again={again} />}
+      {error && <ErrorNotice error={error} again={again} />}
       {value && record && (
         <>
           {value.after.length >= after && <button type="button" class="act" onClick={() => setAfter(Math.min(1000, after + 4 * STEP))}>{text().later}</button>}
           <List lines={[...value.after, record, ...value.before].map((one) => ({ record: one }))} columns={named(param('columns'))} q={param('q')} centre={position} isLate={isLate} />
-          {value.cut_short && <Cut reason={value.cut_short} onward={again} />}
+          {value.cut_short && <PartialNotice reason={value.cut_short} onward={again} />}
           {value.before.length >= before && <button type="button" class="act" onClick={() => setBefore(Math.min(1000, before + 4 * STEP))}>{text().earlier}</button>}
         </>
       )}

@@ -1,6 +1,6 @@
 // What the logs page asks of the API.
 import { get } from '../../api/client';
-import { params, type Question } from '../../parts/counts';
+import { params, type Question } from '../../components/counts';
 
 export type { Question };
 

@@ -5,10 +5,10 @@ import { duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { refresh } from '../../frame/range';
 import { change, href } from '../../frame/router';
-import { CopyText } from '../../parts/copy-text';
-import { JsonTree, structureOf } from '../../parts/json-tree';
-import { plain, pieces } from '../../parts/message';
-import { and, bodyField, condition, fieldName } from '../../parts/question';
+import { CopyText } from '../../components/copy-text';
+import { JsonTree, structureOf } from '../../components/json-tree';
+import { plain, pieces } from '../../components/message';
+import { and, bodyField, condition, fieldName } from '../../components/query-syntax';
 import { text } from './texts';
 
 /** What stands in a line of its own; longer texts get the whole width. */

@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { address } from '../../api/client';
 import { asked, range } from '../../frame/range';
 import { zone } from '../../frame/time';
-import { Download } from '../../parts/download';
+import { Download } from '../../components/download';
 import { text } from './texts';
 
 function addressOf(q: string, columns: string[], format: 'ndjson' | 'csv'): string {

@@ -8,29 +8,29 @@ import { now, range, refresh, since, toIncident, type Range } from '../../frame/
 import { change, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
 import { zone } from '../../frame/time';
-import { Ask } from '../../parts/ask';
-import { Columns } from '../../parts/columns';
-import { completion } from '../../parts/completion';
-import { histogram, type Question } from '../../parts/counts';
-import { marked } from '../../parts/marks';
-import { byUrgency, concerning, findings, marks, sharedByAll, type Findings, type NewPattern } from '../../parts/findings';
-import { Found, type Told } from '../../parts/found';
-import { Nothing } from '../../parts/nothing';
-import { named, pipes, servicesIn } from '../../parts/question';
-import { Cut, Failed } from '../../parts/said';
-import { countIn } from '../../parts/scale';
-import { CompareLink, Selection, usePicked } from '../../parts/selection';
-import { Table } from '../../parts/table';
-import { messageOf } from '../../parts/told';
-import { TraceOffer } from '../../parts/trace-offer';
-import { Water } from '../../parts/water';
-import { TellMe } from '../../parts/tell-me';
-import { When } from '../../parts/when';
+import { QueryBox } from '../../components/query-box';
+import { Columns } from '../../components/columns';
+import { completion } from '../../components/completion';
+import { histogram, type Question } from '../../components/counts';
+import { marked } from '../../components/marks';
+import { byUrgency, concerning, findings, marks, sharedByAll, type Findings, type NewPattern } from '../../components/findings';
+import { FindingBanner, type Told } from '../../components/finding-banner';
+import { NoResults } from '../../components/no-results';
+import { named, pipes, servicesIn } from '../../components/query-syntax';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { countIn } from '../../components/scale';
+import { CompareLink, Selection, usePicked } from '../../components/selection';
+import { Table } from '../../components/table';
+import { messageOf } from '../../components/finding-text';
+import { TraceOffer } from '../../components/trace-offer';
+import { VolumeChart } from '../../components/volume-chart';
+import { CreateAlert } from '../../components/create-alert';
+import { TimePicker } from '../../components/time-picker';
 import { Around } from './around';
 import { Exports } from './exports';
 import { useFollowing, type Line } from './follow';
 import { List } from './list';
-import { firstOf } from '../../parts/newness';
+import { firstOf } from '../../components/newness';
 import { Notes } from './notes';
 import { useRecords } from './records';
 import { Selected } from './selected';
@@ -84,16 +84,16 @@ export default function Logs() {
   const listed = (piped: unknown[]) => <List lines={(piped as Record_[]).map((record) => ({ record }))} columns={named(param('columns'))} q={q} />;
   return (
     <>
-      <Ask question={q} label={text().label} hint={text().hint} run={run} complete={complete} error={records.error}><When /></Ask>
+      <QueryBox question={q} label={text().label} hint={text().hint} run={run} complete={complete} error={records.error}><TimePicker /></QueryBox>
       <TraceOffer question={q} />
       {around ? <Around position={around} /> : (
         <>
           <Selection signal="logs" question={counted} picked={picked} pick={pick} size={picked && countIn(counts.value?.bars ?? [], picked, counts.value?.interval ?? 1)}>
-            <Found all={found ? patterns.map((pattern) => toldOf(pattern, found, question.range)) : records.error || looked.error ? null : undefined} none={found === looked.value && !hasNews ? text().calm : '\u00a0'} />
+            <FindingBanner all={found ? patterns.map((pattern) => toldOf(pattern, found, question.range)) : records.error || looked.error ? null : undefined} none={found === looked.value && !hasNews ? text().calm : '\u00a0'} />
           </Selection>
-          <Water bars={counts.value?.bars ?? []} interval={counts.value?.interval ?? 1} range={question.range} marks={[...marks(found, text().deployed), ...made]}
+          <VolumeChart bars={counts.value?.bars ?? []} interval={counts.value?.interval ?? 1} range={question.range} marks={[...marks(found, text().deployed), ...made]}
             scale={{ above: text().above, below: text().below }} isLate={counts.isLate || isOld} picked={picked} pick={pick} />
-          {counts.value?.cutShort && <Cut reason={counts.value.cutShort} onward={counts.again} />}
+          {counts.value?.cutShort && <PartialNotice reason={counts.value.cutShort} onward={counts.again} />}
           <div class="book">
             {hasPipes ? <Table source="logs" question={question} of={of} list={listed} /> : <Answer question={question} records={records} hasSelection={picked !== null} matched={counts.of === `histogram ${records.of}` && !counts.value?.cutShort ? counts.value?.matched : undefined} />}
             <Notes question={counted} of={charted.current} begun={begun ?? question.range.end} finding={patterns[0]} isOld={isOld} tellNews={setHasNews} />
@@ -173,17 +173,17 @@ function Answer({ question, records, matched, hasSelection }: Shown) {
         <button type="button" class="wide" aria-pressed={param('wrap') === '1'} onClick={() => change({ wrap: param('wrap') ? null : '1' }, 'replace')}>{text().wrap} <kbd>w</kbd></button>
         <button type="button" class="wide" aria-expanded={choosesColumns} onClick={() => setChoosesColumns(!choosesColumns)}>{text().columns}</button>
         <Exports q={question.q} columns={columns} />
-        {question.q && <span class="wide"><TellMe signal="logs" q={question.q} name={question.q} service={servicesIn(question.q).length === 1 ? servicesIn(question.q).join('') : ''} /></span>}
+        {question.q && <span class="wide"><CreateAlert signal="logs" q={question.q} name={question.q} service={servicesIn(question.q).length === 1 ? servicesIn(question.q).join('') : ''} /></span>}
       </div>
       {choosesColumns && <Columns source="logs" chosen={columns} question={question} />}
-      {records.error && !mistake && <Failed error={records.error} again={records.again} />}
-      {following.isLacking && <Cut reason="missing" />}
+      {records.error && !mistake && <ErrorNotice error={records.error} again={records.again} />}
+      {following.isLacking && <PartialNotice reason="missing" />}
       {following.waiting > 0 && (
         <button type="button" class="waiting" onClick={() => { scrollTo(0, 0); following.show(); }}>{text().arrived(count(following.waiting))}</button>
       )}
       {lines.length > 0 && <List lines={lines} columns={columns} q={question.q} isLate={records.isLate} more={records.more} />}
-      {answer && lines.length === 0 && !records.isLoading && !answer.cut_short && <Nothing why={answer.nothing} q={question.q} of="records" />}
-      {records.cutShort && !(following.isLacking && records.cutShort === 'missing') && <Cut reason={records.cutShort} onward={records.hasMore ? records.more : records.again} />}
+      {answer && lines.length === 0 && !records.isLoading && !answer.cut_short && <NoResults why={answer.nothing} q={question.q} of="records" />}
+      {records.cutShort && !(following.isLacking && records.cutShort === 'missing') && <PartialNotice reason={records.cutShort} onward={records.hasMore ? records.more : records.again} />}
       {lines.length > 0 && !records.hasMore && !records.cutShort && <p class="said end">{text().end}</p>}
     </section>
   );

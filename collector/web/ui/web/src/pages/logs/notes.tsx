@@ -1,8 +1,8 @@
 // Beside the records: the patterns of their messages, new ones first, and the values of fields with their counts.
 import { hrefWith } from '../../frame/router';
-import { Facets } from '../../parts/facets';
-import { sharedByAll, type NewPattern } from '../../parts/findings';
-import { Patterns } from '../../parts/patterns';
+import { Facets } from '../../components/facets';
+import { sharedByAll, type NewPattern } from '../../components/findings';
+import { Patterns } from '../../components/patterns';
 import type { Question } from './calls';
 
 interface Noted {

@@ -2,12 +2,12 @@
 import type { Record_ } from '../../api/client';
 import { hrefWith } from '../../frame/router';
 import { ofNanoseconds, precise, told } from '../../frame/time';
-import { structureOf, valueAt } from '../../parts/json-tree';
-import { memo } from '../../parts/memo';
-import { bodyText, Message } from '../../parts/message';
-import { sign } from '../../parts/levels';
-import { roleOf } from '../../parts/proxies';
-import { colourOf } from '../../parts/services';
+import { structureOf, valueAt } from '../../components/json-tree';
+import { memo } from '../../components/memo';
+import { bodyText, Message } from '../../components/message';
+import { sign } from '../../components/levels';
+import { roleOf } from '../../components/proxies';
+import { colourOf } from '../../components/services';
 import { Detail } from './detail';
 
 export interface Row {

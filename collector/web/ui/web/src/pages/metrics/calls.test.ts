@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { figuresOf, group, interval, split, usualQuery } from './calls';
-import { span } from '../../parts/chart';
+import { span } from '../../components/chart';
 
 test('the series of a histogram are one metric, and what came without a type is guessed by its names', () => {
   const said = { http_seconds: [{ type: 'histogram', help: 'Requests' }], pool: [{ type: 'gauge', help: '' }] };

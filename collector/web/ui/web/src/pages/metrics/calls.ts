@@ -1,8 +1,8 @@
 // Asks the query API of Prometheus, which the collector speaks, and makes of its answers what is drawn.
 import { ask } from '../../api/client';
 import type { Range } from '../../frame/range';
-import { distinct, type Example, type Labels, type Line } from '../../parts/lines';
-import { width, widthMs } from '../../parts/scale';
+import { distinct, type Example, type Labels, type Line } from '../../components/lines';
+import { width, widthMs } from '../../components/scale';
 import { ofClassic, ofNative, type Distribution, type Native } from './buckets';
 import { heatQuery, isPerStep } from './histogram-queries';
 

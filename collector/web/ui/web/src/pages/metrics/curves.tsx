@@ -1,9 +1,9 @@
 // The curves of one or two queries with their figures, and the same curves at an earlier time in grey.
 import { useMemo, useState } from 'preact/hooks';
 import { count } from '../../frame/figures';
-import { Chart, colourAt, dashAt, DASHES } from '../../parts/chart';
-import { saveCsv } from '../../parts/csv';
-import type { Mark } from '../../parts/scale';
+import { Chart, colourAt, dashAt, DASHES } from '../../components/chart';
+import { saveCsv } from '../../components/csv';
+import type { Mark } from '../../components/scale';
 import { DRAWN, figuresOf, nameOf, split, type Example, type Line, type Shown } from './calls';
 import { curveFigureOf, unitOf } from './histogram-queries';
 import { text } from './texts';

@@ -5,11 +5,11 @@ import { useLoad } from '../../frame/load';
 import { toMoments } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
 import { clock, told, zone } from '../../frame/time';
-import { Failed } from '../../parts/said';
-import { at, ticks, type Mark } from '../../parts/scale';
+import { ErrorNotice } from '../../components/error-notice';
+import { at, ticks, type Mark } from '../../components/scale';
 import { countIn, edgesOf, merged, PERCENTILES, quantile, strength, together, total, type Distribution } from './buckets';
 import { distinct, DRAWN, examples, nameOf, split, type Example, type Histograms, type Labels } from './calls';
-import { Chart, colourAt } from '../../parts/chart';
+import { Chart, colourAt } from '../../components/chart';
 import { figureOf, isPerStep, reachOf, secondsOf, spanSearch } from './histogram-queries';
 import { text } from './texts';
 
@@ -175,7 +175,7 @@ function Behind({ query, histograms: { times, step, all }, chosen, edges, cell: 
         <a key={q} href={href('/traces', { ...moments, tz: param('tz'), q })}>{!isExact ? text().searchAlike(service) : service ? text().searchOf(service) : text().search}</a>
       ))}
       {traced.value && traces.length + searches.length === 0 && <span>{text().noTrace}</span>}
-      {traced.error && <Failed error={traced.error} again={traced.again} />}
+      {traced.error && <ErrorNotice error={traced.error} again={traced.again} />}
     </>
   );
 }

@@ -7,13 +7,13 @@ import { useLoad } from '../../frame/load';
 import { now, range, refresh } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
-import { Ask } from '../../parts/ask';
-import { findings, marks } from '../../parts/findings';
-import { marked } from '../../parts/marks';
-import { Failed } from '../../parts/said';
-import type { Mark } from '../../parts/scale';
-import { When } from '../../parts/when';
-import '../../parts/bridges.css';
+import { QueryBox } from '../../components/query-box';
+import { findings, marks } from '../../components/findings';
+import { marked } from '../../components/marks';
+import { ErrorNotice } from '../../components/error-notice';
+import type { Mark } from '../../components/scale';
+import { TimePicker } from '../../components/time-picker';
+import '../../components/bridges.css';
 import { DRAWN, examples, metrics, split, withPast, type Example, type Shown } from './calls';
 import { Curves } from './curves';
 import { Heat } from './heat';
@@ -64,13 +64,13 @@ export default function Metrics() {
   const isMistake = shown.error?.mistake.parameter === 'q';
   return (
     <>
-      <Ask question={query} label={text().label} hint={text().hint} run={run} language="promql" error={shown.error}><When /></Ask>
+      <QueryBox question={query} label={text().label} hint={text().hint} run={run} language="promql" error={shown.error}><TimePicker /></QueryBox>
       {query && (other || isAdding) && (
-        <Ask question={other} label={text().secondLabel} hint={text().secondLabel} language="promql" error={second.error} isSecond takesFocus={isAdding}
+        <QueryBox question={other} label={text().secondLabel} hint={text().secondLabel} language="promql" error={second.error} isSecond takesFocus={isAdding}
           run={(asked) => { refresh(); setAdding(false); change({ q2: asked }); }} />
       )}
-      {other && second.error && second.error.mistake.parameter !== 'q' && <Failed error={second.error} again={second.again} />}
-      {query && shown.error && !isMistake && <Failed error={shown.error} again={shown.again} />}
+      {other && second.error && second.error.mistake.parameter !== 'q' && <ErrorNotice error={second.error} again={second.again} />}
+      {query && shown.error && !isMistake && <ErrorNotice error={shown.error} again={shown.again} />}
       {query && shown.value && (
         <Answer shown={shown.value} second={second.value} traced={traced.value ?? NONE} made={made.value ?? NONE} isLate={shown.isLate || second.isLate}>
           {shown.value.lines.length > 0 && (['1d', '7d'] as const).map((one) => <button key={one} type="button" aria-pressed={one === past} onClick={() => change({ past: one === past ? null : one })}>{text().pasts[one]}</button>)}
@@ -78,7 +78,7 @@ export default function Metrics() {
         </Answer>
       )}
       {!query && param('of') && <p class="said">{text().only} <code>{param('of')}</code> <a href={hrefWith({ of: null })}>{text().choose}</a></p>}
-      {!query && all.error && <Failed error={all.error} again={all.again} />}
+      {!query && all.error && <ErrorNotice error={all.error} again={all.again} />}
       {!query && all.value?.length === 0 && !param('of') && <p class="said"><b>{text().none}</b> <a href={href('/welcome')}>{text().send}</a></p>}
       {!query && all.value && (all.value.length > 0 || param('of')) && <List all={all.value} selector={param('of')} />}
     </>

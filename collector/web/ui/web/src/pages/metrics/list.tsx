@@ -3,8 +3,8 @@ import { useMemo, useState } from 'preact/hooks';
 import { count } from '../../frame/figures';
 import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
-import { closest, useNames } from '../../parts/names';
-import { Cut, Failed } from '../../parts/said';
+import { closest, useNames } from '../../components/names';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { usualQuery, type Metric } from './calls';
 import { text } from './texts';
 
@@ -32,8 +32,8 @@ export function List({ all, selector }: { all: Metric[]; selector: string }) {
         <input type="search" value={asked} placeholder={text().find} aria-label={text().find} onInput={(event) => setAsked(event.currentTarget.value)} />
         {found.length === all.length ? text().all(count(all.length)) : text().found(count(found.length), count(all.length))}
       </p>
-      {error && <Failed error={error} again={again} />}
-      {value?.cut_short && <Cut reason={value.cut_short} />}
+      {error && <ErrorNotice error={error} again={again} />}
+      {value?.cut_short && <PartialNotice reason={value.cut_short} />}
       {found.length === 0 && <p class="said">{text().no}</p>}
       {found.length > 0 && (
         <table class="rows metrics">

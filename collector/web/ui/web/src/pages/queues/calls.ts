@@ -1,5 +1,5 @@
 // Topics, subscriptions and dead letters, as a queue-bridge tells them.
-import { askBridge, tellBridge } from '../../parts/bridges';
+import { askBridge, tellBridge } from '../../components/bridges';
 
 export interface Subscription {
   name: string;

@@ -6,7 +6,7 @@ import { useLoad } from '../../frame/load';
 import { toMoments } from '../../frame/range';
 import { change, href } from '../../frame/router';
 import { told } from '../../frame/time';
-import { Failed } from '../../parts/said';
+import { ErrorNotice } from '../../components/error-notice';
 import { deadLetters, grouped, payloadOf, remove, sendBack, traceOf, type Group, type Letter, type Meant, type Place } from './calls';
 import { text } from './texts';
 
@@ -67,7 +67,7 @@ export function Dead({ place, number, changed }: Wanted) {
           <button type="button" class="act" ref={(button) => button?.focus()} onClick={() => setAsked(null)}>{text().keep}</button>
         </p>
       )}
-      {(problem ?? error) && <Failed error={(problem ?? error) as ApiError} again={again} />}
+      {(problem ?? error) && <ErrorNotice error={(problem ?? error) as ApiError} again={again} />}
       {value && letters.length === 0 && !said && <p class="said">{text().none}</p>}
       {grouped(letters).map((group) => <OfGroup key={group.reason + group.error} group={group} chosen={chosen} choose={choose} back={(sequences) => void act('back', { sequences }, sequences.length)} />)}
       {value?.next !== undefined && <p class="cut">{text().first(count(letters.length), count(number))}</p>}

@@ -4,10 +4,10 @@ import { count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { hrefWith, param } from '../../frame/router';
 import { useTitle } from '../../frame/title';
-import { BridgeChoice, useBridge } from '../../parts/bridge-choice';
-import { Failed } from '../../parts/said';
-import { sought } from '../../parts/sought';
-import '../../parts/bridges.css';
+import { BridgeChoice, useBridge } from '../../components/bridge-choice';
+import { ErrorNotice } from '../../components/error-notice';
+import { sought } from '../../components/linked-row';
+import '../../components/bridges.css';
 import { topics, type Subscription, type Topic } from './calls';
 import { Dead } from './dead';
 import { text } from './texts';
@@ -39,14 +39,14 @@ function Queue({ name }: { name: string }) {
     const next = setTimeout(again, LOOK_MS);
     return () => clearTimeout(next);
   }, [value, error]);
-  if (!value) return error ? <Failed error={error} again={again} /> : null;
+  if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
   const rows = value.flatMap((topic): Row[] => (topic.subscriptions.length ? topic.subscriptions.map((subscription) => ({ topic, subscription })) : [{ topic }]));
   const worst = rows.reduce<Row | undefined>((most, row) => ((row.subscription?.dead_letters ?? 0) > (most?.subscription?.dead_letters ?? 0) ? row : most), undefined);
   const open = rows.find(({ topic, subscription }) => topic.name === param('topic') && subscription?.name === param('of'));
   return (
     <>
       <Finding rows={rows} worst={worst} />
-      {error && <Failed error={error} again={again} />}
+      {error && <ErrorNotice error={error} again={again} />}
       {rows.length > 0 && <Table rows={rows} open={open} />}
       {open?.subscription && (
         <Dead key={`${open.topic.name} ${open.subscription.name}`} place={{ queue: name, topic: open.topic.name, subscription: open.subscription.name }}

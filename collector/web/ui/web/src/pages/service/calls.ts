@@ -1,8 +1,8 @@
 // What the page of one service asks: its requests over time, its operations, and its neighbours.
 import type { Range } from '../../frame/range';
-import { countsOf, courseOf, stretches, within, type Course } from '../../parts/course';
-import { lasting, type Fault, type Findings } from '../../parts/findings';
-import { readGraph, readOperations, type Figures, type Graph } from '../../parts/spans';
+import { countsOf, courseOf, stretches, within, type Course } from '../../components/request-series';
+import { lasting, type Fault, type Findings } from '../../components/findings';
+import { readGraph, readOperations, type Figures, type Graph } from '../../components/spans';
 
 /** Buckets of the chart. */
 const BUCKETS = 120;

@@ -5,17 +5,17 @@ import { carried, now, range, refresh, toSince } from '../../frame/range';
 import { go, href, hrefWith, named } from '../../frame/router';
 import { zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
-import { Alerts } from '../../parts/alerts';
-import { Ask } from '../../parts/ask';
-import { toComparison, toFaultComparison } from '../../parts/compare-link';
-import { findings } from '../../parts/findings';
-import { Found } from '../../parts/found';
-import { fleetOf, isGone, ofJob } from '../../parts/instances';
-import { PatternsOf } from '../../parts/patterns';
-import { condition } from '../../parts/question';
-import { Cut, Failed } from '../../parts/said';
-import { destination, toldFaults, toldPatterns } from '../../parts/told';
-import { When } from '../../parts/when';
+import { Alerts } from '../../components/alerts';
+import { QueryBox } from '../../components/query-box';
+import { toComparison, toFaultComparison } from '../../components/compare-link';
+import { findings } from '../../components/findings';
+import { FindingBanner } from '../../components/finding-banner';
+import { fleetOf, isGone, ofJob } from '../../components/instances';
+import { PatternsOf } from '../../components/patterns';
+import { condition } from '../../components/query-syntax';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { destination, toldFaults, toldPatterns } from '../../components/finding-text';
+import { TimePicker } from '../../components/time-picker';
 import { faultsOf, portraitOf } from './calls';
 import { Neighbours, Sidecar } from './neighbours';
 import { Instances, Operations } from './tables';
@@ -56,14 +56,14 @@ function Service({ service }: { service: string }) {
   const isAbsent = !cutShort && portrait.value && fleet.value?.isSilent && !series && !portrait.value.node;
   return (
     <>
-      <Ask question={own} label={text().label} hint={text().hint} run={(asked) => { refresh(); go(destination(asked)); }}><When /></Ask>
-      {error && <Failed error={error} again={again} />}
+      <QueryBox question={own} label={text().label} hint={text().hint} run={(asked) => { refresh(); go(destination(asked)); }}><TimePicker /></QueryBox>
+      {error && <ErrorNotice error={error} again={again} />}
       {!told?.length && <h1 class="unseen">{service}</h1>}
       {isAbsent ? (
         <p class="said"><b>{text().absent(service)}</b> <a href={hrefWith(toSince('24h'))}>{text().day}</a> · <a href={href('/services', carried())}>{text().all}</a></p>
       ) : (
         <div class={loads.some((load) => load.isLate && load.value) ? 'service late' : 'service'}>
-          <Found all={told ?? (found.error ? null : undefined)} none={found.value?.cut_short ? '' : text().calm(service)} />
+          <FindingBanner all={told ?? (found.error ? null : undefined)} none={found.value?.cut_short ? '' : text().calm(service)} />
           <Alerts service={service} />
           <div class="bar">
             <span><b>{instances.length > 0 ? text().instanceCount(running) : service}</b>{facts.map((fact) => `, ${fact}`)}</span>
@@ -79,7 +79,7 @@ function Service({ service }: { service: string }) {
                 ? <Timeline course={portrait.value.course} series={series} range={within} releases={found.value?.releases.filter((release) => release.service === service) ?? []} isLate={portrait.isLate} />
                 : portrait.value.operations.length === 0 && <p class="said">{text().noSpans}</p>}
               {series && <Versions versions={versions} range={within} />}
-              {cutShort && <Cut reason={cutShort} onward={again} />}
+              {cutShort && <PartialNotice reason={cutShort} onward={again} />}
               <div class="book">
                 <div>
                   <Operations service={service} portrait={portrait.value} />

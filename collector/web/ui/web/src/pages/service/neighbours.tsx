@@ -2,11 +2,11 @@
 import { count, share, short } from '../../frame/figures';
 import { carried, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
-import { isSlower } from '../../parts/course';
-import { proxyText, refusedIn } from '../../parts/proxies';
-import { condition } from '../../parts/question';
-import { callsOf, type ProxyFigures } from '../../parts/spans';
-import { took, toService } from '../../parts/told';
+import { isSlower } from '../../components/request-series';
+import { proxyText, refusedIn } from '../../components/proxies';
+import { condition } from '../../components/query-syntax';
+import { callsOf, type ProxyFigures } from '../../components/spans';
+import { took, toService } from '../../components/finding-text';
 import type { Neighbour } from './calls';
 import { useFold } from './tables';
 import { text } from './texts';

@@ -6,11 +6,11 @@ import { bytes, count, duration, share, short } from '../../frame/figures';
 import { carried, toMoments, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { clock, minute } from '../../frame/time';
-import { isSlower, type Series } from '../../parts/course';
-import { fullest, isGone, reasonText, type Instance } from '../../parts/instances';
-import { condition } from '../../parts/question';
-import { Line, Requests } from '../../parts/spark';
-import { took } from '../../parts/told';
+import { isSlower, type Series } from '../../components/request-series';
+import { fullest, isGone, reasonText, type Instance } from '../../components/instances';
+import { condition } from '../../components/query-syntax';
+import { Line, Requests } from '../../components/sparkline';
+import { took } from '../../components/finding-text';
 import type { Portrait } from './calls';
 import { text } from './texts';
 

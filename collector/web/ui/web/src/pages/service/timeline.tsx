@@ -2,12 +2,12 @@
 import { duration, short } from '../../frame/figures';
 import type { Range } from '../../frame/range';
 import { clock } from '../../frame/time';
-import { isSlower, type Course, type Series } from '../../parts/course';
-import type { Findings } from '../../parts/findings';
-import type { Version } from '../../parts/instances';
-import { at } from '../../parts/scale';
-import { lineOf } from '../../parts/spark';
-import { Water } from '../../parts/water';
+import { isSlower, type Course, type Series } from '../../components/request-series';
+import type { Findings } from '../../components/findings';
+import type { Version } from '../../components/instances';
+import { at } from '../../components/scale';
+import { lineOf } from '../../components/sparkline';
+import { VolumeChart } from '../../components/volume-chart';
 import { text } from './texts';
 
 const [WIDE, HIGH] = [1200, 76];
@@ -29,9 +29,9 @@ export function Timeline({ course, series, range, releases, isLate }: Drawn) {
   const scale = { above: perSecond(series.all), below: perSecond(bars.map((bar) => bar.errors + bar.warnings)), bad: text().trouble };
   const marks = releases.map(({ version, time }) => ({ time: Date.parse(time), text: text().deployed(version, clock(Date.parse(time))) }));
   return (
-    <Water bars={bars} interval={interval} range={range} marks={marks} scale={scale} isLate={isLate}>
+    <VolumeChart bars={bars} interval={interval} range={range} marks={marks} scale={scale} isLate={isLate}>
       <Durations series={series} x={(index) => at(start + (index + 0.5) * interval, range) * WIDE} />
-    </Water>
+    </VolumeChart>
   );
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { stretches } from '../../parts/course';
+import { stretches } from '../../components/request-series';
 import { place } from './layout';
 
 const figures = { requests: 100, errors: 0, p50_nano: 1, p95_nano: 1, p99_nano: 1 };

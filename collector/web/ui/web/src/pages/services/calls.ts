@@ -1,8 +1,8 @@
 // What the page of services asks: figures, calls, what happened over time, and what the server found wrong.
 import type { Range } from '../../frame/range';
-import { courseOf, isSlower, rowsOf, stretches, within, type Series } from '../../parts/course';
-import { byUrgency, lasting, type Fault, type Findings } from '../../parts/findings';
-import { readGraph, readServices, tableOfSpans, type Graph, type ServiceFigures } from '../../parts/spans';
+import { courseOf, isSlower, rowsOf, stretches, within, type Series } from '../../components/request-series';
+import { byUrgency, lasting, type Fault, type Findings } from '../../components/findings';
+import { readGraph, readServices, tableOfSpans, type Graph, type ServiceFigures } from '../../components/spans';
 
 /** What the page shows. With a fault that goes on the figures are those since it began, beside those before. */
 export interface Overview {

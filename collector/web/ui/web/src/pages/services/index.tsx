@@ -7,19 +7,19 @@ import { go, href } from '../../frame/router';
 import { texts } from '../../frame/texts';
 import { clock, minute, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
-import { Ask } from '../../parts/ask';
-import { Alerts } from '../../parts/alerts';
-import { isSlower } from '../../parts/course';
-import { findings, lasting } from '../../parts/findings';
-import { Found } from '../../parts/found';
-import { proxyText, refusedCalls, troubleOf } from '../../parts/proxies';
-import { condition } from '../../parts/question';
-import { Cut, Failed } from '../../parts/said';
-import { colourOf } from '../../parts/services';
-import { callsOf, type ServiceFigures } from '../../parts/spans';
-import { Line, Requests } from '../../parts/spark';
-import { destination, toldFaults, took, toService } from '../../parts/told';
-import { When } from '../../parts/when';
+import { QueryBox } from '../../components/query-box';
+import { Alerts } from '../../components/alerts';
+import { isSlower } from '../../components/request-series';
+import { findings, lasting } from '../../components/findings';
+import { FindingBanner } from '../../components/finding-banner';
+import { proxyText, refusedCalls, troubleOf } from '../../components/proxies';
+import { condition } from '../../components/query-syntax';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { colourOf } from '../../components/services';
+import { callsOf, type ServiceFigures } from '../../components/spans';
+import { Line, Requests } from '../../components/sparkline';
+import { destination, toldFaults, took, toService } from '../../components/finding-text';
+import { TimePicker } from '../../components/time-picker';
 import { overview, placeIn, sketch, troubleIn, unansweredIn, type Overview } from './calls';
 import { place, WIDE } from './layout';
 import { Proxies, RefusedCalls } from './proxies';
@@ -81,9 +81,9 @@ export default function Services() {
   };
   return (
     <>
-      <Ask question="" label={text().label} hint={text().hint} run={run}><When /></Ask>
-      {error && <Failed error={error} again={again} />}
-      {value?.services.length !== 0 && <div class="headline"><Found all={found.value && (value || found.value.faults.length > 0) ? toldFaults(found.value, within) : error ? null : undefined} none={steady(value?.services ?? [])} /></div>}
+      <QueryBox question="" label={text().label} hint={text().hint} run={run}><TimePicker /></QueryBox>
+      {error && <ErrorNotice error={error} again={again} />}
+      {value?.services.length !== 0 && <div class="headline"><FindingBanner all={found.value && (value || found.value.faults.length > 0) ? toldFaults(found.value, within) : error ? null : undefined} none={steady(value?.services ?? [])} /></div>}
       <Alerts />
       {value && value.services.length === 0 && (
         <p class="said"><b>{text().none}</b> <a href={href('/logs', carried())}>{text().logs}</a> · <a href={href('/welcome')}>{text().send}</a></p>
@@ -94,7 +94,7 @@ export default function Services() {
           <Table overview={value} />
           <p class="said">{text().onlyLogs} <a href={href('/logs', carried())}>{text().logs}</a></p>
           <Proxies graph={value.graph} />
-          {value.cutShort && <Cut reason={value.cutShort} onward={again} />}
+          {value.cutShort && <PartialNotice reason={value.cutShort} onward={again} />}
         </div>
       )}
     </>

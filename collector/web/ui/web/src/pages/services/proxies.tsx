@@ -4,10 +4,10 @@ import { count, duration, short } from '../../frame/figures';
 import { carried } from '../../frame/range';
 import { href } from '../../frame/router';
 import { texts } from '../../frame/texts';
-import { proxyText, refusedIn } from '../../parts/proxies';
-import { condition } from '../../parts/question';
-import { colourOf } from '../../parts/services';
-import type { Graph, ProxyFigures } from '../../parts/spans';
+import { proxyText, refusedIn } from '../../components/proxies';
+import { condition } from '../../components/query-syntax';
+import { colourOf } from '../../components/services';
+import type { Graph, ProxyFigures } from '../../components/spans';
 
 const text = texts({
   en: {

@@ -2,9 +2,9 @@ import { render } from 'preact';
 import { expect, test, vi } from 'vitest';
 import Services from '.';
 
-vi.mock('../../parts/ask', () => ({ Ask: () => null }));
-vi.mock('../../parts/alerts', () => ({ Alerts: () => null }));
-vi.mock('../../parts/findings', async (original) => ({ ...(await original<object>()), findings: async () => ({ faults: [], patterns: [], releases: [] }) }));
+vi.mock('../../components/query-box', () => ({ QueryBox: () => null }));
+vi.mock('../../components/alerts', () => ({ Alerts: () => null }));
+vi.mock('../../components/findings', async (original) => ({ ...(await original<object>()), findings: async () => ({ faults: [], patterns: [], releases: [] }) }));
 vi.mock('./calls', async (original) => {
   const figures = { requests: 100, errors: 0, p50_nano: 1, p95_nano: 1, p99_nano: 1 };
   const names = ['checkout', 'payment'];

@@ -6,18 +6,18 @@ import { useLoad } from '../../frame/load';
 import { change, go, href, param, path } from '../../frame/router';
 import { day, precise, zone, zoneName } from '../../frame/time';
 import { useTitle } from '../../frame/title';
-import { Ask } from '../../parts/ask';
-import { Download } from '../../parts/download';
-import { Cut, Failed } from '../../parts/said';
-import { Colours, coloursAmong } from '../../parts/services';
-import { readTrace, type Trace } from '../../parts/spans';
-import { traceIdIn } from '../../parts/trace-id';
+import { QueryBox } from '../../components/query-box';
+import { Download } from '../../components/download';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { Colours, coloursAmong } from '../../components/services';
+import { readTrace, type Trace } from '../../components/spans';
+import { traceIdIn } from '../../components/trace-id';
 import { Journey } from './journey';
 import { Logs } from './logs';
 import { SpanDetail } from './span-detail';
 import { text } from './texts';
-import { refusalOfSpan, roleOf } from '../../parts/proxies';
-import { causeOf, httpStatusOf, matches, slowestOf, treeOf, visible, type Cause, type Node, type Tree } from '../../parts/tree';
+import { refusalOfSpan, roleOf } from '../../components/proxies';
+import { causeOf, httpStatusOf, matches, slowestOf, treeOf, visible, type Cause, type Node, type Tree } from '../../components/tree';
 import { useUsual } from './usual';
 import { Waterfall, type Zoom } from './waterfall';
 import './trace.css';
@@ -35,10 +35,10 @@ export default function TracePage() {
   const start = tree ? Number(tree.begun / 1_000_000n) : null;
   return (
     <>
-      <Ask question={param('find')} label={text().label} hint={text().hint} run={run}>
+      <QueryBox question={param('find')} label={text().label} hint={text().hint} run={run}>
         {start !== null && <span class="when"><b>{precise(start)}</b> {day(start)}, {zoneName(zone())}</span>}
-      </Ask>
-      {error && <Failed error={error} again={again} />}
+      </QueryBox>
+      {error && <ErrorNotice error={error} again={again} />}
       {value && tree && <Colours.Provider value={colours}><Spans id={id} trace={value} tree={tree} again={again} /></Colours.Provider>}
       {value && !tree && <Logs records={value.logs} begun={null} chosen="" id={id} />}
     </>
@@ -103,7 +103,7 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
       </div>
       {isJourney ? <Journey id={id} /> : <Waterfall zoom={zoom} zoomTo={zoomTo} nodes={nodes} folded={folded} chosen={chosen} found={new Set(found)} choose={choose}
         fold={(id) => setFolded((before) => (before.has(id) ? new Set([...before].filter((one) => one !== id)) : new Set([...before, id])))} />}
-      {trace.cut_short && <Cut reason={trace.cut_short} onward={again} />}
+      {trace.cut_short && <PartialNotice reason={trace.cut_short} onward={again} />}
       {trace.has_more_spans && <p class="cut missing">{text().tooMany(count(tree.nodes.length))}</p>}
       {tree.orphans.length > 0 && (
         <p class="cut missing">

@@ -4,9 +4,9 @@ import { ask } from '../../api/client';
 import { count, duration, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { href } from '../../frame/router';
-import { proxyText, refusalOf } from '../../parts/proxies';
-import { Cut, Failed } from '../../parts/said';
-import { Colours } from '../../parts/services';
+import { proxyText, refusalOf } from '../../components/proxies';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { Colours } from '../../components/services';
 import { text } from './texts';
 
 interface Step {
@@ -32,7 +32,7 @@ interface Part {
 
 export function Journey({ id }: { id: string }) {
   const { value, error, again } = useLoad(`journey ${id}`, async (signal) => ((await ask(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[] }).traces);
-  if (!value) return error ? <Failed error={error} again={again} /> : null;
+  if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
   return (
     <>
       {value.map((part) => (
@@ -44,7 +44,7 @@ export function Journey({ id }: { id: string }) {
           <tbody>{part.steps.map((step, index) => <Place key={index} step={step} />)}</tbody>
         </table>
       ))}
-      {value.find((part) => part.cut_short) && <Cut reason={value.find((part) => part.cut_short)?.cut_short ?? ''} onward={again} />}
+      {value.find((part) => part.cut_short) && <PartialNotice reason={value.find((part) => part.cut_short)?.cut_short ?? ''} onward={again} />}
     </>
   );
 }

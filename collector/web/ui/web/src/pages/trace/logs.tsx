@@ -3,12 +3,12 @@ import { useContext } from 'preact/hooks';
 import type { Record_ } from '../../api/client';
 import { count } from '../../frame/figures';
 import { change, href } from '../../frame/router';
-import { sign } from '../../parts/levels';
-import { Message } from '../../parts/message';
-import { roleOf } from '../../parts/proxies';
-import { condition } from '../../parts/question';
-import { Colours } from '../../parts/services';
-import type { Span, Trace } from '../../parts/spans';
+import { sign } from '../../components/levels';
+import { Message } from '../../components/message';
+import { roleOf } from '../../components/proxies';
+import { condition } from '../../components/query-syntax';
+import { Colours } from '../../components/services';
+import type { Span, Trace } from '../../components/spans';
 import { text } from './texts';
 
 /** What is drawn here; more are read on the logs page. */

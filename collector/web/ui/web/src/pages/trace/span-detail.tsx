@@ -2,14 +2,14 @@
 import { duration } from '../../frame/figures';
 import { href } from '../../frame/router';
 import { nanoseconds } from '../../frame/time';
-import { CopyText } from '../../parts/copy-text';
-import { JsonTree, structureOf } from '../../parts/json-tree';
-import { plain } from '../../parts/message';
-import { condition, fieldName } from '../../parts/question';
-import type { Trace } from '../../parts/spans';
+import { CopyText } from '../../components/copy-text';
+import { JsonTree, structureOf } from '../../components/json-tree';
+import { plain } from '../../components/message';
+import { condition, fieldName } from '../../components/query-syntax';
+import type { Trace } from '../../components/spans';
 import { recordsOf } from './logs';
 import { text } from './texts';
-import type { Node, Tree } from '../../parts/tree';
+import type { Node, Tree } from '../../components/tree';
 import { useUsual } from './usual';
 
 const shown = (value: unknown) => (typeof value === 'string' ? plain(value) : JSON.stringify(value));

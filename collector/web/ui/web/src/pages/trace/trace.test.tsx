@@ -1,10 +1,10 @@
 import { render, type ComponentChild } from 'preact';
 import { expect, test } from 'vitest';
 import type { Record_ } from '../../api/client';
-import type { Span, TraceSummary } from '../../parts/spans';
+import type { Span, TraceSummary } from '../../components/spans';
 import { Clocks, Finding } from '.';
 import { Logs, recordsOf } from './logs';
-import { causeOf, treeOf, type Node } from '../../parts/tree';
+import { causeOf, treeOf, type Node } from '../../components/tree';
 
 const span: Span = { time: '', time_unix_nano: '1', duration_nano: 18e6, sequence: '1', service: 'cart.shop', name: 'cart:80/*', trace_id: 't', span_id: 'a' };
 const resource = { 'outrigger.proxy': 'inbound' };

@@ -3,12 +3,12 @@
 // Dragging over the bars zooms in on that time.
 import { useCallback, useContext, useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
-import { memo } from '../../parts/memo';
-import { refusalOfSpan, roleOf } from '../../parts/proxies';
-import { isNarrow, useRows } from '../../parts/rows';
-import { Colours } from '../../parts/services';
+import { memo } from '../../components/memo';
+import { refusalOfSpan, roleOf } from '../../components/proxies';
+import { isNarrow, useRows } from '../../components/rows';
+import { Colours } from '../../components/services';
 import { text } from './texts';
-import { httpStatusOf, marks, nextTry, ownWork, type Node } from '../../parts/tree';
+import { httpStatusOf, marks, nextTry, ownWork, type Node } from '../../components/tree';
 
 /** The time that is drawn, in nanoseconds after the beginning of the trace. */
 export interface Zoom {

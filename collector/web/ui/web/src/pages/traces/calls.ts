@@ -2,9 +2,9 @@
 import { ask, type Schemas } from '../../api/client';
 import { asked, type Range } from '../../frame/range';
 import { zone } from '../../frame/time';
-import { bodyText } from '../../parts/message';
-import { width, widthMs, type Bar } from '../../parts/scale';
-import { tableOfSpans, type TraceSummary } from '../../parts/spans';
+import { bodyText } from '../../components/message';
+import { width, widthMs, type Bar } from '../../components/scale';
+import { tableOfSpans, type TraceSummary } from '../../components/spans';
 
 const CLOCK_MARGIN_MS = 600_000;
 

@@ -7,27 +7,27 @@ import { change, go, href, param, path } from '../../frame/router';
 import { texts } from '../../frame/texts';
 import { ofNanoseconds, precise, told, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
-import { Ask } from '../../parts/ask';
-import { Columns } from '../../parts/columns';
-import { completion } from '../../parts/completion';
-import type { Question } from '../../parts/counts';
-import { Facets } from '../../parts/facets';
-import { findings } from '../../parts/findings';
-import { Found } from '../../parts/found';
-import { countPicked, durationsOverTime, Heat } from '../../parts/heat';
-import { bodyText } from '../../parts/message';
-import { Nothing } from '../../parts/nothing';
-import { and, named, pipes, servicesIn } from '../../parts/question';
-import { Cut, Failed } from '../../parts/said';
-import { countIn } from '../../parts/scale';
-import { CompareLink, Selection, usePicked } from '../../parts/selection';
-import { colourOf } from '../../parts/services';
-import { searchTraces, type Span, type TraceSummary } from '../../parts/spans';
-import { Table } from '../../parts/table';
-import { toldFaults } from '../../parts/told';
-import { traceIdIn } from '../../parts/trace-id';
-import { Water } from '../../parts/water';
-import { When } from '../../parts/when';
+import { QueryBox } from '../../components/query-box';
+import { Columns } from '../../components/columns';
+import { completion } from '../../components/completion';
+import type { Question } from '../../components/counts';
+import { Facets } from '../../components/facets';
+import { findings } from '../../components/findings';
+import { FindingBanner } from '../../components/finding-banner';
+import { countPicked, durationsOverTime, Heatmap } from '../../components/heatmap';
+import { bodyText } from '../../components/message';
+import { NoResults } from '../../components/no-results';
+import { and, named, pipes, servicesIn } from '../../components/query-syntax';
+import { PartialNotice, ErrorNotice } from '../../components/error-notice';
+import { countIn } from '../../components/scale';
+import { CompareLink, Selection, usePicked } from '../../components/selection';
+import { colourOf } from '../../components/services';
+import { searchTraces, type Span, type TraceSummary } from '../../components/spans';
+import { Table } from '../../components/table';
+import { toldFaults } from '../../components/finding-text';
+import { traceIdIn } from '../../components/trace-id';
+import { VolumeChart } from '../../components/volume-chart';
+import { TimePicker } from '../../components/time-picker';
 import { spansOverTime, valuesOfTraces, whyNothing } from './calls';
 import './traces.css';
 
@@ -103,12 +103,12 @@ export default function TracesPage() {
       : { of: 'matches', selected: q, among: '' } as const;
   return (
     <>
-      <Ask question={q} label={text().label} hint={text().hint} run={run} complete={complete} error={found.error}><When /></Ask>
+      <QueryBox question={q} label={text().label} hint={text().hint} run={run} complete={complete} error={found.error}><TimePicker /></QueryBox>
       <Selection signal="spans" question={counted} picked={picked} pick={pick} size={size}>
-        <Found all={faults ? toldFaults({ faults }, within) : looked.error ? null : undefined} none={services.length === 0 ? text().calm : '\u00a0'} />
+        <FindingBanner all={faults ? toldFaults({ faults }, within) : looked.error ? null : undefined} none={services.length === 0 ? text().calm : '\u00a0'} />
       </Selection>
-      {order === 'slowest' ? <Heat durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} /> : (
-        <Water bars={spans.value?.bars ?? []} interval={spans.value?.interval ?? 1} range={within} scale={{ above: text().above, below: text().below }} isLate={spans.isLate} picked={picked} pick={pick} />
+      {order === 'slowest' ? <Heatmap durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} /> : (
+        <VolumeChart bars={spans.value?.bars ?? []} interval={spans.value?.interval ?? 1} range={within} scale={{ above: text().above, below: text().below }} isLate={spans.isLate} picked={picked} pick={pick} />
       )}
       <div class="book">
         {hasPipes ? <Table source="spans" question={{ q: wanted, range: within }} of={of} list={(piped) => <Spans spans={piped as PipedSpan[]} />} /> : (
@@ -124,10 +124,10 @@ export default function TracesPage() {
               <button type="button" class="wide" aria-expanded={choosesColumns} onClick={() => setChoosesColumns(!choosesColumns)}>{text().columns}</button>
             </div>
             {choosesColumns && <Columns source="spans" chosen={columns} question={counted} />}
-            {found.error && !isMistake && <Failed error={found.error} again={found.again} />}
+            {found.error && !isMistake && <ErrorNotice error={found.error} again={found.again} />}
             <List traces={traces} columns={columns} isLate={found.isLate} />
-            {isEmpty && (why.value !== undefined || why.error) && <Nothing why={why.value} q={wanted} of="spans" />}
-            {found.value?.cut_short && <Cut reason={found.value.cut_short} onward={found.again} />}
+            {isEmpty && (why.value !== undefined || why.error) && <NoResults why={why.value} q={wanted} of="spans" />}
+            {found.value?.cut_short && <PartialNotice reason={found.value.cut_short} onward={found.again} />}
             {hasMore && <button type="button" class="act" onClick={() => setLimit(MOST)}>{text().more}</button>}
           </section>
         )}
@@ -145,7 +145,7 @@ function List({ traces, columns, isLate }: { traces: TraceSummary[]; columns: st
   const most = Math.max(1, ...traces.map((trace) => trace.duration_nano));
   return (
     <div class={columns.length > 0 ? 'with-columns' : undefined} style={{ '--count': columns.length }}>
-      {values.error && <Failed error={values.error} again={values.again} />}
+      {values.error && <ErrorNotice error={values.error} again={values.again} />}
       {columns.length > 0 && traces.length > 0 && <div class="found-heads">{columns.map((column) => <small key={column} title={column}>{column}</small>)}</div>}
       <ol class={`found${isLate ? ' late' : ''}`}>
         {traces.map((trace) => <Row key={trace.trace_id} trace={trace} most={most} cells={columns.map((column) => values.value?.get(column)?.get(trace.trace_id)?.join(', ') ?? '')} />)}

@@ -7,12 +7,12 @@ import { firstPage } from '../../frame/start';
 import { minute } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { texts } from '../../frame/texts';
-import { collectors, withOthers } from '../../parts/collectors';
-import { CopyText } from '../../parts/copy-text';
-import { endpoints } from '../../parts/endpoints';
-import { ledger, receivedOf, refusedOf } from '../../parts/ledger';
-import { Causes, causesOf, refusedRequests } from '../../parts/refused';
-import { Failed } from '../../parts/said';
+import { collectors, withOthers } from '../../components/collectors';
+import { CopyText } from '../../components/copy-text';
+import { endpoints } from '../../components/endpoints';
+import { ledger, receivedOf, refusedOf } from '../../components/ledger';
+import { Causes, causesOf, refusedRequests } from '../../components/refused';
+import { ErrorNotice } from '../../components/error-notice';
 import { plainText, senders } from './senders';
 import './welcome.css';
 
@@ -77,7 +77,7 @@ export default function Welcome() {
           {senders.filter((one) => one.collects).map(link)}
         </ul>
         <section>
-          {addresses.error && <Failed error={addresses.error} again={addresses.again} />}
+          {addresses.error && <ErrorNotice error={addresses.error} again={addresses.again} />}
           {addresses.value && sender && <Settings marked={sender.text(addresses.value)} />}
           {addresses.value?.has_credentials && <p class="said">{text().credential} <code>outrigger token new NAME --scope ingest</code></p>}
           <div class="calm">

@@ -1,5 +1,5 @@
 // What to copy for each kind of sender. `«…»` marks what belongs to this server or to the reader's service; it is coloured.
-import type { Endpoints } from '../../parts/endpoints';
+import type { Endpoints } from '../../components/endpoints';
 
 export interface Sender {
   name: string;

@@ -1,0 +1,66 @@
+// What is counted over the matches of a query: bars over time, tables, the values of a field, and the fields.
+import { get, type Params } from '../api/client';
+import type { Range } from '../frame/range';
+import type { Signal } from './compare-link';
+import { within } from './request-series';
+import { width, type Bar } from './scale';
+
+export interface Question {
+  q: string;
+  range: Range;
+}
+
+export function params({ q, range }: Question): Params {
+  return { q, ...within(range) };
+}
+
+export interface Counts {
+  bars: Bar[];
+  interval: number;
+  matched: number;
+  cutShort: string | null;
+}
+
+export async function histogram(question: Question, signal: AbortSignal): Promise<Counts> {
+  const answer = await get('/api/v1/logs/histogram', { ...params(question), interval: width(question.range) }, signal);
+  const bars = answer.buckets.map(({ start, count, levels }) => ({
+    start: Date.parse(start),
+    all: count,
+    errors: (levels.error ?? 0) + (levels.fatal ?? 0),
+    warnings: levels.warn ?? 0,
+  }));
+  return { bars, interval: answer.interval_ms, matched: answer.matched, cutShort: answer.cut_short };
+}
+
+/** A table made by pipes, or records that came through them. */
+export function table(source: Signal, question: Question, signal: AbortSignal, limit = 1000) {
+  return get(`/api/v1/${source}/query`, { ...params(question), limit }, signal);
+}
+
+const LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'null'];
+
+export interface FacetValue {
+  value: unknown;
+  count: number;
+  errors: number;
+}
+
+/** The values of a field with the share of errors in each, the most frequent first. */
+export async function facet(source: Signal, question: Question, field: string, signal: AbortSignal): Promise<FacetValue[]> {
+  const q = `${question.q} | stats count() as n by ${field} as "value", level as "of level"`;
+  const answer = await table(source, { ...question, q }, signal, 5000);
+  const values = new Map<string, FacetValue>();
+  for (const [value, level, n] of 'rows' in answer ? (answer.rows as [unknown, unknown, number][]) : []) {
+    const key = JSON.stringify(value);
+    const found = values.get(key) ?? { value, count: 0, errors: 0 };
+    found.count += n;
+    if (level === 'error' || level === 'fatal') found.errors += n;
+    values.set(key, found);
+  }
+  const found = [...values.values()].sort((a, b) => b.count - a.count);
+  return field === 'level' ? found.sort((a, b) => LEVELS.indexOf(String(a.value)) - LEVELS.indexOf(String(b.value))) : found;
+}
+
+export function fields(source: Signal, question: Question, signal?: AbortSignal) {
+  return get(`/api/v1/${source}/fields`, { ...params(question), limit: 200 }, signal);
+}

@@ -1,0 +1,139 @@
+// Spans, traces and services as the API gives them. Its description leaves open what is always there; here it is said.
+import { ask, type Params, type Record_, type Schemas } from '../api/client';
+import { condition } from './query-syntax';
+
+export interface Span {
+  time: string;
+  time_unix_nano: string;
+  duration_nano: number;
+  id?: string;
+  sequence: string;
+  service?: string;
+  name: string;
+  kind?: 'internal' | 'server' | 'client' | 'producer' | 'consumer';
+  status?: 'ok' | 'error';
+  status_message?: string;
+  trace_id: string;
+  span_id: string;
+  parent_span_id?: string;
+  trace_state?: string;
+  attributes?: Record<string, unknown>;
+  resource?: Record<string, unknown>;
+  scope?: Schemas['Record']['scope'];
+  events?: { time?: string; name?: string; attributes?: Record<string, unknown> }[];
+  links?: { trace_id?: string; span_id?: string; attributes?: Record<string, unknown> }[];
+  dropped_events_count?: number;
+  dropped_links_count?: number;
+  dropped_attributes_count?: number;
+  ends_before_start?: boolean;
+}
+
+export interface TraceSummary {
+  trace_id: string;
+  time: string;
+  time_unix_nano: string;
+  duration_nano: number;
+  /** Null when the first span is missing. */
+  root: { service: string; name: string; span_id: string } | null;
+  /** While the root is missing, the earliest span. */
+  first?: { service: string; name: string };
+  spans: number;
+  errors: number;
+  matched?: number;
+  /** Services whose clock differs from that of the root; negative when it is behind. */
+  clock_skews?: { service: string; offset_nano: number }[];
+  services: { service: string; spans: number; errors: number }[];
+}
+
+export interface Traces {
+  traces: TraceSummary[];
+  scanned: number;
+  took_ms: number;
+  cut_short: string | null;
+}
+
+export interface Trace {
+  /** Null when there are only logs. */
+  trace: TraceSummary | null;
+  spans: Span[];
+  logs: Record_[];
+  has_more_spans: boolean;
+  has_more_logs: boolean;
+  took_ms: number;
+  cut_short: string | null;
+}
+
+/** Requests of a service, an operation, or a call between two. */
+export interface Figures {
+  requests: number;
+  errors: number;
+  /** Null without requests. */
+  p50_nano: number | null;
+  p95_nano: number | null;
+  p99_nano: number | null;
+  /** Where a sidecar or a gateway reports spans. */
+  proxy?: ProxyFigures;
+}
+
+export type Refusal = 'circuit_breaker' | 'rate_limit' | 'unauthorised' | 'no_healthy_host' | 'no_route';
+
+export interface ProxyFigures {
+  requests: number;
+  retries: number;
+  refused: { reason: Refusal; requests: number }[];
+  /** The time in the proxy; null when no span below it tells. */
+  p50_nano: number | null;
+  p95_nano: number | null;
+  /** The service sends no spans itself. */
+  is_only_source: boolean;
+}
+
+export interface ServiceFigures extends Figures {
+  service: string;
+  rate_per_s: number;
+  spans: number;
+  last_time: string;
+}
+
+export interface Graph {
+  nodes: (Figures & { name: string; kind: 'service' | 'database' | 'cache' | 'queue' | 'external' })[];
+  edges: (Figures & { from: string; to: string })[];
+  cut_short: string | null;
+}
+
+export const searchTraces = (params: Params, signal: AbortSignal) => ask('/api/v1/traces/search', params, signal) as Promise<Traces>;
+/** Thousands of spans share a few resources, which come once and are shared here too. */
+export async function readTrace(id: string, signal: AbortSignal): Promise<Trace> {
+  const trace = (await ask(`/api/v1/traces/${encodeURIComponent(id)}`, { compact: 'true' }, signal)) as Trace & { sources: Pick<Span, 'resource' | 'scope'>[] };
+  const spans = trace.spans as (Span & { source: number })[];
+  for (const span of spans) {
+    const source = trace.sources[span.source];
+    if (source?.resource) span.resource = source.resource;
+    if (source?.scope) span.scope = source.scope;
+  }
+  return trace;
+}
+export const readServices = (params: Params, signal: AbortSignal) =>
+  ask('/api/v1/services', params, signal) as Promise<{ services: ServiceFigures[]; cut_short: string | null }>;
+export const readGraph = (params: Params, signal: AbortSignal) => ask('/api/v1/services/graph', params, signal) as Promise<Graph>;
+export const readOperations = (service: string, params: Params, signal: AbortSignal) =>
+  ask(`/api/v1/services/${encodeURIComponent(service)}/operations`, params, signal) as Promise<{ operations: (Figures & { name: string; kind: string })[] }>;
+
+type Table = Schemas['QueryTable'];
+
+/** A table that pipes make of spans. */
+export async function tableOfSpans(params: Params, signal: AbortSignal): Promise<Table> {
+  return ask('/api/v1/spans/query', { limit: 10_000, ...params }, signal) as Promise<Table>;
+}
+
+
+/** What finds the calls of something that sends no spans, by the present and the former names of the attributes that name it. */
+export function callsOf(name: string, kind: Graph['nodes'][number]['kind'] | undefined): string {
+  const any = (fields: string[], value: string) => `(${fields.map((field) => condition(field, value)).join(' OR ')})`;
+  if (kind === 'external') return any(['peer.service', 'server.address', 'net.peer.name', 'net.sock.peer.addr'], name).replace(/\)$/, () => ` OR upstream_cluster:${JSON.stringify(name)})`);
+  const [system = '', ...rest] = name.split('/');
+  const [systems, names] = kind === 'queue'
+    ? [['messaging.system'], ['messaging.destination.name', 'messaging.destination']]
+    : [['db.system.name', 'db.system'], ['db.namespace', 'db.name']];
+  return [any(systems, system), rest.length > 0 && any(names, rest.join('/'))].filter(Boolean).join(' ');
+}
