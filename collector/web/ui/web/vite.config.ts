@@ -25,8 +25,16 @@ export default defineConfig({
         // some pages share gets files of its own, so that the first page loads little.
         codeSplitting: {
           groups: [
-            { name: 'shared', test: /src\/(frame|api)\/|src\/components\/(query-box|time-picker|finding-banner|finding-text|request-series|sparkline|services)\.tsx?$|node_modules\/(preact|@preact)\//, priority: 2 },
-            { name: 'editor', test: /query-editor|@codemirror\/(?!language|lint)|marijn|style-mod|crelt|w3c-keyname/, priority: 1 },
+            {
+              name: 'shared',
+              test: /src\/(frame|api)\/|src\/components\/(query-box|time-picker|finding-banner|finding-text|request-series|sparkline|services)\.tsx?$|node_modules\/(preact|@preact)\//,
+              priority: 2,
+            },
+            {
+              name: 'editor',
+              test: /query-editor|@codemirror\/(?!language|lint)|marijn|style-mod|crelt|w3c-keyname/,
+              priority: 1,
+            },
             // Only the page of metrics needs it.
             { name: 'promql', test: /components\/promql|codemirror|lezer|lru-cache/, priority: 0 },
           ],

@@ -6,33 +6,74 @@ import { accessibility, keepPictures, launch, open, OTLP, WEB } from './browser'
 let browser: Browser;
 const PATIENCE = { timeout: 30_000 };
 
-const post = async (url: string, body: object) => expect((await fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) })).status).toBe(200);
-const counts = async () => ((await (await fetch(`${WEB}/api/v1/alerting?brief=true`)).json()) as { counts: object }).counts;
-const pairs = (labels: Record<string, string>) => Object.entries(labels).map(([key, stringValue]) => ({ key, value: { stringValue } }));
+const post = async (url: string, body: object) =>
+  expect(
+    (await fetch(url, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }))
+      .status,
+  ).toBe(200);
+const counts = async () =>
+  ((await (await fetch(`${WEB}/api/v1/alerting?brief=true`)).json()) as { counts: object }).counts;
+const pairs = (labels: Record<string, string>) =>
+  Object.entries(labels).map(([key, stringValue]) => ({ key, value: { stringValue } }));
 const ago = (minutes: number) => `${Math.round(Date.now() - minutes * 60_000)}000000`;
 /** A value for each minute of the last hour. */
 const hour = (labels: Record<string, string>, at: (minutesAgo: number) => number) =>
-  Array.from({ length: 60 }, (_, index) => ({ attributes: pairs(labels), timeUnixNano: ago(59 - index), asDouble: at(59 - index) }));
+  Array.from({ length: 60 }, (_, index) => ({
+    attributes: pairs(labels),
+    timeUnixNano: ago(59 - index),
+    asDouble: at(59 - index),
+  }));
 const gauges = (all: Record<string, object[]>) =>
-  post(`${OTLP}/v1/metrics`, { resourceMetrics: [{ scopeMetrics: [{ metrics: Object.entries(all).map(([name, dataPoints]) => ({ name, gauge: { dataPoints } })) }] }] });
-const row = (page: Page, name: string) => page.locator('.alert-list > li', { has: page.getByRole('link', { name, exact: true }) });
+  post(`${OTLP}/v1/metrics`, {
+    resourceMetrics: [
+      {
+        scopeMetrics: [{ metrics: Object.entries(all).map(([name, dataPoints]) => ({ name, gauge: { dataPoints } })) }],
+      },
+    ],
+  });
+const row = (page: Page, name: string) =>
+  page.locator('.alert-list > li', { has: page.getByRole('link', { name, exact: true }) });
 
 beforeAll(async () => {
   browser = await launch();
   await gauges({
-    error_share: [...hour({ service: 'payment' }, (back) => (back < 8 ? 0.94 : back === 40 ? 0.04 : 0.01)), ...hour({ service: 'stock' }, () => 0.02)],
+    error_share: [
+      ...hour({ service: 'payment' }, (back) => (back < 8 ? 0.94 : back === 40 ? 0.04 : 0.01)),
+      ...hour({ service: 'stock' }, () => 0.02),
+    ],
     orders_waiting: hour({}, (back) => Math.max(5, 104 - back * 6)),
     disk_free_share: hour({}, (back) => 0.12 + back / 1000),
   });
-  const logRecords = Array.from({ length: 40 }, (_, index) => ({ timeUnixNano: ago(index / 40), severityNumber: 17, body: { stringValue: 'card declined' } }));
-  await post(`${OTLP}/v1/logs`, { resourceLogs: [{ resource: { attributes: pairs({ 'service.name': 'checkout' }) }, scopeLogs: [{ logRecords }] }] });
+  const logRecords = Array.from({ length: 40 }, (_, index) => ({
+    timeUnixNano: ago(index / 40),
+    severityNumber: 17,
+    body: { stringValue: 'card declined' },
+  }));
+  await post(`${OTLP}/v1/logs`, {
+    resourceLogs: [{ resource: { attributes: pairs({ 'service.name': 'checkout' }) }, scopeLogs: [{ logRecords }] }],
+  });
   // Twenty requests a minute, which fail in the last eight.
   const spans = Array.from({ length: 1200 }, (_, index) => {
     const [id, start] = [(index + 1).toString(16), ago(index / 20)];
-    return { traceId: id.padStart(32, '0'), spanId: id.padStart(16, '0'), name: 'POST /charge', kind: 2, startTimeUnixNano: start, endTimeUnixNano: String(BigInt(start) + 20_000_000n), status: { code: index < 160 ? 2 : 0 } };
+    return {
+      traceId: id.padStart(32, '0'),
+      spanId: id.padStart(16, '0'),
+      name: 'POST /charge',
+      kind: 2,
+      startTimeUnixNano: start,
+      endTimeUnixNano: String(BigInt(start) + 20_000_000n),
+      status: { code: index < 160 ? 2 : 0 },
+    };
   });
-  await post(`${OTLP}/v1/traces`, { resourceSpans: [{ resource: { attributes: pairs({ 'service.name': 'payment' }) }, scopeSpans: [{ spans }] }] });
-  await post(`${WEB}/api/v1/silences/add`, { matchers: [{ name: 'alertname', value: 'StockDisk' }], for: '6h', by: 'oncall', reason: 'bigger disk tomorrow' });
+  await post(`${OTLP}/v1/traces`, {
+    resourceSpans: [{ resource: { attributes: pairs({ 'service.name': 'payment' }) }, scopeSpans: [{ spans }] }],
+  });
+  await post(`${WEB}/api/v1/silences/add`, {
+    matchers: [{ name: 'alertname', value: 'StockDisk' }],
+    for: '6h',
+    by: 'oncall',
+    reason: 'bigger disk tomorrow',
+  });
   await vi.waitFor(async () => expect(await counts()).toEqual({ firing: 2, pending: 1, silenced: 1 }), PATIENCE);
 }, 60_000);
 afterAll(() => browser.close());
@@ -41,8 +82,14 @@ test('an open alert has its chart, its limit, its runbook, its delivery and othe
   const { page, context, troubles } = await open(browser, '/ui/alerts?rule=PaymentErrors');
   await page.locator('.would .now i').waitFor();
   expect(await page.locator('.chart .limit').innerText()).toBe('limit 5 %');
-  expect(await page.locator('.would li').allInnerTexts()).toEqual([/^more than 2.5 %\s+2 times/, /^more than 5 %, as now\s+once/, /^more than 10 %\s+once/].map((said) => expect.stringMatching(said)));
-  expect(await page.getByRole('link', { name: /^Runbook/ }).getAttribute('href')).toBe('https://wiki.example/runbooks/card-payments');
+  expect(await page.locator('.would li').allInnerTexts()).toEqual(
+    [/^more than 2.5 %\s+2 times/, /^more than 5 %, as now\s+once/, /^more than 10 %\s+once/].map((said) =>
+      expect.stringMatching(said),
+    ),
+  );
+  expect(await page.getByRole('link', { name: /^Runbook/ }).getAttribute('href')).toBe(
+    'https://wiki.example/runbooks/card-payments',
+  );
   await page.getByText('Sending to webhooks[0] http://127.0.0.1:1 failed').waitFor();
   expect(await row(page, 'OrdersWaiting').innerText()).toMatch(/104, limit 100\s+fires at /);
   expect(await row(page, 'StockDisk').innerText()).toMatch(/until .*\s+by oncall at .*“bigger disk tomorrow”/);
@@ -55,7 +102,8 @@ test('an open alert has its chart, its limit, its runbook, its delivery and othe
   await context.close();
 });
 
-test('an open alert is accessible in every look', () => keepPictures(browser, 'alerts', `${WEB}/ui/alerts?rule=PaymentErrors`, '.opened:has(.chart .limit) .would .now i'));
+test('an open alert is accessible in every look', () =>
+  keepPictures(browser, 'alerts', `${WEB}/ui/alerts?rule=PaymentErrors`, '.opened:has(.chart .limit) .would .now i'));
 
 test('an alert of a search is charted, silenced with a reason, and released', async () => {
   const { page, context, troubles } = await open(browser, '/ui/alerts?service=checkout');
@@ -73,7 +121,9 @@ test('an alert of a search is charted, silenced with a reason, and released', as
   await page.locator('li.firing').waitFor();
 
   await page.goto(`${WEB}/ui/alerts?open=0000000000000000&rule=ShardDown&in=metrics&q=shard_up&since=3h`);
-  expect(await page.locator('p', { hasText: 'This alert is no longer firing.' }).getByRole('link').getAttribute('href')).toBe('/ui/metrics?since=3h&q=shard_up');
+  expect(
+    await page.locator('p', { hasText: 'This alert is no longer firing.' }).getByRole('link').getAttribute('href'),
+  ).toBe('/ui/metrics?since=3h&q=shard_up');
   expect(troubles).toEqual([]);
   await context.close();
 });
@@ -102,7 +152,13 @@ test('a search in Logs becomes an alert, which is exported and removed', async (
 });
 
 test('of 2,000 alerts all are counted, some are listed, and any is found', async () => {
-  await gauges({ shard_up: Array.from({ length: 2000 }, (_, shard) => ({ attributes: pairs({ shard: `s${shard}x` }), timeUnixNano: ago(0), asDouble: 0 })) });
+  await gauges({
+    shard_up: Array.from({ length: 2000 }, (_, shard) => ({
+      attributes: pairs({ shard: `s${shard}x` }),
+      timeUnixNano: ago(0),
+      asDouble: 0,
+    })),
+  });
   await expect.poll(counts, PATIENCE).toMatchObject({ firing: 2002 });
   const { page, context, troubles } = await open(browser, '/ui/alerts');
   await page.getByText('2,002 firing', { exact: true }).waitFor();

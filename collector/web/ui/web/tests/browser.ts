@@ -38,7 +38,11 @@ export interface Opened {
   troubles: string[];
 }
 
-export async function open(browser: Browser, path: string, { theme = 'light', language = 'en', width = 1440, server = WEB }: Look = {}): Promise<Opened> {
+export async function open(
+  browser: Browser,
+  path: string,
+  { theme = 'light', language = 'en', width = 1440, server = WEB }: Look = {},
+): Promise<Opened> {
   const context = await browser.newContext({
     viewport: { width, height: 900 },
     colorScheme: theme,
@@ -58,7 +62,8 @@ export async function open(browser: Browser, path: string, { theme = 'light', la
     void dialog.dismiss();
   });
   page.on('request', (request) => {
-    if (!request.url().startsWith(server) && !/^(?:data|blob):/.test(request.url())) troubles.push(`asked another host: ${request.url()}`);
+    if (!request.url().startsWith(server) && !/^(?:data|blob):/.test(request.url()))
+      troubles.push(`asked another host: ${request.url()}`);
   });
   await page.goto(server + path);
   return { page, context, troubles };
@@ -72,10 +77,22 @@ export async function accessibility(page: Page): Promise<string[]> {
   const { readFile } = await import('node:fs/promises');
   await page.evaluate(await readFile(AXE, 'utf8'));
   const found = await page.evaluate(async () => {
-    const { axe } = window as unknown as { axe: { run: (options: object) => Promise<{ violations: { id: string; nodes: { target: unknown; failureSummary?: string }[] }[] }> } };
+    const { axe } = window as unknown as {
+      axe: {
+        run: (
+          options: object,
+        ) => Promise<{ violations: { id: string; nodes: { target: unknown; failureSummary?: string }[] }[] }>;
+      };
+    };
     return (await axe.run({ resultTypes: ['violations'] })).violations;
   });
-  return found.map(({ id, nodes }) => `${id}: ${nodes.slice(0, 3).map((node) => `${JSON.stringify(node.target)} ${node.failureSummary ?? ''}`).join(' | ')}`);
+  return found.map(
+    ({ id, nodes }) =>
+      `${id}: ${nodes
+        .slice(0, 3)
+        .map((node) => `${JSON.stringify(node.target)} ${node.failureSummary ?? ''}`)
+        .join(' | ')}`,
+  );
 }
 
 /**
@@ -84,15 +101,23 @@ export async function accessibility(page: Page): Promise<string[]> {
  */
 export async function keepPictures(browser: Browser, name: string, url: string, there: string): Promise<void> {
   const { origin, pathname, search } = new URL(url);
-  for (const look of [{ language: 'en' }, { language: 'ko', theme: 'dark' }, { language: 'ko', width: 400 }] satisfies Look[]) {
+  for (const look of [
+    { language: 'en' },
+    { language: 'ko', theme: 'dark' },
+    { language: 'ko', width: 400 },
+  ] satisfies Look[]) {
     const { page, context, troubles } = await open(browser, pathname + search, { ...look, server: origin });
     await page.locator(there).first().waitFor();
     await page.waitForLoadState('networkidle');
     if (process.env.PICTURES && !('width' in look)) {
-      const { data } = await (await context.newCDPSession(page)).send('Page.captureScreenshot', { format: 'webp', quality: 85 });
+      const { data } = await (
+        await context.newCDPSession(page)
+      ).send('Page.captureScreenshot', { format: 'webp', quality: 85 });
       writeFileSync(`${process.env.PICTURES}/${name}-${look.language}.webp`, Buffer.from(data, 'base64'));
     }
-    const sideways = await page.evaluate(() => document.documentElement.scrollWidth > document.documentElement.clientWidth);
+    const sideways = await page.evaluate(
+      () => document.documentElement.scrollWidth > document.documentElement.clientWidth,
+    );
     expect([await accessibility(page), troubles, sideways], `${name} ${JSON.stringify(look)}`).toEqual([[], [], false]);
     await context.close();
   }

@@ -18,28 +18,45 @@ beforeAll(async () => {
   for (let number = 0; number < 600; number += 1) {
     const at = START + number * 3000 + 100;
     const tenant = number % 33 === 0 ? 'coral' : ['acme', 'birch'][number % 2];
-    const span = (trace: number, id: number, name: string, took: number, more: object) => spans.push({
-      traceId: trace.toString(16).padStart(32, '0'), spanId: id.toString(16).padStart(16, '0'), name, startTimeUnixNano: `${at}000000`, endTimeUnixNano: `${at + took}000000`, ...more,
-    });
+    const span = (trace: number, id: number, name: string, took: number, more: object) =>
+      spans.push({
+        traceId: trace.toString(16).padStart(32, '0'),
+        spanId: id.toString(16).padStart(16, '0'),
+        name,
+        startTimeUnixNano: `${at}000000`,
+        endTimeUnixNano: `${at + took}000000`,
+        ...more,
+      });
     const took = tenant === 'coral' ? 3100 : 15 + (number % 7);
-    span(number + 1, 1, 'GET /orders', took + 1, { kind: 2, attributes: pairs({ 'tenant.id': tenant, 'request.id': `r${number}` }) });
-    span(number + 1, 2, 'SELECT orders', took, { kind: 3, parentSpanId: '1'.padStart(16, '0'), attributes: pairs({ 'db.system.name': 'postgresql', 'db.rows': tenant === 'coral' ? 12_000 + number : number }) });
+    span(number + 1, 1, 'GET /orders', took + 1, {
+      kind: 2,
+      attributes: pairs({ 'tenant.id': tenant, 'request.id': `r${number}` }),
+    });
+    span(number + 1, 2, 'SELECT orders', took, {
+      kind: 3,
+      parentSpanId: '1'.padStart(16, '0'),
+      attributes: pairs({ 'db.system.name': 'postgresql', 'db.rows': tenant === 'coral' ? 12_000 + number : number }),
+    });
     if (number % 10 === 0) span(number + 1001, 1, 'export', 8000, { kind: 2, attributes: pairs({ format: 'pdf' }) });
     const isBad = number >= 400 && number % 10 === 0;
     logRecords.push({
-      timeUnixNano: `${at}000000`, severityNumber: isBad ? 17 : 9, body: { stringValue: isBad ? `order ${number} failed` : `order ${number} listed` },
+      timeUnixNano: `${at}000000`,
+      severityNumber: isBad ? 17 : 9,
+      body: { stringValue: isBad ? `order ${number} failed` : `order ${number} listed` },
       attributes: pairs({ 'my key': number >= 400 ? ODD : 'plain' }),
     });
   }
   const resource = { attributes: pairs({ 'service.name': 'gateway' }) };
   await send(OTLP, '/v1/traces', { resourceSpans: [{ resource, scopeSpans: [{ spans }] }] });
   await send(OTLP, '/v1/logs', { resourceLogs: [{ resource, scopeLogs: [{ logRecords }] }] });
-  const stored = async (signal: string) => ((await (await fetch(`${WEB}/api/v1/${signal}/histogram?${RANGE}`)).json()) as { matched: number }).matched;
+  const stored = async (signal: string) =>
+    ((await (await fetch(`${WEB}/api/v1/${signal}/histogram?${RANGE}`)).json()) as { matched: number }).matched;
   await vi.waitFor(async () => expect([await stored('spans'), await stored('logs')]).toEqual([1260, 600]), 20_000);
 });
 afterAll(() => browser?.close());
 
-const says = (page: Page, selector: string) => expect.poll(async () => (await page.locator(selector).allInnerTexts()).join('\n'), { timeout: 20_000 });
+const says = (page: Page, selector: string) =>
+  expect.poll(async () => (await page.locator(selector).allInnerTexts()).join('\n'), { timeout: 20_000 });
 
 /** Drags over the chart; places are from 0 to 1, from the left and from the top. */
 async function drag(page: Page, from: [number, number], to: [number, number]) {
@@ -61,7 +78,9 @@ test('one slow tenant is found from Traces with one click, and its traces with a
   await says(page, '.steps-of .chosen').toMatch(/postgresql SELECT orders\s+> 99\.9 %\s+3\.10 s\s+1\d ms/);
   await says(page, '.aside').toContain('1 rarely repeats a value');
   await page.keyboard.press('y');
-  await expect.poll(() => page.evaluate(() => navigator.clipboard.readText())).toContain('- tenant.id coral: selected 100 %, others 0 %');
+  await expect
+    .poll(() => page.evaluate(() => navigator.clipboard.readText()))
+    .toContain('- tenant.id coral: selected 100 %, others 0 %');
   await page.getByRole('link', { name: 'Only tenant.id coral' }).click();
   await says(page, '.bar b').toBe('19 traces');
   expect(troubles).toEqual([]);
@@ -110,7 +129,9 @@ test('bars of Logs are selected, compared or kept, and an odd value leads to exa
   await page.locator('.facet li', { hasText: 'info' }).getByRole('link', { name: 'not this' }).click();
   await says(page, '.bar b').toBe('10 records');
   await page.goto(`${WEB}/ui/compare-logs?${RANGE}&selected=${encodeURIComponent('400 OR 410 OR 420')}`);
-  await says(page, '.finding h1').toBe('3 selected records and 597 others are too few to tell a difference from chance');
+  await says(page, '.finding h1').toBe(
+    '3 selected records and 597 others are too few to tell a difference from chance',
+  );
   expect(troubles).toEqual([]);
   await context.close();
 });
@@ -125,7 +146,9 @@ test('Traces has facets, exclusion, columns and pipes', async () => {
   await page.locator('.fields').getByRole('button', { name: 'tenant.id' }).click();
   await page.locator('.facet').getByRole('link', { name: 'coral', exact: true }).click();
   await says(page, '.bar b').toBe('19 traces');
-  await page.goto(`${WEB}/ui/traces?${RANGE}&q=${encodeURIComponent('kind:server | stats count() by name | sort by name')}`);
+  await page.goto(
+    `${WEB}/ui/traces?${RANGE}&q=${encodeURIComponent('kind:server | stats count() by name | sort by name')}`,
+  );
   await says(page, '.table tbody').toMatch(/GET \/orders\s+600\s+export\s+60/);
   await page.goto(`${WEB}/ui/traces?${RANGE}&q=${encodeURIComponent('| sort by duration desc | limit 2')}`);
   await says(page, '.found a').toBe('gateway export\ngateway export');

@@ -37,7 +37,10 @@ test('a saved incident shows the same finding, also years later', async () => {
   await page.getByText('would match every key').waitFor();
   expect(await accessibility(page)).toEqual([]);
   await page.getByLabel('Fields to mask').fill('client.address');
-  const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Save the file' }).click()]);
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('button', { name: 'Save the file' }).click(),
+  ]);
 
   const link = await linkTo(await download.path());
   await page.goto(link.href);
@@ -48,7 +51,15 @@ test('a saved incident shows the same finding, also years later', async () => {
   expect(await accessibility(page)).toEqual([]);
 
   // The browser's fake clock would also hide the header that says that this is a file.
-  await page.addInitScript((later) => { Date.now = () => later; }, Date.now() + 3 * 365 * 86_400_000);
-  const [searched] = await Promise.all([page.waitForResponse(/logs\/search/), page.goto(`${link.origin}/ui/logs?since=5m`)]);
+  await page.addInitScript(
+    (later) => {
+      Date.now = () => later;
+    },
+    Date.now() + 3 * 365 * 86_400_000,
+  );
+  const [searched] = await Promise.all([
+    page.waitForResponse(/logs\/search/),
+    page.goto(`${link.origin}/ui/logs?since=5m`),
+  ]);
   expect(((await searched.json()) as { records: unknown[] }).records.length).toBeGreaterThan(0);
 }, 120_000);

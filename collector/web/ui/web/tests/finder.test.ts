@@ -14,9 +14,17 @@ beforeAll(async () => {
   browser = await launch();
   await tell(OTLP, { minutes: 2, rate: 2 });
   await send(OTLP, '/v1/metrics', figures({ minutes: 2, trace: TRACE }));
-  const of = (service: string, logRecords: object[]) => ({ resource: { attributes: pairs({ 'service.name': service }) }, scopeLogs: [{ logRecords }] });
-  const tickets = Array.from({ length: 50 }, (_, number) => ({ body: { stringValue: 'settled' }, attributes: pairs({ ticket: `t${1000 + number}` }) }));
-  await send(OTLP, '/v1/logs', { resourceLogs: [of('정산-배치', tickets), ...PAYLOADS.map((payload) => of(`hostile ${payload}`, [{}]))] });
+  const of = (service: string, logRecords: object[]) => ({
+    resource: { attributes: pairs({ 'service.name': service }) },
+    scopeLogs: [{ logRecords }],
+  });
+  const tickets = Array.from({ length: 50 }, (_, number) => ({
+    body: { stringValue: 'settled' },
+    attributes: pairs({ ticket: `t${1000 + number}` }),
+  }));
+  await send(OTLP, '/v1/logs', {
+    resourceLogs: [of('정산-배치', tickets), ...PAYLOADS.map((payload) => of(`hostile ${payload}`, [{}]))],
+  });
   await fetch(`${QUEUE}/api/v1/queue/topics/invoices/messages`, { method: 'POST', body: 'hello' });
   await fetch(`${CACHE}/v1/cache/wishlist/7`, { method: 'PUT', body: 'socks' });
 });
@@ -83,7 +91,10 @@ test('the finder is accessible in both themes and languages and on a narrow scre
   for (const look of looks) {
     const { page, context, troubles } = await open(browser, '/ui/services', look);
     await page.locator('.opener').click();
-    for (const [text, shown] of [['hostile', 'hostile'], ['paymnet', 'payment']] as const) {
+    for (const [text, shown] of [
+      ['hostile', 'hostile'],
+      ['paymnet', 'payment'],
+    ] as const) {
       await page.getByRole('combobox').fill(text);
       await page.locator('[role=option] b', { hasText: shown }).nth(1).waitFor();
       expect(await accessibility(page), JSON.stringify(look)).toEqual([]);
@@ -99,7 +110,11 @@ test('the finder is accessible in both themes and languages and on a narrow scre
 test('searches are completed in spite of typing errors, and with rare values too', async () => {
   const { page, context } = await open(browser, '/ui/logs');
   await page.locator('.cm-content').click();
-  for (const [typed, offered] of [['tikcet', 'ticket'], ['service:chekc', 'checkout'], ['ticket:t104', 't1047']] as const) {
+  for (const [typed, offered] of [
+    ['tikcet', 'ticket'],
+    ['service:chekc', 'checkout'],
+    ['ticket:t104', 't1047'],
+  ] as const) {
     await page.keyboard.press('Control+a');
     await page.keyboard.type(typed, { delay: 30 });
     await page.getByRole('option', { name: offered }).waitFor();

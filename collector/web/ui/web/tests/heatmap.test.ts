@@ -17,13 +17,29 @@ function charges(service: string) {
     const time = END - (24 - index) * MINUTE;
     const isSlow = index === 19 && service === 'payment';
     const counts = [...Array<number>(64).fill(10), ...(isSlow ? [...Array<number>(114).fill(0), 3] : [])];
-    const exemplars = isSlow ? [{ traceId: TRACE, spanId: '00000000000000a1', asDouble: 3, timeUnixNano: nanoseconds(time - 20_000) }] : [];
+    const exemplars = isSlow
+      ? [{ traceId: TRACE, spanId: '00000000000000a1', asDouble: 3, timeUnixNano: nanoseconds(time - 20_000) }]
+      : [];
     const times = { startTimeUnixNano: nanoseconds(time - MINUTE), timeUnixNano: nanoseconds(time) };
-    return { ...times, scale: 5, count: isSlow ? '643' : '640', sum: 90, positive: { offset: -128, bucketCounts: counts.map(String) }, exemplars };
+    return {
+      ...times,
+      scale: 5,
+      count: isSlow ? '643' : '640',
+      sum: 90,
+      positive: { offset: -128, bucketCounts: counts.map(String) },
+      exemplars,
+    };
   });
   const signed = dataPoints.map(({ startTimeUnixNano, timeUnixNano }, index) => ({
-    startTimeUnixNano, timeUnixNano, scale: 0, count: String(24 + index), sum: 0, zeroCount: '9', zeroThreshold: 0.25,
-    positive: { offset: -2, bucketCounts: ['5', '3', String(index)] }, negative: { offset: -1, bucketCounts: ['6', '1'] },
+    startTimeUnixNano,
+    timeUnixNano,
+    scale: 0,
+    count: String(24 + index),
+    sum: 0,
+    zeroCount: '9',
+    zeroThreshold: 0.25,
+    positive: { offset: -2, bucketCounts: ['5', '3', String(index)] },
+    negative: { offset: -1, bucketCounts: ['6', '1'] },
   }));
   const metrics = [
     { name: 'charge.duration', unit: 's', exponentialHistogram: { aggregationTemporality: 1, dataPoints } },
@@ -37,7 +53,12 @@ let browser: Browser;
 beforeAll(async () => {
   const now = Date.now();
   const span = (traceId: string, name: string, took: number) => ({
-    traceId, spanId: '00000000000000a1', name, kind: 2, startTimeUnixNano: nanoseconds(now - took), endTimeUnixNano: nanoseconds(now),
+    traceId,
+    spanId: '00000000000000a1',
+    name,
+    kind: 2,
+    startTimeUnixNano: nanoseconds(now - took),
+    endTimeUnixNano: nanoseconds(now),
   });
   const spans = [span(TRACE, 'slow charge', 3000), span(TRACE.replace('5b', '6c'), 'quick charge', 20)];
   await send(OTLP, '/v1/traces', { resourceSpans: [{ resource: resource('payment'), scopeSpans: [{ spans }] }] });
@@ -48,7 +69,11 @@ beforeAll(async () => {
 afterAll(() => browser?.close());
 
 const asking = (query: string) => `/ui/metrics?since=30m&q=${encodeURIComponent(query)}`;
-const said = (page: Page) => page.getByRole('status').filter({ has: page.locator('b') }).innerText();
+const said = (page: Page) =>
+  page
+    .getByRole('status')
+    .filter({ has: page.locator('b') })
+    .innerText();
 
 async function fromList(name: string, look: Look = {}) {
   const opened = await open(browser, '/ui/metrics?since=30m', look);
@@ -68,7 +93,9 @@ test('a click on the outlier of a native histogram says what it is, and opens it
   const outlier = await page.locator('.heat .h1').boundingBox();
   await page.mouse.click((outlier?.x ?? 0) + (outlier?.width ?? 0) / 2, (outlier?.y ?? 0) + 5);
   const clock = (time: number) => new Date(time).toLocaleTimeString('en-GB', { timeZone: 'Asia/Seoul' });
-  expect(await said(page)).toContain(`${clock(END - 6 * MINUTE)} to ${clock(END - 5 * MINUTE)}, 2.83 s to 4.00 s: 3 observations`);
+  expect(await said(page)).toContain(
+    `${clock(END - 6 * MINUTE)} to ${clock(END - 5 * MINUTE)}, 2.83 s to 4.00 s: 3 observations`,
+  );
   // The address has the cell.
   await page.reload();
   await page.getByRole('link', { name: 'Search spans of payment that took as long' }).waitFor();
@@ -90,7 +117,8 @@ test('a classic histogram is walked by keys, and one series is looked at alone',
 });
 
 test('a duration that was counted from spans leads to the search for exactly those', async () => {
-  const counted = async () => (await (await fetch(`${WEB}/api/v1/query?query=traces_spanmetrics_latency`)).text()).includes('slow charge');
+  const counted = async () =>
+    (await (await fetch(`${WEB}/api/v1/query?query=traces_spanmetrics_latency`)).text()).includes('slow charge');
   await expect.poll(counted, { timeout: 40_000, interval: 500 }).toBe(true);
   const { page, context } = await fromList('traces_spanmetrics_latency');
   await page.locator('.heat .cells').press('ArrowUp');
@@ -110,10 +138,13 @@ test('typed queries are drawn in both themes and languages and on a narrow scree
     const { page, context, troubles } = await open(browser, asking(query), look);
     await page.locator('.heat .cells').press('ArrowUp');
     await page.waitForLoadState('networkidle');
-    if (process.env.SCREENSHOTS) await page.screenshot({ path: `${process.env.SCREENSHOTS}/heatmap-${index}.png`, fullPage: true });
+    if (process.env.SCREENSHOTS)
+      await page.screenshot({ path: `${process.env.SCREENSHOTS}/heatmap-${index}.png`, fullPage: true });
     expect(await page.locator('.heat small').allInnerTexts()).toContain(edge);
     expect(await accessibility(page), query).toEqual([]);
-    expect(await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth)).toBeLessThanOrEqual(0);
+    expect(
+      await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth),
+    ).toBeLessThanOrEqual(0);
     expect(troubles, query).toEqual([]);
     await context.close();
   }
@@ -123,7 +154,10 @@ test('typed queries are drawn in both themes and languages and on a narrow scree
 });
 
 test('an empty answer comes with the warning that explains it', async () => {
-  const { page, context } = await open(browser, asking('histogram_quantile(0.95, sum by (job) (rate(charge_duration_seconds_bucket[5m])))'));
+  const { page, context } = await open(
+    browser,
+    asking('histogram_quantile(0.95, sum by (job) (rate(charge_duration_seconds_bucket[5m])))'),
+  );
   await page.getByText('bucket label "le" is missing').waitFor();
   await context.close();
 });

@@ -18,17 +18,70 @@ beforeAll(async () => {
     const attributes = pairs({ [text]: text, [`nested ${index}`]: { [text]: [text] } });
     const [trace, span] = [traceId(index), (index + 1).toString(16).padStart(16, 'b')];
     return {
-      log: { resource, scopeLogs: [{ scope: { name: text, version: text, attributes }, logRecords: [{ timeUnixNano: time(index), severityNumber: 17, severityText: text, body: { stringValue: text }, eventName: text, attributes, traceId: trace, spanId: span }] }] },
-      spans: { resource, scopeSpans: [{ scope: { name: text }, spans: [{ traceId: trace, spanId: span, name: text, kind: 2, traceState: text, startTimeUnixNano: time(index), endTimeUnixNano: time(index + 1), attributes, status: { code: 2, message: text }, events: [{ timeUnixNano: time(index), name: text, attributes }], links: [{ traceId: traceId(0), spanId: span, attributes }] }] }] },
+      log: {
+        resource,
+        scopeLogs: [
+          {
+            scope: { name: text, version: text, attributes },
+            logRecords: [
+              {
+                timeUnixNano: time(index),
+                severityNumber: 17,
+                severityText: text,
+                body: { stringValue: text },
+                eventName: text,
+                attributes,
+                traceId: trace,
+                spanId: span,
+              },
+            ],
+          },
+        ],
+      },
+      spans: {
+        resource,
+        scopeSpans: [
+          {
+            scope: { name: text },
+            spans: [
+              {
+                traceId: trace,
+                spanId: span,
+                name: text,
+                kind: 2,
+                traceState: text,
+                startTimeUnixNano: time(index),
+                endTimeUnixNano: time(index + 1),
+                attributes,
+                status: { code: 2, message: text },
+                events: [{ timeUnixNano: time(index), name: text, attributes }],
+                links: [{ traceId: traceId(0), spanId: span, attributes }],
+              },
+            ],
+          },
+        ],
+      },
     };
   });
   await send(OTLP, '/v1/logs', { resourceLogs: batches.map((batch) => batch.log) });
   await send(OTLP, '/v1/traces', { resourceSpans: batches.map((batch) => batch.spans) });
   // What people and senders choose beside records: names of views, and what a refused sender calls itself.
   for (const text of PAYLOADS) {
-    const view = { name: text.slice(0, 100), path: `/ui/logs?q=${encodeURIComponent(text.slice(0, 500)).replace(/'/g, '%27')}` };
-    await fetch(`${WEB}/api/v1/views`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(view) });
-    if (/^[\x20-\x7e]+$/.test(text)) await fetch(`${OTLP}/${encodeURIComponent(text)}`, { method: 'POST', headers: { 'user-agent': text }, body: 'x' });
+    const view = {
+      name: text.slice(0, 100),
+      path: `/ui/logs?q=${encodeURIComponent(text.slice(0, 500)).replace(/'/g, '%27')}`,
+    };
+    await fetch(`${WEB}/api/v1/views`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(view),
+    });
+    if (/^[\x20-\x7e]+$/.test(text))
+      await fetch(`${OTLP}/${encodeURIComponent(text)}`, {
+        method: 'POST',
+        headers: { 'user-agent': text },
+        body: 'x',
+      });
   }
 });
 afterAll(() => browser?.close());
@@ -47,22 +100,30 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
     }
   };
   await look('/ui/logs?since=5m&wrap=1', '.log .time');
-  const answer = (await (await fetch(`${WEB}/api/v1/logs/search?since=5m&limit=5000&q=level:error`)).json()) as { records: { id: string; trace_id?: string }[] };
+  const answer = (await (await fetch(`${WEB}/api/v1/logs/search?since=5m&limit=5000&q=level:error`)).json()) as {
+    records: { id: string; trace_id?: string }[];
+  };
   const hostile = answer.records.filter((record) => record.trace_id?.startsWith('aaaa'));
   expect(hostile.length).toBe(PAYLOADS.length);
   // Each is opened once, with all its fields.
   await look('/ui/logs?since=5m&q=level:error', '.log .time');
   for (const [index, record] of answer.records.entries()) {
-    await page.evaluate(({ position, top }) => {
-      history.replaceState(null, '', `/ui/logs?since=5m&q=level:error&open=${position}`);
-      dispatchEvent(new PopStateEvent('popstate'));
-      scrollTo(0, top);
-    }, { position: record.id, top: index * 24 });
+    await page.evaluate(
+      ({ position, top }) => {
+        history.replaceState(null, '', `/ui/logs?since=5m&q=level:error&open=${position}`);
+        dispatchEvent(new PopStateEvent('popstate'));
+        scrollTo(0, top);
+      },
+      { position: record.id, top: index * 24 },
+    );
     await page.locator('.record').waitFor();
   }
   await look('/ui/services?since=5m', '.services tbody tr');
-  const services = await page.locator('.services tbody th a').evaluateAll((links) => links.map((link) => link.getAttribute('href') ?? ''));
-  for (const path of services.filter((href) => href.startsWith('/ui/service')).filter((_, index) => index % 20 === 0)) await look(path, '.service .book');
+  const services = await page
+    .locator('.services tbody th a')
+    .evaluateAll((links) => links.map((link) => link.getAttribute('href') ?? ''));
+  for (const path of services.filter((href) => href.startsWith('/ui/service')).filter((_, index) => index % 20 === 0))
+    await look(path, '.service .book');
   await look('/ui/traces?since=5m', '.found li');
   await look('/ui/compare-traces?since=5m&selected=status:error', '.comparison .book');
   for (const index of [0, 90, 120]) await look(`/ui/trace/${traceId(index)}`, '.spans li');
@@ -73,7 +134,10 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
   expect(await page.locator('dialog.views li a').count()).toBeGreaterThan(100);
   await page.keyboard.press('Escape');
   // The query itself comes from a link that an attacker sent.
-  for (const text of PAYLOADS.filter((_, index) => index % 25 === 0)) await page.goto(`${WEB}/ui/logs?q=${encodeURIComponent(text)}&columns=${encodeURIComponent(text)}&tz=${encodeURIComponent(text)}&open=${encodeURIComponent(text)}`);
+  for (const text of PAYLOADS.filter((_, index) => index % 25 === 0))
+    await page.goto(
+      `${WEB}/ui/logs?q=${encodeURIComponent(text)}&columns=${encodeURIComponent(text)}&tz=${encodeURIComponent(text)}&open=${encodeURIComponent(text)}`,
+    );
   expect(await page.evaluate(() => 'hostile' in window || 'hostile' in {})).toBe(false);
   expect(troubles).toEqual([]);
   await context.close();

@@ -13,9 +13,15 @@ export const ALGORITHMS = ['RS256', 'PS256', 'ES256', 'EdDSA'] as const;
 
 /** Writes `authority.pem` into a folder, and returns a certificate of that authority for 127.0.0.1. */
 export function certify(dir: string): { key: Buffer; cert: Buffer } {
-  const request = (more: string) => execFileSync('openssl', `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 2 ${more}`.split(' '), { cwd: dir, stdio: 'ignore' });
+  const request = (more: string) =>
+    execFileSync('openssl', `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -noenc -days 2 ${more}`.split(' '), {
+      cwd: dir,
+      stdio: 'ignore',
+    });
   request('-subj /CN=authority -keyout authority.key -out authority.pem');
-  request('-subj /CN=server -keyout server.key -out server.pem -CA authority.pem -CAkey authority.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1');
+  request(
+    '-subj /CN=server -keyout server.key -out server.pem -CA authority.pem -CAkey authority.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1',
+  );
   return { key: readFileSync(`${dir}/server.key`), cert: readFileSync(`${dir}/server.pem`) };
 }
 
@@ -34,7 +40,10 @@ export class IdentityProvider {
   readonly server: Server;
   private answer: RequestListener | undefined;
 
-  constructor(tls: { key: Buffer; cert: Buffer }, private readonly redirectUri: string) {
+  constructor(
+    tls: { key: Buffer; cert: Buffer },
+    private readonly redirectUri: string,
+  ) {
     this.server = createServer(tls, (request: IncomingMessage, response: ServerResponse) => {
       if (this.isAway) request.socket.destroy();
       else this.answer?.(request, response);
@@ -47,11 +56,18 @@ export class IdentityProvider {
    */
   async start(groupsIn: 'id_token' | 'userinfo'): Promise<void> {
     this.issuer ||= `https://127.0.0.1:${await listen(this.server)}`;
-    const pairs = [generateKeyPairSync('rsa', { modulusLength: 2048 }), generateKeyPairSync('ec', { namedCurve: 'P-256' }), generateKeyPairSync('ed25519')];
+    const pairs = [
+      generateKeyPairSync('rsa', { modulusLength: 2048 }),
+      generateKeyPairSync('ec', { namedCurve: 'P-256' }),
+      generateKeyPairSync('ed25519'),
+    ];
     const provider = new Provider(this.issuer, {
       jwks: { keys: pairs.map(({ privateKey }) => ({ ...privateKey.export({ format: 'jwk' }), kid: randomUUID() })) },
       clients: ALGORITHMS.map((algorithm) => ({
-        client_id: algorithm, redirect_uris: [this.redirectUri], id_token_signed_response_alg: algorithm, grant_types: ['authorization_code', 'refresh_token'],
+        client_id: algorithm,
+        redirect_uris: [this.redirectUri],
+        id_token_signed_response_alg: algorithm,
+        grant_types: ['authorization_code', 'refresh_token'],
         ...(algorithm === 'EdDSA' ? { token_endpoint_auth_method: 'none' } : { client_secret: CLIENT_SECRET }),
       })),
       enabledJWA: { idTokenSigningAlgValues: [...ALGORITHMS] },
@@ -63,16 +79,32 @@ export class IdentityProvider {
       rotateRefreshToken: true,
       findAccount: (_: unknown, sub: string) => {
         const groups = this.groups.get(sub);
-        const claims = (use: string) => ({ sub, email: `${sub}@example.com`, groups, ...(this.hasQuirks && use === 'id_token' ? {} : { email_verified: true }) });
+        const claims = (use: string) => ({
+          sub,
+          email: `${sub}@example.com`,
+          groups,
+          ...(this.hasQuirks && use === 'id_token' ? {} : { email_verified: true }),
+        });
         return groups && { accountId: sub, claims };
       },
     });
     provider.on('refresh_token.saved', ({ jti }: { jti: string }) => this.refreshTokens.push(jti));
-    provider.use(async (context: { body?: { error?: string; error_description?: string }; oidc?: { params?: { refresh_token?: string } } }, next: () => Promise<void>) => {
-      await next();
-      if (!this.hasQuirks || context.body?.error !== 'invalid_grant') return;
-      context.body = { error: 'invalid_request', error_description: `no such token: ${context.oidc?.params?.refresh_token}` };
-    });
+    provider.use(
+      async (
+        context: {
+          body?: { error?: string; error_description?: string };
+          oidc?: { params?: { refresh_token?: string } };
+        },
+        next: () => Promise<void>,
+      ) => {
+        await next();
+        if (!this.hasQuirks || context.body?.error !== 'invalid_grant') return;
+        context.body = {
+          error: 'invalid_request',
+          error_description: `no such token: ${context.oidc?.params?.refresh_token}`,
+        };
+      },
+    );
     this.answer = provider.callback();
   }
 }

@@ -12,7 +12,10 @@ import { accessibility, keepPictures, launch, WEB } from './browser';
 import { certify, CLIENT_SECRET, IdentityProvider, listen } from './identity-provider';
 
 const { OUTRIGGER_BIN = '', OUTRIGGER_CACHE = '', OUTRIGGER_QUEUE = '', OUTRIGGER_TOKEN = '' } = process.env;
-const ROLES = [{ groups: ['on-call'], scopes: ['query', 'cache', 'queue'] }, { groups: ['audit'], scopes: ['query'], tenants: ['bank'] }];
+const ROLES = [
+  { groups: ['on-call'], scopes: ['query', 'cache', 'queue'] },
+  { groups: ['audit'], scopes: ['query'], tenants: ['bank'] },
+];
 const SEARCH = '/api/v1/logs/search';
 const PATIENCE = { timeout: 60_000, interval: 100 };
 
@@ -46,17 +49,30 @@ async function startCollector(oidc: object = {}): Promise<void> {
   await stopCollector();
   const anyPort = { listen: '127.0.0.1:0' };
   const bridge = (url: string) => [{ name: 'far', url, token_file: `${dir}/bridge.token` }];
-  const client = { issuer: provider.issuer, ca_file: `${dir}/authority.pem`, client_id: 'RS256', client_secret_file: `${dir}/client.secret` };
-  writeFileSync(`${dir}/outrigger.yaml`, JSON.stringify({
-    data_dir: `${dir}/data`,
-    collector: {
-      http: { listen: '0.0.0.0:0' }, otlp: { grpc: anyPort, http: anyPort }, bridges: { caches: bridge(OUTRIGGER_CACHE), queues: bridge(OUTRIGGER_QUEUE) },
-      sign_in: { oidc: { name: 'Fleet', public_url: site, roles: ROLES, recheck: '1s', ...client, ...oidc } },
-    },
-  }));
+  const client = {
+    issuer: provider.issuer,
+    ca_file: `${dir}/authority.pem`,
+    client_id: 'RS256',
+    client_secret_file: `${dir}/client.secret`,
+  };
+  writeFileSync(
+    `${dir}/outrigger.yaml`,
+    JSON.stringify({
+      data_dir: `${dir}/data`,
+      collector: {
+        http: { listen: '0.0.0.0:0' },
+        otlp: { grpc: anyPort, http: anyPort },
+        bridges: { caches: bridge(OUTRIGGER_CACHE), queues: bridge(OUTRIGGER_QUEUE) },
+        sign_in: { oidc: { name: 'Fleet', public_url: site, roles: ROLES, recheck: '1s', ...client, ...oidc } },
+      },
+    }),
+  );
   printed = '';
   collector = spawn(OUTRIGGER_BIN, ['collector'], { cwd: dir });
-  for (const stream of [collector.stdout, collector.stderr]) stream?.on('data', (chunk) => { printed += chunk; });
+  for (const stream of [collector.stdout, collector.stderr])
+    stream?.on('data', (chunk) => {
+      printed += chunk;
+    });
   await vi.waitFor(() => expect(printed).toContain('sign in with Fleet'), PATIENCE);
   web = `http://127.0.0.1:${/page, API +http:\/\/0\.0\.0\.0:(\d+)/.exec(printed)?.[1]}`;
 }
@@ -127,22 +143,30 @@ test('a link from a chat survives the sign-in, and the session survives a restar
   await signIn('kim', ['on-call', 'audit'], page);
   await page.getByRole('navigation').getByText('kim@example.com').waitFor();
   expect(page.url()).toBe(`${link}&tenant=default`);
-  expect(await page.context().cookies(site)).toMatchObject([{ name: expect.stringMatching(/^__Host-/), httpOnly: true, secure: true, sameSite: 'Strict' }]);
+  expect(await page.context().cookies(site)).toMatchObject([
+    { name: expect.stringMatching(/^__Host-/), httpOnly: true, secure: true, sameSite: 'Strict' },
+  ]);
   const bridges = ['/api/v1/caches/far/overview', '/api/v1/queues/far/topics'];
   expect(await Promise.all(bridges.map((path) => status(page, path)))).toEqual([200, 200]);
-  expect(await Promise.all([SEARCH, ...bridges].map((path) => status(page, `${path}?x-scope-orgid=bank`)))).toEqual([200, 403, 403]);
+  expect(await Promise.all([SEARCH, ...bridges].map((path) => status(page, `${path}?x-scope-orgid=bank`)))).toEqual([
+    200, 403, 403,
+  ]);
   // The collector's token for the bridge has the scope admin, which would show the namespaces of all tenants.
   const headers = { authorization: `Bearer ${OUTRIGGER_TOKEN}` };
   expect(await (await fetch(`${OUTRIGGER_CACHE}/v1/overview`, { headers })).text()).toContain('secret-of-bank');
-  expect(await page.evaluate(async (path) => (await fetch(path)).text(), bridges[0] ?? '')).not.toContain('secret-of-bank');
+  expect(await page.evaluate(async (path) => (await fetch(path)).text(), bridges[0] ?? '')).not.toContain(
+    'secret-of-bank',
+  );
   for (const shown of [{}, headers]) expect((await fetch(web + SEARCH, { headers: shown })).status).toBe(401);
 
   // Requests that arrive together share one recheck, or the provider would revoke the session.
   const issued = provider.refreshTokens.length;
-  await expect.poll(async () => {
-    expect(await Promise.all([1, 2, 3, 4].map(() => status(page)))).toEqual([200, 200, 200, 200]);
-    return provider.refreshTokens.length;
-  }, PATIENCE).toBeGreaterThan(issued + 1);
+  await expect
+    .poll(async () => {
+      expect(await Promise.all([1, 2, 3, 4].map(() => status(page)))).toEqual([200, 200, 200, 200]);
+      return provider.refreshTokens.length;
+    }, PATIENCE)
+    .toBeGreaterThan(issued + 1);
   const readable = readFileSync(`${dir}/data/sessions`, 'latin1') + printed;
   expect([CLIENT_SECRET, ...provider.refreshTokens].filter((secret) => readable.includes(secret))).toEqual([]);
 
@@ -159,7 +183,9 @@ test('the sign-in is accessible in every look', async () => {
 
 test('a person without a role is told which groups were seen, and can use another account', async () => {
   const page = await signIn('lee', ['design', '<b>결제</b>']);
-  expect(await page.getByRole('alert').innerText()).toMatch(/lee@example.com has no role here\.\s+Your groups: design, <b>결제<\/b>/);
+  expect(await page.getByRole('alert').innerText()).toMatch(
+    /lee@example.com has no role here\.\s+Your groups: design, <b>결제<\/b>/,
+  );
   expect(await accessibility(page)).toEqual([]);
   expect(await status(page)).toBe(401);
   await page.getByRole('button', { name: 'Use another account' }).click();
@@ -171,7 +197,14 @@ test('pages on other ports, subdomains and sites cannot use the session, or sign
   for (const host of ['outrigger.fleet.localhost', 'wiki.fleet.localhost', 'evil.localhost']) {
     await page.goto(`https://${host}:${otherPort}/?${encodeURIComponent(`<a href="${site}${SEARCH}">read</a>`)}`);
     const posted = page.waitForEvent('response', (response) => response.url().endsWith('/views'));
-    await page.evaluate((site) => { void fetch(`${site}/api/v1/views`, { method: 'POST', mode: 'no-cors', credentials: 'include', body: '{"name":"x","path":"/ui/logs"}' }).catch(() => {}); }, site);
+    await page.evaluate((site) => {
+      void fetch(`${site}/api/v1/views`, {
+        method: 'POST',
+        mode: 'no-cors',
+        credentials: 'include',
+        body: '{"name":"x","path":"/ui/logs"}',
+      }).catch(() => {});
+    }, site);
     expect((await posted).status(), host).toBe(403);
     const [read] = await Promise.all([page.waitForResponse(site + SEARCH), page.getByText('read').click()]);
     expect(read.status(), host).toBe(401);
@@ -194,7 +227,9 @@ test('a session outlasts a provider that is away for the grace, waits for it aft
   await startCollector();
   const [staying, leaving] = [await signIn('choi', ['on-call']), await signIn('jung', ['on-call'])];
   provider.isAway = true;
-  await expect.poll(async () => [await status(staying), printed.includes('a session was not confirmed')], PATIENCE).toEqual([200, true]);
+  await expect
+    .poll(async () => [await status(staying), printed.includes('a session was not confirmed')], PATIENCE)
+    .toEqual([200, true]);
   expect(await status(staying)).toBe(200);
   await startCollector({ grace: '1s' });
   await expect.poll(() => status(staying), PATIENCE).toBe(503);
@@ -213,7 +248,11 @@ test('other signatures, a public client, roles by address, no refresh token, and
   provider.groups.set('kang', []);
   await expectEnd(page, 'Your groups no longer give you access.');
 
-  await startCollector({ client_id: 'EdDSA', client_secret_file: null, roles: [{ emails: ['@example.com'], scopes: ['query'] }] });
+  await startCollector({
+    client_id: 'EdDSA',
+    client_secret_file: null,
+    roles: [{ emails: ['@example.com'], scopes: ['query'] }],
+  });
   expect(await status(await signIn('cho', []))).toBe(200);
   await startCollector({ client_id: 'ES256' });
   expect(await status(await signIn('yoon', ['on-call']))).toBe(200);
@@ -237,7 +276,10 @@ test('an address that only userinfo verifies counts, and a refusal in other word
 
 test('a wrong issuer and an untrusted provider are explained', async () => {
   const page = await newPage();
-  for (const [oidc, words] of [[{ issuer: `${provider.issuer}/` }, 'calls itself'], [{ ca_file: null }, 'certificate']] as const) {
+  for (const [oidc, words] of [
+    [{ issuer: `${provider.issuer}/` }, 'calls itself'],
+    [{ ca_file: null }, 'certificate'],
+  ] as const) {
     await startCollector(oidc);
     await page.goto(`${site}/ui/ingest`);
     await page.getByRole('button', { name: 'Sign in with Fleet' }).click();

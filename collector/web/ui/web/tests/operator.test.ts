@@ -14,16 +14,29 @@ beforeAll(async () => {
   // Nothing has arrived, since what was sent was refused: the page says by whom, why, and what mends it.
   const { page, context, troubles } = await open(browser, '/ui/welcome');
   await page.getByText('Nothing has arrived yet').waitFor();
-  for (let time = 0; time < 2; time += 1) await fetch(`${OTLP}/v1/logs`, { method: 'POST', headers: { 'content-type': 'text/plain', 'user-agent': 'my-exporter/1.2' }, body: 'hello' });
+  for (let time = 0; time < 2; time += 1)
+    await fetch(`${OTLP}/v1/logs`, {
+      method: 'POST',
+      headers: { 'content-type': 'text/plain', 'user-agent': 'my-exporter/1.2' },
+      body: 'hello',
+    });
   await fetch(`${OTLP}/logs`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' });
   await page.getByText('3 requests refused').waitFor();
   const causes = await page.locator('.causes').innerText();
-  for (const told of ['Unsupported content type or compression', 'Send application/x-protobuf', 'my-exporter/1.2 from 127.0.0.1, 2 times', 'Exporters add /v1/logs']) expect(causes).toContain(told);
+  for (const told of [
+    'Unsupported content type or compression',
+    'Send application/x-protobuf',
+    'my-exporter/1.2 from 127.0.0.1, 2 times',
+    'Exporters add /v1/logs',
+  ])
+    expect(causes).toContain(told);
   expect(await accessibility(page)).toEqual([]);
   expect(troubles).toEqual([]);
   await context.close();
   await tellShop(OTLP, { minutes: 12, rate: 5 });
-  const found = (await (await fetch(`${WEB}/api/v1/traces/search?q=status:error&since=30m&limit=1`)).json()) as { traces: { trace_id: string }[] };
+  const found = (await (await fetch(`${WEB}/api/v1/traces/search?q=status:error&since=30m&limit=1`)).json()) as {
+    traces: { trace_id: string }[];
+  };
   trace = found.traces[0]?.trace_id ?? '';
 });
 afterAll(() => browser?.close());
@@ -100,7 +113,9 @@ test('nothing moves away from the pointer when the findings come, and a service 
   // At this width the finding does not fit in one line.
   const { page, context } = await open(browser, '/ui/welcome', { width: 1200 });
   let release = () => {};
-  const held = new Promise<void>((resolve) => { release = resolve; });
+  const held = new Promise<void>((resolve) => {
+    release = resolve;
+  });
   await page.route('**/api/v1/findings*', (route) => held.then(() => route.continue()));
   await page.goto(`${WEB}/ui/services?since=15m`);
   const table = page.locator('.services');
@@ -111,9 +126,17 @@ test('nothing moves away from the pointer when the findings come, and a service 
   await page.locator('.finding h1').waitFor();
   expect(Math.abs(((await table.boundingBox())?.y ?? 0) - (top ?? 0))).toBeLessThan(2);
   expect(await names()).toEqual(order);
-  const colour = async (place: string) => page.locator(place, { hasText: /^gateway$/ }).first().evaluate((element) => getComputedStyle(element).color);
+  const colour = async (place: string) =>
+    page
+      .locator(place, { hasText: /^gateway$/ })
+      .first()
+      .evaluate((element) => getComputedStyle(element).color);
   const here = await colour('.services th a');
-  for (const [path, place] of [['/ui/logs?since=15m', '.log .who'], ['/ui/traces?since=15m', '.found a b'], ['/ui/ingest?since=15m', '.senders th span']] as const) {
+  for (const [path, place] of [
+    ['/ui/logs?since=15m', '.log .who'],
+    ['/ui/traces?since=15m', '.found a b'],
+    ['/ui/ingest?since=15m', '.senders th span'],
+  ] as const) {
     await page.goto(WEB + path);
     await page.locator(place).first().waitFor();
     expect(await colour(place), path).toBe(here);
@@ -131,14 +154,25 @@ test('whoever sends spans only is seen on the ingest page', async () => {
 
 test('every mistake in a question is told in Korean on the Korean page', async () => {
   // The queries with which the language's own tests prove its messages.
-  const sources = ['mistakes', 'pipes'].map((name) => readFileSync(new URL(`../../../../query/search-lang/src/tests/${name}.rs`, import.meta.url), 'utf8'));
-  const queries = sources.flatMap((source) => [...source.matchAll(/(r?)"((?:\\.|[^"\\])*«(?:\\.|[^"\\])*)"/g)].map(([, raw, text = '']) => (raw ? text : text.replace(/\\(["\\])/g, '$1')).replace(/[«»]/g, '')));
+  const sources = ['mistakes', 'pipes'].map((name) =>
+    readFileSync(new URL(`../../../../query/search-lang/src/tests/${name}.rs`, import.meta.url), 'utf8'),
+  );
+  const queries = sources.flatMap((source) =>
+    [...source.matchAll(/(r?)"((?:\\.|[^"\\])*«(?:\\.|[^"\\])*)"/g)].map(([, raw, text = '']) =>
+      (raw ? text : text.replace(/\\(["\\])/g, '$1')).replace(/[«»]/g, ''),
+    ),
+  );
   const told = new Set<string>();
   const tell = async (path: string, q: string) => {
-    const answer = (await (await fetch(`${WEB}${path}?${new URLSearchParams({ q, limit: '1' })}`)).json()) as { error?: { message: string; parameter?: string } };
+    const answer = (await (await fetch(`${WEB}${path}?${new URLSearchParams({ q, limit: '1' })}`)).json()) as {
+      error?: { message: string; parameter?: string };
+    };
     if (answer.error?.parameter === 'q') told.add(answer.error.message);
   };
-  for (const q of queries) await Promise.all(['/api/v1/logs/search', '/api/v1/logs/query', '/api/v1/spans/search'].map((path) => tell(path, q)));
+  for (const q of queries)
+    await Promise.all(
+      ['/api/v1/logs/search', '/api/v1/logs/query', '/api/v1/spans/search'].map((path) => tell(path, q)),
+    );
   expect(told.size).toBeGreaterThan(50);
   expect([...told].filter((message) => korean(message) === null)).toEqual([]);
   const { page, context } = await open(browser, '/ui/logs?q=a%20OR', { language: 'ko' });
@@ -149,13 +183,23 @@ test('every mistake in a question is told in Korean on the Korean page', async (
 const HOUR = 3_600_000;
 const nanos = (time: number) => `${Math.floor(time)}000000`;
 const resource = (service: string) => ({ attributes: pairs({ 'service.name': service }) });
-const moments = (start: number, end: number) => new URLSearchParams({ start: new Date(start).toISOString(), end: new Date(end).toISOString() }).toString();
+const moments = (start: number, end: number) =>
+  new URLSearchParams({ start: new Date(start).toISOString(), end: new Date(end).toISOString() }).toString();
 
 /** Sends warnings at their times, and waits until they can be found. */
 async function warn(service: string, lines: [time: number, body: string][]): Promise<{ id: string; body: string }[]> {
-  const logRecords = lines.map(([time, body]) => ({ timeUnixNano: nanos(time), severityNumber: 13, body: { stringValue: body } }));
+  const logRecords = lines.map(([time, body]) => ({
+    timeUnixNano: nanos(time),
+    severityNumber: 13,
+    body: { stringValue: body },
+  }));
   await send(OTLP, '/v1/logs', { resourceLogs: [{ resource: resource(service), scopeLogs: [{ logRecords }] }] });
-  const found = async () => ((await (await fetch(`${WEB}/api/v1/logs/search?q=service:${service}&since=2d&limit=1000`)).json()) as { records: { id: string; body: string }[] }).records;
+  const found = async () =>
+    (
+      (await (await fetch(`${WEB}/api/v1/logs/search?q=service:${service}&since=2d&limit=1000`)).json()) as {
+        records: { id: string; body: string }[];
+      }
+    ).records;
   await expect.poll(async () => (await found()).length, { timeout: 20_000 }).toBe(lines.length);
   return found();
 }
@@ -176,8 +220,16 @@ test('a link to a record or to an incident works when its range has moved on', a
 test('a message is new only if it did not come before the range either', async () => {
   const start = Date.now() - 30 * HOUR;
   const thrice = (body: string) => [0, 1, 2].map((place): [number, string] => [start + 400_000 + place * 1000, body]);
-  const steady = Array.from({ length: 60 }, (_, place): [number, string] => [start + place * 10_000, 'shelves are checked']);
-  await warn('shelves', [[start - 2 * HOUR, 'an item is sold out'], ...thrice('an item is sold out'), ...thrice('the scanner is jammed'), ...steady]);
+  const steady = Array.from({ length: 60 }, (_, place): [number, string] => [
+    start + place * 10_000,
+    'shelves are checked',
+  ]);
+  await warn('shelves', [
+    [start - 2 * HOUR, 'an item is sold out'],
+    ...thrice('an item is sold out'),
+    ...thrice('the scanner is jammed'),
+    ...steady,
+  ]);
   const { page, context } = await open(browser, `/ui/logs?${moments(start, start + 600_000)}`);
   await page.locator('.patterns li.new', { hasText: 'the scanner is jammed' }).waitFor();
   expect(await page.locator('.patterns li', { hasText: 'sold out' }).innerText()).toContain('as before');
@@ -201,7 +253,8 @@ test('the count is that of the list below it, an old answer is pale, and a serve
   await page.route('**/api/**', (route) => route.abort());
   await ask(page, 'level:error');
   await page.getByText('The server is not responding').waitFor();
-  for (const part of ['.log.late', '.notes.late', '.book [role=status].late']) await page.locator(part).waitFor({ state: 'attached' });
+  for (const part of ['.log.late', '.notes.late', '.book [role=status].late'])
+    await page.locator(part).waitFor({ state: 'attached' });
   await page.unroute('**/api/**');
   await page.locator('.log:not(.late) li.e').first().waitFor();
   await context.close();
@@ -212,16 +265,35 @@ test('of 200 services the one that fails is on the map, and the table is in sigh
   const id = (number: number, digits: number) => (number + 1).toString(16).padStart(digits, '0');
   const resourceSpans = Array.from({ length: 200 }, (_, callee) => {
     const isFailing = callee === 177;
-    const calls = Array.from({ length: isFailing ? 2 : 5 }, (_, call) => ({ traceId: id(0xf000 + callee * 10 + call, 32), startTimeUnixNano: nanos(start + 1000), endTimeUnixNano: nanos(start + 1010), name: 'GET' }));
-    const spans = (service: string, more: object) => ({ resource: resource(service), scopeSpans: [{ spans: calls.map((call) => ({ ...call, ...more })) }] });
+    const calls = Array.from({ length: isFailing ? 2 : 5 }, (_, call) => ({
+      traceId: id(0xf000 + callee * 10 + call, 32),
+      startTimeUnixNano: nanos(start + 1000),
+      endTimeUnixNano: nanos(start + 1010),
+      name: 'GET',
+    }));
+    const spans = (service: string, more: object) => ({
+      resource: resource(service),
+      scopeSpans: [{ spans: calls.map((call) => ({ ...call, ...more })) }],
+    });
     return [
       spans(`s${Math.floor(callee / 8)}`, { spanId: id(1, 16), kind: 3, parentSpanId: id(9, 16) }),
-      spans(`s${callee + 1}`, { spanId: id(2, 16), kind: 2, parentSpanId: id(1, 16), status: { code: isFailing ? 2 : 0 } }),
+      spans(`s${callee + 1}`, {
+        spanId: id(2, 16),
+        kind: 2,
+        parentSpanId: id(1, 16),
+        status: { code: isFailing ? 2 : 0 },
+      }),
     ];
   }).flat();
   await send(OTLP, '/v1/traces', { resourceSpans });
   const range = moments(start, start + 60_000);
-  await expect.poll(async () => ((await (await fetch(`${WEB}/api/v1/services?${range}`)).json()) as { services: unknown[] }).services.length, { timeout: 20_000 }).toBe(201);
+  await expect
+    .poll(
+      async () =>
+        ((await (await fetch(`${WEB}/api/v1/services?${range}`)).json()) as { services: unknown[] }).services.length,
+      { timeout: 20_000 },
+    )
+    .toBe(201);
   const { page, context } = await open(browser, `/ui/services?${range}`);
   await page.locator('.map .n', { hasText: 's178' }).waitFor();
   await page.locator('.map .n', { hasText: 's22' }).waitFor();

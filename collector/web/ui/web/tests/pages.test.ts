@@ -18,7 +18,9 @@ beforeAll(async () => {
   await page.getByText('the first record').first().waitFor();
   await context.close();
   await tell(OTLP, { minutes: 12, rate: 5 });
-  const found = (await (await fetch(`${WEB}/api/v1/traces/search?q=status:error&since=30m&limit=1`)).json()) as { traces?: { trace_id: string }[] };
+  const found = (await (await fetch(`${WEB}/api/v1/traces/search?q=status:error&since=30m&limit=1`)).json()) as {
+    traces?: { trace_id: string }[];
+  };
   trace = found.traces?.[0]?.trace_id ?? '';
   await send(OTLP, '/v1/metrics', figures({ minutes: 12, trace }));
 });
@@ -35,7 +37,11 @@ const PAGES = [
   { name: 'comparison', path: () => '/ui/compare-traces?since=15m&selected=status:error', there: '.diff tbody tr' },
   { name: 'trace', path: () => `/ui/trace/${trace}`, there: '.spans li' },
   { name: 'metrics', path: () => '/ui/metrics?since=15m', there: '.metrics tbody tr' },
-  { name: 'chart', path: () => `/ui/metrics?since=15m&q=${encodeURIComponent('sum by (job, method) (rate(shop_orders_total[2m]))')}`, there: '.chart canvas' },
+  {
+    name: 'chart',
+    path: () => `/ui/metrics?since=15m&q=${encodeURIComponent('sum by (job, method) (rate(shop_orders_total[2m]))')}`,
+    there: '.chart canvas',
+  },
   { name: 'no-alerts', path: () => '/ui/alerts', there: '.alerts pre' },
   { name: 'ingest', path: () => '/ui/ingest', there: '.ledger tbody tr' },
   { name: 'welcome', path: () => '/ui/welcome?from=Node.js', there: '.send pre' },
@@ -49,9 +55,14 @@ for (const { name, path, there } of PAGES) {
       await page.locator(there).first().waitFor();
       await page.waitForLoadState('networkidle');
       const folder = process.env.SCREENSHOTS;
-      if (folder) await page.screenshot({ path: `${folder}/${name}-${look.theme ?? 'light'}-${look.language ?? 'en'}-${look.width ?? 1440}.png` });
+      if (folder)
+        await page.screenshot({
+          path: `${folder}/${name}-${look.theme ?? 'light'}-${look.language ?? 'en'}-${look.width ?? 1440}.png`,
+        });
       expect(await accessibility(page), JSON.stringify(look)).toEqual([]);
-      const sideways = await page.evaluate(() => document.documentElement.scrollWidth - document.documentElement.clientWidth);
+      const sideways = await page.evaluate(
+        () => document.documentElement.scrollWidth - document.documentElement.clientWidth,
+      );
       expect(sideways, `${JSON.stringify(look)} scrolls sideways`).toBeLessThanOrEqual(0);
       expect(troubles, JSON.stringify(look)).toEqual([]);
       await context.close();
@@ -95,7 +106,11 @@ test('the finding says what is wrong, where and since when, and leads to its rec
   expect(await finding.innerText()).toMatch(/^payment: .* (?:since|between) \d\d:\d\d:\d\d/);
   expect(await page.locator('.finding p').innerText()).toContain('service.version 2.14.0');
   await finding.locator('a').click();
-  await page.waitForFunction(() => [...document.querySelectorAll('.log .who')].length > 0 && [...document.querySelectorAll('.log .who')].every((who) => who.textContent === 'payment'));
+  await page.waitForFunction(
+    () =>
+      [...document.querySelectorAll('.log .who')].length > 0 &&
+      [...document.querySelectorAll('.log .who')].every((who) => who.textContent === 'payment'),
+  );
   await context.close();
 });
 
@@ -113,7 +128,9 @@ test('a question is typed, a mistake is marked at its place, and the last good a
   await page.keyboard.type('level:error');
   await page.keyboard.press('Enter');
   await page.locator('.mistake').waitFor({ state: 'detached' });
-  await page.waitForFunction(() => [...document.querySelectorAll('.log li')].every((row) => row.classList.contains('e')));
+  await page.waitForFunction(() =>
+    [...document.querySelectorAll('.log li')].every((row) => row.classList.contains('e')),
+  );
   expect(new URL(page.url()).searchParams.get('q')).toBe('level:error');
   await page.goBack();
   await page.goBack();
@@ -162,7 +179,15 @@ test('records are followed as they arrive, wait while the reader is elsewhere, a
   await page.keyboard.press('f');
   await page.getByText('following').waitFor();
   const arrive = (from: number, to: number) =>
-    send(OTLP, '/v1/logs', logs(Array.from({ length: to - from }, (_, index) => ({ body: { stringValue: `followed number ${from + index} of them` } }))));
+    send(
+      OTLP,
+      '/v1/logs',
+      logs(
+        Array.from({ length: to - from }, (_, index) => ({
+          body: { stringValue: `followed number ${from + index} of them` },
+        })),
+      ),
+    );
   await arrive(0, 3);
   await page.getByText('followed number 2 of them').waitFor();
   await page.getByRole('button', { name: 'Pause' }).click();
@@ -176,7 +201,9 @@ test('records are followed as they arrive, wait while the reader is elsewhere, a
 test('keys work with a Korean keyboard, and text that is selected opens nothing', async () => {
   const { page, context } = await open(browser, '/ui/logs?since=15m', { language: 'ko' });
   await page.locator('.log .time').first().waitFor();
-  await page.evaluate(() => document.dispatchEvent(new KeyboardEvent('keydown', { key: 'ㅈ', code: 'KeyW', bubbles: true })));
+  await page.evaluate(() =>
+    document.dispatchEvent(new KeyboardEvent('keydown', { key: 'ㅈ', code: 'KeyW', bubbles: true })),
+  );
   await page.waitForURL(/wrap=1/);
   await page.locator('.log li > p').nth(2).dblclick();
   await page.waitForTimeout(400);
@@ -202,8 +229,12 @@ test('a trace shows where it failed; only errors and a search find the way', asy
 test('the services page names the fault, the deployment before it and who passes it on', async () => {
   const { page, context } = await open(browser, '/ui/services?since=15m');
   await page.locator('.finding h1').waitFor();
-  expect(await page.locator('.finding h1').innerText()).toMatch(/^payment: \d\d % of calls to cards\.acme\.internal fail (?:since|between)/);
-  expect(await page.locator('.finding p').innerText()).toMatch(/^2[0-9.]+ s after version 2\.14\.0 was deployed, passed on by /);
+  expect(await page.locator('.finding h1').innerText()).toMatch(
+    /^payment: \d\d % of calls to cards\.acme\.internal fail (?:since|between)/,
+  );
+  expect(await page.locator('.finding p').innerText()).toMatch(
+    /^2[0-9.]+ s after version 2\.14\.0 was deployed, passed on by /,
+  );
   await page.locator('.finding h1 a').click();
   await page.getByRole('link', { name: 'All its traces' }).click();
   await page.locator('.found li.e').first().waitFor();

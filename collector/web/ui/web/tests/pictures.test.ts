@@ -21,15 +21,28 @@ const minutes = (from: string, by: number) => new Date(Date.parse(from) + by * 6
 
 /** When payments begin to fail, and the range around it. */
 async function incident(): Promise<string> {
-  const { faults } = (await (await fetch(`${WEB}/api/v1/findings?since=1h`)).json()) as { faults: { service: string; since: string }[] };
+  const { faults } = (await (await fetch(`${WEB}/api/v1/findings?since=1h`)).json()) as {
+    faults: { service: string; since: string }[];
+  };
   const since = faults.find(({ service }) => service === 'payment')?.since;
   if (!since) throw new Error('the server has no finding about payment; was the demo sent?');
   return `start=${minutes(since, -AROUND.before)}&end=${minutes(since, AROUND.after)}`;
 }
 
-async function picture(name: string, path: string, height: number, prepare: (page: Page) => Promise<void>): Promise<void> {
+async function picture(
+  name: string,
+  path: string,
+  height: number,
+  prepare: (page: Page) => Promise<void>,
+): Promise<void> {
   if (!FOLDER) throw new Error('PICTURES must name a folder');
-  const context = await browser.newContext({ viewport: { width: 1280, height }, deviceScaleFactor: 2, colorScheme: 'light', locale: 'en-US', timezoneId: 'UTC' });
+  const context = await browser.newContext({
+    viewport: { width: 1280, height },
+    deviceScaleFactor: 2,
+    colorScheme: 'light',
+    locale: 'en-US',
+    timezoneId: 'UTC',
+  });
   const page = await context.newPage();
   await page.goto(WEB + path);
   await prepare(page);
@@ -58,7 +71,9 @@ test('the logs with a record open', async () => {
 });
 
 test('a trace of an order that failed', async () => {
-  const found = (await (await fetch(`${WEB}/api/v1/traces/search?q=service:payment%20status:error&limit=50&${await incident()}`)).json()) as { traces: { trace_id: string; spans: number }[] };
+  const found = (await (
+    await fetch(`${WEB}/api/v1/traces/search?q=service:payment%20status:error&limit=50&${await incident()}`)
+  ).json()) as { traces: { trace_id: string; spans: number }[] };
   const [largest] = found.traces.sort((a, b) => b.spans - a.spans);
   await picture('trace', `/ui/trace/${largest?.trace_id}`, 760, async (page) => {
     await page.locator('.spans li').first().waitFor();

@@ -6,7 +6,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { accessibility, keepPictures, launch, open, OTLP, wanted, WEB } from './browser';
 import { pairs, send } from './shop.mjs';
 
-const [SLOW_TENANT, MEMORY_LEAK, POISON_MESSAGE] = [WEB, wanted('OUTRIGGER_MEMORY_LEAK'), wanted('OUTRIGGER_POISON_MESSAGE')];
+const [SLOW_TENANT, MEMORY_LEAK, POISON_MESSAGE] = [
+  WEB,
+  wanted('OUTRIGGER_MEMORY_LEAK'),
+  wanted('OUTRIGGER_POISON_MESSAGE'),
+];
 const DAY = 86_400_000;
 
 let browser: Browser;
@@ -15,14 +19,21 @@ beforeAll(async () => {
 });
 afterAll(() => browser?.close());
 
-const shown = (page: Page, selector: string) => expect.poll(async () => (await page.locator(selector).allInnerTexts()).join('\n'), { timeout: 60_000 });
+const shown = (page: Page, selector: string) =>
+  expect.poll(async () => (await page.locator(selector).allInnerTexts()).join('\n'), { timeout: 60_000 });
 
 /** Opens the start page and makes the one click that the finding offers. */
 async function incidentOn(server: string, finding: RegExp, row = /./) {
   // The range ends with the demo's data, so the fault is ongoing however late this test runs.
-  const { services } = (await (await fetch(`${server}/api/v1/services`)).json()) as { services: { service: string; last_time: string }[] };
+  const { services } = (await (await fetch(`${server}/api/v1/services`)).json()) as {
+    services: { service: string; last_time: string }[];
+  };
   const end = Date.parse(services.find(({ service }) => service === 'gateway')?.last_time ?? '') + 1000;
-  const opened = await open(browser, `/ui/?start=${new Date(end - DAY / 24).toISOString()}&end=${new Date(end).toISOString()}`, { server });
+  const opened = await open(
+    browser,
+    `/ui/?start=${new Date(end - DAY / 24).toISOString()}&end=${new Date(end).toISOString()}`,
+    { server },
+  );
   await shown(opened.page, '.finding h1').toMatch(finding);
   await shown(opened.page, '.services tbody tr:first-child').toMatch(row);
   await opened.page.getByRole('link', { name: 'Open the incident' }).click();
@@ -30,7 +41,10 @@ async function incidentOn(server: string, finding: RegExp, row = /./) {
 }
 
 test('one tenant is slow: the finding names it, and one click shows the slow query beside its span', async () => {
-  const { page, context, troubles } = await incidentOn(SLOW_TENANT, /^checkout: GET \/invoices with tenant\.id coral took [23]\.\d+ s, up from \d+ ms since/);
+  const { page, context, troubles } = await incidentOn(
+    SLOW_TENANT,
+    /^checkout: GET \/invoices with tenant\.id coral took [23]\.\d+ s, up from \d+ ms since/,
+  );
   await shown(page, '.facts').toMatch(/only tenant\.id coral, \d+ traces; the others take \d+ ms[^]*slow query took/);
   await shown(page, '.pair .slow').toContain('SELECT invoices');
   await shown(page, '.pair .lines .w').toContain('SELECT * FROM invoices');
@@ -46,8 +60,14 @@ test('one tenant is slow: the finding names it, and one click shows the slow que
 });
 
 test('a release leaks memory: one click says so, and a second shows the instances', async () => {
-  const { page, context, troubles } = await incidentOn(MEMORY_LEAK, /^thumbs: .* fail since/, /thumbs[^]*\d+ unanswered/);
-  await shown(page, '.facts').toMatch(/after version 3\.3\.0 was deployed[^]*restarted \d+ times: out of memory; memory reached \d+ % of its limit of 512 MiB/);
+  const { page, context, troubles } = await incidentOn(
+    MEMORY_LEAK,
+    /^thumbs: .* fail since/,
+    /thumbs[^]*\d+ unanswered/,
+  );
+  await shown(page, '.facts').toMatch(
+    /after version 3\.3\.0 was deployed[^]*restarted \d+ times: out of memory; memory reached \d+ % of its limit of 512 MiB/,
+  );
   await page.locator('.pair li').first().waitFor();
   await keepPictures(browser, 'incident', page.url(), '.pair li');
   await page.getByRole('link', { name: 'Its instances' }).click();
@@ -63,14 +83,24 @@ test('one order fails for ever: the finding names it, one click says why, and th
   await shown(page, '.facts').toMatch(/order\.id 88421[^]*the address has no postal code[^]*not found in stored data/);
   await page.keyboard.press('y');
   const lines = (await page.evaluate(() => navigator.clipboard.readText())).split('\n');
-  expect(lines.map((line) => line.split(':')[0])).toEqual(['mail', 'What', 'Since', 'For whom', 'Why', 'Before', 'http']);
+  expect(lines.map((line) => line.split(':')[0])).toEqual([
+    'mail',
+    'What',
+    'Since',
+    'For whom',
+    'Why',
+    'Before',
+    'http',
+  ]);
   const head = await page.locator('.finding h1').innerText();
 
   await page.clock.setFixedTime(Date.now() + DAY);
   await page.goto(lines.at(-1) ?? '');
   await shown(page, '.pair .lines').toContain('88421');
   expect(await page.locator('.finding h1').innerText()).toContain(head.split(' since')[0]);
-  await page.goto(`${POISON_MESSAGE}/ui/incident/mail?at=2020-01-01T00:05:00Z&start=2020-01-01T00:00:00Z&end=2020-01-01T01:00:00Z`);
+  await page.goto(
+    `${POISON_MESSAGE}/ui/incident/mail?at=2020-01-01T00:05:00Z&start=2020-01-01T00:00:00Z&end=2020-01-01T01:00:00Z`,
+  );
   await page.getByText('Its spans may have expired').waitFor();
   expect(troubles).toEqual([]);
   await context.close();
@@ -79,22 +109,67 @@ test('one order fails for ever: the finding names it, one click says why, and th
 test('a pod shows the figures of its own container, whatever else a cluster reports beside them', async () => {
   const MIB = 2 ** 20;
   const nanos = (minute: number) => `${Date.now() - (10 - minute) * 60_000 - 20_000}000000`;
-  const of = (labels: object, values: (number | null)[]) => ['a', 'b'].flatMap((prometheus_replica) => values.flatMap((asDouble, minute) =>
-    (asDouble === null ? [] : [{ timeUnixNano: nanos(minute + 7), asDouble, attributes: pairs({ namespace: 'bank', pod: 'ledger-0', container: 'app', prometheus_replica, ...labels }) }])));
+  const of = (labels: object, values: (number | null)[]) =>
+    ['a', 'b'].flatMap((prometheus_replica) =>
+      values.flatMap((asDouble, minute) =>
+        asDouble === null
+          ? []
+          : [
+              {
+                timeUnixNano: nanos(minute + 7),
+                asDouble,
+                attributes: pairs({
+                  namespace: 'bank',
+                  pod: 'ledger-0',
+                  container: 'app',
+                  prometheus_replica,
+                  ...labels,
+                }),
+              },
+            ],
+      ),
+    );
   const always = (labels: object, value: number) => of(labels, [value, value, value, value]);
   const metrics = Object.entries({
     container_memory_working_set_bytes: [
       // The killed container, the one that replaced it, and a cgroup within that.
-      ...of({ name: 'old', id: '/pod/old' }, [500 * MIB, 510 * MIB]), ...['/pod/new', '/pod/new/init'].flatMap((id) => of({ name: 'new', id }, [null, null, 100 * MIB, 100 * MIB])),
-      ...always({ container: '', id: '/pod' }, 900 * MIB), ...always({ container: 'shipper', name: 'beside' }, 30 * MIB), ...always({ namespace: 'staging', name: 'other' }, 700 * MIB),
+      ...of({ name: 'old', id: '/pod/old' }, [500 * MIB, 510 * MIB]),
+      ...['/pod/new', '/pod/new/init'].flatMap((id) => of({ name: 'new', id }, [null, null, 100 * MIB, 100 * MIB])),
+      ...always({ container: '', id: '/pod' }, 900 * MIB),
+      ...always({ container: 'shipper', name: 'beside' }, 30 * MIB),
+      ...always({ namespace: 'staging', name: 'other' }, 700 * MIB),
     ],
-    kube_pod_container_resource_limits: [...always({ resource: 'memory' }, 512 * MIB), ...always({ resource: 'cpu' }, 2), ...always({ resource: 'memory', container: 'shipper' }, 64 * MIB)],
+    kube_pod_container_resource_limits: [
+      ...always({ resource: 'memory' }, 512 * MIB),
+      ...always({ resource: 'cpu' }, 2),
+      ...always({ resource: 'memory', container: 'shipper' }, 64 * MIB),
+    ],
     kube_pod_container_status_restarts_total: [...of({}, [0, 0, 1, 1]), ...of({ container: 'shipper' }, [0, 1, 2, 3])],
   }).map(([name, dataPoints]) => ({ name, gauge: { dataPoints } }));
-  await send(OTLP, '/v1/metrics', { resourceMetrics: [{ resource: { attributes: pairs({ 'service.name': 'kubelet' }) }, scopeMetrics: [{ metrics }] }] });
-  const resource = { attributes: pairs({ 'service.name': 'ledger', 'k8s.namespace.name': 'bank', 'k8s.pod.name': 'ledger-0' }) };
-  await send(OTLP, '/v1/logs', { resourceLogs: [{ resource, scopeLogs: [{ logRecords: [{ timeUnixNano: nanos(10), body: { stringValue: 'ready' }, attributes: pairs({ port: 8080 }) }] }] }] });
-  for (const [path, word] of [['logs/search?q=service:ledger', 'ready'], ['query?query=kube_pod_container_status_restarts_total', 'shipper']]) {
+  await send(OTLP, '/v1/metrics', {
+    resourceMetrics: [{ resource: { attributes: pairs({ 'service.name': 'kubelet' }) }, scopeMetrics: [{ metrics }] }],
+  });
+  const resource = {
+    attributes: pairs({ 'service.name': 'ledger', 'k8s.namespace.name': 'bank', 'k8s.pod.name': 'ledger-0' }),
+  };
+  await send(OTLP, '/v1/logs', {
+    resourceLogs: [
+      {
+        resource,
+        scopeLogs: [
+          {
+            logRecords: [
+              { timeUnixNano: nanos(10), body: { stringValue: 'ready' }, attributes: pairs({ port: 8080 }) },
+            ],
+          },
+        ],
+      },
+    ],
+  });
+  for (const [path, word] of [
+    ['logs/search?q=service:ledger', 'ready'],
+    ['query?query=kube_pod_container_status_restarts_total', 'shipper'],
+  ]) {
     await expect.poll(async () => (await fetch(`${WEB}/api/v1/${path}`)).text(), { timeout: 20_000 }).toContain(word);
   }
   const { page, context, troubles } = await open(browser, '/ui/service/ledger');
@@ -114,26 +189,48 @@ test('an earlier occurrence is found also where it lies within the range', async
   const spans = Array.from({ length: 1400 }, (_, back) => {
     const [time, id] = [now - back * 10_000, `a${back}`];
     const isBad = back < failures || (back > 900 && back < 960);
-    return { traceId: id.padEnd(32, 'f'), spanId: id.padEnd(16, 'f'), name: 'GET /', kind: 2, startTimeUnixNano: `${time - 20}000000`, endTimeUnixNano: `${time}000000`, status: { code: isBad ? 2 : 0 } };
+    return {
+      traceId: id.padEnd(32, 'f'),
+      spanId: id.padEnd(16, 'f'),
+      name: 'GET /',
+      kind: 2,
+      startTimeUnixNano: `${time - 20}000000`,
+      endTimeUnixNano: `${time}000000`,
+      status: { code: isBad ? 2 : 0 },
+    };
   });
-  await send(OTLP, '/v1/traces', { resourceSpans: [{ resource: { attributes: pairs({ 'service.name': 'labels' }) }, scopeSpans: [{ spans }] }] });
-  await expect.poll(async () => (await fetch(`${WEB}/api/v1/spans/search?q=service:labels&limit=1`)).text(), { timeout: 20_000 }).toContain('GET /');
+  await send(OTLP, '/v1/traces', {
+    resourceSpans: [{ resource: { attributes: pairs({ 'service.name': 'labels' }) }, scopeSpans: [{ spans }] }],
+  });
+  await expect
+    .poll(async () => (await fetch(`${WEB}/api/v1/spans/search?q=service:labels&limit=1`)).text(), { timeout: 20_000 })
+    .toContain('GET /');
   const { page, context } = await open(browser, '/ui/incident/labels?since=4h');
   await shown(page, '.facts').toMatch(new RegExp(`: ${failures} of \\d+ failed[^]*last seen around`));
   await context.close();
 });
 
 test('statistics are drawn, sorted and exported, and a row leads to its records', async () => {
-  const { page, context, troubles } = await open(browser, `/ui/logs?q=${encodeURIComponent('| stats count() by service, 5m')}`);
+  const { page, context, troubles } = await open(
+    browser,
+    `/ui/logs?q=${encodeURIComponent('| stats count() by service, 5m')}`,
+  );
   await page.locator('.chart canvas').waitFor();
   await shown(page, '.legend').toContain('checkout');
   await page.getByRole('link', { name: 'count()' }).click();
   await page.locator('[aria-sort=descending]').waitFor();
-  const counts = (await page.locator('.table td.number').allInnerTexts()).map((count) => Number(count.replaceAll(',', '')));
+  const counts = (await page.locator('.table td.number').allInnerTexts()).map((count) =>
+    Number(count.replaceAll(',', '')),
+  );
   expect(counts).toEqual(counts.toSorted((a, b) => b - a));
   expect(await accessibility(page)).toEqual([]);
-  const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Export as CSV' }).click()]);
-  const rows = readFileSync(await download.path(), 'utf8').trim().split('\r\n');
+  const [download] = await Promise.all([
+    page.waitForEvent('download'),
+    page.getByRole('button', { name: 'Export as CSV' }).click(),
+  ]);
+  const rows = readFileSync(await download.path(), 'utf8')
+    .trim()
+    .split('\r\n');
   expect([rows[0], rows.length]).toEqual(['service,time,count()', counts.length + 1]);
   // The first and the last step of the range are only partly in it.
   const times = rows.slice(1).map((row) => row.split(',')[1] ?? '');
@@ -145,9 +242,18 @@ test('statistics are drawn, sorted and exported, and a row leads to its records'
 });
 
 test('a body of JSON is a tree whose fields filter and become columns', async () => {
-  const logRecords = ['\\uc11c\\uc6b8', 'Busan'].map((city) => ({ body: { stringValue: `{"msg":"shipped","to":{"city name":"${city}"}}` } }));
-  await send(OTLP, '/v1/logs', { resourceLogs: [{ resource: { attributes: pairs({ 'service.name': 'parcels' }) }, scopeLogs: [{ logRecords }] }] });
-  await expect.poll(async () => (await (await fetch(`${WEB}/api/v1/logs/search?q=service:parcels`)).text()).split('shipped').length, { timeout: 20_000 }).toBeGreaterThan(2);
+  const logRecords = ['\\uc11c\\uc6b8', 'Busan'].map((city) => ({
+    body: { stringValue: `{"msg":"shipped","to":{"city name":"${city}"}}` },
+  }));
+  await send(OTLP, '/v1/logs', {
+    resourceLogs: [{ resource: { attributes: pairs({ 'service.name': 'parcels' }) }, scopeLogs: [{ logRecords }] }],
+  });
+  await expect
+    .poll(
+      async () => (await (await fetch(`${WEB}/api/v1/logs/search?q=service:parcels`)).text()).split('shipped').length,
+      { timeout: 20_000 },
+    )
+    .toBeGreaterThan(2);
   const { page, context } = await open(browser, '/ui/logs?q=service:parcels');
   await page.locator('.log .time').last().click();
   const city = page.locator('.json .leaf', { hasText: '서울' });
@@ -161,7 +267,9 @@ test('a body of JSON is a tree whose fields filter and become columns', async ()
 });
 
 test('dragging over a waterfall zooms in, and back zooms out', async () => {
-  const found = (await (await fetch(`${WEB}/api/v1/traces/search?q=service:payment&limit=1`)).json()) as { traces: { trace_id: string }[] };
+  const found = (await (await fetch(`${WEB}/api/v1/traces/search?q=service:payment&limit=1`)).json()) as {
+    traces: { trace_id: string }[];
+  };
   const { page, context } = await open(browser, `/ui/trace/${found.traces[0]?.trace_id}`);
   await page.locator('.spans li').first().waitFor();
   const all = await page.locator('.spans li').count();
@@ -178,10 +286,15 @@ test('dragging over a waterfall zooms in, and back zooms out', async () => {
 });
 
 test('a metric is compared with yesterday, and a second query gets a scale of its own', async () => {
-  const points = (back: number, asDouble: number) => [0, 1, 2].map((minute) => ({ timeUnixNano: `${Date.now() - back - (3 - minute) * 60_000}000000`, asDouble }));
+  const points = (back: number, asDouble: number) =>
+    [0, 1, 2].map((minute) => ({ timeUnixNano: `${Date.now() - back - (3 - minute) * 60_000}000000`, asDouble }));
   const metrics = [{ name: 'parcels.waiting', gauge: { dataPoints: [...points(DAY, 7), ...points(0, 42)] } }];
-  await send(OTLP, '/v1/metrics', { resourceMetrics: [{ resource: { attributes: pairs({ 'service.name': 'parcels' }) }, scopeMetrics: [{ metrics }] }] });
-  await expect.poll(async () => (await fetch(`${WEB}/api/v1/query?query=parcels_waiting`)).text(), { timeout: 20_000 }).toContain('"42"');
+  await send(OTLP, '/v1/metrics', {
+    resourceMetrics: [{ resource: { attributes: pairs({ 'service.name': 'parcels' }) }, scopeMetrics: [{ metrics }] }],
+  });
+  await expect
+    .poll(async () => (await fetch(`${WEB}/api/v1/query?query=parcels_waiting`)).text(), { timeout: 20_000 })
+    .toContain('"42"');
   const { page, context, troubles } = await open(browser, '/ui/service/parcels');
   await page.getByRole('main').getByRole('link', { name: 'Metrics' }).click();
   await shown(page, '.metrics tbody').not.toContain('process_memory');

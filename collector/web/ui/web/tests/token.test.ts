@@ -10,7 +10,11 @@ const tokenFile = process.env.OUTRIGGER_TOKEN_FILE ?? '';
 let browser: Browser;
 
 function send(tenant: string, body: string): Promise<Response> {
-  const records = { resourceLogs: [{ scopeLogs: [{ logRecords: [{ timeUnixNano: `${Date.now()}000000`, body: { stringValue: body } }] }] }] };
+  const records = {
+    resourceLogs: [
+      { scopeLogs: [{ logRecords: [{ timeUnixNano: `${Date.now()}000000`, body: { stringValue: body } }] }] },
+    ],
+  };
   const headers = { authorization: `Bearer ${token}`, 'x-scope-orgid': tenant, 'content-type': 'application/json' };
   return fetch(`${OTLP}/v1/logs`, { method: 'POST', headers, body: JSON.stringify(records) });
 }
@@ -48,7 +52,10 @@ test('a token is typed once, for reloads, tabs, tenants and downloads, until sig
   await tab.getByText('loan').first().waitFor();
   expect(await tab.getByText('basket').count()).toBe(0);
   await tab.getByRole('button', { name: /export/i }).click();
-  const [download] = await Promise.all([tab.waitForEvent('download'), tab.locator('a[download="records.ndjson"]').click()]);
+  const [download] = await Promise.all([
+    tab.waitForEvent('download'),
+    tab.locator('a[download="records.ndjson"]').click(),
+  ]);
   expect(await readFile(await download.path(), 'utf8')).toContain('a loan was granted');
   await tab.goto(`${WEB}/ui/logs?tenant=other`);
   await tab.getByRole('button', { name: 'Open shop' }).click();
@@ -58,7 +65,9 @@ test('a token is typed once, for reloads, tabs, tenants and downloads, until sig
   await page.getByLabel('Token').waitFor();
   await tab.getByRole('link', { name: 'Ingest' }).click();
   await tab.getByLabel('Token').waitFor();
-  expect((await fetch(`${WEB}/api/v1/ingest`, { headers: { cookie: `${cookie?.name}=${cookie?.value}` } })).status).toBe(401);
+  expect(
+    (await fetch(`${WEB}/api/v1/ingest`, { headers: { cookie: `${cookie?.name}=${cookie?.value}` } })).status,
+  ).toBe(401);
   expect(troubles).toEqual([]);
   await context.close();
 });

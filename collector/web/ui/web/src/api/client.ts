@@ -28,14 +28,22 @@ export class ApiError extends Error {
   }
 }
 
-type GetPath = { [P in keyof paths]: paths[P] extends { get: { responses: { 200: unknown } } } ? P : never }[keyof paths];
+type GetPath = {
+  [P in keyof paths]: paths[P] extends { get: { responses: { 200: unknown } } } ? P : never;
+}[keyof paths];
 type Answer<P extends GetPath> = paths[P] extends {
   get: { responses: { 200: { content: { 'application/json': infer Body } } } };
 }
   ? Body
   : never;
 /** The routes of logs and spans share their answers; what asks for logs gets no spans. */
-type OfLogs<T> = T extends Schemas['Span'] ? never : T extends (infer One)[] ? OfLogs<One>[] : T extends object ? { [K in keyof T]: OfLogs<T[K]> } : T;
+type OfLogs<T> = T extends Schemas['Span']
+  ? never
+  : T extends (infer One)[]
+    ? OfLogs<One>[]
+    : T extends object
+      ? { [K in keyof T]: OfLogs<T[K]> }
+      : T;
 type Given<P extends GetPath> = P extends `/api/v1/logs/${string}` ? OfLogs<Answer<P>> : Answer<P>;
 export type Params = Record<string, string | number | boolean | null | undefined>;
 
@@ -106,7 +114,11 @@ function ofPrometheus(status: number, text: string): ApiError {
   const [, parameter, rest = text] = /^invalid parameter "([^"]*)": (.*)$/s.exec(text) ?? [];
   const [, column, message = rest] = /^1:(\d+): (?:parse error: )?(.*)$/s.exec(rest) ?? [];
   const start = Number(column) - 1;
-  return new ApiError(status, message, parameter === 'query' ? { parameter: 'q', ...(column ? { start, end: start + 1 } : {}) } : {});
+  return new ApiError(
+    status,
+    message,
+    parameter === 'query' ? { parameter: 'q', ...(column ? { start, end: start + 1 } : {}) } : {},
+  );
 }
 
 /** A place in the API's bytes of UTF-8 as a place in a JavaScript text. */

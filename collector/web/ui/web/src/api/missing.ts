@@ -15,6 +15,9 @@ export const isCut = (reason: string | null | undefined): boolean => Boolean(rea
 export function noteMissing(answer: unknown): void {
   const { missing: own, traces } = (answer ?? {}) as { missing?: unknown; traces?: unknown };
   // A journey has the list in each of its traces.
-  const named = own ?? (Array.isArray(traces) ? (traces as { missing?: unknown }[]).find((trace) => trace.missing)?.missing : undefined);
-  if (Array.isArray(named) && JSON.stringify(named) !== JSON.stringify(missing.peek())) missing.value = named as Missing[];
+  const named =
+    own ??
+    (Array.isArray(traces) ? (traces as { missing?: unknown }[]).find((trace) => trace.missing)?.missing : undefined);
+  if (Array.isArray(named) && JSON.stringify(named) !== JSON.stringify(missing.peek()))
+    missing.value = named as Missing[];
 }

@@ -7,18 +7,54 @@ import './refused.css';
 type Advice = Schemas['Advice'];
 
 const korean: Record<Advice['problem'], (number: string, name: string) => [what: string, remedy: string]> = {
-  no_service: (number) => [`로그 레코드 ${number}건에 서비스 이름이 없습니다`, 'OTEL_SERVICE_NAME 또는 리소스의 service.name을 설정하세요. 모든 데이터가 이 이름으로 묶입니다.'],
-  no_level: (number) => [`로그 레코드 ${number}건 모두 레벨이 없습니다`, 'severityNumber 또는 severityText를 보내세요. 오류는 레벨로 찾습니다.'],
-  no_trace_id: (number) => [`로그 레코드 ${number}건 모두 트레이스 ID가 없습니다`, '스팬은 보내고 있습니다. 로그도 OpenTelemetry로 보내면 레코드가 요청과 연결됩니다.'],
-  not_instrumented: (number) => [`로그 레코드 ${number}건 모두 트레이스 ID가 없고, 스팬도 보내지 않습니다`, '해당 언어의 OpenTelemetry 에이전트를 쓰면 코드 수정 없이 둘 다 추가됩니다.'],
-  not_sampled: (number) => [`로그 레코드 ${number}건에 트레이스 ID가 있지만 스팬은 보내지 않습니다`, '호출하는 쪽이 요청을 샘플링하지 않음으로 표시할 수 있습니다(OpenTelemetry 없는 ASP.NET Core 등). 그 뒤의 첫 서비스에 OTEL_TRACES_SAMPLER=always_on을 설정하거나 트레이스 익스포터를 확인하세요.'],
-  no_route: (number) => [`서버 스팬 ${number}개 모두 라우트가 없어 오퍼레이션 이름이 GET, POST뿐입니다`, 'ES 모듈에는 로더 훅이 필요합니다. --require와 함께 --experimental-loader=@opentelemetry/instrumentation/hook.mjs로 node를 시작하세요.'],
-  failures_as_info: (number) => [`Traefik이 실패한 요청 ${number}건을 info 레벨로 기록했습니다`, '레벨 대신 DownstreamStatus>=500으로 찾으세요.'],
-  status_before_failure: (number) => [`Caddy가 스팬 ${number}개를 보냈으며, 백엔드가 내려가도 상태 200으로 보고합니다`, '실패는 액세스 로그에서 status>=500으로 세세요.'],
-  failed_counts_all: (_, name) => [`k6의 ${name}에는 실패한 요청만이 아니라 모든 요청이 집계됩니다`, '실패는 이름이 _occurred_total로 끝나는 메트릭에 있으며, 실패가 없는 동안에는 이 메트릭도 없습니다.'],
-  two_writers: (_, name) => [`여러 프로세스가 같은 시계열(예: ${name})에 쓰고 있어 게이지가 서로 덮어씁니다`, '레플리카마다 service.instance.id를 다르게 설정하세요: OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME'],
-  too_many_names: (number, name) => [`이름이 너무 많아(예: ${name}) 메트릭에서 ${number}건이 (other)로 집계됩니다`, '스팬, 피어, 서비스 이름에 ID를 넣지 마세요. GET /user/{id}처럼 라우트를 쓰세요.'],
-  series_limit: (number, name) => [`한도에 도달해 새 시계열가 제외됩니다. ${name}의 값이 ${number}개입니다`, '보내는 쪽에서 그 레이블을 빼거나 collector.metrics.series를 높이세요.'],
+  no_service: (number) => [
+    `로그 레코드 ${number}건에 서비스 이름이 없습니다`,
+    'OTEL_SERVICE_NAME 또는 리소스의 service.name을 설정하세요. 모든 데이터가 이 이름으로 묶입니다.',
+  ],
+  no_level: (number) => [
+    `로그 레코드 ${number}건 모두 레벨이 없습니다`,
+    'severityNumber 또는 severityText를 보내세요. 오류는 레벨로 찾습니다.',
+  ],
+  no_trace_id: (number) => [
+    `로그 레코드 ${number}건 모두 트레이스 ID가 없습니다`,
+    '스팬은 보내고 있습니다. 로그도 OpenTelemetry로 보내면 레코드가 요청과 연결됩니다.',
+  ],
+  not_instrumented: (number) => [
+    `로그 레코드 ${number}건 모두 트레이스 ID가 없고, 스팬도 보내지 않습니다`,
+    '해당 언어의 OpenTelemetry 에이전트를 쓰면 코드 수정 없이 둘 다 추가됩니다.',
+  ],
+  not_sampled: (number) => [
+    `로그 레코드 ${number}건에 트레이스 ID가 있지만 스팬은 보내지 않습니다`,
+    '호출하는 쪽이 요청을 샘플링하지 않음으로 표시할 수 있습니다(OpenTelemetry 없는 ASP.NET Core 등). 그 뒤의 첫 서비스에 OTEL_TRACES_SAMPLER=always_on을 설정하거나 트레이스 익스포터를 확인하세요.',
+  ],
+  no_route: (number) => [
+    `서버 스팬 ${number}개 모두 라우트가 없어 오퍼레이션 이름이 GET, POST뿐입니다`,
+    'ES 모듈에는 로더 훅이 필요합니다. --require와 함께 --experimental-loader=@opentelemetry/instrumentation/hook.mjs로 node를 시작하세요.',
+  ],
+  failures_as_info: (number) => [
+    `Traefik이 실패한 요청 ${number}건을 info 레벨로 기록했습니다`,
+    '레벨 대신 DownstreamStatus>=500으로 찾으세요.',
+  ],
+  status_before_failure: (number) => [
+    `Caddy가 스팬 ${number}개를 보냈으며, 백엔드가 내려가도 상태 200으로 보고합니다`,
+    '실패는 액세스 로그에서 status>=500으로 세세요.',
+  ],
+  failed_counts_all: (_, name) => [
+    `k6의 ${name}에는 실패한 요청만이 아니라 모든 요청이 집계됩니다`,
+    '실패는 이름이 _occurred_total로 끝나는 메트릭에 있으며, 실패가 없는 동안에는 이 메트릭도 없습니다.',
+  ],
+  two_writers: (_, name) => [
+    `여러 프로세스가 같은 시계열(예: ${name})에 쓰고 있어 게이지가 서로 덮어씁니다`,
+    '레플리카마다 service.instance.id를 다르게 설정하세요: OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME',
+  ],
+  too_many_names: (number, name) => [
+    `이름이 너무 많아(예: ${name}) 메트릭에서 ${number}건이 (other)로 집계됩니다`,
+    '스팬, 피어, 서비스 이름에 ID를 넣지 마세요. GET /user/{id}처럼 라우트를 쓰세요.',
+  ],
+  series_limit: (number, name) => [
+    `한도에 도달해 새 시계열가 제외됩니다. ${name}의 값이 ${number}개입니다`,
+    '보내는 쪽에서 그 레이블을 빼거나 collector.metrics.series를 높이세요.',
+  ],
 };
 
 function worded({ problem, service, count: number, name, message, remedy }: Advice): [what: string, remedy: string] {
@@ -30,7 +66,14 @@ function worded({ problem, service, count: number, name, message, remedy }: Advi
 export function AdviceList({ advice }: { advice: Advice[] }) {
   return (
     <ul class="causes">
-      {advice.map(worded).map(([what, remedy]) => <li key={what}><p><b>{what}</b></p><p>{remedy}</p></li>)}
+      {advice.map(worded).map(([what, remedy]) => (
+        <li key={what}>
+          <p>
+            <b>{what}</b>
+          </p>
+          <p>{remedy}</p>
+        </li>
+      ))}
     </ul>
   );
 }

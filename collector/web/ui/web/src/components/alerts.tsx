@@ -9,7 +9,10 @@ import { texts } from '../frame/texts';
 import { told } from '../frame/time';
 
 const text = texts({
-  en: { since: (time: string) => `firing since ${time}`, more: (count: number) => `${count} more ${count === 1 ? 'alert is' : 'alerts are'} firing` },
+  en: {
+    since: (time: string) => `firing since ${time}`,
+    more: (count: number) => `${count} more ${count === 1 ? 'alert is' : 'alerts are'} firing`,
+  },
   ko: { since: (time: string) => `${time}부터 발생 중`, more: (count: number) => `발생 중인 경보 ${count}건 더 보기` },
 });
 
@@ -30,7 +33,9 @@ export function useAlertsKey(): string {
 }
 
 function useBrief(limit: number, service = ''): Schemas['Alerting'] | undefined {
-  return useLoad(`${useAlertsKey()} ${service}`, (stop) => get('/api/v1/alerting', { brief: true, limit, service }, stop)).value;
+  return useLoad(`${useAlertsKey()} ${service}`, (stop) =>
+    get('/api/v1/alerting', { brief: true, limit, service }, stop),
+  ).value;
 }
 
 /** How many alerts fire and are not silenced; undefined until that is known. */
@@ -44,12 +49,23 @@ export function Alerts({ service }: { service?: string }) {
   const more = (brief?.counts.firing ?? 0) - SHOWN;
   return (
     <>
-      {brief?.alerts.filter(({ state }) => state === 'firing').map(({ id, name, annotations, since }) => (
-        <div key={id} class="finding calmly">
-          <p><a href={href('/alerts', { ...carried(), open: id, rule: name })}><b>{name}</b></a> {annotations.summary ?? ''} · {text().since(told(Date.parse(since)))}</p>
-        </div>
-      ))}
-      {more > 0 && <p class="said"><a href={href('/alerts', { ...carried(), service })}>{text().more(more)}</a></p>}
+      {brief?.alerts
+        .filter(({ state }) => state === 'firing')
+        .map(({ id, name, annotations, since }) => (
+          <div key={id} class="finding calmly">
+            <p>
+              <a href={href('/alerts', { ...carried(), open: id, rule: name })}>
+                <b>{name}</b>
+              </a>{' '}
+              {annotations.summary ?? ''} · {text().since(told(Date.parse(since)))}
+            </p>
+          </div>
+        ))}
+      {more > 0 && (
+        <p class="said">
+          <a href={href('/alerts', { ...carried(), service })}>{text().more(more)}</a>
+        </p>
+      )}
     </>
   );
 }

@@ -13,7 +13,8 @@ const SETTINGS = {
 const text = texts({
   en: {
     none: { caches: 'No cache-proxy is configured here', queues: 'No queue-bridge is configured here' },
-    start: 'Plain “outrigger” starts one beside the collector. To show one that runs elsewhere, add it to outrigger.yaml:',
+    start:
+      'Plain “outrigger” starts one beside the collector. To show one that runs elsewhere, add it to outrigger.yaml:',
   },
   ko: {
     none: { caches: '설정된 cache-proxy가 없습니다', queues: '설정된 queue-bridge가 없습니다' },
@@ -28,18 +29,43 @@ export function useBridge(kind: BridgeKind): { all: Loaded<string[]>; chosen: st
   return { all, chosen: all.value?.includes(named) ? named : all.value?.[0] };
 }
 
-export function BridgeChoice({ kind, all, chosen }: { kind: BridgeKind; all: Loaded<string[]>; chosen: string | undefined }) {
+export function BridgeChoice({
+  kind,
+  all,
+  chosen,
+}: {
+  kind: BridgeKind;
+  all: Loaded<string[]>;
+  chosen: string | undefined;
+}) {
   if (all.error) return <ErrorNotice error={all.error} again={all.again} />;
   if (!all.value) return null;
   if (all.value.length === 0) {
     return (
       <>
-        <div class="finding"><h1>{text().none[kind]}</h1></div>
+        <div class="finding">
+          <h1>{text().none[kind]}</h1>
+        </div>
         <p class="said">{text().start}</p>
-        <pre class="settings" tabIndex={0}>{SETTINGS[kind]}</pre>
+        <pre class="settings" tabIndex={0}>
+          {SETTINGS[kind]}
+        </pre>
       </>
     );
   }
   if (all.value.length === 1) return null;
-  return <ul class="bridges">{all.value.map((name) => <li key={name}><a href={hrefWith({ bridge: name, topic: null, of: null, key: null, namespace: null })} aria-current={name === chosen ? 'true' : undefined}>{name}</a></li>)}</ul>;
+  return (
+    <ul class="bridges">
+      {all.value.map((name) => (
+        <li key={name}>
+          <a
+            href={hrefWith({ bridge: name, topic: null, of: null, key: null, namespace: null })}
+            aria-current={name === chosen ? 'true' : undefined}
+          >
+            {name}
+          </a>
+        </li>
+      ))}
+    </ul>
+  );
 }

@@ -9,11 +9,21 @@ export async function bridges(kind: BridgeKind, signal: AbortSignal): Promise<st
 }
 
 /** Asks a bridge. */
-export function askBridge<T>(kind: BridgeKind, bridge: string, question: string, params: Params = {}, signal?: AbortSignal): Promise<T> {
+export function askBridge<T>(
+  kind: BridgeKind,
+  bridge: string,
+  question: string,
+  params: Params = {},
+  signal?: AbortSignal,
+): Promise<T> {
   return ask(`/api/v1/${kind}/${bridge}/${question}`, params, signal) as Promise<T>;
 }
 
 /** Has a bridge do something. */
 export async function tellBridge(kind: BridgeKind, bridge: string, question: string, body: object): Promise<void> {
-  await open(`/api/v1/${kind}/${bridge}/${question}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+  await open(`/api/v1/${kind}/${bridge}/${question}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  });
 }

@@ -13,8 +13,14 @@ import { distinct, type Example, type Line } from './lines';
 import './chart.css';
 
 const text = texts({
-  en: { chart: (count: string) => `Chart of ${count} series; the table below has their figures`, example: (value: string) => `Trace of a measured value of ${value}` },
-  ko: { chart: (count: string) => `시계열 ${count}개의 차트, 수치는 아래 표에 있습니다`, example: (value: string) => `측정값 ${value}의 트레이스` },
+  en: {
+    chart: (count: string) => `Chart of ${count} series; the table below has their figures`,
+    example: (value: string) => `Trace of a measured value of ${value}`,
+  },
+  ko: {
+    chart: (count: string) => `시계열 ${count}개의 차트, 수치는 아래 표에 있습니다`,
+    example: (value: string) => `측정값 ${value}의 트레이스`,
+  },
 });
 
 const HIGH = 260;
@@ -69,7 +75,20 @@ interface Ring extends Example {
   top: number;
 }
 
-export function Chart({ times, lines, examples, made, chosen, figure = short, dashes, colours, limit, right, high = HIGH, label }: Charted) {
+export function Chart({
+  times,
+  lines,
+  examples,
+  made,
+  chosen,
+  figure = short,
+  dashes,
+  colours,
+  limit,
+  right,
+  high = HIGH,
+  label,
+}: Charted) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const [rings, setRings] = useState<Ring[]>([]);
@@ -81,7 +100,9 @@ export function Chart({ times, lines, examples, made, chosen, figure = short, da
   const put = (self: uPlot) => {
     setRings(ringsOf(self, latest.current.examples));
     setFlags(flagsOf(self, latest.current.made));
-    const [left, top, width] = [self.bbox.left, self.bbox.top, self.bbox.width].map((length) => length / devicePixelRatio) as [number, number, number];
+    const [left, top, width] = [self.bbox.left, self.bbox.top, self.bbox.width].map(
+      (length) => length / devicePixelRatio,
+    ) as [number, number, number];
     setLimitAt(limit ? { left, top: top + self.valToPos(limit.value, 'y'), width } : null);
   };
 
@@ -98,7 +119,12 @@ export function Chart({ times, lines, examples, made, chosen, figure = short, da
       probe.remove();
       return found;
     };
-    const axis: uPlot.Axis = { stroke: colour('ink-3'), font: `11px ${style.fontFamily}`, grid: { stroke: colour('line'), width: 1 }, ticks: { show: false } };
+    const axis: uPlot.Axis = {
+      stroke: colour('ink-3'),
+      font: `11px ${style.fontFamily}`,
+      grid: { stroke: colour('line'), width: 1 },
+      ticks: { show: false },
+    };
     const made = new uPlot(
       {
         width: parent.clientWidth,
@@ -106,16 +132,51 @@ export function Chart({ times, lines, examples, made, chosen, figure = short, da
         legend: { show: false },
         tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), zoned),
         cursor: { drag: { x: true, y: false, setScale: false }, points: { size: 5 } },
-        scales: { right: { range: (_, least, most) => span(least, most) }, y: { range: (_, least, most) => (limit ? span(Math.min(least ?? limit.value, limit.value), Math.max(most ?? limit.value, limit.value)) : span(least, most)) } },
-        axes: [{ ...axis, values: (_, splits, __, ___, step) => splits.map((seconds) => moment(seconds * 1000, step, zoned)) }, { ...axis, ...scaleOf(figure) },
-          ...(right ? [{ ...axis, scale: 'right', side: 1, grid: { show: false }, ...scaleOf(right.figure) } satisfies uPlot.Axis] : [])],
-        series: [{}, ...lines.map((_, index): uPlot.Series => ({ scale: right?.lines[index] ? 'right' : 'y', stroke: colour(colours?.[index] ?? colourAt(index)), width: 1.5, dash: (dashes?.[index] ?? DASHES[dashAt(index)] ?? []).map((length) => length * devicePixelRatio), points: { size: 4 } }))],
+        scales: {
+          right: { range: (_, least, most) => span(least, most) },
+          y: {
+            range: (_, least, most) =>
+              limit
+                ? span(Math.min(least ?? limit.value, limit.value), Math.max(most ?? limit.value, limit.value))
+                : span(least, most),
+          },
+        },
+        axes: [
+          {
+            ...axis,
+            values: (_, splits, __, ___, step) => splits.map((seconds) => moment(seconds * 1000, step, zoned)),
+          },
+          { ...axis, ...scaleOf(figure) },
+          ...(right
+            ? [
+                {
+                  ...axis,
+                  scale: 'right',
+                  side: 1,
+                  grid: { show: false },
+                  ...scaleOf(right.figure),
+                } satisfies uPlot.Axis,
+              ]
+            : []),
+        ],
+        series: [
+          {},
+          ...lines.map((_, index): uPlot.Series => ({
+            scale: right?.lines[index] ? 'right' : 'y',
+            stroke: colour(colours?.[index] ?? colourAt(index)),
+            width: 1.5,
+            dash: (dashes?.[index] ?? DASHES[dashAt(index)] ?? []).map((length) => length * devicePixelRatio),
+            points: { size: 4 },
+          })),
+        ],
         hooks: {
-          setSelect: [(self) => {
-            if (self.select.width < 3) return;
-            const at = (left: number) => self.posToVal(left, 'x') * 1000;
-            change(toMoments(at(self.select.left), at(self.select.left + self.select.width)));
-          }],
+          setSelect: [
+            (self) => {
+              if (self.select.width < 3) return;
+              const at = (left: number) => self.posToVal(left, 'x') * 1000;
+              change(toMoments(at(self.select.left), at(self.select.left + self.select.width)));
+            },
+          ],
           draw: [put],
         },
       },
@@ -124,7 +185,8 @@ export function Chart({ times, lines, examples, made, chosen, figure = short, da
     );
     plot.current = made;
     const fit = new ResizeObserver(() => {
-      if (parent.clientWidth > 0 && parent.clientWidth !== made.width) made.setSize({ width: parent.clientWidth, height: high });
+      if (parent.clientWidth > 0 && parent.clientWidth !== made.width)
+        made.setSize({ width: parent.clientWidth, height: high });
     });
     fit.observe(parent);
     return () => {
@@ -146,12 +208,28 @@ export function Chart({ times, lines, examples, made, chosen, figure = short, da
   return (
     <figure class="chart" style={{ minHeight: `${high}px` }} aria-label={label ?? text().chart(count(lines.length))}>
       <div ref={place} />
-      {limit && limitAt && <small class="limit" style={{ left: `${limitAt.left}px`, top: `${limitAt.top}px`, width: `${limitAt.width}px` }}><span>{limit.text}</span></small>}
+      {limit && limitAt && (
+        <small
+          class="limit"
+          style={{ left: `${limitAt.left}px`, top: `${limitAt.top}px`, width: `${limitAt.width}px` }}
+        >
+          <span>{limit.text}</span>
+        </small>
+      )}
       {flags.map(({ time, text: said, left, isLate }) => (
-        <small key={`${time} ${said}`} class={isLate ? 'flag late-flag' : 'flag'} style={{ left: `${left}px` }}><span>{said}</span></small>
+        <small key={`${time} ${said}`} class={isLate ? 'flag late-flag' : 'flag'} style={{ left: `${left}px` }}>
+          <span>{said}</span>
+        </small>
       ))}
       {rings.map(({ time, value, trace, left, top }) => (
-        <a key={`${trace} ${time}`} class="ring" style={{ left: `${left}px`, top: `${top}px` }} href={href(`/trace/${trace}`)} title={text().example(figure(value))} aria-label={text().example(figure(value))} />
+        <a
+          key={`${trace} ${time}`}
+          class="ring"
+          style={{ left: `${left}px`, top: `${top}px` }}
+          href={href(`/trace/${trace}`)}
+          title={text().example(figure(value))}
+          aria-label={text().example(figure(value))}
+        />
       ))}
     </figure>
   );
@@ -160,7 +238,11 @@ export function Chart({ times, lines, examples, made, chosen, figure = short, da
 /** The labels of a scale. Bytes are round in powers of two. */
 function scaleOf(figure: (value: number) => string): uPlot.Axis {
   const steps = figure(2048).endsWith('KiB') ? { incrs: Array.from({ length: 64 }, (_, power) => 2 ** power) } : {};
-  return { ...steps, size: (_, labels) => axisWidth(labels), values: (_, splits) => splits.map((value) => (value === 0 ? '0' : figure(value))) };
+  return {
+    ...steps,
+    size: (_, labels) => axisWidth(labels),
+    values: (_, splits) => splits.map((value) => (value === 0 ? '0' : figure(value))),
+  };
 }
 
 /** Room for the longest label, at some 6.5 pixels a character. uPlot first asks without any. */
@@ -205,13 +287,12 @@ function ringsOf(plot: uPlot, examples: Example[]): Ring[] {
   const ratio = devicePixelRatio;
   const within = examples.filter(({ time }) => time >= first && time <= last).sort((a, b) => b.value - a.value);
   // Services that measure one request give one example each; one ring leads to its trace.
-  const all = distinct(within, ({ trace }) => trace)
-    .map((example) => ({
-      ...example,
-      left: plot.valToPos(example.time, 'x') + plot.bbox.left / ratio,
-      // One request may be far from a quantile or a rate. It is then drawn at the edge, and its figure gives the real value.
-      top: plot.valToPos(Math.min(Math.max(example.value, low), high), 'y') + plot.bbox.top / ratio,
-    }));
+  const all = distinct(within, ({ trace }) => trace).map((example) => ({
+    ...example,
+    left: plot.valToPos(example.time, 'x') + plot.bbox.left / ratio,
+    // One request may be far from a quantile or a rate. It is then drawn at the edge, and its figure gives the real value.
+    top: plot.valToPos(Math.min(Math.max(example.value, low), high), 'y') + plot.bbox.top / ratio,
+  }));
   // A long range has thousands of examples: the highest of each stretch stays, and none that would touch another.
   const kept: Ring[] = [];
   for (const ring of distinct(all, ({ left }) => String(Math.floor(left / RING_ROOM)))) {

@@ -5,7 +5,18 @@ import { withOthers, type Collectors } from './collectors';
 type One = Collectors['collectors'][number];
 
 function pageFor(other: Partial<One>, is_read_only = false): string {
-  const one: One = { name: 'b', is_self: false, state: 'live', is_missing: false, last_heard: null, parts: 0, bytes: 0, records: 9, signals: [], ...other };
+  const one: One = {
+    name: 'b',
+    is_self: false,
+    state: 'live',
+    is_missing: false,
+    last_heard: null,
+    parts: 0,
+    bytes: 0,
+    records: 9,
+    signals: [],
+    ...other,
+  };
   return firstPage(withOthers(new Map([['logs', 0]]), { has_bucket: true, is_read_only, collectors: [one] }));
 }
 

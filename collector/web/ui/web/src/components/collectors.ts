@@ -8,7 +8,10 @@ export function collectors(signal?: AbortSignal): Promise<Collectors> {
 }
 
 /** Adds the signals that only other collectors have, each as one record: their figures are not by signal. */
-export function withOthers(received: Map<string, number>, { collectors: all, is_read_only }: Collectors): Map<string, number> {
+export function withOthers(
+  received: Map<string, number>,
+  { collectors: all, is_read_only }: Collectors,
+): Map<string, number> {
   const others = all.filter((one) => !one.is_self);
   const signals = others.flatMap((one) => one.signals);
   // Nothing can be sent to a read-only process, and a collector that is not read yet may have anything.

@@ -12,14 +12,22 @@ const SHOWN_ALWAYS = {
 
 export function Columns({ source, chosen, question }: { source: Signal; chosen: string[]; question: Question }) {
   const { value } = useLoad(JSON.stringify(question), (signal) => fields(source, question, signal));
-  const names = [...new Set([...chosen, ...(value?.fields ?? []).map((field) => field.name)])].filter((name) => !SHOWN_ALWAYS[source].has(name));
+  const names = [...new Set([...chosen, ...(value?.fields ?? []).map((field) => field.name)])].filter(
+    (name) => !SHOWN_ALWAYS[source].has(name),
+  );
   const toggle = (name: string) => {
     const next = chosen.includes(name) ? chosen.filter((one) => one !== name) : [...chosen, name];
     change({ columns: next.join(' ') }, 'replace');
   };
   return (
     <ul class="columns">
-      {names.slice(0, 60).map((name) => <li key={name}><label title={name}><input type="checkbox" checked={chosen.includes(name)} onChange={() => toggle(name)} /> {name}</label></li>)}
+      {names.slice(0, 60).map((name) => (
+        <li key={name}>
+          <label title={name}>
+            <input type="checkbox" checked={chosen.includes(name)} onChange={() => toggle(name)} /> {name}
+          </label>
+        </li>
+      ))}
     </ul>
   );
 }

@@ -22,7 +22,13 @@ export interface Compared {
 export function toComparison({ signal, selected, among, range, during, slowest }: Compared): string {
   const part = during && toMoments(during.start, during.end);
   return href(signal === 'spans' ? '/compare-traces' : '/compare-logs', {
-    q: among, selected, slowest: slowest ? '1' : null, from: part?.start, to: part?.end, ...toMoments(range.start, range.end), tz: param('tz'),
+    q: among,
+    selected,
+    slowest: slowest ? '1' : null,
+    from: part?.start,
+    to: part?.end,
+    ...toMoments(range.start, range.end),
+    tz: param('tz'),
   });
 }
 

@@ -12,7 +12,20 @@ const SHOWN = 12;
 /** The fields that are not attributes. */
 const OWN: Record<Signal, string[]> = {
   logs: ['service', 'level', 'trace_id', 'span_id', 'event_name', 'scope_name', 'scope_version', 'body'],
-  spans: ['service', 'level', 'name', 'kind', 'status', 'status_message', 'duration', 'trace_id', 'span_id', 'parent_span_id', 'scope_name', 'scope_version'],
+  spans: [
+    'service',
+    'level',
+    'name',
+    'kind',
+    'status',
+    'status_message',
+    'duration',
+    'trace_id',
+    'span_id',
+    'parent_span_id',
+    'scope_name',
+    'scope_version',
+  ],
 };
 /** Values that are offered whether or not a record has them. */
 const FIXED = new Map([
@@ -30,8 +43,14 @@ export function completion(signal: Signal): Complete {
     const words = /\S/.test(pipes(question).query.slice(0, place.from)) ? ['AND', 'OR', 'NOT'] : ['NOT'];
     const records = new Map(fields.map((field) => [field.name, field.records]));
     return [
-      ...[...new Set([...own, ...records.keys()])].map((name) => ({ text: name === 'duration' ? 'duration>' : `${name}:`, label: name, ...about(records.get(name)) })),
-      ...words.filter((word) => typed !== '' && word.startsWith(typed.toUpperCase())).map((word) => ({ text: `${word} `, label: word })),
+      ...[...new Set([...own, ...records.keys()])].map((name) => ({
+        text: name === 'duration' ? 'duration>' : `${name}:`,
+        label: name,
+        ...about(records.get(name)),
+      })),
+      ...words
+        .filter((word) => typed !== '' && word.startsWith(typed.toUpperCase()))
+        .map((word) => ({ text: `${word} `, label: word })),
     ];
   };
 }
@@ -42,7 +61,9 @@ async function values(signal: Signal, written: string, typed: string): Promise<S
   if (fixed) return fixed.filter((value) => value.startsWith(typed.toLowerCase())).map((value) => ({ text: value }));
   const field = isOwn || written.startsWith('body.') ? written : fieldName(written);
   const kind = field === 'service' || field === 'service.name' ? 'service' : field === 'name' ? 'operation' : 'value';
-  const found = closest(await names({ q: typed, kind, signal, ...(kind === 'value' ? { parent: field } : {}), limit: SHOWN }));
+  const found = closest(
+    await names({ q: typed, kind, signal, ...(kind === 'value' ? { parent: field } : {}), limit: SHOWN }),
+  );
   if (kind === 'value' && found.every((value) => value.has_typo)) {
     const rare = await rareValues(signal, field, typed);
     if (rare.length > 0) return rare;
@@ -56,7 +77,9 @@ async function values(signal: Signal, written: string, typed: string): Promise<S
 /** The index holds frequent values only. Others, such as ids, are looked up in the records of the range. */
 async function rareValues(signal: Signal, field: string, typed: string): Promise<Suggestion[]> {
   const q = /^[\p{L}\p{N}_.-]+$/u.test(typed) ? `${field}:${valueText(typed)}*` : '';
-  const answer = (await ask(`/api/v1/${signal}/field-values`, { field, q, ...asked(range()), limit: SHOWN }).catch(() => undefined)) as Schemas['FieldValues'] | undefined;
+  const answer = (await ask(`/api/v1/${signal}/field-values`, { field, q, ...asked(range()), limit: SHOWN }).catch(
+    () => undefined,
+  )) as Schemas['FieldValues'] | undefined;
   return (answer?.values ?? [])
     .filter(({ value }) => value !== null && String(value).toLowerCase().includes(typed.toLowerCase()))
     .map(({ value, count }) => suggestion(value, Number(count)));
@@ -68,4 +91,8 @@ async function names(query: NamesQuery): Promise<Name[]> {
 }
 
 const about = (records: number | undefined) => (records ? { detail: `≈ ${short(records)}` } : {});
-const suggestion = (value: unknown, records: number): Suggestion => ({ text: valueText(value), label: String(value).slice(0, 80), ...about(records) });
+const suggestion = (value: unknown, records: number): Suggestion => ({
+  text: valueText(value),
+  label: String(value).slice(0, 80),
+  ...about(records),
+});

@@ -23,5 +23,15 @@ export function CopyText({ value, hint, hasKey, label }: Copied) {
     setTimeout(() => setCopied(false), 1500);
   };
   useKeys(hasKey && hint ? { [hint]: put } : {});
-  return <button class="act" type="button" onClick={put}>{isCopied ? text().copied : (label ?? text().copy)}{hint && <> <kbd>{hint}</kbd></>}</button>;
+  return (
+    <button class="act" type="button" onClick={put}>
+      {isCopied ? text().copied : (label ?? text().copy)}
+      {hint && (
+        <>
+          {' '}
+          <kbd>{hint}</kbd>
+        </>
+      )}
+    </button>
+  );
 }

@@ -46,7 +46,12 @@ export interface FacetValue {
 }
 
 /** The values of a field with the share of errors in each, the most frequent first. */
-export async function facet(source: Signal, question: Question, field: string, signal: AbortSignal): Promise<FacetValue[]> {
+export async function facet(
+  source: Signal,
+  question: Question,
+  field: string,
+  signal: AbortSignal,
+): Promise<FacetValue[]> {
   const q = `${question.q} | stats count() as n by ${field} as "value", level as "of level"`;
   const answer = await table(source, { ...question, q }, signal, 5000);
   const values = new Map<string, FacetValue>();
@@ -58,7 +63,9 @@ export async function facet(source: Signal, question: Question, field: string, s
     values.set(key, found);
   }
   const found = [...values.values()].sort((a, b) => b.count - a.count);
-  return field === 'level' ? found.sort((a, b) => LEVELS.indexOf(String(a.value)) - LEVELS.indexOf(String(b.value))) : found;
+  return field === 'level'
+    ? found.sort((a, b) => LEVELS.indexOf(String(a.value)) - LEVELS.indexOf(String(b.value)))
+    : found;
 }
 
 export function fields(source: Signal, question: Question, signal?: AbortSignal) {

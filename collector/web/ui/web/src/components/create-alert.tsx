@@ -11,18 +11,40 @@ import './create-alert.css';
 
 const text = texts({
   en: {
-    open: 'Tell me when this comes back', name: 'Name of the alert', above: 'More matches than', within: 'Within', minutes: (count: number) => `${count} min`,
-    all: { logs: 'all log records', spans: 'all spans' }, of: { logs: 'Log records that match', spans: 'Spans that match' },
-    rates: (during: string, before: string) => `A window of this length had about ${during} during the incident and ${before} before it.`,
-    sentTo: 'It will be sent to', nowhere: 'No chat, webhook or Alertmanager is configured for it, so it will appear only on the Alerts page.',
-    save: 'Save the alert', close: 'Close', saved: 'The alert is saved.', show: 'Show it in Alerts', silent: 'The server is not responding. Try again.',
+    open: 'Tell me when this comes back',
+    name: 'Name of the alert',
+    above: 'More matches than',
+    within: 'Within',
+    minutes: (count: number) => `${count} min`,
+    all: { logs: 'all log records', spans: 'all spans' },
+    of: { logs: 'Log records that match', spans: 'Spans that match' },
+    rates: (during: string, before: string) =>
+      `A window of this length had about ${during} during the incident and ${before} before it.`,
+    sentTo: 'It will be sent to',
+    nowhere: 'No chat, webhook or Alertmanager is configured for it, so it will appear only on the Alerts page.',
+    save: 'Save the alert',
+    close: 'Close',
+    saved: 'The alert is saved.',
+    show: 'Show it in Alerts',
+    silent: 'The server is not responding. Try again.',
   },
   ko: {
-    open: '다시 발생하면 알림 받기', name: '경보 이름', above: '기준 건수(초과 시 경보)', within: '집계 구간', minutes: (count: number) => `${count}분`,
-    all: { logs: '모든 로그 레코드', spans: '모든 스팬' }, of: { logs: '대상 로그 레코드:', spans: '대상 스팬:' },
-    rates: (during: string, before: string) => `같은 길이의 구간에 장애 중에는 약 ${during}건, 그 전에는 약 ${before}건이었습니다.`,
-    sentTo: '알림을 보낼 곳:', nowhere: '알림을 보낼 채팅, 웹훅, Alertmanager가 설정되어 있지 않아 경보 페이지에만 표시됩니다.',
-    save: '경보 저장', close: '닫기', saved: '경보를 저장했습니다.', show: '경보 페이지에서 보기', silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
+    open: '다시 발생하면 알림 받기',
+    name: '경보 이름',
+    above: '기준 건수(초과 시 경보)',
+    within: '집계 구간',
+    minutes: (count: number) => `${count}분`,
+    all: { logs: '모든 로그 레코드', spans: '모든 스팬' },
+    of: { logs: '대상 로그 레코드:', spans: '대상 스팬:' },
+    rates: (during: string, before: string) =>
+      `같은 길이의 구간에 장애 중에는 약 ${during}건, 그 전에는 약 ${before}건이었습니다.`,
+    sentTo: '알림을 보낼 곳:',
+    nowhere: '알림을 보낼 채팅, 웹훅, Alertmanager가 설정되어 있지 않아 경보 페이지에만 표시됩니다.',
+    save: '경보 저장',
+    close: '닫기',
+    saved: '경보를 저장했습니다.',
+    show: '경보 페이지에서 보기',
+    silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
   },
 });
 
@@ -54,7 +76,9 @@ export function CreateAlert(told: Told) {
   if (isFile) return null;
   return (
     <>
-      <button type="button" class="act tell-me" aria-haspopup="dialog" onClick={() => setOpen(true)}>{text().open}</button>
+      <button type="button" class="act tell-me" aria-haspopup="dialog" onClick={() => setOpen(true)}>
+        {text().open}
+      </button>
       {isOpen && <Form {...told} close={() => setOpen(false)} />}
     </>
   );
@@ -69,35 +93,82 @@ function Form({ signal, q, name: given, service, perMinute, beforePerMinute, clo
   const [typed, setTyped] = useState<string | null>(null);
   const [state, setState] = useState<'new' | 'saving' | 'saved' | ApiError>('new');
   const above = typed ?? String(suggested(minutes, perMinute, beforePerMinute));
-  const receivers = useLoad(`receivers ${name}`, async (stop) => (await get('/api/v1/rules/saved', { name, service }, stop)).receivers).value;
+  const receivers = useLoad(
+    `receivers ${name}`,
+    async (stop) => (await get('/api/v1/rules/saved', { name, service }, stop)).receivers,
+  ).value;
   const save = (event: Event) => {
     event.preventDefault();
     setState('saving');
     const body = JSON.stringify({ name, signal, q: search, above: Number(above), window_minutes: minutes, service });
-    open('/api/v1/rules/saved/add', { method: 'POST', headers: { 'content-type': 'application/json' }, body }).then(() => setState('saved'), setState);
+    open('/api/v1/rules/saved/add', { method: 'POST', headers: { 'content-type': 'application/json' }, body }).then(
+      () => setState('saved'),
+      setState,
+    );
   };
   const about = (rate = 0) => String(Math.round(rate * minutes));
   return (
-    <dialog ref={dialog} class="keys telling" aria-label={text().open} onClose={close} onKeyDown={(event) => event.stopPropagation()}>
+    <dialog
+      ref={dialog}
+      class="keys telling"
+      aria-label={text().open}
+      onClose={close}
+      onKeyDown={(event) => event.stopPropagation()}
+    >
       <h2>{text().open}</h2>
-      <p>{text().of[signal]} {search ? <code>{search}</code> : text().all[signal]}</p>
-      {state === 'saved' ? <p role="status"><b>{text().saved}</b> <a href={href('/alerts', { rule: name.trim() })}>{text().show}</a></p> : (
+      <p>
+        {text().of[signal]} {search ? <code>{search}</code> : text().all[signal]}
+      </p>
+      {state === 'saved' ? (
+        <p role="status">
+          <b>{text().saved}</b> <a href={href('/alerts', { rule: name.trim() })}>{text().show}</a>
+        </p>
+      ) : (
         <form onSubmit={save}>
-          <label class="whole">{text().name}<input required maxLength={100} value={name} onInput={(event) => setName(event.currentTarget.value)} /></label>
-          <label>{text().above}<input required type="number" min={0} step={1} value={above} onInput={(event) => setTyped(event.currentTarget.value)} /></label>
+          <label class="whole">
+            {text().name}
+            <input required maxLength={100} value={name} onInput={(event) => setName(event.currentTarget.value)} />
+          </label>
+          <label>
+            {text().above}
+            <input
+              required
+              type="number"
+              min={0}
+              step={1}
+              value={above}
+              onInput={(event) => setTyped(event.currentTarget.value)}
+            />
+          </label>
           <label>
             {text().within}
             <select value={minutes} onChange={(event) => setMinutes(Number(event.currentTarget.value))}>
-              {WINDOWS.map((one) => <option key={one} value={one}>{text().minutes(one)}</option>)}
+              {WINDOWS.map((one) => (
+                <option key={one} value={one}>
+                  {text().minutes(one)}
+                </option>
+              ))}
             </select>
           </label>
-          {perMinute !== undefined && beforePerMinute !== undefined && <p class="whole">{text().rates(about(perMinute), about(beforePerMinute))}</p>}
-          <p class="whole">{receivers && (receivers.length > 0 ? `${text().sentTo} ${receivers.join(', ')}` : text().nowhere)}</p>
-          {state instanceof ApiError && <p class="whole mistake" role="alert"><b>{state.isSilence ? text().silent : said(state.message)}</b></p>}
-          <button type="submit" class="act" disabled={state === 'saving'}>{text().save}</button>
+          {perMinute !== undefined && beforePerMinute !== undefined && (
+            <p class="whole">{text().rates(about(perMinute), about(beforePerMinute))}</p>
+          )}
+          <p class="whole">
+            {receivers && (receivers.length > 0 ? `${text().sentTo} ${receivers.join(', ')}` : text().nowhere)}
+          </p>
+          {state instanceof ApiError && (
+            <p class="whole mistake" role="alert">
+              <b>{state.isSilence ? text().silent : said(state.message)}</b>
+            </p>
+          )}
+          <button type="submit" class="act" disabled={state === 'saving'}>
+            {text().save}
+          </button>
         </form>
       )}
-      <button type="button" onClick={() => dialog.current?.close()}>{text().close}</button>
+      <button type="button" onClick={() => dialog.current?.close()}>
+        {text().close}
+      </button>
     </dialog>
   );
 }

@@ -7,10 +7,12 @@ import { said } from './error-messages';
 
 const text = texts({
   en: {
-    silent: 'The server is not responding. This page keeps trying.', again: 'Try again',
+    silent: 'The server is not responding. This page keeps trying.',
+    again: 'Try again',
     cut: {
       replaying: 'The server has just started and is still replaying its log, so some records are missing here.',
-      damaged: 'Part of the store is damaged, so some records are missing here. Run “outrigger data check” for details.',
+      damaged:
+        'Part of the store is damaged, so some records are missing here. Run “outrigger data check” for details.',
       unreachable: 'Some data could not be fetched from the bucket, so some records are missing here.',
       missing: 'Another collector is away or behind, so some records may be missing here.',
       memory: 'The results end here: all memory for searches is in use.',
@@ -19,10 +21,12 @@ const text = texts({
       limit: 'There are more names than the index holds, so some are missing here.',
     } as Record<string, string>,
     cutOther: 'The results are incomplete: ',
-    lacks: (name: string | null, since: string | null) => `Data of ${name === null ? 'other collectors' : `collector ${name}`}${since === null ? '' : ` since ${since}`} may be missing here.`,
+    lacks: (name: string | null, since: string | null) =>
+      `Data of ${name === null ? 'other collectors' : `collector ${name}`}${since === null ? '' : ` since ${since}`} may be missing here.`,
   },
   ko: {
-    silent: '서버가 응답하지 않습니다. 계속 다시 시도합니다.', again: '다시 시도',
+    silent: '서버가 응답하지 않습니다. 계속 다시 시도합니다.',
+    again: '다시 시도',
     cut: {
       replaying: '서버가 방금 시작되어 아직 로그를 읽는 중입니다. 여기에는 일부 레코드가 빠져 있습니다.',
       damaged: '저장소 일부가 손상되어 일부 레코드가 빠져 있습니다. “outrigger data check”로 확인하세요.',
@@ -34,29 +38,47 @@ const text = texts({
       limit: '색인 한도를 넘어 일부 이름이 빠져 있습니다.',
     } as Record<string, string>,
     cutOther: '결과가 완전하지 않습니다: ',
-    lacks: (name: string | null, since: string | null) => `${name === null ? '다른 컬렉터' : `컬렉터 ${name}`}의 ${since === null ? '' : `${since} 이후 `}데이터가 빠져 있을 수 있습니다.`,
+    lacks: (name: string | null, since: string | null) =>
+      `${name === null ? '다른 컬렉터' : `컬렉터 ${name}`}의 ${since === null ? '' : `${since} 이후 `}데이터가 빠져 있을 수 있습니다.`,
   },
 });
 
 export function ErrorNotice({ error, again }: { error: ApiError; again: () => void }) {
   return (
     <p class="said" role="alert">
-      {error.isSilence ? text().silent : said(error.message)} <button class="act" type="button" onClick={again}>{text().again}</button>
+      {error.isSilence ? text().silent : said(error.message)}{' '}
+      <button class="act" type="button" onClick={again}>
+        {text().again}
+      </button>
     </p>
   );
 }
 
 /** A broken line exactly where something is missing, the reason, and the way on. */
-export function PartialNotice({ reason, onward, children }: { reason: string; onward?: () => void; children?: string }) {
+export function PartialNotice({
+  reason,
+  onward,
+  children,
+}: {
+  reason: string;
+  onward?: () => void;
+  children?: string;
+}) {
   // Asking again or going on does not bring the data of a collector that is away.
   if (reason === 'missing') {
-    const lacks = missing.value.map(({ collector, since }) => text().lacks(collector, since === null ? null : told(Date.parse(since))));
+    const lacks = missing.value.map(({ collector, since }) =>
+      text().lacks(collector, since === null ? null : told(Date.parse(since))),
+    );
     return <p class="cut">{lacks.join(' ') || text().cut[reason]}</p>;
   }
   return (
     <p class="cut">
       {text().cut[reason] ?? text().cutOther + reason}{' '}
-      {onward && <button class="act" type="button" onClick={onward}>{children ?? text().again}</button>}
+      {onward && (
+        <button class="act" type="button" onClick={onward}>
+          {children ?? text().again}
+        </button>
+      )}
     </p>
   );
 }

@@ -12,19 +12,46 @@ import './notes.css';
 
 const text = texts({
   en: {
-    fields: 'More fields', hide: 'hide', ofService: (service: string) => `of ${service}`, none: 'none', more: (count: string) => `${count} more`, fewer: 'fewer',
-    not: 'not this', errors: (part: string) => `${part} errors`, spans: 'spans',
+    fields: 'More fields',
+    hide: 'hide',
+    ofService: (service: string) => `of ${service}`,
+    none: 'none',
+    more: (count: string) => `${count} more`,
+    fewer: 'fewer',
+    not: 'not this',
+    errors: (part: string) => `${part} errors`,
+    spans: 'spans',
   },
   ko: {
-    fields: '다른 필드', hide: '숨기기', ofService: (service: string) => service, none: '없음', more: (count: string) => `${count}개 더 보기`, fewer: '접기',
-    not: '이것 제외', errors: (part: string) => `오류 ${part}`, spans: '스팬 수',
+    fields: '다른 필드',
+    hide: '숨기기',
+    ofService: (service: string) => service,
+    none: '없음',
+    more: (count: string) => `${count}개 더 보기`,
+    fewer: '접기',
+    not: '이것 제외',
+    errors: (part: string) => `오류 ${part}`,
+    spans: '스팬 수',
   },
 });
 
 const SHOWN = 6;
 const SHOWN_MAX = 100;
 /** Fields whose values do not repeat, or that another facet shows. */
-const UNFIT = new Set(['body', 'time', 'service.name', 'trace_id', 'span_id', 'parent_span_id', 'duration', 'severity_text', 'severity_number', 'sequence', 'observed_time', 'flags']);
+const UNFIT = new Set([
+  'body',
+  'time',
+  'service.name',
+  'trace_id',
+  'span_id',
+  'parent_span_id',
+  'duration',
+  'severity_text',
+  'severity_number',
+  'sequence',
+  'observed_time',
+  'flags',
+]);
 
 interface Counted {
   source: Signal;
@@ -44,56 +71,109 @@ export function Facets({ always, telling, ...counted }: Faceted) {
   const shown = [...always, ...chosen];
   return (
     <>
-      {shown.map((field) => <Facet key={field} field={field} isChosen={chosen.includes(field)} {...counted} />)}
-      {telling && !shown.includes(telling.field) && <Facet key={telling.field} {...telling} isChosen={false} {...counted} />}
+      {shown.map((field) => (
+        <Facet key={field} field={field} isChosen={chosen.includes(field)} {...counted} />
+      ))}
+      {telling && !shown.includes(telling.field) && (
+        <Facet key={telling.field} {...telling} isChosen={false} {...counted} />
+      )}
       <MoreFields shown={shown} chosen={chosen} {...counted} />
     </>
   );
 }
 
-function Facet({ source, field, service, question, of, isChosen }: Counted & { field: string; service?: string; isChosen: boolean }) {
+function Facet({
+  source,
+  field,
+  service,
+  question,
+  of,
+  isChosen,
+}: Counted & { field: string; service?: string; isChosen: boolean }) {
   const [isWhole, setWhole] = useState(false);
   const within = (q: string) => (service ? and(q, condition('service', service)) : q);
-  const { value: values, error, isLate } = useLoad(of && `facet ${field} ${service} ${of}`, (signal) => facet(source, { ...question, q: within(question.q) }, field, signal));
+  const {
+    value: values,
+    error,
+    isLate,
+  } = useLoad(of && `facet ${field} ${service} ${of}`, (signal) =>
+    facet(source, { ...question, q: within(question.q) }, field, signal),
+  );
   if ((error && !values) || (!isChosen && !values?.length)) return null;
   const all = (values ?? []).slice(0, SHOWN_MAX);
   const most = Math.max(1, ...all.map((one) => one.count));
-  const hide = () => change({ facets: named(param('facets')).filter((name) => name !== field).join(' ') }, 'replace');
+  const hide = () =>
+    change(
+      {
+        facets: named(param('facets'))
+          .filter((name) => name !== field)
+          .join(' '),
+      },
+      'replace',
+    );
   // The query of the address keeps its pipes.
-  const narrowed = (value: unknown, isWanted: boolean) => hrefWith({ q: and(within(param('q')), condition(field, value, isWanted)), open: null });
+  const narrowed = (value: unknown, isWanted: boolean) =>
+    hrefWith({ q: and(within(param('q')), condition(field, value, isWanted)), open: null });
   return (
     <section class={`facet${isLate ? ' late' : ''}`}>
       <h2>
         {field} {service && <small>{text().ofService(service)}</small>}
         {source === 'spans' && !isChosen && <small class="hide">{text().spans}</small>}
-        {isChosen && <button class="act hide" type="button" onClick={hide} aria-label={`${text().hide}: ${field}`}>{text().hide}</button>}
+        {isChosen && (
+          <button class="act hide" type="button" onClick={hide} aria-label={`${text().hide}: ${field}`}>
+            {text().hide}
+          </button>
+        )}
       </h2>
       <ul>
         {(isWhole ? all : all.slice(0, SHOWN)).map((one) => {
           const name = one.value === null ? text().none : bodyText(one.value);
           return (
             <li key={JSON.stringify(one.value)}>
-              <a href={narrowed(one.value, true)} title={one.errors ? `${name}: ${text().errors(share(one.errors / one.count))}` : name}>{name || '""'}</a>
-              <i style={{ width: `${Math.max(1, (one.count / most) * 60)}px` }}><i style={{ width: `${(one.errors / one.count) * 100}%` }} /></i>
-              <a class="not" href={narrowed(one.value, false)} aria-label={`${text().not}: ${field} ${name}`}>{text().not}</a>
+              <a
+                href={narrowed(one.value, true)}
+                title={one.errors ? `${name}: ${text().errors(share(one.errors / one.count))}` : name}
+              >
+                {name || '""'}
+              </a>
+              <i style={{ width: `${Math.max(1, (one.count / most) * 60)}px` }}>
+                <i style={{ width: `${(one.errors / one.count) * 100}%` }} />
+              </i>
+              <a class="not" href={narrowed(one.value, false)} aria-label={`${text().not}: ${field} ${name}`}>
+                {text().not}
+              </a>
               <span>{count(one.count)}</span>
             </li>
           );
         })}
       </ul>
-      {all.length > SHOWN && <button type="button" onClick={() => setWhole(!isWhole)}>{isWhole ? text().fewer : text().more(count(all.length - SHOWN))}</button>}
+      {all.length > SHOWN && (
+        <button type="button" onClick={() => setWhole(!isWhole)}>
+          {isWhole ? text().fewer : text().more(count(all.length - SHOWN))}
+        </button>
+      )}
     </section>
   );
 }
 
 function MoreFields({ source, question, of, shown, chosen }: Counted & { shown: string[]; chosen: string[] }) {
   const { value } = useLoad(of && `fields ${of}`, (signal) => fields(source, question, signal));
-  const names = (value?.fields ?? []).map((field) => field.name).filter((name) => !UNFIT.has(name) && !shown.includes(name));
+  const names = (value?.fields ?? [])
+    .map((field) => field.name)
+    .filter((name) => !UNFIT.has(name) && !shown.includes(name));
   if (names.length === 0) return null;
   return (
     <section class="fields">
       <h2>{text().fields}</h2>
-      <ul>{names.slice(0, 24).map((name) => <li key={name}><button type="button" onClick={() => change({ facets: [...chosen, name].join(' ') }, 'replace')}>{name}</button></li>)}</ul>
+      <ul>
+        {names.slice(0, 24).map((name) => (
+          <li key={name}>
+            <button type="button" onClick={() => change({ facets: [...chosen, name].join(' ') }, 'replace')}>
+              {name}
+            </button>
+          </li>
+        ))}
+      </ul>
     </section>
   );
 }

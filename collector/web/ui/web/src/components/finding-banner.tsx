@@ -5,8 +5,20 @@ import { texts } from '../frame/texts';
 import { clock, day, told } from '../frame/time';
 
 const text = texts({
-  en: { since: (time: string) => `since ${time}`, between: (from: string, to: string) => `between ${from} and ${to}`, more: (count: number, who: string) => `${count} more${who && `: ${who}`}`, fewer: 'fewer', looking: 'Looking for new problems' },
-  ko: { since: (time: string) => `${time}부터`, between: (from: string, to: string) => `${from} ~ ${to}`, more: (count: number, who: string) => `${count}건 더${who && `: ${who}`}`, fewer: '접기', looking: '새로 생긴 문제를 찾는 중' },
+  en: {
+    since: (time: string) => `since ${time}`,
+    between: (from: string, to: string) => `between ${from} and ${to}`,
+    more: (count: number, who: string) => `${count} more${who && `: ${who}`}`,
+    fewer: 'fewer',
+    looking: 'Looking for new problems',
+  },
+  ko: {
+    since: (time: string) => `${time}부터`,
+    between: (from: string, to: string) => `${from} ~ ${to}`,
+    more: (count: number, who: string) => `${count}건 더${who && `: ${who}`}`,
+    fewer: '접기',
+    looking: '새로 생긴 문제를 찾는 중',
+  },
 });
 
 export interface Told {
@@ -50,7 +62,11 @@ function Looking() {
     const timer = setTimeout(() => setLong(true), 1000);
     return () => clearTimeout(timer);
   }, []);
-  return <div class="finding calmly unknown"><p>{isLong ? text().looking : '\u00a0'}</p></div>;
+  return (
+    <div class="finding calmly unknown">
+      <p>{isLong ? text().looking : '\u00a0'}</p>
+    </div>
+  );
 }
 
 export function FindingBanner({ all, none }: Findings) {
@@ -58,23 +74,55 @@ export function FindingBanner({ all, none }: Findings) {
   const [first, ...others] = all ?? [];
   if (all === null) return null;
   if (!all) return <Looking />;
-  if (!first) return <div class="finding calmly"><p>{none}</p></div>;
-  const head = <><b>{first.service}</b>{first.service && ': '}{first.what} <b>{when(first)}</b></>;
+  if (!first)
+    return (
+      <div class="finding calmly">
+        <p>{none}</p>
+      </div>
+    );
+  const head = (
+    <>
+      <b>{first.service}</b>
+      {first.service && ': '}
+      {first.what} <b>{when(first)}</b>
+    </>
+  );
   return (
     <>
       <div class="finding">
-        <h1 class={first.isWarning ? 'warn' : undefined}>
-          {first.href ? <a href={first.href}>{head}</a> : head}
-        </h1>
+        <h1 class={first.isWarning ? 'warn' : undefined}>{first.href ? <a href={first.href}>{head}</a> : head}</h1>
         <p>
           {first.facts.join(', ')}
-          {first.onward && <> <a class="act" href={first.href}>{first.onward}</a></>}
-          {others.length > 0 && <> <button type="button" class="act" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>{isWhole ? text().fewer : text().more(others.length, whoOf(first, others))}</button></>}
+          {first.onward && (
+            <>
+              {' '}
+              <a class="act" href={first.href}>
+                {first.onward}
+              </a>
+            </>
+          )}
+          {others.length > 0 && (
+            <>
+              {' '}
+              <button type="button" class="act" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
+                {isWhole ? text().fewer : text().more(others.length, whoOf(first, others))}
+              </button>
+            </>
+          )}
         </p>
       </div>
       {isWhole && (
         <ul class="others">
-          {others.map((other) => <li key={other.href}><a href={other.href}><b class={other.isWarning ? 'warn' : undefined}>{other.service}</b>{other.service && ': '}{other.what} {when(other)}</a>{other.facts.length > 0 && <span> · {other.facts.join(', ')}</span>}</li>)}
+          {others.map((other) => (
+            <li key={other.href}>
+              <a href={other.href}>
+                <b class={other.isWarning ? 'warn' : undefined}>{other.service}</b>
+                {other.service && ': '}
+                {other.what} {when(other)}
+              </a>
+              {other.facts.length > 0 && <span> · {other.facts.join(', ')}</span>}
+            </li>
+          ))}
         </ul>
       )}
     </>

@@ -12,22 +12,42 @@ import { traceIdIn } from './trace-id';
 
 const text = texts({
   en: {
-    fails: (work: string, part: string) => `${part} of ${work} fail`, slow: (work: string, now: string, before: string) => `${work} took ${now}, up from ${before}`,
-    callsTo: (name: string) => `calls to ${name}`, callsFrom: (name: string) => `calls from ${name}`, only: (work: string, field: string, value: string) => `${work} with ${field} ${value}`,
-    takes: (work: string, took: string) => `${work} took ${took}`, othersTake: (took: string) => `the others take ${took}`, othersFail: (part: string) => `${part} of the others fail`, othersWork: 'the others do not fail',
-    refused: 'refused by a proxy: a circuit breaker is open, or no instance is available', bursts: (times: number) => `in ${times} bursts`,
-    after: (took: string, version: string) => `${took} after version ${version} was deployed`, pass: (names: string) => `passed on by ${names}`,
-    all: (field: string, value: string) => `all with ${field} ${value}`, open: 'Open the incident',
-    times: (count: string) => `${count} times`, records: 'Show its records',
+    fails: (work: string, part: string) => `${part} of ${work} fail`,
+    slow: (work: string, now: string, before: string) => `${work} took ${now}, up from ${before}`,
+    callsTo: (name: string) => `calls to ${name}`,
+    callsFrom: (name: string) => `calls from ${name}`,
+    only: (work: string, field: string, value: string) => `${work} with ${field} ${value}`,
+    takes: (work: string, took: string) => `${work} took ${took}`,
+    othersTake: (took: string) => `the others take ${took}`,
+    othersFail: (part: string) => `${part} of the others fail`,
+    othersWork: 'the others do not fail',
+    refused: 'refused by a proxy: a circuit breaker is open, or no instance is available',
+    bursts: (times: number) => `in ${times} bursts`,
+    after: (took: string, version: string) => `${took} after version ${version} was deployed`,
+    pass: (names: string) => `passed on by ${names}`,
+    all: (field: string, value: string) => `all with ${field} ${value}`,
+    open: 'Open the incident',
+    times: (count: string) => `${count} times`,
+    records: 'Show its records',
   },
   ko: {
-    fails: (work: string, part: string) => `${work} ${part} 실패`, slow: (work: string, now: string, before: string) => `${work} ${now} 걸림(이전 ${before})`,
-    callsTo: (name: string) => `${name} 호출`, callsFrom: (name: string) => `${name}의 호출`, only: (work: string, field: string, value: string) => `${field} ${value}의 ${work}`,
-    takes: (work: string, took: string) => `${work} ${took} 걸림`, othersTake: (took: string) => `나머지는 ${took}`, othersFail: (part: string) => `나머지는 ${part} 실패`, othersWork: '나머지는 정상',
-    refused: '프록시가 거부: 서킷 브레이커가 열렸거나 응답할 인스턴스가 없음', bursts: (times: number) => `${times}차례 반복`,
-    after: (took: string, version: string) => `버전 ${version} 배포 ${took} 뒤`, pass: (names: string) => `영향: ${names}`,
-    all: (field: string, value: string) => `모두 ${field} ${value}`, open: '인시던트 열기',
-    times: (count: string) => `${count}회`, records: '레코드 보기',
+    fails: (work: string, part: string) => `${work} ${part} 실패`,
+    slow: (work: string, now: string, before: string) => `${work} ${now} 걸림(이전 ${before})`,
+    callsTo: (name: string) => `${name} 호출`,
+    callsFrom: (name: string) => `${name}의 호출`,
+    only: (work: string, field: string, value: string) => `${field} ${value}의 ${work}`,
+    takes: (work: string, took: string) => `${work} ${took} 걸림`,
+    othersTake: (took: string) => `나머지는 ${took}`,
+    othersFail: (part: string) => `나머지는 ${part} 실패`,
+    othersWork: '나머지는 정상',
+    refused: '프록시가 거부: 서킷 브레이커가 열렸거나 응답할 인스턴스가 없음',
+    bursts: (times: number) => `${times}차례 반복`,
+    after: (took: string, version: string) => `버전 ${version} 배포 ${took} 뒤`,
+    pass: (names: string) => `영향: ${names}`,
+    all: (field: string, value: string) => `모두 ${field} ${value}`,
+    open: '인시던트 열기',
+    times: (count: string) => `${count}회`,
+    records: '레코드 보기',
   },
 });
 
@@ -43,14 +63,21 @@ export function toFault(fault: Fault, within: Range): string {
   const since = fault.release && fault.release.time < fault.since ? fault.release.time : fault.since;
   // A rare or recurring fault counts as over only after a long calm, which the range must include.
   const isSparse = fault.episodes > 1 || Math.max(fault.during.errors, fault.during.slow) < 100;
-  const calm = fault.until && isSparse ? new Date(Math.min(within.end, 3 * Date.parse(fault.until) - 2 * Date.parse(fault.since))).toISOString() : fault.until;
+  const calm =
+    fault.until && isSparse
+      ? new Date(Math.min(within.end, 3 * Date.parse(fault.until) - 2 * Date.parse(fault.since))).toISOString()
+      : fault.until;
   const minutes = toIncident({ since, until: calm }, within);
   return hrefOf('/incident', fault.service, { id: fault.id, at: fault.since, ...carried(), ...minutes });
 }
 
 /** The spans that a fault is about: `calls to redis`, `GET /cart with tenant.id coral`. */
 export function workOf({ calls, caller, operations, only }: Fault): string {
-  const work = caller ? text().callsFrom(caller.name) : calls?.name ? text().callsTo(calls.name) : (operations[0] ?? '');
+  const work = caller
+    ? text().callsFrom(caller.name)
+    : calls?.name
+      ? text().callsTo(calls.name)
+      : (operations[0] ?? '');
   return only ? text().only(work, only.field, only.value) : work;
 }
 
@@ -58,7 +85,9 @@ export function whatOf(fault: Fault): string {
   const { during, before } = fault;
   if (fault.kind === 'failure') return text().fails(workOf(fault), share(failing(during)));
   // A new version or instance has no past.
-  return before.p95_nano === null ? text().takes(workOf(fault), took(during.p95_nano)) : text().slow(workOf(fault), took(during.p95_nano), took(before.p95_nano));
+  return before.p95_nano === null
+    ? text().takes(workOf(fault), took(during.p95_nano))
+    : text().slow(workOf(fault), took(during.p95_nano), took(before.p95_nano));
 }
 
 /** How the same work goes without the value that a fault is limited to; empty for other faults. */
@@ -68,20 +97,38 @@ export function othersOf({ only, kind }: Fault): string {
   return only.others.errors > 0 ? text().othersFail(share(failing(only.others))) : text().othersWork;
 }
 
-export const refusedOf = ({ refusal, caller }: Fault) => (refusal ? refusalOf(refusal) : caller?.refused ? text().refused : '');
+export const refusedOf = ({ refusal, caller }: Fault) =>
+  refusal ? refusalOf(refusal) : caller?.refused ? text().refused : '';
 
 export function afterRelease({ since, release }: Fault): string {
-  return release ? text().after(duration(Math.max(0, Date.parse(since) - Date.parse(release.time)) * 1e6), release.version) : '';
+  return release
+    ? text().after(duration(Math.max(0, Date.parse(since) - Date.parse(release.time)) * 1e6), release.version)
+    : '';
 }
 
 export function toldFault(fault: Fault, within: Range): Told {
-  const shared = sharedByAll(fault.shared).filter(({ field }) => field !== fault.only?.field && !(fault.release && field === 'service.version'));
+  const shared = sharedByAll(fault.shared).filter(
+    ({ field }) => field !== fault.only?.field && !(fault.release && field === 'service.version'),
+  );
   const facts = [
-    refusedOf(fault), othersOf(fault), fault.episodes > 1 ? text().bursts(fault.episodes) : '', afterRelease(fault),
-    fault.passed_on_by.length > 0 ? text().pass(fault.passed_on_by.join(', ')) : '', ...shared.slice(0, 2).map(({ field, value }) => text().all(field, value)),
+    refusedOf(fault),
+    othersOf(fault),
+    fault.episodes > 1 ? text().bursts(fault.episodes) : '',
+    afterRelease(fault),
+    fault.passed_on_by.length > 0 ? text().pass(fault.passed_on_by.join(', ')) : '',
+    ...shared.slice(0, 2).map(({ field, value }) => text().all(field, value)),
   ];
   const { service, since, until } = fault;
-  return { href: toFault(fault, within), onward: text().open, service, what: whatOf(fault), isWarning: fault.kind !== 'failure', since, until, facts: facts.filter(Boolean) };
+  return {
+    href: toFault(fault, within),
+    onward: text().open,
+    service,
+    what: whatOf(fault),
+    isWarning: fault.kind !== 'failure',
+    since,
+    until,
+    facts: facts.filter(Boolean),
+  };
 }
 
 /** The faults of a range as findings, the most urgent first. */
@@ -102,7 +149,12 @@ export function toldPatterns(patterns: NewPattern[], within: Range): Told[] {
     isWarning: pattern.record?.level === 'warn',
     since: pattern.since,
     until: pattern.until,
-    facts: [text().times(count(pattern.records)), ...sharedByAll(pattern.shared).slice(0, 2).map(({ field, value }) => text().all(field, value))],
+    facts: [
+      text().times(count(pattern.records)),
+      ...sharedByAll(pattern.shared)
+        .slice(0, 2)
+        .map(({ field, value }) => text().all(field, value)),
+    ],
   }));
 }
 
@@ -110,6 +162,10 @@ export function toldPatterns(patterns: NewPattern[], within: Range): Told[] {
 export function destination(asked: string, services: string[] = []): string {
   const id = traceIdIn(asked);
   if (id) return href(`/trace/${id}`);
-  const [service] = services.includes(asked) ? [asked] : servicesIn(asked).filter((name) => asked.replace(/^service\s*[:=]\s*/, 'service=') === condition('service', name));
+  const [service] = services.includes(asked)
+    ? [asked]
+    : servicesIn(asked).filter(
+        (name) => asked.replace(/^service\s*[:=]\s*/, 'service=') === condition('service', name),
+      );
   return service ? toService(service) : href('/logs', { ...carried(), q: asked });
 }

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { concerning, type Findings } from './findings';
 
 const found = {
-  patterns: [{ service: 'payment', q: 'service=payment level>=warn body:"charge"' }, { service: 'greeter', q: 'service=greeter body:"late"' }],
+  patterns: [
+    { service: 'payment', q: 'service=payment level>=warn body:"charge"' },
+    { service: 'greeter', q: 'service=greeter body:"late"' },
+  ],
   releases: [{ service: 'payment' }, { service: 'greeter' }],
 } as unknown as Findings;
 

@@ -18,7 +18,8 @@ export const goingOn = stated<{ faults: number; time: number } | null>(null);
 
 export async function findings(range: Range, signal: AbortSignal): Promise<Findings> {
   const found = await get('/api/v1/findings', { ...asked(range), tz: zone() }, signal);
-  if (Math.abs(present() - range.end) < 60_000 && !isCut(found.cut_short)) goingOn.value = { faults: found.faults.filter(({ until }) => until === null).length, time: present() };
+  if (Math.abs(present() - range.end) < 60_000 && !isCut(found.cut_short))
+    goingOn.value = { faults: found.faults.filter(({ until }) => until === null).length, time: present() };
   return found;
 }
 
@@ -33,7 +34,8 @@ export function concerning(found: Findings, question: string): Findings {
   const { query } = pipes(question);
   if (query === '' || query === '*') return found;
   const named = servicesIn(query).map((name) => name.toLowerCase());
-  const isNamed = ({ service }: { service: string }) => named.some((name) => `${service.toLowerCase()}.`.startsWith(`${name}.`));
+  const isNamed = ({ service }: { service: string }) =>
+    named.some((name) => `${service.toLowerCase()}.`.startsWith(`${name}.`));
   return {
     ...found,
     patterns: found.patterns.filter((pattern) => isNamed(pattern) || ` ${pattern.q} `.includes(` ${query} `)),
@@ -48,7 +50,10 @@ export function byUrgency<T extends { until: string | null }>(found: T[]): T[] {
 
 /** Deployments, to be marked on a chart. */
 export function marks(found: Findings | undefined, name: (what: string) => string): Mark[] {
-  return (found?.releases ?? []).map((release) => ({ time: Date.parse(release.time), text: name(`${release.service} ${release.version}`) }));
+  return (found?.releases ?? []).map((release) => ({
+    time: Date.parse(release.time),
+    text: name(`${release.service} ${release.version}`),
+  }));
 }
 
 /** That all failures have a failed status is no news. */

@@ -8,12 +8,37 @@ import { chainsOf, lifeOf } from './processes';
 import { condition, valueText } from './query-syntax';
 import { width, widthMs } from './scale';
 
-const PROCESS_MEMORY = ['process_memory_usage_bytes', 'process_resident_memory_bytes', 'dotnet_process_memory_working_set_bytes', 'jvm_memory_used_bytes', 'go_memory_used_bytes', 'v8js_memory_heap_used_bytes'];
+const PROCESS_MEMORY = [
+  'process_memory_usage_bytes',
+  'process_resident_memory_bytes',
+  'dotnet_process_memory_working_set_bytes',
+  'jvm_memory_used_bytes',
+  'go_memory_used_bytes',
+  'v8js_memory_heap_used_bytes',
+];
 /** The metrics of each kind. An instance gets the first that it has: a container's memory is what its limit counts. */
 const METRICS = {
-  memory: ['container_memory_working_set_bytes', 'k8s_pod_memory_working_set_bytes', 'container_memory_usage_bytes', 'container_memory_usage_total_bytes', ...PROCESS_MEMORY],
-  limit: ['k8s_container_memory_limit_bytes', 'kube_pod_container_resource_limits', 'container_spec_memory_limit_bytes', 'container_memory_usage_limit_bytes'],
-  cpu: ['container_cpu_usage_seconds_total', 'container_cpu_time_seconds_total', 'process_cpu_time_seconds_total', 'process_cpu_seconds_total', 'jvm_cpu_time_seconds_total', 'dotnet_process_cpu_time_seconds_total'],
+  memory: [
+    'container_memory_working_set_bytes',
+    'k8s_pod_memory_working_set_bytes',
+    'container_memory_usage_bytes',
+    'container_memory_usage_total_bytes',
+    ...PROCESS_MEMORY,
+  ],
+  limit: [
+    'k8s_container_memory_limit_bytes',
+    'kube_pod_container_resource_limits',
+    'container_spec_memory_limit_bytes',
+    'container_memory_usage_limit_bytes',
+  ],
+  cpu: [
+    'container_cpu_usage_seconds_total',
+    'container_cpu_time_seconds_total',
+    'process_cpu_time_seconds_total',
+    'process_cpu_seconds_total',
+    'jvm_cpu_time_seconds_total',
+    'dotnet_process_cpu_time_seconds_total',
+  ],
   restarts: ['k8s_container_restarts', 'kube_pod_container_status_restarts_total', 'container_restarts_total'],
   uptime: ['process_uptime_seconds', 'container_uptime_seconds'],
   started: ['process_start_time_seconds'],
@@ -24,7 +49,8 @@ const ENDED_BY = 'k8s_container_status_last_terminated_reason';
 const LATE_S = 300;
 const NAMES = [...Object.values(METRICS).flat(), REASON].join('|');
 /** Labels of the parts of one figure, which are added up. Series that differ otherwise are copies, such as those of two Prometheus replicas. */
-const PARTS = 'jvm_memory_pool_name, jvm_memory_type, area, pool, go_memory_type, v8js_heap_space_name, type, state, cpu, cpu_mode, process_cpu_state';
+const PARTS =
+  'jvm_memory_pool_name, jvm_memory_type, area, pool, go_memory_type, v8js_heap_space_name, type, state, cpu, cpu_mode, process_cpu_state';
 /** cAdvisor's `name` is one run of a container. */
 const WHOSE = '__name__, job, instance, namespace, pod, container, k8s_container_name, name, reason';
 const SIDECARS = 'POD|istio-proxy|linkerd-proxy';
@@ -97,42 +123,80 @@ export function ofJob(service: string): string {
 
 export async function fleetOf(service: string, range: Range, signal: AbortSignal): Promise<Fleet> {
   const step = Math.max(15, widthMs(width(range, POINTS)) / 1000);
-  const times = Array.from({ length: Math.floor((range.end - range.start) / 1000 / step) + 1 }, (_, index) => Math.floor(range.end / 1000) - index * step).reverse();
+  const times = Array.from(
+    { length: Math.floor((range.end - range.start) / 1000 / step) + 1 },
+    (_, index) => Math.floor(range.end / 1000) - index * step,
+  ).reverse();
   const measure = async (query: string) =>
-    ((await ask('/api/v1/query_range', { query, start: times[0], end: times.at(-1), step }, signal)) as { data: { result: Measured[] } }).data.result;
+    (
+      (await ask('/api/v1/query_range', { query, start: times[0], end: times.at(-1), step }, signal)) as {
+        data: { result: Measured[] };
+      }
+    ).data.result;
   const sight = async (of: 'spans' | 'logs') => {
-    const by = 'service.instance.id as id, k8s.pod.name as pod, k8s.container.name as container, host.name as host, process.pid as pid, service.version as version, service.namespace as space, k8s.namespace.name as k8s';
+    const by =
+      'service.instance.id as id, k8s.pod.name as pod, k8s.container.name as container, host.name as host, process.pid as pid, service.version as version, service.namespace as space, k8s.namespace.name as k8s';
     const q = `${condition('service', service)} NOT outrigger.proxy in (inbound, outbound) | stats min(time) as first, max(time) as last by ${by} | sort by last desc`;
     const answer = await get(`/api/v1/${of}/query`, { q, ...within(range), limit: 10_000 }, signal);
     return { sighted: 'rows' in answer ? rowsOf(answer) : [], cutShort: answer.cut_short };
   };
-  const { sighted, cutShort } = await sight('spans').then((found) => (found.sighted.length > 0 ? found : sight('logs')));
+  const { sighted, cutShort } = await sight('spans').then((found) =>
+    found.sighted.length > 0 ? found : sight('logs'),
+  );
   const distinct = (key: string) => [...new Set(sighted.map((row) => textOf(row[key])))];
   const anyOf = (names: string[]) => JSON.stringify(names.map(quote).join('|'));
   const [pods, spaces] = [distinct('pod').filter(Boolean).slice(0, PODS_MAX), distinct('k8s')];
   // The job of `cart.shop` is just `cart` where only Kubernetes names the namespace. Other namespaces have that job too.
-  const bare = spaces.length === 1 && service.endsWith(`.${spaces[0]}`) ? service.slice(0, service.lastIndexOf('.')) : '';
+  const bare =
+    spaces.length === 1 && service.endsWith(`.${spaces[0]}`) ? service.slice(0, service.lastIndexOf('.')) : '';
   const ids = bare ? [...new Set(sighted.map(idOf))].slice(0, PODS_MAX) : [];
   const ofOwn = async (query: (matchers: string) => string) =>
-    (await Promise.all([ofJob(service), ...(bare ? [`job=${JSON.stringify(bare)}, instance=~${anyOf(ids)}`] : [])].map((matchers) => measure(query(matchers))))).flat();
-  const selector = (matchers: string) => `{__name__=~"${NAMES}", container!~"${SIDECARS}", k8s_container_name!~"${SIDECARS}", ${matchers}}`;
+    (
+      await Promise.all(
+        [ofJob(service), ...(bare ? [`job=${JSON.stringify(bare)}, instance=~${anyOf(ids)}`] : [])].map((matchers) =>
+          measure(query(matchers)),
+        ),
+      )
+    ).flat();
+  const selector = (matchers: string) =>
+    `{__name__=~"${NAMES}", container!~"${SIDECARS}", k8s_container_name!~"${SIDECARS}", ${matchers}}`;
   // Micrometer's `id` is a memory pool. That of cAdvisor is the path of a cgroup, and nested ones repeat the container's figures.
-  const figures = (matchers: string) => `sum by (${WHOSE}) (max by (${WHOSE}, ${PARTS}) (label_replace(${selector(matchers)}, "pool", "$1", "id", "([^/].*)")))`;
+  const figures = (matchers: string) =>
+    `sum by (${WHOSE}) (max by (${WHOSE}, ${PARTS}) (label_replace(${selector(matchers)}, "pool", "$1", "id", "([^/].*)")))`;
   const [own, infos, sampled, ofPods] = await Promise.all([
     ofOwn(figures),
-    ofOwn((matchers) => `max by (instance, k8s_pod_name, host_name, service_version, ${ENDED_BY}) (target_info{${matchers}})`),
-    ofOwn((matchers) => `max by (instance) (${PROCESS_MEMORY.map((name) => `timestamp(${name}{${matchers}})`).join(' or ')})`),
-    pods.length === 0 ? [] : measure(figures(`pod=~${anyOf(pods)}, container!="", resource=~"|memory"${spaces.includes('') ? '' : `, namespace=~${anyOf(['', ...spaces])}`}`)),
+    ofOwn(
+      (matchers) =>
+        `max by (instance, k8s_pod_name, host_name, service_version, ${ENDED_BY}) (target_info{${matchers}})`,
+    ),
+    ofOwn(
+      (matchers) =>
+        `max by (instance) (${PROCESS_MEMORY.map((name) => `timestamp(${name}{${matchers}})`).join(' or ')})`,
+    ),
+    pods.length === 0
+      ? []
+      : measure(
+          figures(
+            `pod=~${anyOf(pods)}, container!="", resource=~"|memory"${spaces.includes('') ? '' : `, namespace=~${anyOf(['', ...spaces])}`}`,
+          ),
+        ),
   ]);
   const fleet = joined(sighted, [...own, ...ofPods], infos, times, sampled);
-  const unexplained = fleet.instances.filter(({ restarts }) => restarts.length > 0 && restarts.every(({ reason }) => !reason));
+  const unexplained = fleet.instances.filter(
+    ({ restarts }) => restarts.length > 0 && restarts.every(({ reason }) => !reason),
+  );
   if (unexplained.length > 0) {
     // `target_info` is recorded when it arrives, which may be after the range.
     const query = `max by (instance, k8s_pod_name, ${ENDED_BY}) (last_over_time(target_info{${ofJob(service)}, ${ENDED_BY}!=""}[${LATE_S}s]))`;
-    const { data } = (await ask('/api/v1/query', { query, time: range.end / 1000 + LATE_S }, signal)) as { data: { result: Pick<Measured, 'metric'>[] } };
+    const { data } = (await ask('/api/v1/query', { query, time: range.end / 1000 + LATE_S }, signal)) as {
+      data: { result: Pick<Measured, 'metric'>[] };
+    };
     for (const { name, restarts } of unexplained) {
       const last = restarts.at(-1);
-      if (last) last.reason = data.result.find(({ metric }) => [metric.k8s_pod_name, metric.instance].includes(name))?.metric[ENDED_BY] ?? '';
+      if (last)
+        last.reason =
+          data.result.find(({ metric }) => [metric.k8s_pod_name, metric.instance].includes(name))?.metric[ENDED_BY] ??
+          '';
     }
   }
   return { ...fleet, cutShort };
@@ -141,7 +205,8 @@ export async function fleetOf(service: string, range: Range, signal: AbortSignal
 const textOf = (value: unknown) => (value === null || value === undefined ? '' : String(value));
 
 /** The label `instance` of the process that wrote these records. */
-const idOf = ({ id, host, pod, pid }: Sighting) => textOf(id) || [textOf(pod) || textOf(host), textOf(pid)].filter(Boolean).join(':');
+const idOf = ({ id, host, pod, pid }: Sighting) =>
+  textOf(id) || [textOf(pod) || textOf(host), textOf(pid)].filter(Boolean).join(':');
 
 interface Known {
   name: string;
@@ -160,15 +225,28 @@ interface Known {
  * Joins records and metrics by instance id, pod or host. `times` are the seconds at which the metrics were evaluated, and `sampled` has the
  * times of the samples behind them, for each process.
  */
-export function joined(sighted: Sighting[], measured: Measured[], infos: Measured[], times: number[], sampled: Measured[] = []): Fleet {
+export function joined(
+  sighted: Sighting[],
+  measured: Measured[],
+  infos: Measured[],
+  times: number[],
+  sampled: Measured[] = [],
+): Fleet {
   const byName = new Map<string, Known>();
-  const add = (name: string, q: string, first: number, last: number) => byName.set(name, { name, q, version: '', first, last, container: '', series: [], replaced: [] }).get(name) as Known;
+  const add = (name: string, q: string, first: number, last: number) =>
+    byName.set(name, { name, q, version: '', first, last, container: '', series: [], replaced: [] }).get(name) as Known;
   const versions = new Map<string, Version & { names: Set<string> }>();
   const processes = new Map<string, { host: string; version: string; first: number; last: number }>();
   // Pods of a StatefulSet have the same names in each namespace.
   const hasSpaces = new Set(sighted.map(({ k8s }) => k8s).filter(Boolean)).size > 1;
   for (const row of sighted.toSorted((a, b) => Date.parse(String(a.last)) - Date.parse(String(b.last)))) {
-    const [id, pod, host, version, container] = [row.id, row.pod, row.host, row.version, row.container].map(textOf) as [string, string, string, string, string];
+    const [id, pod, host, version, container] = [row.id, row.pod, row.host, row.version, row.container].map(textOf) as [
+      string,
+      string,
+      string,
+      string,
+      string,
+    ];
     const [first, last] = [Date.parse(String(row.first)), Date.parse(String(row.last))];
     // A pod stays one instance when its process starts again with a new id.
     const [field, value] = pod ? ['k8s.pod.name', pod] : id ? ['service.instance.id', id] : ['host.name', host];
@@ -176,41 +254,73 @@ export function joined(sighted: Sighting[], measured: Measured[], infos: Measure
     const name = space ? `${space}/${value}` : value;
     if (version) {
       const before = versions.get(version);
-      versions.set(version, { version, first: Math.min(first, before?.first ?? first), last, instances: 0, names: (before?.names ?? new Set<string>()).add(name) });
+      versions.set(version, {
+        version,
+        first: Math.min(first, before?.first ?? first),
+        last,
+        instances: 0,
+        names: (before?.names ?? new Set<string>()).add(name),
+      });
     }
     if (!name) continue;
-    const known = byName.get(name) ?? add(name, `${space && `${condition('k8s.namespace.name', space)} `}${condition(field, value)}`, first, last);
+    const known =
+      byName.get(name) ??
+      add(name, `${space && `${condition('k8s.namespace.name', space)} `}${condition(field, value)}`, first, last);
     Object.assign(known, { version, container, first: Math.min(first, known.first), last });
     byName.set(idOf(row), known);
     processes.set(idOf(row), { host, version, first, last });
   }
-  for (const { metric: { instance, k8s_pod_name: pod, host_name: host = '', service_version: version = '' } } of infos) {
+  for (const {
+    metric: { instance, k8s_pod_name: pod, host_name: host = '', service_version: version = '' },
+  } of infos) {
     const known = pod && byName.get(pod);
     if (known && instance && !byName.has(instance)) byName.set(instance, known);
-    if (instance && !processes.has(instance)) processes.set(instance, { host: pod ?? host, version, first: Infinity, last: 0 });
+    if (instance && !processes.has(instance))
+      processes.set(instance, { host: pod ?? host, version, first: Infinity, last: 0 });
   }
   // While the metrics of all processes are late, none of them is taken to have ended.
   const newest = sampled.reduce((time, { values }) => Math.max(time, Number(values.at(-1)?.[1]) * 1000), 0);
   const until = Math.min(Date.now(), (times.at(-1) ?? 0) * 1000);
   const end = until - newest > LOOKBACK ? until : newest;
   const step = ((times[1] ?? 0) - (times[0] ?? 0)) * 1000;
-  const lives = new Map(sampled.map(({ metric: { instance = '' }, values }) => [instance, lifeOf(instance, values.map(([, time]) => Number(time) * 1000), end)]));
+  const lives = new Map(
+    sampled.map(({ metric: { instance = '' }, values }) => [
+      instance,
+      lifeOf(
+        instance,
+        values.map(([, time]) => Number(time) * 1000),
+        end,
+      ),
+    ]),
+  );
   for (const { metric, values: all } of [...measured, ...infos]) {
     // A query repeats the last sample of a process that has ended.
     const life = lives.get(metric.instance ?? '');
-    const values = life?.isOver ? all.filter(([time], index) => index === 0 || (time * 1000 < life.last + step && time !== times.at(-1))) : all;
-    const name = [`${metric.namespace}/${metric.pod}`, metric.pod].find((one) => one && byName.has(one)) ?? metric.pod ?? metric.instance ?? '';
+    const values = life?.isOver
+      ? all.filter(([time], index) => index === 0 || (time * 1000 < life.last + step && time !== times.at(-1)))
+      : all;
+    const name =
+      [`${metric.namespace}/${metric.pod}`, metric.pod].find((one) => one && byName.has(one)) ??
+      metric.pod ??
+      metric.instance ??
+      '';
     const [first = 0, last = 0] = [values[0]?.[0], values.at(-1)?.[0]].map((time) => (time ?? 0) * 1000);
     // An instance that sends only metrics. Where records have no names at all, neither may their metrics.
-    if (!byName.has(name) && metric.__name__) add(name, name && condition(metric.pod ? 'k8s.pod.name' : 'service.instance.id', name), first, last);
+    if (!byName.has(name) && metric.__name__)
+      add(name, name && condition(metric.pod ? 'k8s.pod.name' : 'service.instance.id', name), first, last);
     byName.get(name)?.series.push({ metric, values });
   }
   const placed = [...lives.values()].flatMap((life) => {
-    const [known, { host = '', version = '', first = Infinity, last = 0 } = {}] = [byName.get(life.id), processes.get(life.id)];
+    const [known, { host = '', version = '', first = Infinity, last = 0 } = {}] = [
+      byName.get(life.id),
+      processes.get(life.id),
+    ];
     if (known) known.last = Math.max(known.last, life.last);
     // A pod or a host has its processes already.
     const place = known?.name === life.id ? host : (known?.name ?? '');
-    return known ? [{ ...life, first: Math.min(first, life.first), last: Math.max(last, life.last), known, place, version }] : [];
+    return known
+      ? [{ ...life, first: Math.min(first, life.first), last: Math.max(last, life.last), known, place, version }]
+      : [];
   });
   const places = new Map<string, typeof placed>();
   for (const one of placed) {
@@ -221,12 +331,22 @@ export function joined(sighted: Sighting[], measured: Measured[], infos: Measure
     for (const chain of chainsOf(together, step, together[0]?.place !== '')) absorb(chain, byName);
   }
   const instances = [...new Set(byName.values())].map(({ series, container, replaced, ...known }): Instance => ({
-    ...known, isMeasured: measured.length > 0, version: known.version || (series.findLast(({ metric }) => metric.service_version)?.metric.service_version ?? ''), ...health(ofContainer(series, container), times, replaced),
+    ...known,
+    isMeasured: measured.length > 0,
+    version: known.version || (series.findLast(({ metric }) => metric.service_version)?.metric.service_version ?? ''),
+    ...health(ofContainer(series, container), times, replaced),
   }));
-  instances.sort((a, b) => b.restarts.length - a.restarts.length || b.version.localeCompare(a.version, 'en', { numeric: true }) || a.name.localeCompare(b.name));
+  instances.sort(
+    (a, b) =>
+      b.restarts.length - a.restarts.length ||
+      b.version.localeCompare(a.version, 'en', { numeric: true }) ||
+      a.name.localeCompare(b.name),
+  );
   return {
     instances,
-    versions: [...versions.values()].map(({ names, ...one }) => ({ ...one, instances: new Set([...names].map((name) => byName.get(name))).size })).sort((a, b) => a.first - b.first),
+    versions: [...versions.values()]
+      .map(({ names, ...one }) => ({ ...one, instances: new Set([...names].map((name) => byName.get(name))).size }))
+      .sort((a, b) => a.first - b.first),
     namespaces: [...new Set(sighted.map(({ space, k8s }) => textOf(space ?? k8s)).filter(Boolean))],
     isSilent: sighted.length + measured.length + infos.length === 0,
   };
@@ -243,38 +363,76 @@ function absorb(chain: { id: string; first: number; known: Known }[], byName: Ma
     heir.first = Math.min(heir.first, known.first);
     byName.set(id, heir);
   }
-  if (earlier.length > 0) heir.q = `service.instance.id in (${chain.slice(-IDS_MAX).map(({ id }) => valueText(id)).join(', ')})`;
+  if (earlier.length > 0)
+    heir.q = `service.instance.id in (${chain
+      .slice(-IDS_MAX)
+      .map(({ id }) => valueText(id))
+      .join(', ')})`;
 }
 
 /** Limits and restarts belong to one container of a pod: the one that the records name, else the one with most memory. */
 function ofContainer(series: Measured[], named: string): Measured[] {
   const containerOf = ({ metric }: Measured) => metric.container ?? metric.k8s_container_name;
-  const size = ({ metric: { __name__: name = '' }, values }: Measured) => Math.max(0, ...values.map(([, value]) => Number(value) || 0)) * (METRICS.memory.includes(name) ? 1 : METRICS.limit.includes(name) ? 1e-9 : 0);
+  const size = ({ metric: { __name__: name = '' }, values }: Measured) =>
+    Math.max(0, ...values.map(([, value]) => Number(value) || 0)) *
+    (METRICS.memory.includes(name) ? 1 : METRICS.limit.includes(name) ? 1e-9 : 0);
   const labelled = series.filter(containerOf);
   const main = labelled.find((one) => containerOf(one) === named) ?? labelled.sort((a, b) => size(b) - size(a))[0];
   return main ? series.filter((one) => [undefined, containerOf(main)].includes(containerOf(one))) : series;
 }
 
-function health(series: Measured[], times: number[], replaced: number[]): Pick<Instance, 'memory' | 'limit' | 'cpu' | 'started' | 'restarts'> {
-  const nameOf = (kind: keyof typeof METRICS) => METRICS[kind].find((wanted) => series.some(({ metric }) => metric.__name__ === wanted)) ?? '';
+function health(
+  series: Measured[],
+  times: number[],
+  replaced: number[],
+): Pick<Instance, 'memory' | 'limit' | 'cpu' | 'started' | 'restarts'> {
+  const nameOf = (kind: keyof typeof METRICS) =>
+    METRICS[kind].find((wanted) => series.some(({ metric }) => metric.__name__ === wanted)) ?? '';
   /** A process that starts again may continue under another `instance` or `name`, while its last sample is still repeated; the later series wins. */
   const samples = (kind: keyof typeof METRICS): [number, number][] => {
     const name = nameOf(kind);
-    const named = series.filter(({ metric }) => metric.__name__ === name).sort((a, b) => (a.values[0]?.[0] ?? 0) - (b.values[0]?.[0] ?? 0));
-    return [...new Map(named.flatMap(({ values }) => values.map(([time, value]) => [time, Number(value)] as const)))].filter(([, value]) => Number.isFinite(value)).sort((a, b) => a[0] - b[0]);
+    const named = series
+      .filter(({ metric }) => metric.__name__ === name)
+      .sort((a, b) => (a.values[0]?.[0] ?? 0) - (b.values[0]?.[0] ?? 0));
+    return [...new Map(named.flatMap(({ values }) => values.map(([time, value]) => [time, Number(value)] as const)))]
+      .filter(([, value]) => Number.isFinite(value))
+      .sort((a, b) => a[0] - b[0]);
   };
-  const steps = (all: [number, number][]) => all.slice(1).map(([time, value], index) => ({ time, value, before: all[index]?.[1] ?? 0, passed: time - (all[index]?.[0] ?? 0) }));
-  const [uptime, startTimes, counted, cpu] = [samples('uptime'), samples('started'), samples('restarts'), samples('cpu')];
+  const steps = (all: [number, number][]) =>
+    all
+      .slice(1)
+      .map(([time, value], index) => ({
+        time,
+        value,
+        before: all[index]?.[1] ?? 0,
+        passed: time - (all[index]?.[0] ?? 0),
+      }));
+  const [uptime, startTimes, counted, cpu] = [
+    samples('uptime'),
+    samples('started'),
+    samples('restarts'),
+    samples('cpu'),
+  ];
   const starts = [
     // With long steps, a new process may already be older than the last one was.
-    steps(uptime).filter(({ value, before, passed }) => value < before + Math.max(0, passed - 30 - LOOKBACK / 1000)).map(({ time, value }) => time - value),
-    steps(startTimes).filter(({ value, before }) => value > before + 1).map(({ value }) => value),
+    steps(uptime)
+      .filter(({ value, before, passed }) => value < before + Math.max(0, passed - 30 - LOOKBACK / 1000))
+      .map(({ time, value }) => time - value),
+    steps(startTimes)
+      .filter(({ value, before }) => value > before + 1)
+      .map(({ value }) => value),
     replaced.toSorted((a, b) => a - b),
     // A process that keeps its id counts its processor time from zero again.
-    series.filter(({ metric }) => metric.__name__ === nameOf('cpu')).slice(-1).flatMap(({ values }) => steps(values.map(([time, value]) => [time, Number(value)])))
-      .filter(({ value, before }) => value < before).map(({ time }) => time),
+    series
+      .filter(({ metric }) => metric.__name__ === nameOf('cpu'))
+      .slice(-1)
+      .flatMap(({ values }) => steps(values.map(([time, value]) => [time, Number(value)])))
+      .filter(({ value, before }) => value < before)
+      .map(({ time }) => time),
     // The counter knows of restarts that came too fast for the others, but not when exactly.
-    steps(counted).flatMap(({ time, value, before }) => Array<number>(Math.min(100, Math.max(0, Math.round(value - before)))).fill(time)),
+    steps(counted).flatMap(({ time, value, before }) =>
+      Array<number>(Math.min(100, Math.max(0, Math.round(value - before)))).fill(time),
+    ),
   ].reduce((best, other) => (other.length > best.length ? other : best));
   const reasons = series.flatMap(({ metric, values }) => {
     const reason = metric.reason ?? metric[ENDED_BY];
@@ -282,8 +440,14 @@ function health(series: Measured[], times: number[], replaced: number[]): Pick<I
     return reason && said.length > 0 ? [{ reason, said }] : [];
   });
   // Kubernetes names the reason a little after the restart.
-  const reasonOf = (start: number) => reasons.map(({ reason, said }) => ({ reason, at: said.find((time) => time >= start + 60) ?? said.findLast((time) => time >= start) ?? Infinity }))
-    .filter(({ at }) => at < Infinity).sort((a, b) => Number(a.at < start + 60) - Number(b.at < start + 60) || a.at - b.at)[0]?.reason ?? '';
+  const reasonOf = (start: number) =>
+    reasons
+      .map(({ reason, said }) => ({
+        reason,
+        at: said.find((time) => time >= start + 60) ?? said.findLast((time) => time >= start) ?? Infinity,
+      }))
+      .filter(({ at }) => at < Infinity)
+      .sort((a, b) => Number(a.at < start + 60) - Number(b.at < start + 60) || a.at - b.at)[0]?.reason ?? '';
   // A sample is repeated until the next one comes, so the first of its kind is the nearest in time.
   const newest = uptime.find(([time, value]) => value === uptime.at(-1)?.[1] && time >= (starts.at(-1) ?? 0));
   const started = startTimes.at(-1)?.[1] ?? (newest ? newest[0] - newest[1] : starts.at(-1));
@@ -301,16 +465,32 @@ function health(series: Measured[], times: number[], replaced: number[]): Pick<I
 
 /** Whether an instance had ended before the range did. Without metrics it must have been silent for long, since it may simply have had no request. */
 export function isGone({ last, memory, isMeasured }: Instance, { start, end }: Range): boolean {
-  return memory.length > 0 ? memory.at(-1) === null && last < end - 30_000 : last < end - Math.max(LOOKBACK, isMeasured ? 0 : (end - start) / 10);
+  return memory.length > 0
+    ? memory.at(-1) === null && last < end - 30_000
+    : last < end - Math.max(LOOKBACK, isMeasured ? 0 : (end - start) / 10);
 }
 
 /** The highest share of its limit that an instance used; 0 when either is unknown. */
-export const fullest = ({ memory, limit }: Instance) => (limit ? Math.max(0, ...memory.map((bytes) => bytes ?? 0)) / limit : 0);
+export const fullest = ({ memory, limit }: Instance) =>
+  limit ? Math.max(0, ...memory.map((bytes) => bytes ?? 0)) / limit : 0;
 
 const text = texts({
-  en: { OOMKilled: 'out of memory', Error: 'crashed', Completed: 'exited', ContainerCannotRun: 'could not start', DeadlineExceeded: 'timed out' },
-  ko: { OOMKilled: '메모리 부족', Error: '비정상 종료', Completed: '정상 종료', ContainerCannotRun: '시작 실패', DeadlineExceeded: '시간 초과' },
+  en: {
+    OOMKilled: 'out of memory',
+    Error: 'crashed',
+    Completed: 'exited',
+    ContainerCannotRun: 'could not start',
+    DeadlineExceeded: 'timed out',
+  },
+  ko: {
+    OOMKilled: '메모리 부족',
+    Error: '비정상 종료',
+    Completed: '정상 종료',
+    ContainerCannotRun: '시작 실패',
+    DeadlineExceeded: '시간 초과',
+  },
 });
 
 /** Why a container ended, in plain words. */
-export const reasonText = (reason: string) => (Object.hasOwn(text(), reason) ? (text() as Record<string, string>)[reason] ?? '' : reason);
+export const reasonText = (reason: string) =>
+  Object.hasOwn(text(), reason) ? ((text() as Record<string, string>)[reason] ?? '') : reason;

@@ -7,8 +7,18 @@ import { plain } from './message';
 import './json-tree.css';
 
 const text = texts({
-  en: { fields: (count: string) => `${count} ${count === '1' ? 'field' : 'fields'}`, items: (count: string) => `${count} ${count === '1' ? 'item' : 'items'}`, more: (count: string) => `${count} more`, whole: 'show all' },
-  ko: { fields: (count: string) => `필드 ${count}개`, items: (count: string) => `항목 ${count}개`, more: (count: string) => `${count}개 더`, whole: '전체 보기' },
+  en: {
+    fields: (count: string) => `${count} ${count === '1' ? 'field' : 'fields'}`,
+    items: (count: string) => `${count} ${count === '1' ? 'item' : 'items'}`,
+    more: (count: string) => `${count} more`,
+    whole: 'show all',
+  },
+  ko: {
+    fields: (count: string) => `필드 ${count}개`,
+    items: (count: string) => `항목 ${count}개`,
+    more: (count: string) => `${count}개 더`,
+    whole: '전체 보기',
+  },
 });
 
 /** The server finds no fields in a longer text either. */
@@ -22,7 +32,11 @@ export function structureOf(value: unknown): object | undefined {
   let found = value;
   if (typeof value === 'string' && value.length <= TEXT_MAX && /^\s*[{[]/.test(value)) {
     try {
-      found = JSON.parse(value.replace(TOKEN, (token) => (/^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token)));
+      found = JSON.parse(
+        value.replace(TOKEN, (token) =>
+          /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token,
+        ),
+      );
     } catch {
       return undefined;
     }
@@ -37,9 +51,13 @@ export function valueAt(value: unknown, path: string, depth = 0): unknown {
     const found = value.map((item) => valueAt(item, path, depth + 1)).filter((one) => one !== undefined);
     return found.length > 1 ? found : found[0];
   }
-  const keys = Object.keys(value).filter((key) => key === path || path.startsWith(`${key}.`)).sort((a, b) => b.length - a.length);
+  const keys = Object.keys(value)
+    .filter((key) => key === path || path.startsWith(`${key}.`))
+    .sort((a, b) => b.length - a.length);
   const within = (key: string) => (value as Record<string, unknown>)[key];
-  return keys.map((key) => (key === path ? within(key) : valueAt(within(key), path.slice(key.length + 1), depth + 1))).find((one) => one !== undefined);
+  return keys
+    .map((key) => (key === path ? within(key) : valueAt(within(key), path.slice(key.length + 1), depth + 1)))
+    .find((one) => one !== undefined);
 }
 
 interface Branch {
@@ -55,15 +73,28 @@ interface Branch {
 export function JsonTree({ value, path = [], lines = OPEN_LINES, actions }: Branch) {
   const [shown, setShown] = useState(PAGE);
   const entries = Object.entries(value);
-  const isBranch = (one: unknown): one is object => typeof one === 'object' && one !== null && Object.keys(one).length > 0;
+  const isBranch = (one: unknown): one is object =>
+    typeof one === 'object' && one !== null && Object.keys(one).length > 0;
   const each = Math.floor((lines - entries.length) / Math.max(1, entries.filter(([, one]) => isBranch(one)).length));
   return (
     <ul class="json">
       {entries.slice(0, shown).map(([key, one]) => {
         const to = Array.isArray(value) ? path : [...path, key];
-        return isBranch(one) ? <Fold key={key} name={key} value={one} path={to} lines={each} actions={actions} /> : <Leaf key={key} name={key} value={one}>{one !== null && typeof one !== 'object' && actions?.(to, one)}</Leaf>;
+        return isBranch(one) ? (
+          <Fold key={key} name={key} value={one} path={to} lines={each} actions={actions} />
+        ) : (
+          <Leaf key={key} name={key} value={one}>
+            {one !== null && typeof one !== 'object' && actions?.(to, one)}
+          </Leaf>
+        );
       })}
-      {entries.length > shown && <li><button type="button" class="act" onClick={() => setShown(shown * 4)}>{text().more(count(entries.length - shown))}</button></li>}
+      {entries.length > shown && (
+        <li>
+          <button type="button" class="act" onClick={() => setShown(shown * 4)}>
+            {text().more(count(entries.length - shown))}
+          </button>
+        </li>
+      )}
     </ul>
   );
 }
@@ -73,7 +104,10 @@ function Fold({ name, ...branch }: Branch & { name: string; lines: number }) {
   const [isOpen, setOpen] = useState(size <= branch.lines);
   return (
     <li>
-      <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>{name.slice(0, VALUE_SHOWN)} <small>{(Array.isArray(branch.value) ? text().items : text().fields)(count(size))}</small></button>
+      <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        {name.slice(0, VALUE_SHOWN)}{' '}
+        <small>{(Array.isArray(branch.value) ? text().items : text().fields)(count(size))}</small>
+      </button>
       {isOpen && <JsonTree {...branch} />}
     </li>
   );
@@ -86,7 +120,15 @@ function Leaf({ name, value, children }: { name: string; value: unknown; childre
   return (
     <li class="leaf">
       <span>{name.slice(0, VALUE_SHOWN)}</span>
-      <span><var>{isCut ? `${written.slice(0, VALUE_SHOWN)}… ` : written}</var>{isCut && <button type="button" class="act" onClick={() => setWhole(true)}>{text().whole}</button>}{children}</span>
+      <span>
+        <var>{isCut ? `${written.slice(0, VALUE_SHOWN)}… ` : written}</var>
+        {isCut && (
+          <button type="button" class="act" onClick={() => setWhole(true)}>
+            {text().whole}
+          </button>
+        )}
+        {children}
+      </span>
     </li>
   );
 }

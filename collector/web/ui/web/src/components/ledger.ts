@@ -9,7 +9,16 @@ export interface Account extends Omit<Schemas['Ingest']['accounts'][number], 're
 
 /** What one signal takes on disk: of all tenants where the token sees them, else of its own. */
 export interface Stored {
-  parts: { parts: number; records: number; bytes: number; quarantined: number; damaged_indexes: number; hidden_records: number; bytes_per_day: number | null; days_left: number | null };
+  parts: {
+    parts: number;
+    records: number;
+    bytes: number;
+    quarantined: number;
+    damaged_indexes: number;
+    hidden_records: number;
+    bytes_per_day: number | null;
+    days_left: number | null;
+  };
 }
 
 /** What stands here itself is of log records. */
@@ -34,7 +43,9 @@ export interface Refused {
 
 /** All refused requests, the most frequent reason first. */
 export function refusedOf(accounts: Account[]): Refused[] {
-  const all = accounts.flatMap((account) => Object.entries(account.refused).map(([reason, one]) => ({ signal: account.signal, reason, ...one })));
+  const all = accounts.flatMap((account) =>
+    Object.entries(account.refused).map(([reason, one]) => ({ signal: account.signal, reason, ...one })),
+  );
   return all.sort((a, b) => b.requests - a.requests);
 }
 
@@ -45,7 +56,10 @@ export function receivedOf({ accounts, parts, spans }: Ledger): Map<string, numb
     if (account.tenant !== '_self') sums.set(account.signal, (sums.get(account.signal) ?? 0) + account.received);
   }
   // The ledger begins anew with the process; what is on disk came before.
-  for (const [signal, records] of [['logs', parts.records], ['spans', spans?.parts.records ?? 0]] as const) {
+  for (const [signal, records] of [
+    ['logs', parts.records],
+    ['spans', spans?.parts.records ?? 0],
+  ] as const) {
     if (records > 0 && !sums.get(signal)) sums.set(signal, records);
   }
   return sums;

@@ -7,6 +7,13 @@ import type { Mark } from './scale';
 const MOST = 50;
 
 export async function marked(range: Range, signal: AbortSignal): Promise<Mark[]> {
-  const { records } = await get('/api/v1/logs/search', { ...toMoments(range.start, range.end), q: 'event_name=mark', limit: MOST }, signal);
-  return records.map(({ time, body }) => ({ time: Date.parse(time), text: typeof body === 'string' ? body : JSON.stringify(body) }));
+  const { records } = await get(
+    '/api/v1/logs/search',
+    { ...toMoments(range.start, range.end), q: 'event_name=mark', limit: MOST },
+    signal,
+  );
+  return records.map(({ time, body }) => ({
+    time: Date.parse(time),
+    text: typeof body === 'string' ? body : JSON.stringify(body),
+  }));
 }

@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest';
 import { bodyText, pieces } from './message';
 
-const dark = (text: string) => pieces(text).filter((piece) => piece.varies).map((piece) => piece.text);
+const dark = (text: string) =>
+  pieces(text)
+    .filter((piece) => piece.varies)
+    .map((piece) => piece.text);
 
 test('what varies in a message is told from its fixed words', () => {
   expect(dark('POST /checkout answered 502 after 2,204 ms to 203.0.113.24')).toEqual(['502', '2,204', '203.0.113.24']);
@@ -11,7 +14,12 @@ test('what varies in a message is told from its fixed words', () => {
 });
 
 test('the pieces of a message are the whole message', () => {
-  for (const text of ['', 'a1b2 c', '7', 'x-1-y-2 끝3', '\u202Eabc 12']) expect(pieces(text).map((piece) => piece.text).join('')).toBe(text);
+  for (const text of ['', 'a1b2 c', '7', 'x-1-y-2 끝3', '\u202Eabc 12'])
+    expect(
+      pieces(text)
+        .map((piece) => piece.text)
+        .join(''),
+    ).toBe(text);
 });
 
 test('colour codes are no part of a text, and other bodies are JSON', () => {

@@ -60,6 +60,8 @@ function joined(text: string, end: number): number {
 
 export const Message = memo(function Message({ body, isWhole = false }: { body: unknown; isWhole?: boolean }) {
   const whole = bodyText(body);
-  const text = isWhole ? whole : whole.slice(0, LINE_MAX).replace(/\s*\n\s*/g, ' ') + (whole.length > LINE_MAX ? ' …' : '');
+  const text = isWhole
+    ? whole
+    : whole.slice(0, LINE_MAX).replace(/\s*\n\s*/g, ' ') + (whole.length > LINE_MAX ? ' …' : '');
   return <>{pieces(text).map((piece, index) => (piece.varies ? <var key={index}>{piece.text}</var> : piece.text))}</>;
 });

@@ -11,7 +11,9 @@ export function newSince(trend: number[], starts: number[], begun: number): numb
   const from = starts.findLastIndex((start) => start <= begun);
   const first = trend.findIndex((count) => count > 0);
   const total = trend.reduce((sum, count) => sum + count, 0);
-  return total >= 3 && first - Math.max(0, from) >= Math.max(2, (trend.length - from) / 10) ? (starts[first] ?? null) : null;
+  return total >= 3 && first - Math.max(0, from) >= Math.max(2, (trend.length - from) / 10)
+    ? (starts[first] ?? null)
+    : null;
 }
 
 /** When the first record of a range came, whatever the question; the width of a bucket is near enough. */
@@ -25,6 +27,10 @@ const ABSENT_MS = 7 * 86_400_000;
 
 /** Whether a query certainly has no match in the week before a range. */
 export async function wasAbsent(q: string, { start }: Range, signal: AbortSignal): Promise<boolean> {
-  const answer = await get('/api/v1/logs/search', { q, ...asked({ start: start - ABSENT_MS, end: start }), limit: 1 }, signal);
+  const answer = await get(
+    '/api/v1/logs/search',
+    { q, ...asked({ start: start - ABSENT_MS, end: start }), limit: 1 },
+    signal,
+  );
   return answer.records.length === 0 && !answer.cut_short;
 }

@@ -16,12 +16,20 @@ import { Line } from './sparkline';
 
 const text = texts({
   en: {
-    patterns: 'Patterns', newAt: (time: string) => `new at ${time}`, asBefore: 'as before', rare: 'rare',
-    more: (more: string, fresh: number) => `${more} more, ${fresh || 'none'} new`, fewer: 'fewer',
+    patterns: 'Patterns',
+    newAt: (time: string) => `new at ${time}`,
+    asBefore: 'as before',
+    rare: 'rare',
+    more: (more: string, fresh: number) => `${more} more, ${fresh || 'none'} new`,
+    fewer: 'fewer',
   },
   ko: {
-    patterns: '패턴', newAt: (time: string) => `${time} 첫 발생`, asBefore: '이전과 같음', rare: '드묾',
-    more: (more: string, fresh: number) => `${more}개 더, 새 패턴 ${fresh}개`, fewer: '접기',
+    patterns: '패턴',
+    newAt: (time: string) => `${time} 첫 발생`,
+    asBefore: '이전과 같음',
+    rare: '드묾',
+    more: (more: string, fresh: number) => `${more}개 더, 새 패턴 ${fresh}개`,
+    fewer: '접기',
   },
 });
 
@@ -45,25 +53,52 @@ interface Listed {
 /** Patterns on a page that lists no records; each leads to Logs. */
 export function PatternsOf({ q, range, of }: Pick<Listed, 'q' | 'range' | 'of'>) {
   const begun = useLoad(of, (signal) => firstOf(range, signal)).value ?? range.end;
-  return <Patterns q={q} range={range} of={of} begun={begun} to={(narrowed) => href('/logs', { ...carried(), q: narrowed })} />;
+  return (
+    <Patterns
+      q={q}
+      range={range}
+      of={of}
+      begun={begun}
+      to={(narrowed) => href('/logs', { ...carried(), q: narrowed })}
+    />
+  );
 }
 
 export function Patterns({ q, range, of, begun, to, tellNews }: Listed) {
   const [isWhole, setWhole] = useState(false);
-  const { value, isLate, of: answered } = useLoad(of && `patterns ${of}`, (signal) => get('/api/v1/logs/patterns', { q, ...within(range), limit: 100, interval: width(range, 60) }, signal));
+  const {
+    value,
+    isLate,
+    of: answered,
+  } = useLoad(of && `patterns ${of}`, (signal) =>
+    get('/api/v1/logs/patterns', { q, ...within(range), limit: 100, interval: width(range, 60) }, signal),
+  );
   const starts = value?.bucket_starts.map(Date.parse) ?? [];
-  const listed = (value?.patterns ?? []).map((pattern) => ({ ...pattern, since: newSince(pattern.trend, starts, begun) }));
+  const listed = (value?.patterns ?? []).map((pattern) => ({
+    ...pattern,
+    since: newSince(pattern.trend, starts, begun),
+  }));
   // What begins within the range may have come before it too.
-  const beginners = listed.filter(({ since }) => since !== null).map(({ pattern }) => pattern).slice(0, CHECKED);
+  const beginners = listed
+    .filter(({ since }) => since !== null)
+    .map(({ pattern }) => pattern)
+    .slice(0, CHECKED);
   const key = beginners.length > 0 && answered === `patterns ${of}` ? JSON.stringify([answered, beginners]) : null;
   const checked = useLoad(key, async (signal) => {
     const absent = new Set<string>();
-    for (const pattern of beginners) if (await wasAbsent(and(q, ofPattern(pattern)), range, signal)) absent.add(pattern);
+    for (const pattern of beginners)
+      if (await wasAbsent(and(q, ofPattern(pattern)), range, signal)) absent.add(pattern);
     return absent;
   });
   const absent = checked.of === key ? checked.value : undefined;
-  const all = listed.map((one) => ({ ...one, since: absent?.has(one.pattern) ? one.since : null, isUnknown: one.since !== null && !(absent && beginners.includes(one.pattern)) }));
-  const hasNews = all.some(({ since, record }) => since !== null && ['warn', 'error', 'fatal'].includes(record?.level ?? ''));
+  const all = listed.map((one) => ({
+    ...one,
+    since: absent?.has(one.pattern) ? one.since : null,
+    isUnknown: one.since !== null && !(absent && beginners.includes(one.pattern)),
+  }));
+  const hasNews = all.some(
+    ({ since, record }) => since !== null && ['warn', 'error', 'fatal'].includes(record?.level ?? ''),
+  );
   useEffect(() => tellNews?.(hasNews), [hasNews]);
   if (!value?.patterns.length) return null;
   all.sort((a, b) => Number(b.since !== null) - Number(a.since !== null) || b.count - a.count);
@@ -73,15 +108,43 @@ export function Patterns({ q, range, of, begun, to, tellNews }: Listed) {
       <h2>{text().patterns}</h2>
       <ul>
         {(isWhole ? all : all.slice(0, SHOWN)).map((pattern) => (
-          <li key={pattern.pattern} class={pattern.since === null ? undefined : pattern.record?.level === 'error' || pattern.record?.level === 'fatal' ? 'new bad' : pattern.record?.level === 'warn' ? 'new odd' : 'new'}>
-            <a href={to(and(q, ofPattern(pattern.pattern)))} title={plain(pattern.example).slice(0, 400)}>{patternText(pattern.pattern)}</a>
-            <span><Line values={pattern.trend} /><b>{count(pattern.count)}</b>{pattern.isUnknown ? '' : pattern.since === null ? (pattern.count > 2 ? text().asBefore : text().rare) : text().newAt(minute(pattern.since))}</span>
+          <li
+            key={pattern.pattern}
+            class={
+              pattern.since === null
+                ? undefined
+                : pattern.record?.level === 'error' || pattern.record?.level === 'fatal'
+                  ? 'new bad'
+                  : pattern.record?.level === 'warn'
+                    ? 'new odd'
+                    : 'new'
+            }
+          >
+            <a href={to(and(q, ofPattern(pattern.pattern)))} title={plain(pattern.example).slice(0, 400)}>
+              {patternText(pattern.pattern)}
+            </a>
+            <span>
+              <Line values={pattern.trend} />
+              <b>{count(pattern.count)}</b>
+              {pattern.isUnknown
+                ? ''
+                : pattern.since === null
+                  ? pattern.count > 2
+                    ? text().asBefore
+                    : text().rare
+                  : text().newAt(minute(pattern.since))}
+            </span>
           </li>
         ))}
       </ul>
       {rest.length > 0 && (
         <button type="button" onClick={() => setWhole(!isWhole)}>
-          {isWhole ? text().fewer : text().more(value.has_more ? `${rest.length}+` : String(rest.length), rest.filter((pattern) => pattern.since !== null).length)}
+          {isWhole
+            ? text().fewer
+            : text().more(
+                value.has_more ? `${rest.length}+` : String(rest.length),
+                rest.filter((pattern) => pattern.since !== null).length,
+              )}
         </button>
       )}
     </section>
@@ -90,5 +153,9 @@ export function Patterns({ q, range, of, begun, to, tellNews }: Listed) {
 
 /** A pattern for people: what varies is an ellipsis, and neighbours are one. */
 export function patternText(pattern: string): string {
-  return bodyText(pattern).replace(/<_>(?:[.,:_/-]?<_>)*/g, '…').replace(/\s+/g, ' ') || '…';
+  return (
+    bodyText(pattern)
+      .replace(/<_>(?:[.,:_/-]?<_>)*/g, '…')
+      .replace(/\s+/g, ' ') || '…'
+  );
 }

@@ -34,7 +34,8 @@ export function chainsOf<T extends Life>(lives: T[], step: number, isPlaceKnown:
   for (const life of lives.toSorted((a, b) => a.first - b.first)) {
     const near = chains.filter(({ newest }) => !newest.isOver || newest.last > life.first - PAUSE_MAX - step);
     const ended = near.filter(({ newest }) => newest.isOver && newest.last < life.first);
-    const chain = isPlaceKnown || near.length === 1 ? ended.sort((a, b) => b.newest.last - a.newest.last)[0] : undefined;
+    const chain =
+      isPlaceKnown || near.length === 1 ? ended.sort((a, b) => b.newest.last - a.newest.last)[0] : undefined;
     if (chain) Object.assign(chain, { newest: life }).lives.push(life);
     else chains.push({ lives: [life], newest: life });
   }

@@ -7,11 +7,24 @@ import { fetchForTenant } from '../api/client';
 
 const colours = HighlightStyle.define([
   { tag: [tags.labelName, tags.variableName], color: 'var(--accent)' },
-  { tag: [tags.operator, tags.modifier, tags.operatorKeyword, tags.paren, tags.brace, tags.squareBracket, tags.separator], color: 'var(--ink-3)' },
+  {
+    tag: [
+      tags.operator,
+      tags.modifier,
+      tags.operatorKeyword,
+      tags.paren,
+      tags.brace,
+      tags.squareBracket,
+      tags.separator,
+    ],
+    color: 'var(--ink-3)',
+  },
 ]);
 
 export function promql(): Extension {
   // The server checks a query when it is run, and marks the place; a second opinion while typing would only disturb.
-  const language = new PromQLExtension().activateLinter(false).setComplete({ remote: { url: '', fetchFn: fetchForTenant, httpMethod: 'GET' } });
+  const language = new PromQLExtension()
+    .activateLinter(false)
+    .setComplete({ remote: { url: '', fetchFn: fetchForTenant, httpMethod: 'GET' } });
   return [language.asExtension(), syntaxHighlighting(colours)];
 }

@@ -39,7 +39,18 @@ export interface Asked {
   children?: ComponentChildren;
 }
 
-export function QueryBox({ question, label, hint, run, complete, language, error, isSecond, takesFocus = false, children }: Asked) {
+export function QueryBox({
+  question,
+  label,
+  hint,
+  run,
+  complete,
+  language,
+  error,
+  isSecond,
+  takesFocus = false,
+  children,
+}: Asked) {
   const box = useRef<HTMLDivElement>(null);
   const editor = useRef<Editor | null>(null);
   const [isThere, setThere] = useState(false);
@@ -50,7 +61,11 @@ export function QueryBox({ question, label, hint, run, complete, language, error
 
   useEffect(() => {
     let isGone = false;
-    const load = () => Promise.all([import('./query-editor'), language === 'promql' ? import('./promql').then(({ promql }) => promql()) : undefined]);
+    const load = () =>
+      Promise.all([
+        import('./query-editor'),
+        language === 'promql' ? import('./promql').then(({ promql }) => promql()) : undefined,
+      ]);
     void editorWanted.then(load).then(([{ edit }, extensions]) => {
       if (isGone || !box.current) return;
       const hasFocus = takesFocus || document.activeElement === early.current;
@@ -76,7 +91,14 @@ export function QueryBox({ question, label, hint, run, complete, language, error
   useEffect(() => {
     const { start, end } = mistake?.mistake ?? {};
     const isPlaced = start !== undefined && end !== undefined;
-    editor.current?.mark(isPlaced ? { from: placeOfByte(question, start), to: Math.max(placeOfByte(question, end), placeOfByte(question, start) + 1) } : null);
+    editor.current?.mark(
+      isPlaced
+        ? {
+            from: placeOfByte(question, start),
+            to: Math.max(placeOfByte(question, end), placeOfByte(question, start) + 1),
+          }
+        : null,
+    );
   }, [mistake, isThere]);
   const focus = () => {
     wantEditor();
@@ -93,7 +115,19 @@ export function QueryBox({ question, label, hint, run, complete, language, error
     <>
       <div class={isSecond ? 'ask second' : 'ask'} role="search" aria-label={label}>
         <div class="q" ref={box}>
-          {!isThere && <input key={question} ref={early} aria-label={label} placeholder={hint} defaultValue={question} onFocus={wantEditor} onKeyDown={(event) => event.key === 'Enter' && !event.isComposing && run(event.currentTarget.value.trim())} />}
+          {!isThere && (
+            <input
+              key={question}
+              ref={early}
+              aria-label={label}
+              placeholder={hint}
+              defaultValue={question}
+              onFocus={wantEditor}
+              onKeyDown={(event) =>
+                event.key === 'Enter' && !event.isComposing && run(event.currentTarget.value.trim())
+              }
+            />
+          )}
         </div>
         {!isSecond && <kbd>/</kbd>}
         {children}
@@ -101,7 +135,15 @@ export function QueryBox({ question, label, hint, run, complete, language, error
       {mistake && (
         <p class="mistake" role="alert">
           <b>{said(mistake.message)}</b>
-          {suggestion && <> {text().instead} <button type="button" class="act" onClick={mend}><code>{suggestion}</code></button></>}
+          {suggestion && (
+            <>
+              {' '}
+              {text().instead}{' '}
+              <button type="button" class="act" onClick={mend}>
+                <code>{suggestion}</code>
+              </button>
+            </>
+          )}
         </p>
       )}
     </>

@@ -1,9 +1,23 @@
 // The editor in the query box. It lives in a shadow root and uses adopted style sheets, because the content security policy
 // forbids style elements. It inherits its colours from the page's CSS variables.
-import { autocompletion, closeCompletion, startCompletion, type CompletionContext, type CompletionResult } from '@codemirror/autocomplete';
+import {
+  autocompletion,
+  closeCompletion,
+  startCompletion,
+  type CompletionContext,
+  type CompletionResult,
+} from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { Compartment, EditorState, Prec, StateEffect, StateField, type Extension } from '@codemirror/state';
-import { Decoration, EditorView, keymap, placeholder, ViewPlugin, type DecorationSet, type ViewUpdate } from '@codemirror/view';
+import {
+  Decoration,
+  EditorView,
+  keymap,
+  placeholder,
+  ViewPlugin,
+  type DecorationSet,
+  type ViewUpdate,
+} from '@codemirror/view';
 import { placeAt, tokens, type Place } from './query-syntax';
 
 export interface Suggestion {
@@ -88,12 +102,30 @@ const look = EditorView.theme({
   '.o': { color: 'var(--ink-3)' },
   '.bad': { textDecoration: 'underline wavy var(--error) 1px', textUnderlineOffset: '4px' },
   '.cm-tooltip.cm-tooltip-autocomplete': {
-    position: 'absolute !important', top: 'calc(100% + 10px) !important', left: '-15px !important', bottom: 'auto !important',
-    width: 'min(560px, 100% + 16px)', zIndex: 3, backgroundColor: 'var(--field)', border: '1px solid var(--accent)',
-    borderTopColor: 'var(--line)', borderRadius: '0 0 var(--r) var(--r)', padding: '4px 0',
+    position: 'absolute !important',
+    top: 'calc(100% + 10px) !important',
+    left: '-15px !important',
+    bottom: 'auto !important',
+    width: 'min(560px, 100% + 16px)',
+    zIndex: 3,
+    backgroundColor: 'var(--field)',
+    border: '1px solid var(--accent)',
+    borderTopColor: 'var(--line)',
+    borderRadius: '0 0 var(--r) var(--r)',
+    padding: '4px 0',
   },
-  '.cm-tooltip.cm-tooltip-autocomplete > ul': { fontFamily: 'inherit', maxHeight: '264px', maxWidth: 'none', width: '100%' },
-  '.cm-tooltip.cm-tooltip-autocomplete > ul > li': { display: 'flex', padding: '0 14px', fontSize: 'var(--t-body)', lineHeight: '24px' },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul': {
+    fontFamily: 'inherit',
+    maxHeight: '264px',
+    maxWidth: 'none',
+    width: '100%',
+  },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li': {
+    display: 'flex',
+    padding: '0 14px',
+    fontSize: 'var(--t-body)',
+    lineHeight: '24px',
+  },
   '.cm-tooltip-autocomplete > ul > li[aria-selected]': { backgroundColor: 'var(--tint)', color: 'var(--ink)' },
   '.cm-completionLabel': { flex: '1', overflow: 'hidden', textOverflow: 'ellipsis' },
   '.cm-completionMatchedText': { textDecoration: 'none', color: 'var(--accent)' },
@@ -103,7 +135,10 @@ const look = EditorView.theme({
 export function edit({ parent, text, label, hint, run, complete, language }: Wanted): Editor {
   const root = parent.shadowRoot ?? parent.attachShadow({ mode: 'open', delegatesFocus: true });
   const labels = new Compartment();
-  const labelled = (name: string, shown: string) => [EditorView.contentAttributes.of({ 'aria-label': name }), placeholder(shown)];
+  const labelled = (name: string, shown: string) => [
+    EditorView.contentAttributes.of({ 'aria-label': name }),
+    placeholder(shown),
+  ];
   const source = async (context: CompletionContext): Promise<CompletionResult | null> => {
     const question = context.state.doc.toString();
     const place = placeAt(question, context.pos);
@@ -127,21 +162,55 @@ export function edit({ parent, text, label, hint, run, complete, language }: Wan
       doc: text,
       extensions: [
         history(),
-        autocompletion({ ...(language ? {} : { override: [source] }), icons: false, selectOnOpen: false, interactionDelay: 0, activateOnTypingDelay: 80, optionClass: () => '' }),
-        Prec.high(keymap.of([
-          // With a chosen suggestion, Enter belongs to the list: its own keys come first.
-          { key: 'Enter', run: (editor) => { closeCompletion(editor); run(editor.state.doc.toString()); return true; } },
-          { key: 'Mod-Enter', run: (editor) => { closeCompletion(editor); run(editor.state.doc.toString()); return true; } },
-          { key: 'Escape', run: (editor) => { if (!closeCompletion(editor)) editor.contentDOM.blur(); return true; } },
-          { key: 'ArrowDown', run: (editor) => editor.state.doc.lines === 1 && startCompletion(editor) },
-        ])),
+        autocompletion({
+          ...(language ? {} : { override: [source] }),
+          icons: false,
+          selectOnOpen: false,
+          interactionDelay: 0,
+          activateOnTypingDelay: 80,
+          optionClass: () => '',
+        }),
+        Prec.high(
+          keymap.of([
+            // With a chosen suggestion, Enter belongs to the list: its own keys come first.
+            {
+              key: 'Enter',
+              run: (editor) => {
+                closeCompletion(editor);
+                run(editor.state.doc.toString());
+                return true;
+              },
+            },
+            {
+              key: 'Mod-Enter',
+              run: (editor) => {
+                closeCompletion(editor);
+                run(editor.state.doc.toString());
+                return true;
+              },
+            },
+            {
+              key: 'Escape',
+              run: (editor) => {
+                if (!closeCompletion(editor)) editor.contentDOM.blur();
+                return true;
+              },
+            },
+            { key: 'ArrowDown', run: (editor) => editor.state.doc.lines === 1 && startCompletion(editor) },
+          ]),
+        ),
         keymap.of([...defaultKeymap, ...historyKeymap]),
         EditorView.lineWrapping,
         // A question is one line; a pasted one may come in several.
         EditorState.transactionFilter.of((transaction) => {
           if (!transaction.docChanged || transaction.newDoc.lines === 1) return transaction;
           const whole = transaction.newDoc.toString().replace(/\s*\n\s*/g, ' ');
-          return [{ changes: { from: 0, to: transaction.startState.doc.length, insert: whole }, selection: { anchor: whole.length } }];
+          return [
+            {
+              changes: { from: 0, to: transaction.startState.doc.length, insert: whole },
+              selection: { anchor: whole.length },
+            },
+          ];
         }),
         EditorView.contentAttributes.of({ spellcheck: 'false', autocapitalize: 'off', enterkeyhint: 'search' }),
         labels.of(labelled(label, hint)),
@@ -154,7 +223,10 @@ export function edit({ parent, text, label, hint, run, complete, language }: Wan
   return {
     setText(next) {
       if (next === view.state.doc.toString()) return;
-      view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: next }, selection: { anchor: next.length } });
+      view.dispatch({
+        changes: { from: 0, to: view.state.doc.length, insert: next },
+        selection: { anchor: next.length },
+      });
     },
     setLabel: (name, shown) => view.dispatch({ effects: labels.reconfigure(labelled(name, shown)) }),
     mark: (range) => view.dispatch({ effects: setMark.of(range) }),

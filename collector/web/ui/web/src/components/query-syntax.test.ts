@@ -1,17 +1,48 @@
 import { expect, test } from 'vitest';
-import { and, condition, fieldName, named, ofPattern, phrase, pipes, placeAt, servicesIn, tokens, valueText, withField } from './query-syntax';
+import {
+  and,
+  condition,
+  fieldName,
+  named,
+  ofPattern,
+  phrase,
+  pipes,
+  placeAt,
+  servicesIn,
+  tokens,
+  valueText,
+  withField,
+} from './query-syntax';
 
-const coloured = (text: string) => tokens(text).map(({ start, end, kind }) => `${kind[0]}:${text.slice(start, end)}`).join(' ');
+const coloured = (text: string) =>
+  tokens(text)
+    .map(({ start, end, kind }) => `${kind[0]}:${text.slice(start, end)}`)
+    .join(' ');
 
 test('fields, operators and texts of a question are told apart', () => {
-  expect(coloured('service in (gateway, checkout) NOT /healthz')).toBe('f:service o:in o:( t:gateway, t:checkout o:) o:NOT t:/healthz');
-  expect(coloured('level>=warn "a:b" k8s.pod.name:web-7')).toBe('f:level o:>= t:warn t:"a:b" f:k8s.pod.name o:: t:web-7');
+  expect(coloured('service in (gateway, checkout) NOT /healthz')).toBe(
+    'f:service o:in o:( t:gateway, t:checkout o:) o:NOT t:/healthz',
+  );
+  expect(coloured('level>=warn "a:b" k8s.pod.name:web-7')).toBe(
+    'f:level o:>= t:warn t:"a:b" f:k8s.pod.name o:: t:web-7',
+  );
   expect(coloured('code > 5 http://x.y/z std::io')).toBe('f:code o:> t:5 t:http://x.y/z t:std::io');
   expect(coloured('error | stats count() by service')).toContain('t:error o:|');
 });
 
 test('every piece of any text lies within it, in order', () => {
-  for (const text of ['"open', "'", '|', '((', 'a:"b c', '서비스:결제 오류', '\\', '/a(b/', 'x='.repeat(50), '\u0000:\uffff']) {
+  for (const text of [
+    '"open',
+    "'",
+    '|',
+    '((',
+    'a:"b c',
+    '서비스:결제 오류',
+    '\\',
+    '/a(b/',
+    'x='.repeat(50),
+    '\u0000:\uffff',
+  ]) {
     let at = 0;
     for (const token of tokens(text)) {
       expect(token.start).toBeGreaterThanOrEqual(at);
@@ -54,7 +85,9 @@ test('names and values are quoted where they would be read as something else', (
 });
 
 test('a pattern becomes a question for its fixed words', () => {
-  expect(ofPattern('no answer from <_>:<_> in <_> ms, attempt <_> of <_>')).toBe('body:"no answer from" body:"in" body:"ms, attempt" body:"of"');
+  expect(ofPattern('no answer from <_>:<_> in <_> ms, attempt <_> of <_>')).toBe(
+    'body:"no answer from" body:"in" body:"ms, attempt" body:"of"',
+  );
   expect(ofPattern('a'.repeat(200_000))).toBe(`body:"${'a'.repeat(500)}"*`);
   expect(ofPattern('took <_> on node-<_>')).toBe('body:"took" body:"on node-"*');
   expect(ofPattern('<_>')).toBe('body:*');
@@ -71,9 +104,18 @@ test('a field that was written wrongly is exchanged wherever it stands as a fiel
 
 test('the services that a question asks for are known when it finds no records of others', () => {
   const want: [string, string[]][] = [
-    ['service:greeter', ['greeter']], ['timeout service="my shop" | stats count()', ['my shop']], ['service.name=a level:error', ['a']],
-    ['service in (a, "b c")', ['a', 'b c']], ['service:(a OR b) x', ['a', 'b']],
-    ['NOT service:a', []], ['-service:a', []], ['service!=a', []], ['service:a OR timeout', []], ['(service:a OR timeout) x', []], ['"service:a"', []], ['', []],
+    ['service:greeter', ['greeter']],
+    ['timeout service="my shop" | stats count()', ['my shop']],
+    ['service.name=a level:error', ['a']],
+    ['service in (a, "b c")', ['a', 'b c']],
+    ['service:(a OR b) x', ['a', 'b']],
+    ['NOT service:a', []],
+    ['-service:a', []],
+    ['service!=a', []],
+    ['service:a OR timeout', []],
+    ['(service:a OR timeout) x', []],
+    ['"service:a"', []],
+    ['', []],
   ];
   for (const [question, services] of want) expect(servicesIn(question), question).toEqual(services);
 });

@@ -65,14 +65,28 @@ export function tokens(text: string): Token[] {
 }
 
 /** What a person is about to write at a place: a value of a field, or the name of a field or a word. */
-export type Place = { of: 'name'; from: number; typed: string } | { of: 'value'; field: string; from: number; typed: string };
+export type Place =
+  { of: 'name'; from: number; typed: string } | { of: 'value'; field: string; from: number; typed: string };
 
 export function placeAt(text: string, at: number): Place {
   const before = text.slice(0, at);
-  const value = /(?:^|[\s(!-])("(?:\\.|[^"\\])+"|[\p{L}_@$][\p{L}\p{N}_./@$-]*)\s*(?::|!=|==|=)\s*("[^"]*|[^\s()"]*)$/u.exec(before);
-  if (value) return { of: 'value', field: unquoted(value[1] ?? ''), from: at - (value[2]?.length ?? 0), typed: value[2] ?? '' };
-  const listed = /(?:^|[\s(!-])("(?:\\.|[^"\\])+"|[\p{L}_@$][\p{L}\p{N}_./@$-]*)\s+in\s*\((?:[^()]*,)?\s*("[^"]*|[^\s(),"]*)$/u.exec(before);
-  if (listed) return { of: 'value', field: unquoted(listed[1] ?? ''), from: at - (listed[2]?.length ?? 0), typed: listed[2] ?? '' };
+  const value =
+    /(?:^|[\s(!-])("(?:\\.|[^"\\])+"|[\p{L}_@$][\p{L}\p{N}_./@$-]*)\s*(?::|!=|==|=)\s*("[^"]*|[^\s()"]*)$/u.exec(
+      before,
+    );
+  if (value)
+    return { of: 'value', field: unquoted(value[1] ?? ''), from: at - (value[2]?.length ?? 0), typed: value[2] ?? '' };
+  const listed =
+    /(?:^|[\s(!-])("(?:\\.|[^"\\])+"|[\p{L}_@$][\p{L}\p{N}_./@$-]*)\s+in\s*\((?:[^()]*,)?\s*("[^"]*|[^\s(),"]*)$/u.exec(
+      before,
+    );
+  if (listed)
+    return {
+      of: 'value',
+      field: unquoted(listed[1] ?? ''),
+      from: at - (listed[2]?.length ?? 0),
+      typed: listed[2] ?? '',
+    };
   const word = /[^\s()!"-][^\s()"]*$/.exec(before)?.[0] ?? '';
   return { of: 'name', from: at - word.length, typed: word };
 }
@@ -85,13 +99,35 @@ function quoted(text: string): string {
   return `"${text.replace(/\\(?=["\\]|$)|"/g, '\\$&')}"`;
 }
 
-const FIELDS = new Set(['body', 'message', 'service', 'level', 'time', 'trace_id', 'span_id', 'event_name', 'scope_name', 'scope_version',
-  'severity_number', 'severity_text', 'observed_time', 'flags', 'dropped_attributes_count', 'sequence',
-  'name', 'kind', 'status', 'status_message', 'duration', 'parent_span_id']);
+const FIELDS = new Set([
+  'body',
+  'message',
+  'service',
+  'level',
+  'time',
+  'trace_id',
+  'span_id',
+  'event_name',
+  'scope_name',
+  'scope_version',
+  'severity_number',
+  'severity_text',
+  'observed_time',
+  'flags',
+  'dropped_attributes_count',
+  'sequence',
+  'name',
+  'kind',
+  'status',
+  'status_message',
+  'duration',
+  'parent_span_id',
+]);
 
 /** An attribute's key as a question names it: in quotes where it would be read as something else. */
 export function fieldName(key: string): string {
-  const isPlain = /^[\p{L}_@$](?:[\p{L}\p{N}_./@$-]*[\p{L}\p{N}_])?$/u.test(key) && !FIELDS.has(key) && !key.startsWith('body.');
+  const isPlain =
+    /^[\p{L}_@$](?:[\p{L}\p{N}_./@$-]*[\p{L}\p{N}_])?$/u.test(key) && !FIELDS.has(key) && !key.startsWith('body.');
   return isPlain ? key : quoted(key);
 }
 
@@ -119,7 +155,9 @@ export function condition(field: string, value: unknown, isWanted = true): strin
 /** A phrase to find, as it stands. */
 export function phrase(text: string): string {
   const plain = text.replace(/\s+/g, ' ').trim();
-  return /^[\p{L}\p{N}]+$/u.test(plain) && !/^(?:AND|OR|NOT|TO)$/.test(plain) ? plain : `"${plain.replace(/["\\]/g, '\\$&')}"`;
+  return /^[\p{L}\p{N}]+$/u.test(plain) && !/^(?:AND|OR|NOT|TO)$/.test(plain)
+    ? plain
+    : `"${plain.replace(/["\\]/g, '\\$&')}"`;
 }
 
 /** Divides a question from the pipes behind it. */

@@ -10,8 +10,16 @@ import './refused.css';
 export type RefusedRequest = Schemas['RefusedRequests']['refused'][number];
 
 const text = texts({
-  en: { times: (number: string) => `${number} ${number === '1' ? 'time' : 'times'}`, from: (agent: string, address: string) => [agent, address && `from ${address}`].filter(Boolean).join(' '), more: (number: number) => `and ${number} more senders` },
-  ko: { times: (number: string) => `${number}회`, from: (agent: string, address: string) => [agent, address].filter(Boolean).join(', '), more: (number: number) => `외 ${number}곳` },
+  en: {
+    times: (number: string) => `${number} ${number === '1' ? 'time' : 'times'}`,
+    from: (agent: string, address: string) => [agent, address && `from ${address}`].filter(Boolean).join(' '),
+    more: (number: number) => `and ${number} more senders`,
+  },
+  ko: {
+    times: (number: string) => `${number}회`,
+    from: (agent: string, address: string) => [agent, address].filter(Boolean).join(', '),
+    more: (number: number) => `외 ${number}곳`,
+  },
 });
 
 /** The newest refused requests. */
@@ -44,12 +52,18 @@ export function Causes({ causes }: { causes: Cause[] }) {
     <ul class="causes">
       {causes.map(({ reason, requests, lines }) => (
         <li key={reason}>
-          <p><b>{refusal(reason)[0]}</b> {text().times(count(requests))}</p>
+          <p>
+            <b>{refusal(reason)[0]}</b> {text().times(count(requests))}
+          </p>
           <p>{refusal(reason)[1] || lines[0]?.remedy}</p>
           <ul>
             {lines.slice(0, SENDERS).map((line) => (
               <li key={line.protocol + line.path + line.address + line.agent + line.message} title={line.message}>
-                <time>{told(Date.parse(line.time))}</time> <span>{line.path}</span> <span>{text().from(line.agent, line.address)}{line.requests > 1 && `, ${text().times(count(line.requests))}`}</span>
+                <time>{told(Date.parse(line.time))}</time> <span>{line.path}</span>{' '}
+                <span>
+                  {text().from(line.agent, line.address)}
+                  {line.requests > 1 && `, ${text().times(count(line.requests))}`}
+                </span>
               </li>
             ))}
             {lines.length > SENDERS && <li>{text().more(lines.length - SENDERS)}</li>}

@@ -32,14 +32,34 @@ export async function courseOf(range: Range, most: number, signal: AbortSignal, 
   const interval = widthMs(step);
   const start = Math.floor(range.start / interval) * interval;
   const length = Math.max(1, Math.ceil((range.end - start) / interval));
-  const placed = (named: typeof answer.services) => new Map(Object.entries(named).map(([name, buckets]): [string, Series] => {
-    const byPlace = new Map(buckets.map((bucket) => [Math.round((Date.parse(bucket.start) - start) / interval), bucket]));
-    const each = Array.from({ length }, (_, place) => byPlace.get(place));
-    const counts = (key: 'requests' | 'errors' | 'slow') => each.map((bucket) => bucket?.[key] ?? 0);
-    const durations = (key: 'p50_nano' | 'p95_nano') => each.map((bucket) => bucket?.[key] ?? null);
-    return [name, { all: counts('requests'), errors: counts('errors'), slow: counts('slow'), p50: durations('p50_nano'), p95: durations('p95_nano') }];
-  }));
-  return { start, interval, services: placed(answer.services), operations: placed(answer.operations), cutShort: answer.cut_short };
+  const placed = (named: typeof answer.services) =>
+    new Map(
+      Object.entries(named).map(([name, buckets]): [string, Series] => {
+        const byPlace = new Map(
+          buckets.map((bucket) => [Math.round((Date.parse(bucket.start) - start) / interval), bucket]),
+        );
+        const each = Array.from({ length }, (_, place) => byPlace.get(place));
+        const counts = (key: 'requests' | 'errors' | 'slow') => each.map((bucket) => bucket?.[key] ?? 0);
+        const durations = (key: 'p50_nano' | 'p95_nano') => each.map((bucket) => bucket?.[key] ?? null);
+        return [
+          name,
+          {
+            all: counts('requests'),
+            errors: counts('errors'),
+            slow: counts('slow'),
+            p50: durations('p50_nano'),
+            p95: durations('p95_nano'),
+          },
+        ];
+      }),
+    );
+  return {
+    start,
+    interval,
+    services: placed(answer.services),
+    operations: placed(answer.operations),
+    cutShort: answer.cut_short,
+  };
 }
 
 /** Counts the spans that match a query in the buckets of {@link courseOf}. */
@@ -48,9 +68,16 @@ export async function countsOf(q: string, range: Range, most: number, signal: Ab
   const interval = widthMs(step);
   const first = Math.floor(range.start / interval);
   // Buckets begin at multiples of their width since 1970, which a zone would move.
-  const rows = rowsOf(await tableOfSpans({ q: `${q} | stats count() as n by ${interval / 1000}s`, ...asked(range) }, signal));
-  const counts = new Map(rows.map(({ time, n }) => [Math.floor(Date.parse(String(time)) / interval) - first, Number(n)]));
-  return Array.from({ length: Math.max(1, Math.ceil(range.end / interval) - first) }, (_, place) => counts.get(place) ?? 0);
+  const rows = rowsOf(
+    await tableOfSpans({ q: `${q} | stats count() as n by ${interval / 1000}s`, ...asked(range) }, signal),
+  );
+  const counts = new Map(
+    rows.map(({ time, n }) => [Math.floor(Date.parse(String(time)) / interval) - first, Number(n)]),
+  );
+  return Array.from(
+    { length: Math.max(1, Math.ceil(range.end / interval) - first) },
+    (_, place) => counts.get(place) ?? 0,
+  );
 }
 
 /** The figures since a fault began are compared with those before it. Without one, a range is compared with the one before. */
@@ -65,7 +92,8 @@ export function stretches(range: Range, fault: { since: string } | undefined): {
 }
 
 /** Whether a 95th percentile is much higher than an earlier one. */
-export const isSlower = (now: number | null | undefined, before: number | null | undefined) => (now ?? 0) > 2 * (before || Infinity);
+export const isSlower = (now: number | null | undefined, before: number | null | undefined) =>
+  (now ?? 0) > 2 * (before || Infinity);
 
 /** The rows of a table by the names of its columns. */
 export function rowsOf({ columns, rows }: { columns: string[]; rows: unknown[] }): Record<string, unknown>[] {

@@ -1,7 +1,14 @@
 // Long lists: only the rows that can be seen are in the page. Either the window scrolls, or an element around the list.
 import {
-  elementScroll, observeElementOffset, observeElementRect, observeWindowOffset, observeWindowRect, Virtualizer, windowScroll,
-  type VirtualItem, type VirtualizerOptions,
+  elementScroll,
+  observeElementOffset,
+  observeElementRect,
+  observeWindowOffset,
+  observeWindowRect,
+  Virtualizer,
+  windowScroll,
+  type VirtualItem,
+  type VirtualizerOptions,
 } from '@tanstack/virtual-core';
 import { useLayoutEffect, useReducer, useRef } from 'preact/hooks';
 import type { RefObject } from 'preact';
@@ -40,7 +47,11 @@ export interface WantedRows {
 type Scrolled = Window & HTMLElement;
 type Options = VirtualizerOptions<Scrolled, Element>;
 type Ways = Pick<Options, 'observeElementRect' | 'observeElementOffset' | 'scrollToFn'>;
-const BY_WINDOW = { observeElementRect: observeWindowRect, observeElementOffset: observeWindowOffset, scrollToFn: windowScroll } as unknown as Ways;
+const BY_WINDOW = {
+  observeElementRect: observeWindowRect,
+  observeElementOffset: observeWindowOffset,
+  scrollToFn: windowScroll,
+} as unknown as Ways;
 const BY_ELEMENT = { observeElementRect, observeElementOffset, scrollToFn: elementScroll } as unknown as Ways;
 
 export function useRows({ count, row, list, scroller, keyOf, isEven }: WantedRows): Rows {
@@ -61,7 +72,8 @@ export function useRows({ count, row, list, scroller, keyOf, isEven }: WantedRow
     initialOffset: () => (scroller ? 0 : window.scrollY),
     // The observer tells the height a moment later; asking for it here would make the browser lay out the page for each row.
     measureElement: (element, entry) =>
-      entry?.borderBoxSize[0]?.blockSize ?? (isEven && !element.classList.contains('open') ? row : element.getBoundingClientRect().height),
+      entry?.borderBoxSize[0]?.blockSize ??
+      (isEven && !element.classList.contains('open') ? row : element.getBoundingClientRect().height),
     onChange: redraw,
   };
   made.current ??= new Virtualizer(options);

@@ -23,9 +23,26 @@ const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 /** Round widths, as the server takes them. */
 const WIDTHS: [number, string][] = [
-  [SECOND, '1s'], [2 * SECOND, '2s'], [5 * SECOND, '5s'], [10 * SECOND, '10s'], [15 * SECOND, '15s'], [30 * SECOND, '30s'],
-  [MINUTE, '1m'], [2 * MINUTE, '2m'], [3 * MINUTE, '3m'], [5 * MINUTE, '5m'], [10 * MINUTE, '10m'], [15 * MINUTE, '15m'], [30 * MINUTE, '30m'],
-  [HOUR, '1h'], [2 * HOUR, '2h'], [3 * HOUR, '3h'], [6 * HOUR, '6h'], [12 * HOUR, '12h'], [DAY, '1d'], [7 * DAY, '1w'],
+  [SECOND, '1s'],
+  [2 * SECOND, '2s'],
+  [5 * SECOND, '5s'],
+  [10 * SECOND, '10s'],
+  [15 * SECOND, '15s'],
+  [30 * SECOND, '30s'],
+  [MINUTE, '1m'],
+  [2 * MINUTE, '2m'],
+  [3 * MINUTE, '3m'],
+  [5 * MINUTE, '5m'],
+  [10 * MINUTE, '10m'],
+  [15 * MINUTE, '15m'],
+  [30 * MINUTE, '30m'],
+  [HOUR, '1h'],
+  [2 * HOUR, '2h'],
+  [3 * HOUR, '3h'],
+  [6 * HOUR, '6h'],
+  [12 * HOUR, '12h'],
+  [DAY, '1d'],
+  [7 * DAY, '1w'],
 ];
 
 /** The narrowest round width of which at most `most` fit into a range, as the server reads it. */
@@ -62,7 +79,8 @@ export function ticks(range: Range, zone: string): Tick[] {
   const over = local(first) % Math.min(step, DAY);
   const out: Tick[] = [];
   for (let time = over === 0 ? first : first + Math.min(step, DAY) - over; time < range.end; time += step) {
-    const text = step >= DAY || local(time) === 0 ? day(time, zone) : step < MINUTE ? clock(time, zone) : minute(time, zone);
+    const text =
+      step >= DAY || local(time) === 0 ? day(time, zone) : step < MINUTE ? clock(time, zone) : minute(time, zone);
     out.push({ time, text });
   }
   return out;
@@ -82,7 +100,10 @@ export function joined(marks: Mark[], range: Range, more: (count: number) => str
 /** The buckets that a stretch of time touches, within a range. */
 export function toBuckets({ start, end }: Range, origin: number, interval: number, within: Range): Range {
   const edge = (time: number) => origin + Math.floor((time - origin) / interval) * interval;
-  return { start: Math.max(within.start, edge(start)), end: Math.min(within.end, edge(Math.min(end, within.end - 1)) + interval) };
+  return {
+    start: Math.max(within.start, edge(start)),
+    end: Math.min(within.end, edge(Math.min(end, within.end - 1)) + interval),
+  };
 }
 
 /** The total of the bars in a stretch of whole buckets. Its first bucket may have begun before it. */

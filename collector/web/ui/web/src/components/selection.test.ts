@@ -4,7 +4,8 @@ import { durationsIn, ofDurations } from './selection';
 
 test('bounds of duration become a query that reads back as the same bounds', () => {
   expect(ofDurations({ start: 0, end: 1, atLeast: 1_500_000, below: 70e9 })).toBe('duration>=1.5ms duration<70s');
-  for (const bounds of [{ atLeast: 1_500, below: 3e8 }, { atLeast: 1.5e9 }, { below: 7e5 }]) expect(durationsIn(ofDurations({ start: 0, end: 1, ...bounds }))).toEqual(bounds);
+  for (const bounds of [{ atLeast: 1_500, below: 3e8 }, { atLeast: 1.5e9 }, { below: 7e5 }])
+    expect(durationsIn(ofDurations({ start: 0, end: 1, ...bounds }))).toEqual(bounds);
   expect(durationsIn('duration>=1s status:error')).toBeNull();
 });
 

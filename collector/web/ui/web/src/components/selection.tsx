@@ -14,16 +14,32 @@ import './selection.css';
 
 const text = texts({
   en: {
-    logs: (count: string) => `${count} ${count === '1' ? 'record' : 'records'} selected`, spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'} selected`,
-    between: (from: string, to: string) => `${from} to ${to}`, atLeast: (from: string) => `${from} or more`, under: (to: string) => `under ${to}`,
-    label: 'With the selection', only: 'Only these', letGo: 'Clear selection',
-    matches: 'What do they have in common?', slowest: 'What do the slowest have in common?', failed: 'What do the failures have in common?', errors: 'What do the errors have in common?',
+    logs: (count: string) => `${count} ${count === '1' ? 'record' : 'records'} selected`,
+    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'} selected`,
+    between: (from: string, to: string) => `${from} to ${to}`,
+    atLeast: (from: string) => `${from} or more`,
+    under: (to: string) => `under ${to}`,
+    label: 'With the selection',
+    only: 'Only these',
+    letGo: 'Clear selection',
+    matches: 'What do they have in common?',
+    slowest: 'What do the slowest have in common?',
+    failed: 'What do the failures have in common?',
+    errors: 'What do the errors have in common?',
   },
   ko: {
-    logs: (count: string) => `레코드 ${count}건 선택`, spans: (count: string) => `스팬 ${count}개 선택`,
-    between: (from: string, to: string) => `${from} ~ ${to}`, atLeast: (from: string) => `${from} 이상`, under: (to: string) => `${to} 미만`,
-    label: '선택한 항목으로 할 일', only: '이것만 보기', letGo: '선택 해제',
-    matches: '공통점 찾기', slowest: '느린 스팬의 공통점 찾기', failed: '실패한 스팬의 공통점 찾기', errors: '오류의 공통점 찾기',
+    logs: (count: string) => `레코드 ${count}건 선택`,
+    spans: (count: string) => `스팬 ${count}개 선택`,
+    between: (from: string, to: string) => `${from} ~ ${to}`,
+    atLeast: (from: string) => `${from} 이상`,
+    under: (to: string) => `${to} 미만`,
+    label: '선택한 항목으로 할 일',
+    only: '이것만 보기',
+    letGo: '선택 해제',
+    matches: '공통점 찾기',
+    slowest: '느린 스팬의 공통점 찾기',
+    failed: '실패한 스팬의 공통점 찾기',
+    errors: '오류의 공통점 찾기',
   },
 });
 
@@ -41,18 +57,27 @@ export function usePicked(): [Picked | null, (picked: Picked | null) => void] {
   return [state.of === of ? state.picked : null, (picked) => setState({ of, picked })];
 }
 
-const UNITS: [string, number][] = [['s', 1e9], ['ms', 1e6], ['µs', 1e3], ['ns', 1]];
+const UNITS: [string, number][] = [
+  ['s', 1e9],
+  ['ms', 1e6],
+  ['µs', 1e3],
+  ['ns', 1],
+];
 
 /** The bounds of duration as a query; empty without any. */
 export function ofDurations({ atLeast, below }: Picked): string {
-  const written = (nanoseconds: number) => UNITS.filter(([, size]) => nanoseconds >= size).map(([unit, size]) => `${nanoseconds / size}${unit}`)[0];
+  const written = (nanoseconds: number) =>
+    UNITS.filter(([, size]) => nanoseconds >= size).map(([unit, size]) => `${nanoseconds / size}${unit}`)[0];
   return [atLeast && `duration>=${written(atLeast)}`, below && `duration<${written(below)}`].filter(Boolean).join(' ');
 }
 
 /** The bounds of a query that `ofDurations` wrote; null for any other. */
 export function durationsIn(query: string): Pick<Picked, 'atLeast' | 'below'> | null {
   const found = /^(?:duration>=([\d.]+)(s|ms|µs|ns) ?)?(?:duration<([\d.]+)(s|ms|µs|ns))?$/.exec(query);
-  const read = (at: number) => (found?.[at] ? Math.round(Number(found[at]) * (UNITS.find(([unit]) => unit === found[at + 1])?.[1] ?? 1)) : undefined);
+  const read = (at: number) =>
+    found?.[at]
+      ? Math.round(Number(found[at]) * (UNITS.find(([unit]) => unit === found[at + 1])?.[1] ?? 1))
+      : undefined;
   return found && { atLeast: read(1), below: read(3) };
 }
 
@@ -69,7 +94,11 @@ function durationsText({ atLeast, below }: Picked): string {
 export function CompareLink({ of, ...compared }: Compared & { of: 'matches' | 'slowest' | 'failed' | 'errors' }) {
   const address = toComparison(compared);
   useKeys({ c: () => go(address) });
-  return <a class="act compare" href={address}>{text()[of]} <kbd>c</kbd></a>;
+  return (
+    <a class="act compare" href={address}>
+      {text()[of]} <kbd>c</kbd>
+    </a>
+  );
 }
 
 interface Selected {
@@ -94,17 +123,34 @@ export function Selection({ children, picked, ...rest }: Selected) {
 
 function Offers({ signal, question, picked, pick, size }: Omit<Selected, 'children'> & { picked: Picked }) {
   const selected = ofDurations(picked);
-  const only = hrefWith({ ...toMoments(picked.start, picked.end), q: selected ? and(param('q'), selected) : param('q'), open: null, follow: null });
+  const only = hrefWith({
+    ...toMoments(picked.start, picked.end),
+    q: selected ? and(param('q'), selected) : param('q'),
+    open: null,
+    follow: null,
+  });
   // Enter belongs to a link or a button that has the focus.
-  const enter = ({ target }: KeyboardEvent) => (target instanceof HTMLElement && target.matches('a, button, summary') ? target.click() : go(only));
+  const enter = ({ target }: KeyboardEvent) =>
+    target instanceof HTMLElement && target.matches('a, button, summary') ? target.click() : go(only);
   useKeys({ Enter: enter, Escape: () => pick(null) });
   return (
     <div class="finding held" role="status">
       <h1>{[text()[signal](count(size ?? 0)), durationsText(picked), timesText(picked)].filter(Boolean).join(', ')}</h1>
       <nav aria-label={text().label}>
-        <CompareLink of="matches" signal={signal} among={question.q} selected={selected} range={question.range} during={picked} />
-        <a href={only}>{text().only} <kbd>Enter</kbd></a>
-        <button type="button" onClick={() => pick(null)}>{text().letGo} <kbd>Esc</kbd></button>
+        <CompareLink
+          of="matches"
+          signal={signal}
+          among={question.q}
+          selected={selected}
+          range={question.range}
+          during={picked}
+        />
+        <a href={only}>
+          {text().only} <kbd>Enter</kbd>
+        </a>
+        <button type="button" onClick={() => pick(null)}>
+          {text().letGo} <kbd>Esc</kbd>
+        </button>
       </nav>
     </div>
   );

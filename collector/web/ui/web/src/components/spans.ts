@@ -101,10 +101,13 @@ export interface Graph {
   cut_short: string | null;
 }
 
-export const searchTraces = (params: Params, signal: AbortSignal) => ask('/api/v1/traces/search', params, signal) as Promise<Traces>;
+export const searchTraces = (params: Params, signal: AbortSignal) =>
+  ask('/api/v1/traces/search', params, signal) as Promise<Traces>;
 /** Thousands of spans share a few resources, which come once and are shared here too. */
 export async function readTrace(id: string, signal: AbortSignal): Promise<Trace> {
-  const trace = (await ask(`/api/v1/traces/${encodeURIComponent(id)}`, { compact: 'true' }, signal)) as Trace & { sources: Pick<Span, 'resource' | 'scope'>[] };
+  const trace = (await ask(`/api/v1/traces/${encodeURIComponent(id)}`, { compact: 'true' }, signal)) as Trace & {
+    sources: Pick<Span, 'resource' | 'scope'>[];
+  };
   const spans = trace.spans as (Span & { source: number })[];
   for (const span of spans) {
     const source = trace.sources[span.source];
@@ -115,9 +118,12 @@ export async function readTrace(id: string, signal: AbortSignal): Promise<Trace>
 }
 export const readServices = (params: Params, signal: AbortSignal) =>
   ask('/api/v1/services', params, signal) as Promise<{ services: ServiceFigures[]; cut_short: string | null }>;
-export const readGraph = (params: Params, signal: AbortSignal) => ask('/api/v1/services/graph', params, signal) as Promise<Graph>;
+export const readGraph = (params: Params, signal: AbortSignal) =>
+  ask('/api/v1/services/graph', params, signal) as Promise<Graph>;
 export const readOperations = (service: string, params: Params, signal: AbortSignal) =>
-  ask(`/api/v1/services/${encodeURIComponent(service)}/operations`, params, signal) as Promise<{ operations: (Figures & { name: string; kind: string })[] }>;
+  ask(`/api/v1/services/${encodeURIComponent(service)}/operations`, params, signal) as Promise<{
+    operations: (Figures & { name: string; kind: string })[];
+  }>;
 
 type Table = Schemas['QueryTable'];
 
@@ -126,14 +132,21 @@ export async function tableOfSpans(params: Params, signal: AbortSignal): Promise
   return ask('/api/v1/spans/query', { limit: 10_000, ...params }, signal) as Promise<Table>;
 }
 
-
 /** What finds the calls of something that sends no spans, by the present and the former names of the attributes that name it. */
 export function callsOf(name: string, kind: Graph['nodes'][number]['kind'] | undefined): string {
   const any = (fields: string[], value: string) => `(${fields.map((field) => condition(field, value)).join(' OR ')})`;
-  if (kind === 'external') return any(['peer.service', 'server.address', 'net.peer.name', 'net.sock.peer.addr'], name).replace(/\)$/, () => ` OR upstream_cluster:${JSON.stringify(name)})`);
+  if (kind === 'external')
+    return any(['peer.service', 'server.address', 'net.peer.name', 'net.sock.peer.addr'], name).replace(
+      /\)$/,
+      () => ` OR upstream_cluster:${JSON.stringify(name)})`,
+    );
   const [system = '', ...rest] = name.split('/');
-  const [systems, names] = kind === 'queue'
-    ? [['messaging.system'], ['messaging.destination.name', 'messaging.destination']]
-    : [['db.system.name', 'db.system'], ['db.namespace', 'db.name']];
+  const [systems, names] =
+    kind === 'queue'
+      ? [['messaging.system'], ['messaging.destination.name', 'messaging.destination']]
+      : [
+          ['db.system.name', 'db.system'],
+          ['db.namespace', 'db.name'],
+        ];
   return [any(systems, system), rest.length > 0 && any(names, rest.join('/'))].filter(Boolean).join(' ');
 }

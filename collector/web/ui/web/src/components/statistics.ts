@@ -6,8 +6,29 @@ import { and, condition, tokens } from './query-syntax';
 /** Lines that are drawn: the highest. */
 export const LINES_MAX = 8;
 const TIMES_MAX = 5000;
-const UNITS: Record<string, number> = { ns: 1, us: 1e3, µs: 1e3, ms: 1e6, s: 1e9, m: 6e10, h: 36e11, d: 864e11, w: 6048e11 };
-const SIZES: Record<string, number> = { B: 1, kB: 1e3, KB: 1e3, MB: 1e6, GB: 1e9, TB: 1e12, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, TiB: 2 ** 40 };
+const UNITS: Record<string, number> = {
+  ns: 1,
+  us: 1e3,
+  µs: 1e3,
+  ms: 1e6,
+  s: 1e9,
+  m: 6e10,
+  h: 36e11,
+  d: 864e11,
+  w: 6048e11,
+};
+const SIZES: Record<string, number> = {
+  B: 1,
+  kB: 1e3,
+  KB: 1e3,
+  MB: 1e6,
+  GB: 1e9,
+  TB: 1e12,
+  KiB: 2 ** 10,
+  MiB: 2 ** 20,
+  GiB: 2 ** 30,
+  TiB: 2 ** 40,
+};
 
 /** A group: the field as the query wrote it, or a step of time in milliseconds. */
 export type Group = { field: string } | { step: number };
@@ -33,7 +54,9 @@ function split(text: string, sign: string): string[] {
 }
 
 function stagesOf(q: string): string[] {
-  const cuts = tokens(q).filter(({ kind, start, end }) => kind === 'operator' && q.slice(start, end) === '|').map(({ start }) => start);
+  const cuts = tokens(q)
+    .filter(({ kind, start, end }) => kind === 'operator' && q.slice(start, end) === '|')
+    .map(({ start }) => start);
   return [-1, ...cuts].map((from, index) => q.slice(from + 1, cuts[index]).trim());
 }
 
@@ -43,7 +66,9 @@ export function groupingOf(q: string): Grouping | undefined {
   const at = stages.findIndex((stage, index) => index > 0 && /^(?:stats|top)\b/i.test(stage));
   const stage = stages[at];
   if (!stage || !stages.slice(at + 1).every((later) => /^(?:where|sort|limit)\b/i.test(later))) return undefined;
-  const by = /^top\s+\d+\s+(?:by\s+)?(.*)$/is.exec(stage)?.[1] ?? /^(?:[^"]|"(?:\\.|[^"\\])*")*?[\s)]by\s(.*)$/is.exec(stage.slice(0, 2000))?.[1];
+  const by =
+    /^top\s+\d+\s+(?:by\s+)?(.*)$/is.exec(stage)?.[1] ??
+    /^(?:[^"]|"(?:\\.|[^"\\])*")*?[\s)]by\s(.*)$/is.exec(stage.slice(0, 2000))?.[1];
   const groups = (by ? split(by, ',') : []).map((written): Group => {
     const field = written.replace(/\s+as\s+(?:"(?:\\.|[^"\\])*"|\S+)$/i, '');
     const step = /^\d/.test(field) ? amountOf(field) : undefined;
@@ -63,8 +88,20 @@ export function amountOf(cell: unknown): Amount | undefined {
   if (typeof cell === 'number') return { value: cell, unit: 'number' };
   if (typeof cell !== 'string' || cell.length > 40 || !/^(?:\d+(?:\.\d+)?[a-zA-Zµ]+)+$/.test(cell)) return undefined;
   const terms = [...cell.matchAll(/([\d.]+)([^\d.]+)/g)];
-  const sum = (units: Record<string, number>) => terms.reduce((total, [, number, unit = '']) => total + Number(number) * (Object.hasOwn(units, unit) ? (units[unit] ?? NaN) : NaN), 0);
-  return ([['duration', sum(UNITS)], ['bytes', sum(SIZES)]] as const).map(([unit, value]) => ({ unit, value })).find(({ value }) => !Number.isNaN(value));
+  const sum = (units: Record<string, number>) =>
+    terms.reduce(
+      (total, [, number, unit = '']) =>
+        total + Number(number) * (Object.hasOwn(units, unit) ? (units[unit] ?? NaN) : NaN),
+      0,
+    );
+  return (
+    [
+      ['duration', sum(UNITS)],
+      ['bytes', sum(SIZES)],
+    ] as const
+  )
+    .map(([unit, value]) => ({ unit, value }))
+    .find(({ value }) => !Number.isNaN(value));
 }
 
 /** The query for the records that a row counts, and its time if it has one. The first and the last step count only what lies within the range. */
@@ -73,8 +110,16 @@ export function recordsOf({ before, groups }: Grouping, row: unknown[], range: R
   const at = groups.findIndex((group) => 'step' in group);
   const [group, start] = [groups[at], Date.parse(String(row[at]))];
   // Fields that pipes made can only be asked for behind them.
-  const q = stagesOf(before).length > 1 && conditions.length > 0 ? `${before} | where ${conditions.join(' ')}` : conditions.reduce(and, before);
-  return { q, ...(group && 'step' in group ? { time: { start: Math.max(range.start, start), end: Math.min(range.end, start + group.step) } } : {}) };
+  const q =
+    stagesOf(before).length > 1 && conditions.length > 0
+      ? `${before} | where ${conditions.join(' ')}`
+      : conditions.reduce(and, before);
+  return {
+    q,
+    ...(group && 'step' in group
+      ? { time: { start: Math.max(range.start, start), end: Math.min(range.end, start + group.step) } }
+      : {}),
+  };
 }
 
 export interface Curves {
@@ -86,7 +131,12 @@ export interface Curves {
 }
 
 /** One line for each group, of the figure in this column. `absent` is the value of a step without a row. */
-export function curvesOf({ groups }: Grouping, rows: unknown[][], column: number, absent: 0 | null): Curves | undefined {
+export function curvesOf(
+  { groups }: Grouping,
+  rows: unknown[][],
+  column: number,
+  absent: 0 | null,
+): Curves | undefined {
   const at = groups.findIndex((group) => 'step' in group);
   const group = groups[at];
   const present = [...new Set(rows.map((row) => Date.parse(String(row[at]))))].sort((a, b) => a - b);
@@ -94,15 +144,35 @@ export function curvesOf({ groups }: Grouping, rows: unknown[][], column: number
   // Days differ in length, so steps are only added where a whole one is missing.
   const missing = (time: number, next = time) => Math.max(0, Math.round((next - time) / group.step) - 1);
   const fills = present.reduce((sum, time, index) => sum + missing(time, present[index + 1]), 0) < TIMES_MAX;
-  const times = present.flatMap((time, index) => Array.from({ length: 1 + (fills ? missing(time, present[index + 1]) : 0) }, (_, step) => time + step * group.step));
+  const times = present.flatMap((time, index) =>
+    Array.from({ length: 1 + (fills ? missing(time, present[index + 1]) : 0) }, (_, step) => time + step * group.step),
+  );
   const named = new Map<string, Map<number, number>>();
   for (const row of rows) {
-    const name = groups.flatMap((_, index) => (index === at ? [] : [typeof row[index] === 'string' ? row[index] : row[index] === null ? '–' : JSON.stringify(row[index])])).join(', ');
+    const name = groups
+      .flatMap((_, index) =>
+        index === at
+          ? []
+          : [typeof row[index] === 'string' ? row[index] : row[index] === null ? '–' : JSON.stringify(row[index])],
+      )
+      .join(', ');
     const value = amountOf(row[column])?.value;
-    if (value !== undefined) named.set(name, (named.get(name) ?? new Map<number, number>()).set(Date.parse(String(row[at])), value));
+    if (value !== undefined)
+      named.set(name, (named.get(name) ?? new Map<number, number>()).set(Date.parse(String(row[at])), value));
   }
-  const highest = [...named].map(([name, values]) => ({ name, values, most: Math.max(...values.values()) })).sort((a, b) => b.most - a.most).slice(0, LINES_MAX);
-  return { times: times.map((time) => time / 1000), lines: highest.map(({ name, values }) => ({ name, labels: {}, values: times.map((time) => values.get(time) ?? absent) })), left: named.size - highest.length };
+  const highest = [...named]
+    .map(([name, values]) => ({ name, values, most: Math.max(...values.values()) }))
+    .sort((a, b) => b.most - a.most)
+    .slice(0, LINES_MAX);
+  return {
+    times: times.map((time) => time / 1000),
+    lines: highest.map(({ name, values }) => ({
+      name,
+      labels: {},
+      values: times.map((time) => values.get(time) ?? absent),
+    })),
+    left: named.size - highest.length,
+  };
 }
 
 const quoted = (column: string) => (/^[a-z_][\w.]*(?:\([\w.]*\))?$/i.test(column) ? column : JSON.stringify(column));
@@ -110,7 +180,11 @@ const quoted = (column: string) => (/^[a-z_][\w.]*(?:\([\w.]*\))?$/i.test(column
 /** How the last pipe orders a column, if it does. */
 export function orderOf(q: string, column: string): 'ascending' | 'descending' | undefined {
   const last = stagesOf(q).slice(1).at(-1);
-  return last === `sort by ${quoted(column)}` ? 'ascending' : last === `sort by ${quoted(column)} desc` ? 'descending' : undefined;
+  return last === `sort by ${quoted(column)}`
+    ? 'ascending'
+    : last === `sort by ${quoted(column)} desc`
+      ? 'descending'
+      : undefined;
 }
 
 /** The query with its rows ordered by a column. The server sorts, since the page may hold only some of the rows. */

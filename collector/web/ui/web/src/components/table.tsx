@@ -23,14 +23,26 @@ const NONE: never[] = [];
 
 const text = texts({
   en: {
-    rows: (count: string) => `${count} ${count === '1' ? 'row' : 'rows'}`, moreRows: 'There are more rows; narrow the query or add a limit.',
-    logs: (count: string) => `${count} ${count === '1' ? 'record' : 'records'}`, spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`,
-    exports: 'Export as CSV', draw: (column: string) => `Chart ${column}`, more: (count: string) => `${count} more`, andMore: (count: string) => `and ${count} more`, sort: 'Sort by this column',
+    rows: (count: string) => `${count} ${count === '1' ? 'row' : 'rows'}`,
+    moreRows: 'There are more rows; narrow the query or add a limit.',
+    logs: (count: string) => `${count} ${count === '1' ? 'record' : 'records'}`,
+    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`,
+    exports: 'Export as CSV',
+    draw: (column: string) => `Chart ${column}`,
+    more: (count: string) => `${count} more`,
+    andMore: (count: string) => `and ${count} more`,
+    sort: 'Sort by this column',
   },
   ko: {
-    rows: (count: string) => `${count}행`, moreRows: '행이 더 있습니다. 검색식을 좁히거나 limit를 추가하세요.',
-    logs: (count: string) => `레코드 ${count}건`, spans: (count: string) => `스팬 ${count}개`,
-    exports: 'CSV로 내보내기', draw: (column: string) => `${column} 차트`, more: (count: string) => `${count}행 더`, andMore: (count: string) => `외 ${count}개`, sort: '이 열로 정렬',
+    rows: (count: string) => `${count}행`,
+    moreRows: '행이 더 있습니다. 검색식을 좁히거나 limit를 추가하세요.',
+    logs: (count: string) => `레코드 ${count}건`,
+    spans: (count: string) => `스팬 ${count}개`,
+    exports: 'CSV로 내보내기',
+    draw: (column: string) => `${column} 차트`,
+    more: (count: string) => `${count}행 더`,
+    andMore: (count: string) => `외 ${count}개`,
+    sort: '이 열로 정렬',
   },
 });
 
@@ -44,34 +56,90 @@ export interface Piped {
 
 export function Table({ source, question, of, list }: Piped) {
   const { q } = question;
-  const { value, error, again, isLate } = useLoad(`table ${of}`, async (signal) => ({ q, answer: await table(source, question, signal, groupingOf(q) ? ROWS_MAX : undefined) }));
-  if (error) return <section><ErrorNotice error={error} again={again} /></section>;
+  const { value, error, again, isLate } = useLoad(`table ${of}`, async (signal) => ({
+    q,
+    answer: await table(source, question, signal, groupingOf(q) ? ROWS_MAX : undefined),
+  }));
+  if (error)
+    return (
+      <section>
+        <ErrorNotice error={error} again={again} />
+      </section>
+    );
   if (!value) return <section />;
   const { answer } = value;
   const size = 'rows' in answer ? text().rows(count(answer.rows.length)) : text()[source](count(answer.records.length));
-  const status = <span role="status"><b>{size}</b>, {duration(answer.took_ms * 1e6)}</span>;
+  const status = (
+    <span role="status">
+      <b>{size}</b>, {duration(answer.took_ms * 1e6)}
+    </span>
+  );
   return (
     <section class={isLate ? 'late' : undefined}>
-      {'rows' in answer
-        ? <Rows q={value.q} range={question.range} columns={answer.columns} rows={answer.rows as unknown[][]} isWhole={!answer.has_more && !answer.cut_short}>{status}</Rows>
-        : <><div class="bar">{status}</div>{list(answer.records)}</>}
-      {answer.cut_short ? <PartialNotice reason={answer.cut_short} onward={again} /> : 'has_more' in answer && answer.has_more && <p class="cut">{text().moreRows}</p>}
+      {'rows' in answer ? (
+        <Rows
+          q={value.q}
+          range={question.range}
+          columns={answer.columns}
+          rows={answer.rows as unknown[][]}
+          isWhole={!answer.has_more && !answer.cut_short}
+        >
+          {status}
+        </Rows>
+      ) : (
+        <>
+          <div class="bar">{status}</div>
+          {list(answer.records)}
+        </>
+      )}
+      {answer.cut_short ? (
+        <PartialNotice reason={answer.cut_short} onward={again} />
+      ) : (
+        'has_more' in answer && answer.has_more && <p class="cut">{text().moreRows}</p>
+      )}
     </section>
   );
 }
 
-function Rows({ q, range, columns, rows, isWhole, children }: { q: string; range: Range; columns: string[]; rows: unknown[][]; isWhole: boolean; children: ComponentChildren }) {
+function Rows({
+  q,
+  range,
+  columns,
+  rows,
+  isWhole,
+  children,
+}: {
+  q: string;
+  range: Range;
+  columns: string[];
+  rows: unknown[][];
+  isWhole: boolean;
+  children: ComponentChildren;
+}) {
   const [shown, setShown] = useState(SHOWN);
   const [wanted, setWanted] = useState('');
   const grouping = useMemo(() => groupingOf(q), [q]);
   const groups = grouping?.groups.length ?? 0;
-  const units = useMemo(() => columns.map((_, column) => (column < groups ? undefined : amountOf(rows.find((row) => row[column] !== null)?.[column])?.unit)), [rows, groups]);
+  const units = useMemo(
+    () =>
+      columns.map((_, column) =>
+        column < groups ? undefined : amountOf(rows.find((row) => row[column] !== null)?.[column])?.unit,
+      ),
+    [rows, groups],
+  );
   const figures = groups > 0 ? columns.filter((_, column) => units[column]) : [];
   const drawn = columns.indexOf(figures.includes(wanted) ? wanted : (figures[0] ?? ''));
   // Only where no row was left out does a missing count mean zero.
-  const isCount = isWhole && /^(?:count|rate)\b/.test(columns[drawn] ?? '') && !/\|\s*(?:where|limit)\b/i.test(q.slice(grouping?.before.length));
-  const curves = useMemo(() => (grouping && drawn >= 0 ? curvesOf(grouping, rows, drawn, isCount ? 0 : null) : undefined), [rows, drawn]);
-  const most = curves || drawn < 0 ? 0 : rows.reduce((high, row) => Math.max(high, amountOf(row[drawn])?.value ?? 0), 0);
+  const isCount =
+    isWhole &&
+    /^(?:count|rate)\b/.test(columns[drawn] ?? '') &&
+    !/\|\s*(?:where|limit)\b/i.test(q.slice(grouping?.before.length));
+  const curves = useMemo(
+    () => (grouping && drawn >= 0 ? curvesOf(grouping, rows, drawn, isCount ? 0 : null) : undefined),
+    [rows, drawn],
+  );
+  const most =
+    curves || drawn < 0 ? 0 : rows.reduce((high, row) => Math.max(high, amountOf(row[drawn])?.value ?? 0), 0);
   const toRecords = (row: unknown[]) => {
     const found = grouping && recordsOf(grouping, row, range);
     return found && hrefWith({ q: found.q, ...(found.time && toMoments(found.time.start, found.time.end)) });
@@ -80,8 +148,20 @@ function Rows({ q, range, columns, rows, isWhole, children }: { q: string; range
     <>
       <div class="bar">
         {children}
-        {figures.length > 1 && figures.map((column) => <button key={column} type="button" aria-pressed={column === columns[drawn]} onClick={() => setWanted(column)}>{text().draw(column)}</button>)}
-        <button type="button" onClick={() => saveCsv('table.csv', [columns, ...rows])}>{text().exports}</button>
+        {figures.length > 1 &&
+          figures.map((column) => (
+            <button
+              key={column}
+              type="button"
+              aria-pressed={column === columns[drawn]}
+              onClick={() => setWanted(column)}
+            >
+              {text().draw(column)}
+            </button>
+          ))}
+        <button type="button" onClick={() => saveCsv('table.csv', [columns, ...rows])}>
+          {text().exports}
+        </button>
       </div>
       {curves && <Lines curves={curves} name={columns[drawn] ?? ''} figure={FIGURES[units[drawn] ?? 'number']} />}
       <div class="table">
@@ -90,8 +170,16 @@ function Rows({ q, range, columns, rows, isWhole, children }: { q: string; range
             <tr>
               {columns.map((column, index) => {
                 const order = orderOf(q, column);
-                const next = hrefWith({ q: sortedBy(q, column, order ? order === 'ascending' : Boolean(units[index])) });
-                return <th key={column} scope="col" aria-sort={order} class={units[index] && 'number'}><a href={next} title={text().sort}>{column}</a></th>;
+                const next = hrefWith({
+                  q: sortedBy(q, column, order ? order === 'ascending' : Boolean(units[index])),
+                });
+                return (
+                  <th key={column} scope="col" aria-sort={order} class={units[index] && 'number'}>
+                    <a href={next} title={text().sort}>
+                      {column}
+                    </a>
+                  </th>
+                );
               })}
               {most > 0 && <td />}
             </tr>
@@ -99,14 +187,30 @@ function Rows({ q, range, columns, rows, isWhole, children }: { q: string; range
           <tbody>
             {rows.slice(0, shown).map((row, index) => (
               <tr key={index}>
-                {row.map((cell, column) => <Cell key={column} value={cell} isFigure={Boolean(units[column])} isGroup={column < groups} to={column === 0 && groups > 0 ? toRecords(row) : undefined} />)}
-                {most > 0 && <td class="share"><i style={{ width: `${(Math.max(0, amountOf(row[drawn])?.value ?? 0) / most) * 100}%` }} /></td>}
+                {row.map((cell, column) => (
+                  <Cell
+                    key={column}
+                    value={cell}
+                    isFigure={Boolean(units[column])}
+                    isGroup={column < groups}
+                    to={column === 0 && groups > 0 ? toRecords(row) : undefined}
+                  />
+                ))}
+                {most > 0 && (
+                  <td class="share">
+                    <i style={{ width: `${(Math.max(0, amountOf(row[drawn])?.value ?? 0) / most) * 100}%` }} />
+                  </td>
+                )}
               </tr>
             ))}
           </tbody>
         </table>
       </div>
-      {rows.length > shown && <button type="button" class="act more-rows" onClick={() => setShown(shown * 5)}>{text().more(count(rows.length - shown))}</button>}
+      {rows.length > shown && (
+        <button type="button" class="act more-rows" onClick={() => setShown(shown * 5)}>
+          {text().more(count(rows.length - shown))}
+        </button>
+      )}
     </>
   );
 }
@@ -118,19 +222,51 @@ function Lines({ curves, name, figure }: { curves: Curves; name: string; figure:
   if (!drawing) return <div class="chart-to-come" />;
   return (
     <>
-      <drawing.Chart times={curves.times} lines={curves.lines} examples={NONE} made={NONE} chosen={chosen} figure={figure} high={220} />
+      <drawing.Chart
+        times={curves.times}
+        lines={curves.lines}
+        examples={NONE}
+        made={NONE}
+        chosen={chosen}
+        figure={figure}
+        high={220}
+      />
       <ul class="legend">
-        {curves.lines.map((line, index) => <li key={line.name} onPointerEnter={() => choose(index)} onPointerLeave={() => choose(null)}><i class={drawing.colourAt(index)} />{line.name || name}</li>)}
+        {curves.lines.map((line, index) => (
+          <li key={line.name} onPointerEnter={() => choose(index)} onPointerLeave={() => choose(null)}>
+            <i class={drawing.colourAt(index)} />
+            {line.name || name}
+          </li>
+        ))}
         {curves.left > 0 && <li>{text().andMore(count(curves.left))}</li>}
       </ul>
     </>
   );
 }
 
-function Cell({ value, isFigure, isGroup, to }: { value: unknown; isFigure: boolean; isGroup: boolean; to: string | undefined }) {
+function Cell({
+  value,
+  isFigure,
+  isGroup,
+  to,
+}: {
+  value: unknown;
+  isFigure: boolean;
+  isGroup: boolean;
+  to: string | undefined;
+}) {
   const amount = isFigure || typeof value === 'number' ? amountOf(value) : undefined;
   const written = value === null ? '–' : bodyText(value);
   // A number that names a group, such as a port, is no quantity.
-  const shown = amount && !isGroup ? (amount.unit === 'number' && Number.isInteger(amount.value) ? count : FIGURES[amount.unit])(amount.value) : TIME.test(written) ? told(Date.parse(written)) : written;
-  return <td class={[value === null && 'none', isFigure && 'number'].filter(Boolean).join(' ')} title={written}>{to ? <a href={to}>{shown || '""'}</a> : shown}</td>;
+  const shown =
+    amount && !isGroup
+      ? (amount.unit === 'number' && Number.isInteger(amount.value) ? count : FIGURES[amount.unit])(amount.value)
+      : TIME.test(written)
+        ? told(Date.parse(written))
+        : written;
+  return (
+    <td class={[value === null && 'none', isFigure && 'number'].filter(Boolean).join(' ')} title={written}>
+      {to ? <a href={to}>{shown || '""'}</a> : shown}
+    </td>
+  );
 }

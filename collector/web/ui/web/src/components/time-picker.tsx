@@ -12,19 +12,51 @@ type Back = (typeof BACK)[number];
 
 const text = texts({
   en: {
-    to: 'to', change: 'Change the time range', from: 'From', until: 'To', zone: 'Zone', set: 'Show', local: 'This computer',
+    to: 'to',
+    change: 'Change the time range',
+    from: 'From',
+    until: 'To',
+    zone: 'Zone',
+    set: 'Show',
+    local: 'This computer',
     mistake: 'Enter times as 2026-12-18 03:07 or 03:07, with the start before the end.',
     last: (back: string) => (back === '1h' ? 'last hour' : `last ${LENGTHS.en[back as Back] ?? back}`),
   },
   ko: {
-    to: '~', change: '시간 범위 바꾸기', from: '시작', until: '끝', zone: '시간대', set: '보기', local: '이 컴퓨터',
+    to: '~',
+    change: '시간 범위 바꾸기',
+    from: '시작',
+    until: '끝',
+    zone: '시간대',
+    set: '보기',
+    local: '이 컴퓨터',
     mistake: '2026-12-18 03:07 또는 03:07처럼 쓰고, 시작이 끝보다 앞서야 합니다.',
     last: (back: string) => `최근 ${LENGTHS.ko[back as Back] ?? back}`,
   },
 });
 const LENGTHS: { en: Record<Back, string>; ko: Record<Back, string> } = {
-  en: { '5m': '5 min', '15m': '15 min', '30m': '30 min', '1h': '1 hour', '3h': '3 hours', '6h': '6 hours', '24h': '24 hours', '2d': '2 days', '7d': '7 days' },
-  ko: { '5m': '5분', '15m': '15분', '30m': '30분', '1h': '1시간', '3h': '3시간', '6h': '6시간', '24h': '24시간', '2d': '2일', '7d': '7일' },
+  en: {
+    '5m': '5 min',
+    '15m': '15 min',
+    '30m': '30 min',
+    '1h': '1 hour',
+    '3h': '3 hours',
+    '6h': '6 hours',
+    '24h': '24 hours',
+    '2d': '2 days',
+    '7d': '7 days',
+  },
+  ko: {
+    '5m': '5분',
+    '15m': '15분',
+    '30m': '30분',
+    '1h': '1시간',
+    '3h': '3시간',
+    '6h': '6시간',
+    '24h': '24시간',
+    '2d': '2일',
+    '7d': '7일',
+  },
 };
 
 export function TimePicker() {
@@ -52,8 +84,14 @@ export function TimePicker() {
   return (
     <div ref={root} class="pick">
       <button class="when" type="button" aria-expanded={isOpen} title={text().change} onClick={() => setOpen(!isOpen)}>
-        <b>{days}{minute(start)} {text().to} {days && `${day(end)} `}{minute(end)}</b>{' '}
-        {back ? text().last(back) : !days && !isToday ? day(end) : ''}{back || (!days && !isToday) ? ', ' : ' '}{zoneName(zone())}
+        <b>
+          {days}
+          {minute(start)} {text().to} {days && `${day(end)} `}
+          {minute(end)}
+        </b>{' '}
+        {back ? text().last(back) : !days && !isToday ? day(end) : ''}
+        {back || (!days && !isToday) ? ', ' : ' '}
+        {zoneName(zone())}
       </button>
       {isOpen && <Times close={() => setOpen(false)} />}
     </div>
@@ -79,22 +117,62 @@ function Times({ close }: { close: () => void }) {
       <ul>
         {BACK.map((back) => (
           <li key={back}>
-            <button type="button" aria-current={since() === back || undefined} onClick={() => { refresh(); change(toSince(back)); close(); }}>{text().last(back)}</button>
+            <button
+              type="button"
+              aria-current={since() === back || undefined}
+              onClick={() => {
+                refresh();
+                change(toSince(back));
+                close();
+              }}
+            >
+              {text().last(back)}
+            </button>
           </li>
         ))}
       </ul>
       <form onSubmit={show}>
-        <label>{text().from}<input value={from} onInput={(event) => setFrom(event.currentTarget.value)} /></label>
-        <label>{text().until}<input value={until} onInput={(event) => setUntil(event.currentTarget.value)} /></label>
-        {isMistake && <p class="mistake" role="alert">{text().mistake}</p>}
+        <label>
+          {text().from}
+          <input value={from} onInput={(event) => setFrom(event.currentTarget.value)} />
+        </label>
+        <label>
+          {text().until}
+          <input value={until} onInput={(event) => setUntil(event.currentTarget.value)} />
+        </label>
+        {isMistake && (
+          <p class="mistake" role="alert">
+            {text().mistake}
+          </p>
+        )}
         <label>
           {text().zone}
-          <select value={zone()} onChange={(event) => { keep('zone', event.currentTarget.value); change({ tz: event.currentTarget.value }); close(); }}>
-            {zones.map((name) => <option key={name} value={name}>{zoneName(name)}{name === here ? ` (${text().local})` : ''}</option>)}
-            <optgroup label="…">{allZones(zones).map((name) => <option key={name} value={name}>{name.replaceAll('_', ' ')}</option>)}</optgroup>
+          <select
+            value={zone()}
+            onChange={(event) => {
+              keep('zone', event.currentTarget.value);
+              change({ tz: event.currentTarget.value });
+              close();
+            }}
+          >
+            {zones.map((name) => (
+              <option key={name} value={name}>
+                {zoneName(name)}
+                {name === here ? ` (${text().local})` : ''}
+              </option>
+            ))}
+            <optgroup label="…">
+              {allZones(zones).map((name) => (
+                <option key={name} value={name}>
+                  {name.replaceAll('_', ' ')}
+                </option>
+              ))}
+            </optgroup>
           </select>
         </label>
-        <button class="act" type="submit">{text().set}</button>
+        <button class="act" type="submit">
+          {text().set}
+        </button>
       </form>
     </div>
   );

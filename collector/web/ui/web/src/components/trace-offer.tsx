@@ -16,7 +16,12 @@ export function TraceOffer({ question }: { question: string }) {
   return (
     <p class="said">
       {text().is} <a href={href(`/trace/${id}`)}>{text().open}</a>
-      {question.trim() !== ofTrace && <> · <a href={href('/logs', { ...carried(), q: ofTrace })}>{text().logs}</a></>}
+      {question.trim() !== ofTrace && (
+        <>
+          {' '}
+          · <a href={href('/logs', { ...carried(), q: ofTrace })}>{text().logs}</a>
+        </>
+      )}
     </p>
   );
 }

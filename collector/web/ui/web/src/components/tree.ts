@@ -29,13 +29,25 @@ export interface Tree {
 }
 
 export function treeOf(spans: Span[]): Tree {
-  const begun = spans.reduce((least, span) => (BigInt(span.time_unix_nano) < least ? BigInt(span.time_unix_nano) : least), BigInt(spans[0]?.time_unix_nano ?? 0));
+  const begun = spans.reduce(
+    (least, span) => (BigInt(span.time_unix_nano) < least ? BigInt(span.time_unix_nano) : least),
+    BigInt(spans[0]?.time_unix_nano ?? 0),
+  );
   const byId = new Map<string, Node>();
   for (const sent of spans) {
     // One that came without an id, or with one that means nothing, is told apart by its place in the store.
     const span = sent.span_id ? sent : { ...sent, span_id: `#${sent.id ?? sent.sequence}` };
     const start = Number(BigInt(span.time_unix_nano) - begun);
-    byId.set(span.span_id, { span, start, end: start + Math.max(0, span.duration_nano), depth: 0, parent: null, children: [], below: 0, failure: null });
+    byId.set(span.span_id, {
+      span,
+      start,
+      end: start + Math.max(0, span.duration_nano),
+      depth: 0,
+      parent: null,
+      children: [],
+      below: 0,
+      failure: null,
+    });
   }
   const roots: Node[] = [];
   const orphans: Node[] = [];
@@ -104,10 +116,13 @@ export function ownWork(node: Node): [number, number][] {
 /** The span that worked longest by itself, when that is most of the time of the trace: what made it slow. */
 export function slowestOf(tree: Tree): Node | null {
   const worked = (node: Node) => ownWork(node).reduce((sum, [from, to]) => sum + to - from, 0);
-  const [first, time] = tree.nodes.reduce<[Node | null, number]>((most, node) => {
-    const own = worked(node);
-    return own > most[1] ? [node, own] : most;
-  }, [null, 0]);
+  const [first, time] = tree.nodes.reduce<[Node | null, number]>(
+    (most, node) => {
+      const own = worked(node);
+      return own > most[1] ? [node, own] : most;
+    },
+    [null, 0],
+  );
   return first && time > (tree.nodes[0] as Node).span.duration_nano / 2 ? first : null;
 }
 
@@ -139,7 +154,8 @@ export function visible(tree: Tree, { folded, onlyErrors, zoom = { from: 0, to: 
 /** Whether a span has the text in its name, service, status or attributes. */
 export function matches({ span }: Node, text: string): boolean {
   const wanted = text.toLowerCase();
-  const has = (value: unknown) => value !== undefined && (typeof value === 'string' ? value : JSON.stringify(value)).toLowerCase().includes(wanted);
+  const has = (value: unknown) =>
+    value !== undefined && (typeof value === 'string' ? value : JSON.stringify(value)).toLowerCase().includes(wanted);
   return [span.name, span.service, span.status_message, span.span_id, span.attributes, span.events].some(has);
 }
 
@@ -155,17 +171,21 @@ export function causeOf(tree: Tree): Cause | null {
   // A cause outside the failing root's branch is unrelated; prefer one that was propagated.
   const first = causes.find((node) => node.parent?.failure) ?? causes[0];
   if (!first) return null;
-  const isSame = (node: Node) => node.parent === first.parent && node.span.name === first.span.name && node.span.service === first.span.service;
+  const isSame = (node: Node) =>
+    node.parent === first.parent && node.span.name === first.span.name && node.span.service === first.span.service;
   return { first, times: causes.filter(isSame).length };
 }
 
 /** The HTTP status of a span's answer; 0 without one. */
-export const httpStatusOf = (span: Span) => Number(span.attributes?.['http.response.status_code'] ?? span.attributes?.['http.status_code'] ?? 0);
+export const httpStatusOf = (span: Span) =>
+  Number(span.attributes?.['http.response.status_code'] ?? span.attributes?.['http.status_code'] ?? 0);
 
 /** The next try of the same call behind a failed one, and how long it waited. */
 export function nextTry(node: Node): { after: number } | 'last' | null {
   if (node.failure !== 'cause' || !node.parent) return null;
-  const same = node.parent.children.filter((other) => other.span.name === node.span.name && other.span.service === node.span.service);
+  const same = node.parent.children.filter(
+    (other) => other.span.name === node.span.name && other.span.service === node.span.service,
+  );
   if (same.length < 2) return null;
   const next = same[same.indexOf(node) + 1];
   return next ? { after: next.start - node.end } : 'last';

@@ -15,14 +15,22 @@ const [WIDE, LINE, ABOVE, BELOW] = [1200, 84, 66, 44];
 
 const text = texts({
   en: {
-    above: (most: string) => `${most} in all`, below: (most: string) => `${most} failing`, more: (more: number) => `and ${more} more`,
-    summary: (from: string, to: string, all: string, bad: string) => `From ${from} to ${to}: ${all} in all, ${bad} of them warnings or errors`,
-    bad: (bad: string) => `, ${bad} warnings and errors`, drag: 'Drag to select a range',
+    above: (most: string) => `${most} in all`,
+    below: (most: string) => `${most} failing`,
+    more: (more: number) => `and ${more} more`,
+    summary: (from: string, to: string, all: string, bad: string) =>
+      `From ${from} to ${to}: ${all} in all, ${bad} of them warnings or errors`,
+    bad: (bad: string) => `, ${bad} warnings and errors`,
+    drag: 'Drag to select a range',
   },
   ko: {
-    above: (most: string) => `전체 ${most}`, below: (most: string) => `문제 ${most}`, more: (more: number) => `외 ${more}건`,
-    summary: (from: string, to: string, all: string, bad: string) => `${from}부터 ${to}까지: 전체 ${all}건, 그중 경고와 오류 ${bad}건`,
-    bad: (bad: string) => `, 경고와 오류 ${bad}`, drag: '드래그해서 시간 범위를 선택',
+    above: (most: string) => `전체 ${most}`,
+    below: (most: string) => `문제 ${most}`,
+    more: (more: number) => `외 ${more}건`,
+    summary: (from: string, to: string, all: string, bad: string) =>
+      `${from}부터 ${to}까지: 전체 ${all}건, 그중 경고와 오류 ${bad}건`,
+    bad: (bad: string) => `, 경고와 오류 ${bad}`,
+    drag: '드래그해서 시간 범위를 선택',
   },
 });
 
@@ -42,7 +50,17 @@ export interface VolumeChartProps {
   children?: ComponentChildren;
 }
 
-export function VolumeChart({ bars, interval, range, marks = [], scale, isLate, pick, picked, children }: VolumeChartProps) {
+export function VolumeChart({
+  bars,
+  interval,
+  range,
+  marks = [],
+  scale,
+  isLate,
+  pick,
+  picked,
+  children,
+}: VolumeChartProps) {
   const figure = useRef<HTMLDivElement>(null);
   const [drag, setDrag] = useState<[number, number] | null>(null);
   const [pointed, setPointed] = useState<number | null>(null);
@@ -74,34 +92,82 @@ export function VolumeChart({ bars, interval, range, marks = [], scale, isLate, 
     const bucket = Math.floor(from / interval) * interval;
     change(isPull ? toMoments(from, to) : toMoments(bucket, bucket + interval));
   };
-  const under = pointed === null ? undefined : bars.find((bar) => pointed >= bar.start && pointed < bar.start + interval);
+  const under =
+    pointed === null ? undefined : bars.find((bar) => pointed >= bar.start && pointed < bar.start + interval);
   const zoned = zone();
   return (
     <figure class={`water${isLate ? ' pale' : ''}`}>
-      <div ref={figure} class="field" title={text().drag} onPointerDown={begin} onPointerMove={move} onPointerUp={end}
-        onPointerCancel={() => setDrag(null)} onPointerLeave={() => setPointed(null)}>
-        <svg viewBox={`0 0 ${WIDE} 130`} preserveAspectRatio="none" role="img"
-          aria-label={text().summary(clock(range.start), clock(range.end), sum((bar) => bar.all), sum((bar) => bar.errors + bar.warnings))}>
+      <div
+        ref={figure}
+        class="field"
+        title={text().drag}
+        onPointerDown={begin}
+        onPointerMove={move}
+        onPointerUp={end}
+        onPointerCancel={() => setDrag(null)}
+        onPointerLeave={() => setPointed(null)}
+      >
+        <svg
+          viewBox={`0 0 ${WIDE} 130`}
+          preserveAspectRatio="none"
+          role="img"
+          aria-label={text().summary(
+            clock(range.start),
+            clock(range.end),
+            sum((bar) => bar.all),
+            sum((bar) => bar.errors + bar.warnings),
+          )}
+        >
           <Bars bars={bars} interval={interval} range={range} most={most} worst={worst} />
         </svg>
         {children}
-        {picked && !drag && <i class="picked" style={{ left: `${at(picked.start, range) * 100}%`, right: `${100 - at(picked.end, range) * 100}%` }} />}
-        {drag && <i class="drag" style={{ left: `${at(Math.min(...drag), range) * 100}%`, right: `${100 - at(Math.max(...drag), range) * 100}%` }} />}
+        {picked && !drag && (
+          <i
+            class="picked"
+            style={{ left: `${at(picked.start, range) * 100}%`, right: `${100 - at(picked.end, range) * 100}%` }}
+          />
+        )}
+        {drag && (
+          <i
+            class="drag"
+            style={{
+              left: `${at(Math.min(...drag), range) * 100}%`,
+              right: `${100 - at(Math.max(...drag), range) * 100}%`,
+            }}
+          />
+        )}
         {under && !drag && (
           <small class="pointed" style={place(at(under.start, range))}>
-            {clock(under.start)} <b>{count(under.all)}</b>{under.errors + under.warnings > 0 && (scale?.bad ?? text().bad)(count(under.errors + under.warnings))}
+            {clock(under.start)} <b>{count(under.all)}</b>
+            {under.errors + under.warnings > 0 && (scale?.bad ?? text().bad)(count(under.errors + under.warnings))}
           </small>
         )}
         {joined(marks, range, text().more).map((mark) => (
-          <small key={mark.time} class={`mark${at(mark.time, range) > 0.75 ? ' left' : at(mark.time, range) > 0.45 ? ' middle' : ''}${under ? ' pale' : ''}`} style={{ left: `${at(mark.time, range) * 100}%` }}>{mark.text}</small>
+          <small
+            key={mark.time}
+            class={`mark${at(mark.time, range) > 0.75 ? ' left' : at(mark.time, range) > 0.45 ? ' middle' : ''}${under ? ' pale' : ''}`}
+            style={{ left: `${at(mark.time, range) * 100}%` }}
+          >
+            {mark.text}
+          </small>
         ))}
       </div>
-      {bars.some((bar) => bar.all > 0) && <small class="scale above">{(scale?.above ?? text().above)(count(most))}</small>}
+      {bars.some((bar) => bar.all > 0) && (
+        <small class="scale above">{(scale?.above ?? text().above)(count(most))}</small>
+      )}
       {worst > 0 && <small class="scale below">{(scale?.below ?? text().below)(count(worst))}</small>}
       <ol class="axis" aria-hidden="true">
-        {ticks(range, zoned).filter((tick) => at(tick.time, range) > 0.03 && at(tick.time, range) < 0.98).map((tick) => <li key={tick.time} style={{ left: `${at(tick.time, range) * 100}%` }}>{tick.text}</li>)}
+        {ticks(range, zoned)
+          .filter((tick) => at(tick.time, range) > 0.03 && at(tick.time, range) < 0.98)
+          .map((tick) => (
+            <li key={tick.time} style={{ left: `${at(tick.time, range) * 100}%` }}>
+              {tick.text}
+            </li>
+          ))}
       </ol>
-      <span class="unseen">{day(range.start)} {minute(range.start)}</span>
+      <span class="unseen">
+        {day(range.start)} {minute(range.start)}
+      </span>
     </figure>
   );
 }
@@ -111,7 +177,19 @@ function place(left: number) {
   return left > 0.6 ? { right: `${(1 - left) * 100}%` } : { left: `${left * 100}%` };
 }
 
-function Bars({ bars, interval, range, most, worst }: { bars: Bar[]; interval: number; range: Range; most: number; worst: number }) {
+function Bars({
+  bars,
+  interval,
+  range,
+  most,
+  worst,
+}: {
+  bars: Bar[];
+  interval: number;
+  range: Range;
+  most: number;
+  worst: number;
+}) {
   const paths = { calm: '', cap: '', err: '', wrn: '' };
   for (const bar of bars) {
     if (bar.all === 0) continue;
@@ -119,11 +197,13 @@ function Bars({ bars, interval, range, most, worst }: { bars: Bar[]; interval: n
     const right = at(bar.start + interval, range) * WIDE;
     // A fifth of the width is gap, as 2 of 10.
     const wide = Math.max(1, right - left - Math.min(2, (right - left) / 5));
-    const box = (top: number, high: number) => `M${left.toFixed(1)} ${top.toFixed(1)}h${wide.toFixed(1)}v${high.toFixed(1)}h-${wide.toFixed(1)}z`;
+    const box = (top: number, high: number) =>
+      `M${left.toFixed(1)} ${top.toFixed(1)}h${wide.toFixed(1)}v${high.toFixed(1)}h-${wide.toFixed(1)}z`;
     const high = Math.max(1, (bar.all / most) * ABOVE);
     paths.calm += box(LINE - high, high);
     // The newest bucket has no cap while it fills.
-    if (bar.start + interval <= range.end) paths.cap += `M${left.toFixed(1)} ${(LINE - high).toFixed(1)}h${wide.toFixed(1)}`;
+    if (bar.start + interval <= range.end)
+      paths.cap += `M${left.toFixed(1)} ${(LINE - high).toFixed(1)}h${wide.toFixed(1)}`;
     const errors = bar.errors ? Math.max(2, (bar.errors / worst) * BELOW) : 0;
     const warnings = bar.warnings ? Math.max(1.5, (bar.warnings / worst) * BELOW) : 0;
     if (errors) paths.err += box(LINE + 1, errors);

@@ -21,8 +21,18 @@ import { ViewList } from './view-list';
 import { showsViews } from './views';
 
 const text = texts({
-  en: { absent: 'There is no such page.', toLogs: 'Go to the logs', failed: 'This page could not be loaded; the server is unreachable or has been updated.', reload: 'Reload' },
-  ko: { absent: '없는 페이지입니다.', toLogs: '로그로 이동', failed: '페이지를 불러오지 못했습니다. 서버가 응답하지 않거나 업데이트되었습니다.', reload: '다시 불러오기' },
+  en: {
+    absent: 'There is no such page.',
+    toLogs: 'Go to the logs',
+    failed: 'This page could not be loaded; the server is unreachable or has been updated.',
+    reload: 'Reload',
+  },
+  ko: {
+    absent: '없는 페이지입니다.',
+    toLogs: '로그로 이동',
+    failed: '페이지를 불러오지 못했습니다. 서버가 응답하지 않거나 업데이트되었습니다.',
+    reload: '다시 불러오기',
+  },
 });
 
 /** The page whose path an address begins with. */
@@ -41,7 +51,19 @@ export function App() {
       <Rail current={page} />
       <main>
         {isFile && <FileLine />}
-        {wantsSignIn.value ? <SignIn /> : isForeignTenant.value ? <ForeignTenant /> : path.value === '/' ? <Start /> : isFile && page?.path === '/alerts' ? <FileAlerts /> : page ? <View key={page.path} page={page} /> : <Absent />}
+        {wantsSignIn.value ? (
+          <SignIn />
+        ) : isForeignTenant.value ? (
+          <ForeignTenant />
+        ) : path.value === '/' ? (
+          <Start />
+        ) : isFile && page?.path === '/alerts' ? (
+          <FileAlerts />
+        ) : page ? (
+          <View key={page.path} page={page} />
+        ) : (
+          <Absent />
+        )}
       </main>
       {showsKeys.value && <KeyList />}
       {showsViews.value && !wantsSignIn.value && <ViewList />}
@@ -51,7 +73,14 @@ export function App() {
 }
 
 function keysOfPages(): Keys {
-  const keys: Keys = { '?': () => { showsKeys.value = !showsKeys.value; }, v: () => { showsViews.value = true; } };
+  const keys: Keys = {
+    '?': () => {
+      showsKeys.value = !showsKeys.value;
+    },
+    v: () => {
+      showsViews.value = true;
+    },
+  };
   for (const page of pages) {
     if (page.key) keys[`g ${page.key}`] = () => go(href(page.path, carried()));
   }
@@ -75,7 +104,14 @@ function View({ page }: { page: Page }) {
   }, [page]);
   useEffect(() => (state === 'failed' ? reloadWhenBack() : undefined), [state]);
   if (state === 'failed') {
-    return <p class="said">{text().failed} <button class="act" type="button" onClick={() => location.reload()}>{text().reload}</button></p>;
+    return (
+      <p class="said">
+        {text().failed}{' '}
+        <button class="act" type="button" onClick={() => location.reload()}>
+          {text().reload}
+        </button>
+      </p>
+    );
   }
   const Content = loaded.get(page.path);
   // A page that has nothing to find wrong still has a name for those who hear it.
@@ -90,16 +126,26 @@ function View({ page }: { page: Page }) {
 /** Reloads once a server that was away answers again: a browser does not fetch a module twice. Returns how to stop waiting. */
 function reloadWhenBack(): () => void {
   let wasAway = false;
-  const look = () => fetch('/healthz').then((answer) => answer.ok, () => false).then((isThere) => {
-    if (isThere && wasAway) location.reload();
-    if (isThere) clearInterval(timer);
-    wasAway = !isThere;
-  });
+  const look = () =>
+    fetch('/healthz')
+      .then(
+        (answer) => answer.ok,
+        () => false,
+      )
+      .then((isThere) => {
+        if (isThere && wasAway) location.reload();
+        if (isThere) clearInterval(timer);
+        wasAway = !isThere;
+      });
   const timer = setInterval(look, RETRY_MS);
   void look();
   return () => clearInterval(timer);
 }
 
 function Absent() {
-  return <p class="said">{text().absent} <a href={href('/logs')}>{text().toLogs}</a></p>;
+  return (
+    <p class="said">
+      {text().absent} <a href={href('/logs')}>{text().toLogs}</a>
+    </p>
+  );
 }

@@ -23,14 +23,26 @@ const PAGES: Record<string, string> = { spans: '/traces', logs: '/logs', metrics
 
 export function choices(typed: string, names: Name[], views: View[]): Choice[] {
   const trace = traceIdIn(typed);
-  if (trace) return [{ kind: 'trace', name: trace, about: '', page: '/traces', address: href(`/trace/${trace}`) }, search(trace)];
+  if (trace)
+    return [
+      { kind: 'trace', name: trace, about: '', page: '/traces', address: href(`/trace/${trace}`) },
+      search(trace),
+    ];
   // The best match is offered on each page that has it, the others once.
-  const found = (wanted: Name[]) => wanted.flatMap((name) => ofName(name).slice(0, typed && name === names[0] ? undefined : 1));
+  const found = (wanted: Name[]) =>
+    wanted.flatMap((name) => ofName(name).slice(0, typed && name === names[0] ? undefined : 1));
   if (!typed) return [...found(names), ...ofViews('', views)];
-  const [begun, whole] = [ofPages(typed).filter((page) => !isNamed(page, typed)), ofPages(typed).filter((page) => isNamed(page, typed))];
+  const [begun, whole] = [
+    ofPages(typed).filter((page) => !isNamed(page, typed)),
+    ofPages(typed).filter((page) => isNamed(page, typed)),
+  ];
   return [
-    ...whole, ...found(names.filter((name) => !name.has_typo)), ...begun, ...ofViews(typed, views),
-    ...found(names.filter((name) => name.has_typo)), search(typed),
+    ...whole,
+    ...found(names.filter((name) => !name.has_typo)),
+    ...begun,
+    ...ofViews(typed, views),
+    ...found(names.filter((name) => name.has_typo)),
+    search(typed),
   ];
 }
 
@@ -38,12 +50,20 @@ const isNamed = (choice: Choice, typed: string) => choice.name.toLowerCase() ===
 
 /** One choice for each page that shows the name, the current page first. */
 function ofName({ kind, name, parent, help, metric_type, queries }: Name): Choice[] {
-  const choice = (page: string, params: Record<string, string | null | undefined>): Choice => (
-    { kind, name, about: help ?? parent ?? metric_type ?? '', page, address: href(page, { ...carried(), ...params }) }
-  );
+  const choice = (page: string, params: Record<string, string | null | undefined>): Choice => ({
+    kind,
+    name,
+    about: help ?? parent ?? metric_type ?? '',
+    page,
+    address: href(page, { ...carried(), ...params }),
+  });
   if (kind === 'topic') return [choice('/queues', { bridge: parent, topic: name })];
   if (kind === 'namespace') return [choice('/caches', { bridge: parent, namespace: name })];
-  const order = [path.value, ...(kind === 'service' ? ['/services', '/traces', '/logs'] : ['/logs', '/traces']), '/metrics'];
+  const order = [
+    path.value,
+    ...(kind === 'service' ? ['/services', '/traces', '/logs'] : ['/logs', '/traces']),
+    '/metrics',
+  ];
   const lists = queries.map(({ signal, q }) => choice(PAGES[signal] ?? '/logs', { q }));
   const own = kind === 'service' ? [{ ...choice('/services', {}), address: hrefOf('/service', name, carried()) }] : [];
   return [...own, ...lists].sort((a, b) => order.indexOf(a.page) - order.indexOf(b.page));
@@ -51,9 +71,11 @@ function ofName({ kind, name, parent, help, metric_type, queries }: Name): Choic
 
 function ofPages(typed: string): Choice[] {
   const isMeant = (name: string) => name.toLowerCase().startsWith(typed.toLowerCase());
-  return pages.flatMap(({ path: page, name }) => (
-    name && Object.values(name).some(isMeant) ? [{ kind: 'page' as const, name: name[language.value], about: '', page: '', address: href(page, carried()) }] : []
-  ));
+  return pages.flatMap(({ path: page, name }) =>
+    name && Object.values(name).some(isMeant)
+      ? [{ kind: 'page' as const, name: name[language.value], about: '', page: '', address: href(page, carried()) }]
+      : [],
+  );
 }
 
 function ofViews(typed: string, views: View[]): Choice[] {
@@ -62,5 +84,11 @@ function ofViews(typed: string, views: View[]): Choice[] {
 }
 
 function search(typed: string): Choice {
-  return { kind: 'search', name: typed, about: '', page: '/logs', address: href('/logs', { ...carried(), q: phrase(typed) }) };
+  return {
+    kind: 'search',
+    name: typed,
+    about: '',
+    page: '/logs',
+    address: href('/logs', { ...carried(), q: phrase(typed) }),
+  };
 }

@@ -1,6 +1,7 @@
 // Whether this page shows an incident file instead of a running collector. `outrigger incident open` says so in the header `Server-Timing`
 // of the page itself, so it is known before anything is drawn.
-const [loaded] = (globalThis.performance?.getEntriesByType?.('navigation') ?? []) as Partial<PerformanceNavigationTiming>[];
+const [loaded] = (globalThis.performance?.getEntriesByType?.('navigation') ??
+  []) as Partial<PerformanceNavigationTiming>[];
 const end = Number(loaded?.serverTiming?.find(({ name }) => name === 'incident')?.description);
 
 export const isFile = end > 0;

@@ -12,33 +12,71 @@ import { views } from './views';
 
 const text = texts({
   en: {
-    title: 'Find by name', hint: 'Service, operation, metric, topic, field, value, trace id', results: 'Results',
-    move: 'select', open: 'open', close: 'close', none: 'No name matches.', typo: 'No exact match; these names are similar.', count: (count: number) => `${count} ${count === 1 ? 'result' : 'results'}`,
+    title: 'Find by name',
+    hint: 'Service, operation, metric, topic, field, value, trace id',
+    results: 'Results',
+    move: 'select',
+    open: 'open',
+    close: 'close',
+    none: 'No name matches.',
+    typo: 'No exact match; these names are similar.',
+    count: (count: number) => `${count} ${count === 1 ? 'result' : 'results'}`,
     kinds: {
-      service: 'Service', operation: 'Operation', metric: 'Metric', topic: 'Topic', namespace: 'Namespace', field: 'Field', value: 'Value',
-      page: 'Page', view: 'Saved view', trace: 'Trace', search: 'Search for',
+      service: 'Service',
+      operation: 'Operation',
+      metric: 'Metric',
+      topic: 'Topic',
+      namespace: 'Namespace',
+      field: 'Field',
+      value: 'Value',
+      page: 'Page',
+      view: 'Saved view',
+      trace: 'Trace',
+      search: 'Search for',
     },
     missing: {
-      indexing: 'Older data is still being indexed.', replaying: 'The server has just started; some names are still missing.',
-      damaged: 'Part of the store is damaged; its names are missing.', memory: 'There is not enough memory to index all names.',
+      indexing: 'Older data is still being indexed.',
+      replaying: 'The server has just started; some names are still missing.',
+      damaged: 'Part of the store is damaged; its names are missing.',
+      memory: 'There is not enough memory to index all names.',
       missing: 'Another collector is away or behind; its names may be missing.',
       unreachable: 'Some data could not be fetched from the bucket; its names are missing.',
-      limit: 'There are more names than the index holds; the oldest are left out.', bridge: 'No response from',
+      limit: 'There are more names than the index holds; the oldest are left out.',
+      bridge: 'No response from',
     },
   },
   ko: {
-    title: '이름으로 찾기', hint: '서비스, 오퍼레이션, 메트릭, 토픽, 필드, 값, 트레이스 ID', results: '결과',
-    move: '선택', open: '열기', close: '닫기', none: '일치하는 이름이 없습니다.', typo: '정확히 일치하는 이름이 없어 비슷한 이름을 표시합니다.', count: (count: number) => `결과 ${count}개`,
+    title: '이름으로 찾기',
+    hint: '서비스, 오퍼레이션, 메트릭, 토픽, 필드, 값, 트레이스 ID',
+    results: '결과',
+    move: '선택',
+    open: '열기',
+    close: '닫기',
+    none: '일치하는 이름이 없습니다.',
+    typo: '정확히 일치하는 이름이 없어 비슷한 이름을 표시합니다.',
+    count: (count: number) => `결과 ${count}개`,
     kinds: {
-      service: '서비스', operation: '오퍼레이션', metric: '메트릭', topic: '토픽', namespace: '네임스페이스', field: '필드', value: '값',
-      page: '페이지', view: '저장된 보기', trace: '트레이스', search: '검색',
+      service: '서비스',
+      operation: '오퍼레이션',
+      metric: '메트릭',
+      topic: '토픽',
+      namespace: '네임스페이스',
+      field: '필드',
+      value: '값',
+      page: '페이지',
+      view: '저장된 보기',
+      trace: '트레이스',
+      search: '검색',
     },
     missing: {
-      indexing: '이전 데이터를 색인하는 중입니다.', replaying: '서버가 방금 시작되어 일부 이름이 아직 없습니다.',
-      damaged: '저장소 일부가 손상되어 그 안의 이름이 빠져 있습니다.', memory: '메모리가 부족해 모든 이름을 색인하지 못했습니다.',
+      indexing: '이전 데이터를 색인하는 중입니다.',
+      replaying: '서버가 방금 시작되어 일부 이름이 아직 없습니다.',
+      damaged: '저장소 일부가 손상되어 그 안의 이름이 빠져 있습니다.',
+      memory: '메모리가 부족해 모든 이름을 색인하지 못했습니다.',
       missing: '다른 컬렉터가 응답하지 않거나 동기화 중이어서 일부 이름이 빠져 있을 수 있습니다.',
       unreachable: '버킷에서 일부 데이터를 가져오지 못해 그 안의 이름이 빠져 있습니다.',
-      limit: '색인 한도를 넘어 오래된 이름이 빠져 있습니다.', bridge: '응답 없음:',
+      limit: '색인 한도를 넘어 오래된 이름이 빠져 있습니다.',
+      bridge: '응답 없음:',
     },
   },
 });
@@ -58,7 +96,9 @@ export function Finder() {
   const saved = useLoad('views', views);
   const list = choices(typed, (!names.error && names.value?.names) || [], saved.value ?? []);
   const at = Math.min(selected, list.length - 1);
-  const close = () => { showsFinder.value = false; };
+  const close = () => {
+    showsFinder.value = false;
+  };
   const open = (choice: Choice | undefined) => {
     if (!choice) return;
     close();
@@ -83,32 +123,88 @@ export function Finder() {
   const keys = (event: KeyboardEvent) => {
     // Null while a syllable is being composed: arrows and Enter belong to the input method then.
     const key = nameOf(event);
-    if (key === 'ArrowDown' || key === 'ArrowUp') select((at + (key === 'ArrowDown' ? 1 : list.length - 1)) % Math.max(1, list.length));
+    if (key === 'ArrowDown' || key === 'ArrowUp')
+      select((at + (key === 'ArrowDown' ? 1 : list.length - 1)) % Math.max(1, list.length));
     else if (key === 'Enter') setEntered(true);
     else return;
     event.preventDefault();
   };
   // Not onClose: that event comes late, and would close a finder that was opened again meanwhile.
   return (
-    <dialog ref={dialog} class="keys finder" aria-label={text().title} onCancel={close} onClick={(event) => event.target === dialog.current && close()}
-      onKeyDown={(event) => { if (nameOf(event)) event.stopPropagation(); }}>
-      <input role="combobox" aria-label={text().title} aria-expanded={list.length > 0} aria-controls="finder-list" aria-autocomplete="list"
-        aria-activedescendant={at >= 0 ? `finder-${at}` : undefined} placeholder={text().hint} autocomplete="off" autocapitalize="off" spellcheck={false} enterkeyhint="go"
-        onKeyDown={keys} onInput={(event) => { setInput(event.currentTarget.value); select(0); setEntered(false); }} />
-      <div id="finder-list" role="listbox" aria-label={text().results} hidden={list.length === 0} class={names.isLate ? 'late' : undefined}>
+    <dialog
+      ref={dialog}
+      class="keys finder"
+      aria-label={text().title}
+      onCancel={close}
+      onClick={(event) => event.target === dialog.current && close()}
+      onKeyDown={(event) => {
+        if (nameOf(event)) event.stopPropagation();
+      }}
+    >
+      <input
+        role="combobox"
+        aria-label={text().title}
+        aria-expanded={list.length > 0}
+        aria-controls="finder-list"
+        aria-autocomplete="list"
+        aria-activedescendant={at >= 0 ? `finder-${at}` : undefined}
+        placeholder={text().hint}
+        autocomplete="off"
+        autocapitalize="off"
+        spellcheck={false}
+        enterkeyhint="go"
+        onKeyDown={keys}
+        onInput={(event) => {
+          setInput(event.currentTarget.value);
+          select(0);
+          setEntered(false);
+        }}
+      />
+      <div
+        id="finder-list"
+        role="listbox"
+        aria-label={text().results}
+        hidden={list.length === 0}
+        class={names.isLate ? 'late' : undefined}
+      >
         {list.map((choice, index) => (
-          <a key={index} id={`finder-${index}`} role="option" aria-selected={index === at} tabIndex={-1} href={choice.address}
-            onPointerMove={() => select(index)} onClick={(event) => { if (!event.ctrlKey && !event.metaKey && !event.shiftKey) { event.preventDefault(); open(choice); } }}>
+          <a
+            key={index}
+            id={`finder-${index}`}
+            role="option"
+            aria-selected={index === at}
+            tabIndex={-1}
+            href={choice.address}
+            onPointerMove={() => select(index)}
+            onClick={(event) => {
+              if (!event.ctrlKey && !event.metaKey && !event.shiftKey) {
+                event.preventDefault();
+                open(choice);
+              }
+            }}
+          >
             <small>{text().kinds[choice.kind]}</small>
-            <span>{choice.kind === 'value' && `${choice.about} = `}<b><Marked name={choice.name} typed={typed} /></b> {choice.kind !== 'value' && choice.about}</span>
+            <span>
+              {choice.kind === 'value' && `${choice.about} = `}
+              <b>
+                <Marked name={choice.name} typed={typed} />
+              </b>{' '}
+              {choice.kind !== 'value' && choice.about}
+            </span>
             <small>{pages.find((page) => page.path === choice.page)?.name?.[language.value]}</small>
           </a>
         ))}
       </div>
       {names.error && <ErrorNotice error={names.error} again={names.again} />}
       <footer>
-        <span role="status">{note(list, typed, names.error ? undefined : names.value) || <span class="unseen">{text().count(list.length)}</span>}</span>
-        <kbd>↑ ↓ {text().move}</kbd><kbd>Enter {text().open}</kbd><kbd>Esc {text().close}</kbd>
+        <span role="status">
+          {note(list, typed, names.error ? undefined : names.value) || (
+            <span class="unseen">{text().count(list.length)}</span>
+          )}
+        </span>
+        <kbd>↑ ↓ {text().move}</kbd>
+        <kbd>Enter {text().open}</kbd>
+        <kbd>Esc {text().close}</kbd>
       </footer>
     </dialog>
   );
@@ -127,5 +223,11 @@ function note(list: Choice[], typed: string, answer: Names | undefined): string 
 function Marked({ name, typed }: { name: string; typed: string }) {
   const words = typed.match(/[\p{L}\p{N}]+/gu);
   if (!words) return <>{name}</>;
-  return <>{name.split(new RegExp(`(${words.join('|')})`, 'iu')).map((piece, index) => (index % 2 ? <mark key={index}>{piece}</mark> : piece))}</>;
+  return (
+    <>
+      {name
+        .split(new RegExp(`(${words.join('|')})`, 'iu'))
+        .map((piece, index) => (index % 2 ? <mark key={index}>{piece}</mark> : piece))}
+    </>
+  );
 }

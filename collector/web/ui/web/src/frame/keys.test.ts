@@ -18,6 +18,14 @@ test('what belongs to the browser or to a syllable is no command', () => {
 
 test('Ctrl K and Cmd K open the finder in any keyboard layout', () => {
   const opens = (init: KeyboardEventInit) => opensFinder(new KeyboardEvent('keydown', init));
-  expect([{ key: 'k', ctrlKey: true }, { key: 'k', metaKey: true }, { key: 'ㅏ', code: 'KeyK', ctrlKey: true }].map(opens)).toEqual([true, true, true]);
-  expect([{ key: 'k' }, { key: 't', code: 'KeyK', ctrlKey: true }, { key: 'K', ctrlKey: true, shiftKey: true }].map(opens)).toEqual([false, false, false]);
+  expect(
+    [
+      { key: 'k', ctrlKey: true },
+      { key: 'k', metaKey: true },
+      { key: 'ㅏ', code: 'KeyK', ctrlKey: true },
+    ].map(opens),
+  ).toEqual([true, true, true]);
+  expect(
+    [{ key: 'k' }, { key: 't', code: 'KeyK', ctrlKey: true }, { key: 'K', ctrlKey: true, shiftKey: true }].map(opens),
+  ).toEqual([false, false, false]);
 });

@@ -61,12 +61,16 @@ let isGoing = false;
 
 export function followKeys(): void {
   // Captured, so that it works in the editor and in dialogs too.
-  addEventListener('keydown', (event) => {
-    if (!opensFinder(event)) return;
-    event.preventDefault();
-    event.stopPropagation();
-    showsFinder.value = !showsFinder.value;
-  }, { capture: true });
+  addEventListener(
+    'keydown',
+    (event) => {
+      if (!opensFinder(event)) return;
+      event.preventDefault();
+      event.stopPropagation();
+      showsFinder.value = !showsFinder.value;
+    },
+    { capture: true },
+  );
   addEventListener('keydown', (event) => {
     const name = nameOf(event);
     if (name === null || event.defaultPrevented || writes(event.composedPath()[0])) return;

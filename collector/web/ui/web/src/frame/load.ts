@@ -55,7 +55,13 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
     }
     const asked = JSON.stringify([key, round]);
     if (done.current === asked) {
-      setState(({ value }) => ({ ...(value === undefined ? {} : { value }), isLate: false, isLoading: false, asked: key, of: key }));
+      setState(({ value }) => ({
+        ...(value === undefined ? {} : { value }),
+        isLate: false,
+        isLoading: false,
+        asked: key,
+        of: key,
+      }));
       return undefined;
     }
     const stop = new AbortController();
@@ -63,19 +69,22 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
     const late = setTimeout(() => setState((old) => ({ ...old, isLate: true })), CALM_MS);
     setState((old) => ({ ...old, isLoading: true, asked: key }));
     let retry: ReturnType<typeof setTimeout> | undefined;
-    latest.current(stop.signal).then(
-      (value) => {
-        if (stop.signal.aborted) return;
-        done.current = asked;
-        setState({ value, isLate: false, isLoading: false, asked: key, of: key });
-      },
-      (thrown: unknown) => {
-        if (stop.signal.aborted) return;
-        const error = thrown instanceof ApiError ? thrown : new ApiError(0, String(thrown));
-        setState((old) => ({ ...old, error, isLate: false, isLoading: false }));
-        if (error.isSilence) retry = setTimeout(() => setRound((before) => before + 1), RETRY_MS);
-      },
-    ).finally(() => clearTimeout(late));
+    latest
+      .current(stop.signal)
+      .then(
+        (value) => {
+          if (stop.signal.aborted) return;
+          done.current = asked;
+          setState({ value, isLate: false, isLoading: false, asked: key, of: key });
+        },
+        (thrown: unknown) => {
+          if (stop.signal.aborted) return;
+          const error = thrown instanceof ApiError ? thrown : new ApiError(0, String(thrown));
+          setState((old) => ({ ...old, error, isLate: false, isLoading: false }));
+          if (error.isSilence) retry = setTimeout(() => setRound((before) => before + 1), RETRY_MS);
+        },
+      )
+      .finally(() => clearTimeout(late));
     return () => {
       clearTimeout(late);
       clearTimeout(retry);
@@ -84,7 +93,8 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
   }, [key, round]);
   // While a new key is drawn for the first time, nothing has been asked for it yet, and the answer is still the old one.
   const isLoading = state.isLoading || Boolean(key && state.asked !== key);
-  const isOld = state.value !== undefined && (state.error !== undefined || (!isLoading && Boolean(key) && state.of !== key));
+  const isOld =
+    state.value !== undefined && (state.error !== undefined || (!isLoading && Boolean(key) && state.of !== key));
   return {
     value: state.value,
     of: state.of,

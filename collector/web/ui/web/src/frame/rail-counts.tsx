@@ -8,8 +8,14 @@ import { language, texts } from './texts';
 import { savedViews, views } from './views';
 
 const text = texts({
-  en: { faults: (count: number) => `${count} ongoing ${count === 1 ? 'fault' : 'faults'}`, firing: (count: number) => `${count} firing` },
-  ko: { faults: (count: number) => `진행 중인 장애 ${count}건`, firing: (count: number) => `발생 중인 경보 ${count}건` },
+  en: {
+    faults: (count: number) => `${count} ongoing ${count === 1 ? 'fault' : 'faults'}`,
+    firing: (count: number) => `${count} firing`,
+  },
+  ko: {
+    faults: (count: number) => `진행 중인 장애 ${count}건`,
+    firing: (count: number) => `발생 중인 경보 ${count}건`,
+  },
 });
 
 const WAIT_MS = 2500;
@@ -29,7 +35,12 @@ export function useIsSettled(): boolean {
 }
 
 function Count({ of, said }: { of: number | undefined; said: (count: number) => string }) {
-  return of ? <b title={said(of)}><span aria-hidden="true">{of}</span><span class="unseen">{said(of)}</span></b> : null;
+  return of ? (
+    <b title={said(of)}>
+      <span aria-hidden="true">{of}</span>
+      <span class="unseen">{said(of)}</span>
+    </b>
+  ) : null;
 }
 
 export function FaultCount() {
@@ -52,5 +63,15 @@ export function FiringCount() {
 export function SavedViews() {
   useLoad('views', views);
   const shown = savedViews.value.toSorted((a, b) => a.name.localeCompare(b.name, language.value)).slice(0, VIEWS_SHOWN);
-  return <>{shown.map(({ name, path }) => <li key={name} class="saved"><a href={path} title={name}>{name}</a></li>)}</>;
+  return (
+    <>
+      {shown.map(({ name, path }) => (
+        <li key={name} class="saved">
+          <a href={path} title={name}>
+            {name}
+          </a>
+        </li>
+      ))}
+    </>
+  );
 }

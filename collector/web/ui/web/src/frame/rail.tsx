@@ -39,24 +39,66 @@ export function Rail({ current }: { current: Page | undefined }) {
         </svg>
         Outrigger
       </a>
-      <button class="opener" type="button" aria-haspopup="dialog" aria-keyshortcuts="Control+K Meta+K" onClick={() => { showsFinder.value = true; }}>
+      <button
+        class="opener"
+        type="button"
+        aria-haspopup="dialog"
+        aria-keyshortcuts="Control+K Meta+K"
+        onClick={() => {
+          showsFinder.value = true;
+        }}
+      >
         {text().find} <kbd>{FIND_KEY}</kbd>
       </button>
       <ul ref={list}>
-        {pages.map((page) => page.name && (
-          <li key={page.path}>
-            <a href={href(page.path, carried())} aria-current={page.path === at ? 'page' : undefined}>{page.name[language.value]}</a>
-            {loads && (page.path === '/services' ? <FaultCount /> : page.path === '/alerts' && <FiringCount />)}
-          </li>
-        ))}
-        <li class="views"><button type="button" aria-haspopup="dialog" onClick={() => { showsViews.value = true; }}>{text().views}</button> <kbd>v</kbd></li>
+        {pages.map(
+          (page) =>
+            page.name && (
+              <li key={page.path}>
+                <a href={href(page.path, carried())} aria-current={page.path === at ? 'page' : undefined}>
+                  {page.name[language.value]}
+                </a>
+                {loads && (page.path === '/services' ? <FaultCount /> : page.path === '/alerts' && <FiringCount />)}
+              </li>
+            ),
+        )}
+        <li class="views">
+          <button
+            type="button"
+            aria-haspopup="dialog"
+            onClick={() => {
+              showsViews.value = true;
+            }}
+          >
+            {text().views}
+          </button>{' '}
+          <kbd>v</kbd>
+        </li>
         {loads && <SavedViews />}
       </ul>
       <Account />
       <ul class="end">
-        <li><button type="button" onClick={switchTheme}>{theme() === 'dark' ? text().light : text().dark}</button></li>
-        <li><button type="button" lang={other} onClick={() => setLanguage(other)}>{other === 'ko' ? '한국어' : 'English'}</button></li>
-        <li><button type="button" onClick={() => { showsKeys.value = true; }}>{text().keys}</button> <kbd>?</kbd></li>
+        <li>
+          <button type="button" onClick={switchTheme}>
+            {theme() === 'dark' ? text().light : text().dark}
+          </button>
+        </li>
+        <li>
+          <button type="button" lang={other} onClick={() => setLanguage(other)}>
+            {other === 'ko' ? '한국어' : 'English'}
+          </button>
+        </li>
+        <li>
+          <button
+            type="button"
+            onClick={() => {
+              showsKeys.value = true;
+            }}
+          >
+            {text().keys}
+          </button>{' '}
+          <kbd>?</kbd>
+        </li>
       </ul>
     </nav>
   );

@@ -60,7 +60,10 @@ const MARGIN_MS = 300_000;
 
 /** The minutes of an incident with some before and after, so that a link to it works tomorrow. It ends with `within` while it lasts. */
 export function toIncident({ since, until }: { since: string; until: string | null }, within: Range): Changes {
-  return toMoments(Date.parse(since) - MARGIN_MS, until ? Math.min(Date.parse(until) + MARGIN_MS, Math.max(within.end, Date.parse(until))) : within.end);
+  return toMoments(
+    Date.parse(since) - MARGIN_MS,
+    until ? Math.min(Date.parse(until) + MARGIN_MS, Math.max(within.end, Date.parse(until))) : within.end,
+  );
 }
 
 export function toSince(back: string): Changes {

@@ -66,7 +66,9 @@ export function param(name: string): string {
 
 /** The address of a page about something with a name. A name that no path may hold goes into the parameter `name`. */
 export function hrefOf(page: string, name: string, params: Changes): string {
-  return /[/\\\0]|^\.*$/.test(name) ? href(page, { name, ...params }) : href(`${page}/${encodeURIComponent(name)}`, params);
+  return /[/\\\0]|^\.*$/.test(name)
+    ? href(page, { name, ...params })
+    : href(`${page}/${encodeURIComponent(name)}`, params);
 }
 
 /** The name in such an address: the `cart` of `/service/cart`. */

@@ -11,7 +11,9 @@ export const session = signal<Schemas['SessionState'] | undefined>(undefined);
 /** True when the address names a tenant that this person may not see. */
 export const isForeignTenant = computed(() => {
   const who = session.value?.signed_in;
-  return Boolean(who && tenant.value && !who.tenants.includes(tenant.value) && (!who.any_tenant || tenant.value === '_self'));
+  return Boolean(
+    who && tenant.value && !who.tenants.includes(tenant.value) && (!who.any_tenant || tenant.value === '_self'),
+  );
 });
 
 /** Asks the server now, and again whenever it refuses a request or the person returns to the tab: another tab may have signed in or out. */

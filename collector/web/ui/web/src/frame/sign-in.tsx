@@ -8,35 +8,69 @@ import { useTitle } from './title';
 
 const text = texts({
   en: {
-    title: 'Sign in to Outrigger', signIn: 'Sign in', signOut: 'Sign out', token: 'Token', tenant: 'Tenant', signedIn: 'Signed in as',
-    with: (name: string) => `Sign in with ${name}`, otherAccount: 'Use another account', orToken: 'Or sign in with a token.',
+    title: 'Sign in to Outrigger',
+    signIn: 'Sign in',
+    signOut: 'Sign out',
+    token: 'Token',
+    tenant: 'Tenant',
+    signedIn: 'Signed in as',
+    with: (name: string) => `Sign in with ${name}`,
+    otherAccount: 'Use another account',
+    orToken: 'Or sign in with a token.',
     tokenHint: 'Enter a token with the scope query. You stay signed in on this browser. To create a token, run',
-    wrongToken: 'This token is unknown or has been revoked.', weakToken: 'This token cannot open the page. It needs the scope query.',
-    absent: 'The server is not responding. Try again.', notSignedOut: 'Sign-out failed. Try again.',
+    wrongToken: 'This token is unknown or has been revoked.',
+    weakToken: 'This token cannot open the page. It needs the scope query.',
+    absent: 'The server is not responding. Try again.',
+    notSignedOut: 'Sign-out failed. Try again.',
     providerFailed: (name: string) => `Signing in with ${name} failed.`,
     notBegun: 'That sign-in took too long or was started in another browser. Try again.',
-    noRole: (name: string) => `${name} has no role here.`, askForRole: 'Ask an operator to add you to a group that has one, or to change',
-    groups: 'Your groups:', noGroups: 'The identity provider sent no groups.', more: (count: number) => `and ${count} more`,
-    foreign: (name: string) => `You do not have access to the tenant ${name}.`, open: (name: string) => `Open ${name}`,
+    noRole: (name: string) => `${name} has no role here.`,
+    askForRole: 'Ask an operator to add you to a group that has one, or to change',
+    groups: 'Your groups:',
+    noGroups: 'The identity provider sent no groups.',
+    more: (count: number) => `and ${count} more`,
+    foreign: (name: string) => `You do not have access to the tenant ${name}.`,
+    open: (name: string) => `Open ${name}`,
     ended: {
-      expired: 'Your session has expired.', signed_out: 'You have signed out.', token_revoked: 'The token you signed in with has been revoked.',
-      provider_ended: 'Your identity provider has ended this session.', role_lost: 'Your groups no longer give you access.', unknown: 'Your session has ended.',
+      expired: 'Your session has expired.',
+      signed_out: 'You have signed out.',
+      token_revoked: 'The token you signed in with has been revoked.',
+      provider_ended: 'Your identity provider has ended this session.',
+      role_lost: 'Your groups no longer give you access.',
+      unknown: 'Your session has ended.',
     },
   },
   ko: {
-    title: 'Outrigger에 로그인', signIn: '로그인', signOut: '로그아웃', token: '토큰', tenant: '테넌트', signedIn: '로그인한 사용자',
-    with: (name: string) => `${name} 계정으로 로그인`, otherAccount: '다른 계정 사용', orToken: '토큰으로 로그인할 수도 있습니다.',
+    title: 'Outrigger에 로그인',
+    signIn: '로그인',
+    signOut: '로그아웃',
+    token: '토큰',
+    tenant: '테넌트',
+    signedIn: '로그인한 사용자',
+    with: (name: string) => `${name} 계정으로 로그인`,
+    otherAccount: '다른 계정 사용',
+    orToken: '토큰으로 로그인할 수도 있습니다.',
     tokenHint: 'query 권한이 있는 토큰을 입력하세요. 이 브라우저에서 로그인 상태가 유지됩니다. 토큰을 만드는 명령:',
-    wrongToken: '등록되지 않았거나 폐기된 토큰입니다.', weakToken: '이 토큰으로는 페이지를 열 수 없습니다. query 권한이 필요합니다.',
-    absent: '서버가 응답하지 않습니다. 다시 시도하세요.', notSignedOut: '로그아웃하지 못했습니다. 다시 시도하세요.',
+    wrongToken: '등록되지 않았거나 폐기된 토큰입니다.',
+    weakToken: '이 토큰으로는 페이지를 열 수 없습니다. query 권한이 필요합니다.',
+    absent: '서버가 응답하지 않습니다. 다시 시도하세요.',
+    notSignedOut: '로그아웃하지 못했습니다. 다시 시도하세요.',
     providerFailed: (name: string) => `${name} 계정으로 로그인하지 못했습니다.`,
     notBegun: '로그인 시간이 초과되었거나 다른 브라우저에서 시작한 로그인입니다. 다시 시도하세요.',
-    noRole: (name: string) => `${name} 계정에 부여된 역할이 없습니다.`, askForRole: '운영자에게 역할이 있는 그룹에 추가해 달라고 하거나 다음 설정의 변경을 요청하세요:',
-    groups: '소속 그룹:', noGroups: 'ID 공급자가 그룹 정보를 보내지 않았습니다.', more: (count: number) => `외 ${count}개`,
-    foreign: (name: string) => `${name} 테넌트에 접근할 권한이 없습니다.`, open: (name: string) => `${name} 열기`,
+    noRole: (name: string) => `${name} 계정에 부여된 역할이 없습니다.`,
+    askForRole: '운영자에게 역할이 있는 그룹에 추가해 달라고 하거나 다음 설정의 변경을 요청하세요:',
+    groups: '소속 그룹:',
+    noGroups: 'ID 공급자가 그룹 정보를 보내지 않았습니다.',
+    more: (count: number) => `외 ${count}개`,
+    foreign: (name: string) => `${name} 테넌트에 접근할 권한이 없습니다.`,
+    open: (name: string) => `${name} 열기`,
     ended: {
-      expired: '세션이 만료되었습니다.', signed_out: '로그아웃했습니다.', token_revoked: '로그인에 사용한 토큰이 폐기되었습니다.',
-      provider_ended: 'ID 공급자가 이 세션을 종료했습니다.', role_lost: '소속 그룹이 바뀌어 더 이상 접근할 수 없습니다.', unknown: '세션이 종료되었습니다.',
+      expired: '세션이 만료되었습니다.',
+      signed_out: '로그아웃했습니다.',
+      token_revoked: '로그인에 사용한 토큰이 폐기되었습니다.',
+      provider_ended: 'ID 공급자가 이 세션을 종료했습니다.',
+      role_lost: '소속 그룹이 바뀌어 더 이상 접근할 수 없습니다.',
+      unknown: '세션이 종료되었습니다.',
     },
   },
 });
@@ -50,7 +84,8 @@ export function SignIn() {
     return () => clearInterval(timer);
   }, [state]);
   const { provider, failure, ended } = state ?? {};
-  const byProvider = (account: 'usual' | 'other') => signInWithProvider(account).catch((cause: unknown) => setError({ by: 'provider', cause }));
+  const byProvider = (account: 'usual' | 'other') =>
+    signInWithProvider(account).catch((cause: unknown) => setError({ by: 'provider', cause }));
   const byToken = (event: Event & { currentTarget: HTMLFormElement }) => {
     event.preventDefault();
     const token = String(new FormData(event.currentTarget).get('token')).trim();
@@ -59,24 +94,59 @@ export function SignIn() {
   };
   return (
     <div class="sign-in">
-      <div class="finding"><h1>{text().title}</h1></div>
-      {failure && !error ? <Failure failure={failure} /> : ended && <p class="said" role="status"><b>{text().ended[ended]}</b></p>}
+      <div class="finding">
+        <h1>{text().title}</h1>
+      </div>
+      {failure && !error ? (
+        <Failure failure={failure} />
+      ) : (
+        ended && (
+          <p class="said" role="status">
+            <b>{text().ended[ended]}</b>
+          </p>
+        )
+      )}
       {provider && (
         <p class="ways">
-          <button class="way" type="button" autofocus onClick={() => void byProvider('usual')}>{text().with(provider)}</button>
-          {failure?.reason === 'no_role' && <button class="act" type="button" onClick={() => void byProvider('other')}>{text().otherAccount}</button>}
+          <button class="way" type="button" autofocus onClick={() => void byProvider('usual')}>
+            {text().with(provider)}
+          </button>
+          {failure?.reason === 'no_role' && (
+            <button class="act" type="button" onClick={() => void byProvider('other')}>
+              {text().otherAccount}
+            </button>
+          )}
         </p>
       )}
-      {error?.by === 'provider' && <Failure failure={{ reason: 'provider', message: (error.cause as Error).message || text().absent }} />}
+      {error?.by === 'provider' && (
+        <Failure failure={{ reason: 'provider', message: (error.cause as Error).message || text().absent }} />
+      )}
       {state?.takes_tokens && (
         <form onSubmit={byToken}>
           {provider && <p class="said">{text().orToken}</p>}
           <div class="ask">
-            <input class="q" name="token" type="password" aria-label={text().token} placeholder={text().token} autocomplete="off" required autofocus={!provider} />
-            <button class="when act" type="submit">{text().signIn}</button>
+            <input
+              class="q"
+              name="token"
+              type="password"
+              aria-label={text().token}
+              placeholder={text().token}
+              autocomplete="off"
+              required
+              autofocus={!provider}
+            />
+            <button class="when act" type="submit">
+              {text().signIn}
+            </button>
           </div>
-          {error?.by === 'token' && <p class="mistake" role="alert"><b>{tokenProblem(error.cause)}</b></p>}
-          <p class="said">{text().tokenHint} <code>outrigger token new NAME --scope query</code></p>
+          {error?.by === 'token' && (
+            <p class="mistake" role="alert">
+              <b>{tokenProblem(error.cause)}</b>
+            </p>
+          )}
+          <p class="said">
+            {text().tokenHint} <code>outrigger token new NAME --scope query</code>
+          </p>
         </form>
       )}
     </div>
@@ -90,16 +160,38 @@ function tokenProblem(cause: unknown): string {
 }
 
 function Failure({ failure }: { failure: Schemas['SignInFailure'] }) {
-  if (failure.reason === 'not_begun_here') return <p class="mistake" role="alert"><b>{text().notBegun}</b></p>;
+  if (failure.reason === 'not_begun_here')
+    return (
+      <p class="mistake" role="alert">
+        <b>{text().notBegun}</b>
+      </p>
+    );
   if (failure.reason === 'provider') {
-    return <p class="mistake" role="alert"><b>{text().providerFailed(session.value?.provider ?? '')}</b> <span lang="en">{failure.message}</span></p>;
+    return (
+      <p class="mistake" role="alert">
+        <b>{text().providerFailed(session.value?.provider ?? '')}</b> <span lang="en">{failure.message}</span>
+      </p>
+    );
   }
   const more = failure.more_groups > 0 ? ` ${text().more(failure.more_groups)}` : '';
   return (
     <div role="alert">
-      <p class="mistake"><b>{text().noRole(failure.name)}</b></p>
-      <p class="said">{failure.groups.length > 0 ? <>{text().groups} <b>{failure.groups.join(', ')}</b>{more}</> : text().noGroups}</p>
-      <p class="said">{text().askForRole} <code>collector.sign_in.oidc.roles</code></p>
+      <p class="mistake">
+        <b>{text().noRole(failure.name)}</b>
+      </p>
+      <p class="said">
+        {failure.groups.length > 0 ? (
+          <>
+            {text().groups} <b>{failure.groups.join(', ')}</b>
+            {more}
+          </>
+        ) : (
+          text().noGroups
+        )}
+      </p>
+      <p class="said">
+        {text().askForRole} <code>collector.sign_in.oidc.roles</code>
+      </p>
     </div>
   );
 }
@@ -109,8 +201,14 @@ export function ForeignTenant() {
   const own = session.value?.signed_in?.tenants[0] ?? '';
   return (
     <div class="sign-in">
-      <div class="finding"><h1>{text().foreign(tenant.value)}</h1></div>
-      <p class="ways"><button class="way" type="button" onClick={() => chooseTenant(own)}>{text().open(own)}</button></p>
+      <div class="finding">
+        <h1>{text().foreign(tenant.value)}</h1>
+      </div>
+      <p class="ways">
+        <button class="way" type="button" onClick={() => chooseTenant(own)}>
+          {text().open(own)}
+        </button>
+      </p>
     </div>
   );
 }
@@ -121,24 +219,60 @@ export function Account() {
   if (!who) return null;
   return (
     <ul class="account">
-      <li class="name" title={who.name}><span><span class="unseen">{text().signedIn} </span>{who.name}</span></li>
-      {(who.any_tenant || who.tenants.length > 1) && <li><TenantChoice who={who} /></li>}
-      <li><button type="button" onClick={() => void signOut().catch(() => setHasFailed(true))}>{text().signOut}</button></li>
-      {hasFailed && <li class="mistake"><b role="alert">{text().notSignedOut}</b></li>}
+      <li class="name" title={who.name}>
+        <span>
+          <span class="unseen">{text().signedIn} </span>
+          {who.name}
+        </span>
+      </li>
+      {(who.any_tenant || who.tenants.length > 1) && (
+        <li>
+          <TenantChoice who={who} />
+        </li>
+      )}
+      <li>
+        <button type="button" onClick={() => void signOut().catch(() => setHasFailed(true))}>
+          {text().signOut}
+        </button>
+      </li>
+      {hasFailed && (
+        <li class="mistake">
+          <b role="alert">{text().notSignedOut}</b>
+        </li>
+      )}
     </ul>
   );
 }
 
 /** A list where the tenants are known, and a field where any name will do. */
 function TenantChoice({ who }: { who: Schemas['SignedIn'] }) {
-  const options = who.tenants.map((name) => <option key={name} value={name}>{name}</option>);
+  const options = who.tenants.map((name) => (
+    <option key={name} value={name}>
+      {name}
+    </option>
+  ));
   if (!who.any_tenant) {
-    return <select aria-label={text().tenant} title={text().tenant} value={tenant.value} onChange={(event) => chooseTenant(event.currentTarget.value)}>{options}</select>;
+    return (
+      <select
+        aria-label={text().tenant}
+        title={text().tenant}
+        value={tenant.value}
+        onChange={(event) => chooseTenant(event.currentTarget.value)}
+      >
+        {options}
+      </select>
+    );
   }
   return (
     <>
-      <input aria-label={text().tenant} title={text().tenant} list="tenants" defaultValue={tenant.value} spellcheck={false}
-        onChange={(event) => chooseTenant(event.currentTarget.value.trim())} />
+      <input
+        aria-label={text().tenant}
+        title={text().tenant}
+        list="tenants"
+        defaultValue={tenant.value}
+        spellcheck={false}
+        onChange={(event) => chooseTenant(event.currentTarget.value.trim())}
+      />
       <datalist id="tenants">{options}</datalist>
     </>
   );

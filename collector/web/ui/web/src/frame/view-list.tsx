@@ -13,14 +13,36 @@ import { partsOf, pathToKeep, remove, save, showsViews, views, type View } from 
 
 const text = texts({
   en: {
-    title: 'Saved views', for: 'shared with everyone who can see this data', name: 'Save this page as', save: 'Save', replace: 'Replace', close: 'Close',
-    rename: 'Rename', renamed: 'New name of', delete: 'Delete', sure: 'Delete for everyone', keep: 'Keep', none: 'No saved views yet. Name this page to share it with everyone.',
-    silent: 'The server is not responding. Try again.', last: (length: string) => `last ${length}`,
+    title: 'Saved views',
+    for: 'shared with everyone who can see this data',
+    name: 'Save this page as',
+    save: 'Save',
+    replace: 'Replace',
+    close: 'Close',
+    rename: 'Rename',
+    renamed: 'New name of',
+    delete: 'Delete',
+    sure: 'Delete for everyone',
+    keep: 'Keep',
+    none: 'No saved views yet. Name this page to share it with everyone.',
+    silent: 'The server is not responding. Try again.',
+    last: (length: string) => `last ${length}`,
   },
   ko: {
-    title: '저장된 보기', for: '이 데이터를 볼 수 있는 모든 사용자와 공유', name: '이 페이지를 저장할 이름', save: '저장', replace: '덮어쓰기', close: '닫기',
-    rename: '이름 바꾸기', renamed: '새 이름:', delete: '삭제', sure: '삭제 확인(모든 사용자에게 적용)', keep: '취소', none: '아직 없습니다. 이 페이지에 이름을 붙이면 모두가 볼 수 있습니다.',
-    silent: '서버가 응답하지 않습니다. 다시 시도하세요.', last: (length: string) => `최근 ${length}`,
+    title: '저장된 보기',
+    for: '이 데이터를 볼 수 있는 모든 사용자와 공유',
+    name: '이 페이지를 저장할 이름',
+    save: '저장',
+    replace: '덮어쓰기',
+    close: '닫기',
+    rename: '이름 바꾸기',
+    renamed: '새 이름:',
+    delete: '삭제',
+    sure: '삭제 확인(모든 사용자에게 적용)',
+    keep: '취소',
+    none: '아직 없습니다. 이 페이지에 이름을 붙이면 모두가 볼 수 있습니다.',
+    silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
+    last: (length: string) => `최근 ${length}`,
   },
 });
 
@@ -31,7 +53,9 @@ export function ViewList() {
   const [name, setName] = useState('');
   const [problem, setProblem] = useState('');
   const list = (changed ?? loaded.value)?.toSorted((a, b) => a.name.localeCompare(b.name, language.value));
-  const close = () => { showsViews.value = false; };
+  const close = () => {
+    showsViews.value = false;
+  };
   useEffect(() => dialog.current?.showModal(), []);
   // The user opens the list to pick a view or to add one.
   useEffect(() => {
@@ -64,19 +88,57 @@ export function ViewList() {
     links[(links.indexOf(document.activeElement as HTMLElement) + by + links.length) % links.length]?.focus();
   };
   return (
-    <dialog ref={dialog} class="keys views" aria-label={text().title} onClose={close} onKeyDown={keys} onClick={(event) => event.target === dialog.current && close()}>
-      <h2>{text().title} <small>{text().for}</small></h2>
+    <dialog
+      ref={dialog}
+      class="keys views"
+      aria-label={text().title}
+      onClose={close}
+      onKeyDown={keys}
+      onClick={(event) => event.target === dialog.current && close()}
+    >
+      <h2>
+        {text().title} <small>{text().for}</small>
+      </h2>
       {loaded.error && <ErrorNotice error={loaded.error} again={loaded.again} />}
       {list?.length === 0 && <p class="said">{text().none}</p>}
       <ul>
-        {list?.map((view) => <Row key={view.name} view={view} change={change} choose={() => { close(); go(view.path); }} />)}
+        {list?.map((view) => (
+          <Row
+            key={view.name}
+            view={view}
+            change={change}
+            choose={() => {
+              close();
+              go(view.path);
+            }}
+          />
+        ))}
       </ul>
       <form onSubmit={(event) => void keep(event)}>
-        <label>{text().name}<input value={name} maxLength={100} required onInput={(event) => { setName(event.currentTarget.value); setProblem(''); }} /></label>
-        <button class="act" type="submit">{isTaken ? text().replace : text().save}</button>
-        <button class="act" type="button" onClick={close}>{text().close}</button>
+        <label>
+          {text().name}
+          <input
+            value={name}
+            maxLength={100}
+            required
+            onInput={(event) => {
+              setName(event.currentTarget.value);
+              setProblem('');
+            }}
+          />
+        </label>
+        <button class="act" type="submit">
+          {isTaken ? text().replace : text().save}
+        </button>
+        <button class="act" type="button" onClick={close}>
+          {text().close}
+        </button>
       </form>
-      {problem && <p class="mistake" role="alert"><b>{problem}</b></p>}
+      {problem && (
+        <p class="mistake" role="alert">
+          <b>{problem}</b>
+        </p>
+      )}
     </dialog>
   );
 }
@@ -103,27 +165,58 @@ function Row({ view, choose, change }: Listed) {
     return (
       <li>
         <form onSubmit={(event) => void rename(event)}>
-          <input aria-label={`${text().renamed} ${view.name}`} value={name} maxLength={100} required autofocus ref={(input) => input?.focus()}
-            onInput={(event) => setName(event.currentTarget.value)} onKeyDown={(event) => { if (event.key === 'Escape') { event.preventDefault(); setState('calm'); } }} />
-          <button class="act" type="submit">{text().save}</button>
+          <input
+            aria-label={`${text().renamed} ${view.name}`}
+            value={name}
+            maxLength={100}
+            required
+            autofocus
+            ref={(input) => input?.focus()}
+            onInput={(event) => setName(event.currentTarget.value)}
+            onKeyDown={(event) => {
+              if (event.key === 'Escape') {
+                event.preventDefault();
+                setState('calm');
+              }
+            }}
+          />
+          <button class="act" type="submit">
+            {text().save}
+          </button>
         </form>
       </li>
     );
   }
   return (
     <li>
-      <a href={view.path} onClick={(event) => { if (!event.ctrlKey && !event.metaKey && !event.shiftKey) { event.preventDefault(); choose(); } }}>
+      <a
+        href={view.path}
+        onClick={(event) => {
+          if (!event.ctrlKey && !event.metaKey && !event.shiftKey) {
+            event.preventDefault();
+            choose();
+          }
+        }}
+      >
         <b>{view.name}</b> <span>{[about?.[language.value], question, time].filter(Boolean).join(', ')}</span>
       </a>
       {state === 'deleting' ? (
         <>
-          <button class="bad" type="button" onClick={() => void change(() => remove(view.name))}>{text().sure}</button>
-          <button type="button" onClick={() => setState('calm')}>{text().keep}</button>
+          <button class="bad" type="button" onClick={() => void change(() => remove(view.name))}>
+            {text().sure}
+          </button>
+          <button type="button" onClick={() => setState('calm')}>
+            {text().keep}
+          </button>
         </>
       ) : (
         <>
-          <button type="button" aria-label={`${text().rename}: ${view.name}`} onClick={() => setState('renaming')}>{text().rename}</button>
-          <button type="button" aria-label={`${text().delete}: ${view.name}`} onClick={() => setState('deleting')}>{text().delete}</button>
+          <button type="button" aria-label={`${text().rename}: ${view.name}`} onClick={() => setState('renaming')}>
+            {text().rename}
+          </button>
+          <button type="button" aria-label={`${text().delete}: ${view.name}`} onClick={() => setState('deleting')}>
+            {text().delete}
+          </button>
         </>
       )}
     </li>

@@ -43,5 +43,10 @@ export function pathToKeep(path: string, params: URLSearchParams): string {
 /** Page, question and time of a view, to tell it from others. */
 export function partsOf(view: View): { path: string; question: string; start: string | null; since: string | null } {
   const { pathname, searchParams } = new URL(view.path, 'http://page');
-  return { path: pathname.slice(BASE.length), question: searchParams.get('q') ?? '', start: searchParams.get('start'), since: searchParams.get('since') };
+  return {
+    path: pathname.slice(BASE.length),
+    question: searchParams.get('q') ?? '',
+    start: searchParams.get('start'),
+    since: searchParams.get('since'),
+  };
 }

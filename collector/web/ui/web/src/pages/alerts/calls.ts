@@ -18,7 +18,12 @@ const DRAWN = 20;
 export const PAST_DAYS = 30;
 
 async function post(path: string, body: object, signal?: AbortSignal): Promise<unknown> {
-  const response = await open(path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body), signal: signal ?? null });
+  const response = await open(path, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+    signal: signal ?? null,
+  });
   return response.json();
 }
 
@@ -30,7 +35,9 @@ export async function alter(path: 'silences/add' | 'silences/end' | 'rules/saved
 
 /** The labels that an alert has from its series, as far as they can be told from those of its rule. */
 function ownLabels(rule: Rule, alert: Alert | undefined): [string, string][] {
-  return Object.entries(alert?.labels ?? {}).filter(([name]) => name !== 'alertname' && !name.endsWith('outrigger_tenant') && !Object.hasOwn(rule.labels, name));
+  return Object.entries(alert?.labels ?? {}).filter(
+    ([name]) => name !== 'alertname' && !name.endsWith('outrigger_tenant') && !Object.hasOwn(rule.labels, name),
+  );
 }
 
 /** Whether a series or a past alert is that of this alert. External labels are in neither. */
@@ -40,10 +47,13 @@ function isOf(own: [string, string][], labels: Labels): boolean {
 
 /** A PromQL query for only those series of another whose labels are these, or missing. A rule may have thousands. */
 export function narrowed(query: string, own: [string, string][]): string {
-  const tests = own.filter(([name]) => /^[a-z_]\w*$/i.test(name)).slice(0, 8).map(([name, value]) => {
-    const labelled = `label_replace(vector(1), "${name}", ${JSON.stringify(value.replaceAll('$', '$$$$'))}, "", "")`;
-    return ` and on (${name}) (${labelled} or vector(1))`;
-  });
+  const tests = own
+    .filter(([name]) => /^[a-z_]\w*$/i.test(name))
+    .slice(0, 8)
+    .map(([name, value]) => {
+      const labelled = `label_replace(vector(1), "${name}", ${JSON.stringify(value.replaceAll('$', '$$$$'))}, "", "")`;
+      return ` and on (${name}) (${labelled} or vector(1))`;
+    });
   return tests.length > 0 ? `(${query}\n)${tests.join('')}` : query;
 }
 
@@ -58,17 +68,31 @@ export async function curves(rule: Rule, alert: Alert | undefined, range: Range,
   const [query, own] = [limitOf(rule)?.measured ?? rule.query, ownLabels(rule, alert)];
   if (rule.signal !== 'metrics') {
     const labels = alert && JSON.stringify(Object.fromEntries(own));
-    return get('/api/v1/alerting/curves', { q: query, signal: rule.signal, window_seconds: Math.ceil(rule.window_seconds ?? 300), labels, ...asked(range) }, signal);
+    return get(
+      '/api/v1/alerting/curves',
+      { q: query, signal: rule.signal, window_seconds: Math.ceil(rule.window_seconds ?? 300), labels, ...asked(range) },
+      signal,
+    );
   }
   const step = widthMs(width(range, POINTS)) / 1000;
   // The last point is the end of the range, so that an alert that has just begun is in the chart.
   const [end, steps] = [Math.ceil(range.end / 1000), Math.floor((range.end - range.start) / 1000 / step)];
   const times = Array.from({ length: steps + 1 }, (_, index) => end - (steps - index) * step);
-  const { data } = (await ask('/api/v1/query_range', { query: narrowed(query, own), start: times[0], end, step, limit: DRAWN }, signal)) as { data: { result: { metric: Labels; values?: [number, string][] }[] } };
-  const lines = data.result.filter(({ metric }) => isOf(own, metric)).slice(0, DRAWN).map(({ metric, values }) => {
-    const byTime = new Map(values);
-    return { labels: metric, values: times.map((time) => Number(byTime.get(time))).map((value) => (Number.isFinite(value) ? value : null)) };
-  });
+  const { data } = (await ask(
+    '/api/v1/query_range',
+    { query: narrowed(query, own), start: times[0], end, step, limit: DRAWN },
+    signal,
+  )) as { data: { result: { metric: Labels; values?: [number, string][] }[] } };
+  const lines = data.result
+    .filter(({ metric }) => isOf(own, metric))
+    .slice(0, DRAWN)
+    .map(({ metric, values }) => {
+      const byTime = new Map(values);
+      return {
+        labels: metric,
+        values: times.map((time) => Number(byTime.get(time))).map((value) => (Number.isFinite(value) ? value : null)),
+      };
+    });
   return { times, lines };
 }
 
@@ -81,25 +105,49 @@ export interface Past {
 }
 
 /** When a rule would have fired with each of these queries. */
-export async function past(rule: Rule, alert: Alert | undefined, queries: string[], range: Range, signal: AbortSignal): Promise<Past[]> {
+export async function past(
+  rule: Rule,
+  alert: Alert | undefined,
+  queries: string[],
+  range: Range,
+  signal: AbortSignal,
+): Promise<Past[]> {
   const [own, ms] = [ownLabels(rule, alert), (seconds: number) => `${Math.round(seconds * 1000)}ms`];
   const rules = queries.map((query, index) => ({
-    alert: `limit${index}`, for: ms(rule.for_seconds), keep_firing_for: ms(rule.keep_firing_seconds),
-    ...(rule.signal === 'metrics' ? { expr: narrowed(query, own) } : { search: query, signal: rule.signal, window: ms(rule.window_seconds ?? 300) }),
+    alert: `limit${index}`,
+    for: ms(rule.for_seconds),
+    keep_firing_for: ms(rule.keep_firing_seconds),
+    ...(rule.signal === 'metrics'
+      ? { expr: narrowed(query, own) }
+      : { search: query, signal: rule.signal, window: ms(rule.window_seconds ?? 300) }),
   }));
   // JSON is YAML.
-  const files = [{ name: rule.file, text: JSON.stringify({ groups: [{ name: 'limits', interval: ms(rule.interval_seconds), rules }] }) }];
+  const files = [
+    {
+      name: rule.file,
+      text: JSON.stringify({ groups: [{ name: 'limits', interval: ms(rule.interval_seconds), rules }] }),
+    },
+  ];
   const checked: Schemas['RulesCheck']['rules'] = [];
   let problems: string[] = [];
   for (let first: number | null | undefined = 0; typeof first === 'number';) {
-    const answer = (await post('/api/v1/rules/check', { files, first, ...asked(range) }, signal)) as Schemas['RulesCheck'];
+    const answer = (await post(
+      '/api/v1/rules/check',
+      { files, first, ...asked(range) },
+      signal,
+    )) as Schemas['RulesCheck'];
     checked.push(...answer.rules);
     [first, problems] = [answer.next, answer.problems];
   }
   return rules.map(({ alert: name }) => {
     const one = checked.find((found) => found.name === name);
     const fired = one?.alerts.filter(({ fired_at }) => fired_at) ?? [];
-    const spells = fired.filter(({ labels }) => isOf(own, labels)).map(({ fired_at, ended_at }) => ({ start: Date.parse(fired_at ?? ''), end: ended_at ? Date.parse(ended_at) : range.end }));
+    const spells = fired
+      .filter(({ labels }) => isOf(own, labels))
+      .map(({ fired_at, ended_at }) => ({
+        start: Date.parse(fired_at ?? ''),
+        end: ended_at ? Date.parse(ended_at) : range.end,
+      }));
     return { spells, isCut: (one?.fired ?? 0) > fired.length, error: one ? (one.error ?? null) : problems.join(' ') };
   });
 }
@@ -116,5 +164,10 @@ export function nextMorning(now: number, zone: string): number {
 }
 
 export function matchersText({ matchers }: Silence): string {
-  return matchers.map(({ name, value, isRegex, isEqual }) => `${name}${isRegex ? (isEqual === false ? '!~' : '=~') : isEqual === false ? '!=' : '='}${JSON.stringify(value)}`).join(', ');
+  return matchers
+    .map(
+      ({ name, value, isRegex, isEqual }) =>
+        `${name}${isRegex ? (isEqual === false ? '!~' : '=~') : isEqual === false ? '!=' : '='}${JSON.stringify(value)}`,
+    )
+    .join(', ');
 }

@@ -22,39 +22,106 @@ import { Would } from './would';
 const NONE: never[] = [];
 const PAGES = { metrics: '/metrics', logs: '/logs', spans: '/traces' };
 
-export function Detail({ alert, rule, all, curves }: { alert: Alert | undefined; rule: Rule; all: Alerting; curves: Loaded<Curves> }) {
+export function Detail({
+  alert,
+  rule,
+  all,
+  curves,
+}: {
+  alert: Alert | undefined;
+  rule: Rule;
+  all: Alerting;
+  curves: Loaded<Curves>;
+}) {
   const annotations = alert?.annotations ?? {};
   const runbook = runbookOf(alert ? annotations : rule.annotations);
-  const labels = Object.entries(alert?.labels ?? {}).filter(([name]) => name !== 'alertname').map(([name, value]) => `${name}=${value}`).join(', ');
+  const labels = Object.entries(alert?.labels ?? {})
+    .filter(([name]) => name !== 'alertname')
+    .map(([name, value]) => `${name}=${value}`)
+    .join(', ');
   const service = alert?.labels.service ?? alert?.labels.service_name;
   const within = range();
   const found = useLoad(service ? JSON.stringify(within) : null, (signal) => findings(within, signal));
   const fault = lasting(found.value?.faults.filter((one) => one.service === service));
-  const evidence = alert?.link ?? href(PAGES[rule.signal], { ...carried(), q: rule.signal === 'metrics' ? (limitOf(rule)?.measured ?? rule.query).trim() : pipes(rule.query).query.trim() });
+  const evidence =
+    alert?.link ??
+    href(PAGES[rule.signal], {
+      ...carried(),
+      q: rule.signal === 'metrics' ? (limitOf(rule)?.measured ?? rule.query).trim() : pipes(rule.query).query.trim(),
+    });
   const minutes = alert ? toIncident({ since: alert.since, until: null }, { start: 0, end: Date.now() }) : {};
   const head = alert ? `${rule.name}, ${text().since(`${written(Date.parse(alert.since))} (${zone()})`)}` : rule.name;
-  const copied = [head, annotations.summary, labels, runbook, location.origin + href('/alerts', { open: alert?.id, rule: rule.name, ...minutes })].filter(Boolean).join('\n');
+  const copied = [
+    head,
+    annotations.summary,
+    labels,
+    runbook,
+    location.origin + href('/alerts', { open: alert?.id, rule: rule.name, ...minutes }),
+  ]
+    .filter(Boolean)
+    .join('\n');
   useKeys(runbook ? { r: () => window.open(runbook, '_blank', 'noopener,noreferrer') } : {});
   return (
     <div class="opened">
       <div>
-        {rule.error && <p class="mistake"><b>{rule.error}</b></p>}
+        {rule.error && (
+          <p class="mistake">
+            <b>{rule.error}</b>
+          </p>
+        )}
         {curves.error && !rule.error && <ErrorNotice error={curves.error} again={curves.again} />}
-        {curves.value ? <Plot rule={rule} curves={curves.value} /> : !curves.error && !rule.error && <div class="unplotted" />}
+        {curves.value ? (
+          <Plot rule={rule} curves={curves.value} />
+        ) : (
+          !curves.error && !rule.error && <div class="unplotted" />
+        )}
         {!alert?.silence && (alert || !rule.error) && <Hush alert={alert} rule={rule} all={all} />}
         {!rule.error && <Would rule={rule} alert={alert} />}
       </div>
       <div class="about">
         <ul class="acts">
-          {runbook && <li><a href={runbook} target="_blank" rel="noopener noreferrer">{text().runbook}: {new URL(runbook).host}</a><kbd>r</kbd></li>}
-          {rule.query && <li><a href={evidence}>{text().evidence[rule.signal]}</a></li>}
-          {service && <li><a href={toService(service)}>{text().service(service)}</a></li>}
-          <li><CopyText value={copied} hint="y" hasKey label={text().copy} /></li>
-          {fault && <li><a href={toFault(fault, within)}>{text().incident}</a></li>}
-          {rule.saved && all.may_change && <li><Remove name={rule.name} /></li>}
+          {runbook && (
+            <li>
+              <a href={runbook} target="_blank" rel="noopener noreferrer">
+                {text().runbook}: {new URL(runbook).host}
+              </a>
+              <kbd>r</kbd>
+            </li>
+          )}
+          {rule.query && (
+            <li>
+              <a href={evidence}>{text().evidence[rule.signal]}</a>
+            </li>
+          )}
+          {service && (
+            <li>
+              <a href={toService(service)}>{text().service(service)}</a>
+            </li>
+          )}
+          <li>
+            <CopyText value={copied} hint="y" hasKey label={text().copy} />
+          </li>
+          {fault && (
+            <li>
+              <a href={toFault(fault, within)}>{text().incident}</a>
+            </li>
+          )}
+          {rule.saved && all.may_change && (
+            <li>
+              <Remove name={rule.name} />
+            </li>
+          )}
         </ul>
-        {Object.entries(annotations).filter(([name]) => name !== 'summary' && !(runbook && name === 'runbook_url')).map(([name, value]) => <p key={name}>{name === 'description' ? value : `${name}: ${value}`}</p>)}
-        <pre>{rule.query.trim()}{rule.window_seconds ? `\nwindow: ${duration(rule.window_seconds * 1e9)}` : ''}{rule.for_seconds ? `\nfor: ${duration(rule.for_seconds * 1e9)}` : ''}</pre>
+        {Object.entries(annotations)
+          .filter(([name]) => name !== 'summary' && !(runbook && name === 'runbook_url'))
+          .map(([name, value]) => (
+            <p key={name}>{name === 'description' ? value : `${name}: ${value}`}</p>
+          ))}
+        <pre>
+          {rule.query.trim()}
+          {rule.window_seconds ? `\nwindow: ${duration(rule.window_seconds * 1e9)}` : ''}
+          {rule.for_seconds ? `\nfor: ${duration(rule.for_seconds * 1e9)}` : ''}
+        </pre>
         {labels && <pre>{labels}</pre>}
         <p>{rule.saved ? text().savedBy(rule.saved.by, when(rule.saved.at)) : text().from(rule.file, rule.group)}</p>
         <p>
@@ -62,7 +129,10 @@ export function Detail({ alert, rule, all, curves }: { alert: Alert | undefined;
           {alert?.deliveries?.length === 0 && text().nowhere}
           {alert?.deliveries?.map(({ receiver, state, sent_seconds_ago: ago, reason }) => (
             <Fragment key={receiver}>
-              <span class={state === 'failing' || state === 'refused' ? 'wrong' : undefined}>{text().delivery[state](receiver, told(Date.now() - (ago ?? 0) * 1000))}</span> {reason && `(${reason}) `}
+              <span class={state === 'failing' || state === 'refused' ? 'wrong' : undefined}>
+                {text().delivery[state](receiver, told(Date.now() - (ago ?? 0) * 1000))}
+              </span>{' '}
+              {reason && `(${reason}) `}
             </Fragment>
           ))}
         </p>
@@ -77,14 +147,29 @@ function Plot({ rule, curves: { times, lines } }: { rule: Rule; curves: Curves }
   const drawn = useMemo(() => {
     // The point before a crossing belongs to the red line, so that a single value beyond the limit is seen.
     const isRed = (value: number | null | undefined) => typeof value === 'number' && (!limit || isBeyond(limit, value));
-    return [...lines, ...lines.map(({ labels, values }) => ({ labels, values: values.map((value, index) => (isRed(value) || isRed(values[index + 1]) ? value : null)) }))];
+    return [
+      ...lines,
+      ...lines.map(({ labels, values }) => ({
+        labels,
+        values: values.map((value, index) => (isRed(value) || isRed(values[index + 1]) ? value : null)),
+      })),
+    ];
   }, [lines, limit]);
   if (lines.length === 0) return <p class="said">{text().noValues}</p>;
   const figure = writerOf(limit);
   return (
     <Chart
-      times={times} lines={drawn} examples={NONE} made={NONE} chosen={null} figure={figure} high={160} label={text().chart(rule.name)} dashes={drawn.map(() => NONE)}
-      colours={drawn.map((_, index) => (index < lines.length ? 'calm-cap' : 'error-fill'))} limit={limit ? { value: limit.value, text: text().limit(figure(limit.value)) } : undefined}
+      times={times}
+      lines={drawn}
+      examples={NONE}
+      made={NONE}
+      chosen={null}
+      figure={figure}
+      high={160}
+      label={text().chart(rule.name)}
+      dashes={drawn.map(() => NONE)}
+      colours={drawn.map((_, index) => (index < lines.length ? 'calm-cap' : 'error-fill'))}
+      limit={limit ? { value: limit.value, text: text().limit(figure(limit.value)) } : undefined}
     />
   );
 }
@@ -92,5 +177,16 @@ function Plot({ rule, curves: { times, lines } }: { rule: Rule; curves: Curves }
 function Remove({ name }: { name: string }) {
   const [isAsked, setAsked] = useState(false);
   const { isBusy, run, failure } = useChange();
-  return <span><button type="button" disabled={isBusy} onClick={() => (isAsked ? run('rules/saved/remove', { name }) : setAsked(true))}>{isAsked ? text().reallyRemove : text().remove}</button>{failure}</span>;
+  return (
+    <span>
+      <button
+        type="button"
+        disabled={isBusy}
+        onClick={() => (isAsked ? run('rules/saved/remove', { name }) : setAsked(true))}
+      >
+        {isAsked ? text().reallyRemove : text().remove}
+      </button>
+      {failure}
+    </span>
+  );
 }

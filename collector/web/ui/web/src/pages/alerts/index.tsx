@@ -27,7 +27,11 @@ const CHART_REFRESH_MS = 60_000;
 /** A rule that was just saved is listed after its first evaluation. The page waits for it this often, a second each time. */
 const NEW_RULE_TRIES = 5;
 /** The pages that the link in a notification may name. */
-const EVIDENCE = new Map<string, Rule['signal']>([['metrics', 'metrics'], ['logs', 'logs'], ['traces', 'spans']]);
+const EVIDENCE = new Map<string, Rule['signal']>([
+  ['metrics', 'metrics'],
+  ['logs', 'logs'],
+  ['traces', 'spans'],
+]);
 
 export default function Alerts() {
   const [service, find, open] = [param('service'), param('find'), param('open')];
@@ -35,13 +39,20 @@ export default function Alerts() {
   const limit = LISTED[step] ?? 0;
   const asked = JSON.stringify([service, find, open]);
   const [tries, setTries] = useState(0);
-  const loaded = useLoad(`${useAlertsKey()} ${asked} ${limit} ${tries}`, async (signal) => ({ open, all: await get('/api/v1/alerting', { service, find, open, limit }, signal) }));
+  const loaded = useLoad(`${useAlertsKey()} ${asked} ${limit} ${tries}`, async (signal) => ({
+    open,
+    all: await get('/api/v1/alerting', { service, find, open, limit }, signal),
+  }));
   useEffect(() => {
     const timer = setInterval(() => !document.hidden && since() && refresh(), CHART_REFRESH_MS);
     return () => clearInterval(timer);
   }, []);
   const all = loaded.value?.all;
-  const isAwaited = all !== undefined && param('rule') !== '' && tries < NEW_RULE_TRIES && !all.rules.some(({ name }) => name === param('rule'));
+  const isAwaited =
+    all !== undefined &&
+    param('rule') !== '' &&
+    tries < NEW_RULE_TRIES &&
+    !all.rules.some(({ name }) => name === param('rule'));
   useEffect(() => {
     const timer = isAwaited ? setTimeout(() => setTries(tries + 1), 1000) : undefined;
     return () => clearTimeout(timer);
@@ -59,16 +70,40 @@ export default function Alerts() {
   useKeys({ j: () => move(1), k: () => move(-1) });
   return (
     <>
-      <QueryBox question={find} label={text().label} hint={text().hint} run={run}><TimePicker /></QueryBox>
+      <QueryBox question={find} label={text().label} hint={text().hint} run={run}>
+        <TimePicker />
+      </QueryBox>
       {loaded.error && <ErrorNotice error={loaded.error} again={loaded.again} />}
       {all && !(isAwaited && all.rules.length === 0) && (
         <div class={loaded.isLate && loaded.error ? 'alerts late' : 'alerts'}>
           <div class="finding">
-            {first ? <h1><b>{first.name}</b> {text().beforeSince}<b>{text().since(told(Date.parse(first.since)))}</b>{text().afterSince}</h1> : <h1>{text().calm}</h1>}
-            {first && <p>{[first.annotations.summary, all.counts.firing > 1 && text().others(count(all.counts.firing - 1))].filter(Boolean).join(' · ')}</p>}
+            {first ? (
+              <h1>
+                <b>{first.name}</b> {text().beforeSince}
+                <b>{text().since(told(Date.parse(first.since)))}</b>
+                {text().afterSince}
+              </h1>
+            ) : (
+              <h1>{text().calm}</h1>
+            )}
+            {first && (
+              <p>
+                {[first.annotations.summary, all.counts.firing > 1 && text().others(count(all.counts.firing - 1))]
+                  .filter(Boolean)
+                  .join(' · ')}
+              </p>
+            )}
           </div>
-          {all.problems.map((problem) => <p key={problem} class="mistake" role="alert"><b>{said(problem)}</b></p>)}
-          {service && <p class="said">{text().ofService(service)} <a href={hrefWith({ service: null })}>{text().allServices}</a></p>}
+          {all.problems.map((problem) => (
+            <p key={problem} class="mistake" role="alert">
+              <b>{said(problem)}</b>
+            </p>
+          ))}
+          {service && (
+            <p class="said">
+              {text().ofService(service)} <a href={hrefWith({ service: null })}>{text().allServices}</a>
+            </p>
+          )}
           {open && loaded.value?.open === open && !all.alerts.some(({ id }) => id === open) && <Over />}
           <Lists all={all} limit={limit} more={step + 1 < LISTED.length ? () => setStep(step + 1) : undefined} />
         </div>
@@ -80,7 +115,12 @@ export default function Alerts() {
 /** For the link of a notification whose alert has ended. */
 function Over() {
   const signal = EVIDENCE.get(param('in'));
-  return <p class="said"><b>{text().over}</b> {signal && <a href={href(`/${param('in')}`, { ...carried(), q: param('q') })}>{text().evidence[signal]}</a>}</p>;
+  return (
+    <p class="said">
+      <b>{text().over}</b>{' '}
+      {signal && <a href={href(`/${param('in')}`, { ...carried(), q: param('q') })}>{text().evidence[signal]}</a>}
+    </p>
+  );
 }
 
 function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() => void) | undefined }) {
@@ -95,41 +135,122 @@ function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() =
     if (opened && !param('open')) change({ open: opened.id }, 'replace');
   }, [opened?.id, param('open')]);
   const ruleOf = new Map(rules.map((rule) => [rule.id, rule]));
-  const rest = (left: number) => left > 0 && <p class="said">{more ? <button type="button" class="act" onClick={more}>{text().more(count(left))}</button> : text().narrow(count(left))}</p>;
+  const rest = (left: number) =>
+    left > 0 && (
+      <p class="said">
+        {more ? (
+          <button type="button" class="act" onClick={more}>
+            {text().more(count(left))}
+          </button>
+        ) : (
+          text().narrow(count(left))
+        )}
+      </p>
+    );
   const alertRows = (state: Alert['state']) => {
     const listed = alerts.filter((alert) => alert.state === state);
     const row = (alert: Alert, index: number) => {
       const rule = ruleOf.get(alert.rule);
-      return rule && <Row key={`${alert.id} ${rule.group}`} alert={alert} rule={rule} all={all} isOpen={alert === opened} hasCurve={index < WITH_CURVE} />;
+      return (
+        rule && (
+          <Row
+            key={`${alert.id} ${rule.group}`}
+            alert={alert}
+            rule={rule}
+            all={all}
+            isOpen={alert === opened}
+            hasCurve={index < WITH_CURVE}
+          />
+        )
+      );
     };
-    return listed.length > 0 && <><ol class="alert-list">{listed.map(row)}</ol>{rest(counts[state] - listed.length)}</>;
+    return (
+      listed.length > 0 && (
+        <>
+          <ol class="alert-list">{listed.map(row)}</ol>
+          {rest(counts[state] - listed.length)}
+        </>
+      )
+    );
   };
   const ruleRows = (some: Rule[]) => {
     const listed = some.filter((rule, index) => index < limit || rule === openedRule);
-    return <><ol class="alert-list">{listed.map((rule) => <Row key={`${rule.id} ${rule.name}`} rule={rule} all={all} isOpen={rule === openedRule} />)}</ol>{rest(some.length - listed.length)}</>;
+    return (
+      <>
+        <ol class="alert-list">
+          {listed.map((rule) => (
+            <Row key={`${rule.id} ${rule.name}`} rule={rule} all={all} isOpen={rule === openedRule} />
+          ))}
+        </ol>
+        {rest(some.length - listed.length)}
+      </>
+    );
   };
-  const toggle = (name: string, said: string) => <button type="button" aria-expanded={show === name} onClick={() => change({ show: show === name ? null : name }, 'replace')}>{said}</button>;
+  const toggle = (name: string, said: string) => (
+    <button
+      type="button"
+      aria-expanded={show === name}
+      onClick={() => change({ show: show === name ? null : name }, 'replace')}
+    >
+      {said}
+    </button>
+  );
   return (
     <>
       <div class="bar">
         <span role="status">
-          <b>{text().firing(count(counts.firing))}</b>, {text().pending(count(counts.pending))}, {text().silenced(count(counts.silenced))}, {text().quiet(count(quiet.length))}
-          {failing.length > 0 && <>, <span class="wrong">{text().failing(count(failing.length))}</span></>}
+          <b>{text().firing(count(counts.firing))}</b>, {text().pending(count(counts.pending))},{' '}
+          {text().silenced(count(counts.silenced))}, {text().quiet(count(quiet.length))}
+          {failing.length > 0 && (
+            <>
+              , <span class="wrong">{text().failing(count(failing.length))}</span>
+            </>
+          )}
         </span>
-        {toggle('silences', text().silences)}{toggle('saved', text().savedRules)}{toggle('receivers', text().receivers)}
+        {toggle('silences', text().silences)}
+        {toggle('saved', text().savedRules)}
+        {toggle('receivers', text().receivers)}
       </div>
       {show === 'silences' && <Silences all={all} />}
       {show === 'saved' && <Saved all={all} />}
-      <Receivers receivers={all.receivers.filter((one) => show === 'receivers' || one.failing)} isAsked={show === 'receivers'} />
-      {rules.length === 0 && (param('find') || param('service') ? <p class="said"><b>{text().noMatch}</b></p> : <NoRules />)}
+      <Receivers
+        receivers={all.receivers.filter((one) => show === 'receivers' || one.failing)}
+        isAsked={show === 'receivers'}
+      />
+      {rules.length === 0 &&
+        (param('find') || param('service') ? (
+          <p class="said">
+            <b>{text().noMatch}</b>
+          </p>
+        ) : (
+          <NoRules />
+        ))}
       {openedRule && !openedRule.error && (!showsQuiet || openedRule.alerts > 0) && ruleRows([openedRule])}
       {alertRows('firing')}
       {alertRows('pending')}
-      {counts.silenced > 0 && <><h2>{text().silencedHead}</h2>{alertRows('silenced')}</>}
-      {failing.length > 0 && <><h2>{text().failingHead}</h2>{ruleRows(failing)}</>}
-      {quiet.length > 0 && (showsQuiet
-        ? <><h2>{text().quietHead}</h2>{ruleRows(quiet)}</>
-        : <p class="said">{text().quiet(count(quiet.length))}. <a href={hrefWith({ quiet: '1' })}>{text().showQuiet}</a></p>)}
+      {counts.silenced > 0 && (
+        <>
+          <h2>{text().silencedHead}</h2>
+          {alertRows('silenced')}
+        </>
+      )}
+      {failing.length > 0 && (
+        <>
+          <h2>{text().failingHead}</h2>
+          {ruleRows(failing)}
+        </>
+      )}
+      {quiet.length > 0 &&
+        (showsQuiet ? (
+          <>
+            <h2>{text().quietHead}</h2>
+            {ruleRows(quiet)}
+          </>
+        ) : (
+          <p class="said">
+            {text().quiet(count(quiet.length))}. <a href={hrefWith({ quiet: '1' })}>{text().showQuiet}</a>
+          </p>
+        ))}
     </>
   );
 }
@@ -137,7 +258,10 @@ function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() =
 function NoRules() {
   return (
     <>
-      <p class="said"><b>{text().noRules}</b> <a href={href('/logs', { q: 'level:error' })}>{text().fromSearch}</a> {text().fromSearchThen}</p>
+      <p class="said">
+        <b>{text().noRules}</b> <a href={href('/logs', { q: 'level:error' })}>{text().fromSearch}</a>{' '}
+        {text().fromSearchThen}
+      </p>
       <pre>{'collector:\n  rules:\n    files: [rules/*.yml]'}</pre>
     </>
   );
@@ -148,7 +272,11 @@ function Silences({ all }: { all: Alerting }) {
   return (
     <ul class="aside">
       {all.silences.map((silence) => (
-        <li key={silence.id}><code>{matchersText(silence)}</code> {text().until(when(silence.until))} · {text().matched(count(silence.alerts))}<Why silence={silence} all={all} /></li>
+        <li key={silence.id}>
+          <code>{matchersText(silence)}</code> {text().until(when(silence.until))} ·{' '}
+          {text().matched(count(silence.alerts))}
+          <Why silence={silence} all={all} />
+        </li>
       ))}
     </ul>
   );
@@ -156,14 +284,26 @@ function Silences({ all }: { all: Alerting }) {
 
 function Saved({ all }: { all: Alerting }) {
   const saved = all.rules.filter((rule) => rule.saved);
-  const { value, error, again } = useLoad(JSON.stringify(saved.map(({ name }) => name)), (signal) => get('/api/v1/rules/saved', {}, signal));
+  const { value, error, again } = useLoad(JSON.stringify(saved.map(({ name }) => name)), (signal) =>
+    get('/api/v1/rules/saved', {}, signal),
+  );
   if (error) return <ErrorNotice error={error} again={again} />;
   if (saved.length === 0) return <p class="said">{text().noSaved}</p>;
   const yaml = value?.yaml ?? '';
   return (
     <div class="aside">
-      <ul>{saved.map(({ name }) => <li key={name}><a class="act" href={hrefWith({ rule: name, open: null, show: null })}>{name}</a></li>)}</ul>
-      <p class="said">{text().asFile} <CopyText value={yaml} /></p>
+      <ul>
+        {saved.map(({ name }) => (
+          <li key={name}>
+            <a class="act" href={hrefWith({ rule: name, open: null, show: null })}>
+              {name}
+            </a>
+          </li>
+        ))}
+      </ul>
+      <p class="said">
+        {text().asFile} <CopyText value={yaml} />
+      </p>
       <pre>{yaml}</pre>
     </div>
   );
@@ -174,7 +314,12 @@ function Receivers({ receivers, isAsked }: { receivers: Alerting['receivers']; i
   if (receivers.length === 0) return isAsked ? <p class="said">{text().nowhere}</p> : null;
   return (
     <ul class="aside">
-      {receivers.map(({ name, failing, reason }) => <li key={name}><code>{name}</code> {failing ? <span class="wrong">{text().receiverFails}</span> : text().receiverWorks} {reason && `(${reason})`}</li>)}
+      {receivers.map(({ name, failing, reason }) => (
+        <li key={name}>
+          <code>{name}</code> {failing ? <span class="wrong">{text().receiverFails}</span> : text().receiverWorks}{' '}
+          {reason && `(${reason})`}
+        </li>
+      ))}
     </ul>
   );
 }

@@ -19,7 +19,9 @@ const LENGTH_MAX = 20_000;
 
 /** The text with `_` for all that is in quotes or brackets, and spaces for comments, so that places stay the same. */
 function outline(text: string, hasComments: boolean): string {
-  const plain = text.replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`|#.*/g, (found) => (found[0] !== '#' ? '_'.repeat(found.length) : hasComments ? ' '.repeat(found.length) : found));
+  const plain = text.replace(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`|#.*/g, (found) =>
+    found[0] !== '#' ? '_'.repeat(found.length) : hasComments ? ' '.repeat(found.length) : found,
+  );
   let depth = 0;
   return plain.replace(/[^]/g, (sign) => {
     if (')]}'.includes(sign)) depth -= 1;
@@ -43,44 +45,76 @@ function ofPromql(query: string): Limit | null {
   if (!found) return null;
   const [, left = '', comparison = '', number] = found;
   const measured = query.slice(0, left.length);
-  return { measured, comparison, value: Number(number), kind: 'number', withValue: (value) => `${measured}${comparison} ${value} ${query.slice(first.length)}` };
+  return {
+    measured,
+    comparison,
+    value: Number(number),
+    kind: 'number',
+    withValue: (value) => `${measured}${comparison} ${value} ${query.slice(first.length)}`,
+  };
 }
 
 /** Of a search that ends with `| where FIGURE > 5`, where that is its first figure: the value of its alerts. */
 function ofSearch(query: string): Limit | null {
   const shape = outline(query, false);
   const place = shape.lastIndexOf('|');
-  const found = new RegExp(String.raw`^\|\s*where\s+([\w.]+)\s*(>=|<=|!=|>|<)\s*(${NUMBER})([a-zµ]*)\s*$`, 'i').exec(query.slice(Math.max(place, 0)));
+  const found = new RegExp(String.raw`^\|\s*where\s+([\w.]+)\s*(>=|<=|!=|>|<)\s*(${NUMBER})([a-zµ]*)\s*$`, 'i').exec(
+    query.slice(Math.max(place, 0)),
+  );
   const [, name, comparison = '', number, unit = ''] = found ?? [];
   const stats = [...shape.matchAll(/\|\s*stats\s+(\w+)\(_*\)(?:\s+as\s+([\w.]+))?/gi)].at(-1);
   if (!found || name !== (stats ? (stats[2] ?? stats[1]) : 'count')) return null;
   const [seconds, size] = [SECONDS[unit], BYTES[unit.toLowerCase()]];
   if (unit && !seconds && !size) return null;
   const [measured, scale] = [query.slice(0, place), seconds ?? size ?? 1];
-  const withValue = (value: number) => `${measured}| where ${name} ${comparison} ${Number((value / scale).toPrecision(12))}${unit}`;
-  return { measured, comparison, value: Number(number) * scale, kind: seconds ? 'seconds' : size ? 'bytes' : 'number', withValue };
+  const withValue = (value: number) =>
+    `${measured}| where ${name} ${comparison} ${Number((value / scale).toPrecision(12))}${unit}`;
+  return {
+    measured,
+    comparison,
+    value: Number(number) * scale,
+    kind: seconds ? 'seconds' : size ? 'bytes' : 'number',
+    withValue,
+  };
 }
 
 const HUMANIZED = { humanizePercentage: 'share', humanizeDuration: 'seconds', humanize1024: 'bytes' } as const;
 
 /** The way in which the rule's annotations write its value tells its unit. */
-export function limitOf({ query, signal, annotations = {} }: { query: string; signal: string; annotations?: Record<string, string> }): Limit | null {
+export function limitOf({
+  query,
+  signal,
+  annotations = {},
+}: {
+  query: string;
+  signal: string;
+  annotations?: Record<string, string>;
+}): Limit | null {
   if (query.length > LENGTH_MAX) return null;
   const limit = signal === 'metrics' ? ofPromql(query) : ofSearch(query);
   const texts = Object.values(annotations).join(' ').replace(/\s+/g, '');
-  const kind = Object.entries(HUMANIZED).find(([name]) => texts.includes(`$value|${name}`) || texts.includes(`${name}$value`))?.[1];
+  const kind = Object.entries(HUMANIZED).find(
+    ([name]) => texts.includes(`$value|${name}`) || texts.includes(`${name}$value`),
+  )?.[1];
   return limit?.kind === 'number' && kind ? { ...limit, kind } : limit;
 }
 
 export function isBeyond({ comparison, value: limit }: Limit, value: number): boolean {
-  return { '>': value > limit, '>=': value >= limit, '<': value < limit, '<=': value <= limit, '==': value === limit }[comparison] ?? value !== limit;
+  return (
+    { '>': value > limit, '>=': value >= limit, '<': value < limit, '<=': value <= limit, '==': value === limit }[
+      comparison
+    ] ?? value !== limit
+  );
 }
 
 /** The limit between a lower and a higher one; alone where others make no sense. A share stays below 1. */
 export function alternatives({ comparison, value }: Limit): number[] {
   if (comparison === '==' || comparison === '!=') return [value];
   if (value === 0) return comparison === '>' ? [0, 1, 10] : [0];
-  const others = value > 0.5 && value < 1 ? [1 - (1 - value) * 2, 1 - (1 - value) / 2].map((one) => Number(one.toPrecision(6))) : [Number.isInteger(value) && value > 1 ? Math.floor(value / 2) : value / 2, value * 2];
+  const others =
+    value > 0.5 && value < 1
+      ? [1 - (1 - value) * 2, 1 - (1 - value) / 2].map((one) => Number(one.toPrecision(6)))
+      : [Number.isInteger(value) && value > 1 ? Math.floor(value / 2) : value / 2, value * 2];
   return [value, ...others].sort((one, other) => one - other);
 }
 

@@ -22,7 +22,9 @@ interface Listed {
 export function Row({ alert, rule, all, isOpen, hasCurve }: Listed) {
   const within = range();
   const isCharted = isOpen || hasCurve;
-  const shown = useLoad(isCharted && rule.query ? JSON.stringify([rule.query, alert?.id, within]) : null, (signal) => curves(rule, alert, within, signal));
+  const shown = useLoad(isCharted && rule.query ? JSON.stringify([rule.query, alert?.id, within]) : null, (signal) =>
+    curves(rule, alert, within, signal),
+  );
   const item = useRef<HTMLLIElement>(null);
   useEffect(() => {
     if (isOpen) item.current?.scrollIntoView({ block: 'nearest' });
@@ -31,19 +33,38 @@ export function Row({ alert, rule, all, isOpen, hasCurve }: Listed) {
   const figure = writerOf(limit);
   const silence = alert?.silence ? all.silences.find(({ id }) => id === alert.silence) : undefined;
   const address = hrefWith({ open: isOpen ? null : alert?.id, rule: isOpen ? null : rule.name, in: null, q: null });
-  const labels = Object.entries(alert?.labels ?? {}).filter(([name]) => name !== 'alertname').map(([name, value]) => `${name}=${value}`).join(', ');
+  const labels = Object.entries(alert?.labels ?? {})
+    .filter(([name]) => name !== 'alertname')
+    .map(([name, value]) => `${name}=${value}`)
+    .join(', ');
   const summary = alert ? alert.annotations.summary || labels : (rule.error ?? rule.query);
-  const time = silence ? text().until(when(silence.until)) : alert && (alert.fires_at ? text().firesAt(told(Date.parse(alert.fires_at))) : text().since(told(Date.parse(alert.since))));
+  const time = silence
+    ? text().until(when(silence.until))
+    : alert &&
+      (alert.fires_at ? text().firesAt(told(Date.parse(alert.fires_at))) : text().since(told(Date.parse(alert.since))));
   const toggle = (event: MouseEvent) => {
     if (!(event.target as Element).closest('a') && getSelection()?.isCollapsed !== false) go(address);
   };
   return (
     <li ref={item} class={`${alert?.state ?? 'quiet'}${isOpen ? ' open' : ''}`}>
       <div class="alert-row" onClick={toggle}>
-        <a href={address} aria-expanded={isOpen} title={rule.name}>{rule.name}</a>
-        <p title={summary}>{summary}{alert?.annotations.summary && rule.alerts > 1 && <small> {labels}</small>}</p>
+        <a href={address} aria-expanded={isOpen} title={rule.name}>
+          {rule.name}
+        </a>
+        <p title={summary}>
+          {summary}
+          {alert?.annotations.summary && rule.alerts > 1 && <small> {labels}</small>}
+        </p>
         {alert && shown.value ? <Spark curves={shown.value} limit={limit} /> : <i />}
-        <span>{typeof alert?.value === 'number' && <><b>{figure(alert.value)}</b>{limit && ', '}</>}{limit && text().limit(figure(limit.value))}</span>
+        <span>
+          {typeof alert?.value === 'number' && (
+            <>
+              <b>{figure(alert.value)}</b>
+              {limit && ', '}
+            </>
+          )}
+          {limit && text().limit(figure(limit.value))}
+        </span>
         <span class="at">{time}</span>
       </div>
       {silence && <Why silence={silence} all={all} />}
@@ -58,7 +79,11 @@ function Spark({ curves: { lines }, limit }: { curves: Curves; limit: Limit | nu
   const [least, most] = [Math.min(...known), Math.max(...known)];
   const y = (value: number) => (26 - (23 * (value - least)) / (most - least || 1)).toFixed(1);
   const path = (isDrawn: (value: number) => boolean) =>
-    values.map((value, index) => (value === null || !isDrawn(value) ? '' : `M${index - 1} ${y(values[index - 1] ?? value)}L${index} ${y(value)}`)).join('');
+    values
+      .map((value, index) =>
+        value === null || !isDrawn(value) ? '' : `M${index - 1} ${y(values[index - 1] ?? value)}L${index} ${y(value)}`,
+      )
+      .join('');
   return (
     <svg viewBox={`0 0 ${Math.max(values.length, 1)} 28`} preserveAspectRatio="none" aria-hidden="true">
       {limit && <path class="lim" d={`M0 ${y(limit.value)}h${values.length}`} />}

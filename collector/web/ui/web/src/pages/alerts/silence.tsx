@@ -20,7 +20,12 @@ export function useChange() {
       setState('busy');
       alter(...change).then(() => setState('idle'), setState);
     },
-    failure: typeof state === 'object' && <span class="mistake" role="alert"> <b>{said(state.message) || text().silent}</b></span>,
+    failure: typeof state === 'object' && (
+      <span class="mistake" role="alert">
+        {' '}
+        <b>{said(state.message) || text().silent}</b>
+      </span>
+    ),
   };
 }
 
@@ -36,18 +41,54 @@ export function Hush({ alert, rule, all }: { alert: Alert | undefined; rule: Rul
     if (!all.caller) keep('author', by);
     const labels = alert && !isWhole ? alert.labels : { alertname: rule.name };
     const end = hours ? { for: `${hours}h` } : { until: new Date(nextMorning(Date.now(), zone())).toISOString() };
-    run('silences/add', { matchers: Object.entries(labels).map(([name, value]) => ({ name, value })), ...end, reason, by });
+    run('silences/add', {
+      matchers: Object.entries(labels).map(([name, value]) => ({ name, value })),
+      ...end,
+      reason,
+      by,
+    });
   };
   return (
     <form class="hush" onSubmit={submit}>
       <span>
         {text().hush}{' '}
-        {[1, 4, 24, null].map((one) => <button key={one} type="button" aria-pressed={hours === one} onClick={() => setHours(one)}>{one ? text().hours(one) : text().until('09:00')}</button>)}
+        {[1, 4, 24, null].map((one) => (
+          <button key={one} type="button" aria-pressed={hours === one} onClick={() => setHours(one)}>
+            {one ? text().hours(one) : text().until('09:00')}
+          </button>
+        ))}
       </span>
-      <span>{text().because} <input required maxLength={500} aria-label={text().reason} placeholder={text().reasonHint} value={reason} onInput={(event) => setReason(event.currentTarget.value)} /></span>
-      {!all.caller && <input class="author" required maxLength={100} aria-label={text().name} placeholder={text().name} value={by} onInput={(event) => setBy(event.currentTarget.value)} />}
-      {alert && rule.alerts > 1 && <label><input type="checkbox" checked={isWhole} onChange={() => setWhole(!isWhole)} /> {text().wholeRule(count(rule.alerts))}</label>}
-      <button type="submit" disabled={isBusy}>{text().hushIt}</button>
+      <span>
+        {text().because}{' '}
+        <input
+          required
+          maxLength={500}
+          aria-label={text().reason}
+          placeholder={text().reasonHint}
+          value={reason}
+          onInput={(event) => setReason(event.currentTarget.value)}
+        />
+      </span>
+      {!all.caller && (
+        <input
+          class="author"
+          required
+          maxLength={100}
+          aria-label={text().name}
+          placeholder={text().name}
+          value={by}
+          onInput={(event) => setBy(event.currentTarget.value)}
+        />
+      )}
+      {alert && rule.alerts > 1 && (
+        <label>
+          <input type="checkbox" checked={isWhole} onChange={() => setWhole(!isWhole)} />{' '}
+          {text().wholeRule(count(rule.alerts))}
+        </label>
+      )}
+      <button type="submit" disabled={isBusy}>
+        {text().hushIt}
+      </button>
       {failure}
     </form>
   );
@@ -58,7 +99,13 @@ export function Why({ silence, all }: { silence: Silence; all: Alerting }) {
   return (
     <p class="said why">
       {text().why(silence.by, when(silence.since), silence.reason)}{' '}
-      {silence.made_in ? text().madeIn(silence.made_in) : all.may_change && <button type="button" class="act" disabled={isBusy} onClick={() => run('silences/end', { id: silence.id })}>{text().end}</button>}
+      {silence.made_in
+        ? text().madeIn(silence.made_in)
+        : all.may_change && (
+            <button type="button" class="act" disabled={isBusy} onClick={() => run('silences/end', { id: silence.id })}>
+              {text().end}
+            </button>
+          )}
       {silence.missing_in.length > 0 && ` ${text().missingIn(silence.missing_in.join(', '))}`}
       {failure}
     </p>

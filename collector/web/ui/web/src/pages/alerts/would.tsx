@@ -16,26 +16,50 @@ export function Would({ rule, alert }: { rule: Rule; alert: Alert | undefined })
   const range = useMemo(() => ({ start: Date.now() - PAST_DAYS * DAY_MS, end: Date.now() }), []);
   const limit = limitOf(rule);
   const tried = limit
-    ? alternatives(limit).map((value) => ({ query: limit.withValue(value), name: text().beyond(limit.comparison, writerOf(limit)(value)), isNow: value === limit.value }))
+    ? alternatives(limit).map((value) => ({
+        query: limit.withValue(value),
+        name: text().beyond(limit.comparison, writerOf(limit)(value)),
+        isNow: value === limit.value,
+      }))
     : [{ query: rule.query, name: '', isNow: true }];
-  const { value, error, again } = useLoad(`${rule.query} ${alert?.id}`, (signal) => past(rule, alert, tried.map(({ query }) => query), range, signal));
+  const { value, error, again } = useLoad(`${rule.query} ${alert?.id}`, (signal) =>
+    past(
+      rule,
+      alert,
+      tried.map(({ query }) => query),
+      range,
+      signal,
+    ),
+  );
   const summary = (one: Past | undefined) => {
     if (!one) return error ? '' : text().checking;
     if (one.spells.length === 0) return one.error || one.isCut ? text().incomplete : text().never;
-    const said = text().times(count(one.spells.length), lasting(one.spells.reduce((sum, { start, end }) => sum + end - start, 0)));
+    const said = text().times(
+      count(one.spells.length),
+      lasting(one.spells.reduce((sum, { start, end }) => sum + end - start, 0)),
+    );
     return one.error || one.isCut ? `${said} (${text().incomplete})` : said;
   };
   const problem = value?.find((one) => one.error)?.error;
   return (
     <div class="would">
-      <p><b>{text().would}</b> {text().wouldOver(PAST_DAYS, rule.for_seconds ? duration(rule.for_seconds * 1e9) : '')}</p>
+      <p>
+        <b>{text().would}</b> {text().wouldOver(PAST_DAYS, rule.for_seconds ? duration(rule.for_seconds * 1e9) : '')}
+      </p>
       <ol>
         {tried.map(({ query, name, isNow }, index) => (
           <li key={query} class={isNow ? 'now' : undefined}>
             <span>{isNow ? text().asNow(name) : name}</span>
             <div class="days">
               {value?.[index]?.spells.map(({ start, end }, place) => (
-                <i key={place} title={`${told(start)}, ${lasting(end - start)}`} style={{ left: `${at(start, range) * 99.4}%`, height: `${Math.min(18, 4 + 1.5 * Math.log2(1 + (end - start) / 6e4))}px` }} />
+                <i
+                  key={place}
+                  title={`${told(start)}, ${lasting(end - start)}`}
+                  style={{
+                    left: `${at(start, range) * 99.4}%`,
+                    height: `${Math.min(18, 4 + 1.5 * Math.log2(1 + (end - start) / 6e4))}px`,
+                  }}
+                />
               ))}
             </div>
             <span>{summary(value?.[index])}</span>
@@ -43,7 +67,13 @@ export function Would({ rule, alert }: { rule: Rule; alert: Alert | undefined })
         ))}
       </ol>
       <p class="dates" aria-hidden="true">
-        {[28, 21, 14, 7].map((back) => range.end - back * DAY_MS).map((time) => <small key={time} style={{ left: `${at(time, range) * 100}%` }}>{day(time)}</small>)}
+        {[28, 21, 14, 7]
+          .map((back) => range.end - back * DAY_MS)
+          .map((time) => (
+            <small key={time} style={{ left: `${at(time, range) * 100}%` }}>
+              {day(time)}
+            </small>
+          ))}
       </p>
       {problem && <p class="cut">{problem}</p>}
       {error && <ErrorNotice error={error} again={again} />}

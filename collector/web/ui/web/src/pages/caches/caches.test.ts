@@ -2,14 +2,39 @@ import { expect, test } from 'vitest';
 import { between, quantile, type Overview } from './calls';
 
 const at = (second: number, more: Partial<Overview> = {}): Overview => ({
-  bytes: 0, hits: 0, misses: 0, expired: 0, evicted: 0, keys: 0, limit_bytes: 1, evicts: true, clients: 0, port: 6380,
-  commands: { read: 0, write: 0, other: 0, refused: 0 }, namespaces: [], turns: { bounds_seconds: [0.001, 0.01], counts: [0, 0, 0] },
-  since: '2026-12-22T08:00:00Z', now: new Date(Date.UTC(2026, 11, 22, 9, 0, second)).toISOString(), near: null, backend: null, ...more,
+  bytes: 0,
+  hits: 0,
+  misses: 0,
+  expired: 0,
+  evicted: 0,
+  keys: 0,
+  limit_bytes: 1,
+  evicts: true,
+  clients: 0,
+  port: 6380,
+  commands: { read: 0, write: 0, other: 0, refused: 0 },
+  namespaces: [],
+  turns: { bounds_seconds: [0.001, 0.01], counts: [0, 0, 0] },
+  since: '2026-12-22T08:00:00Z',
+  now: new Date(Date.UTC(2026, 11, 22, 9, 0, second)).toISOString(),
+  near: null,
+  backend: null,
+  ...more,
 });
 
 test('two answers make rates, the share of hits and times of what lies between them', () => {
-  const before = at(0, { hits: 100, misses: 100, commands: { read: 200, write: 10, other: 0, refused: 0 }, turns: { bounds_seconds: [0.001, 0.01], counts: [100, 0, 0] } });
-  const after = at(2, { hits: 190, misses: 110, commands: { read: 300, write: 14, other: 0, refused: 2 }, turns: { bounds_seconds: [0.001, 0.01], counts: [150, 50, 0] } });
+  const before = at(0, {
+    hits: 100,
+    misses: 100,
+    commands: { read: 200, write: 10, other: 0, refused: 0 },
+    turns: { bounds_seconds: [0.001, 0.01], counts: [100, 0, 0] },
+  });
+  const after = at(2, {
+    hits: 190,
+    misses: 110,
+    commands: { read: 300, write: 14, other: 0, refused: 2 },
+    turns: { bounds_seconds: [0.001, 0.01], counts: [150, 50, 0] },
+  });
   const stretch = between(before, after);
   expect(stretch).toMatchObject({ seconds: 2, reads: 50, writes: 2, refused: 1, hits: 0.9 });
   expect(stretch?.p50).toBeCloseTo(1e6);
@@ -25,6 +50,9 @@ test('a cache that was started again begins anew, and one that is not asked has 
 test('before a server its answers are counted, and what is kept here are the hits', () => {
   const near = { keys: 1, bytes: 8, hits: 0, misses: 0, joined: 0, stale: 0 };
   const before = at(0, { backend: { up: true, answered: 10, failed: 0 }, near });
-  const after = at(1, { backend: { up: true, answered: 30, failed: 0 }, near: { ...near, hits: 55, joined: 5, misses: 20 } });
+  const after = at(1, {
+    backend: { up: true, answered: 30, failed: 0 },
+    near: { ...near, hits: 55, joined: 5, misses: 20 },
+  });
   expect(between(before, after)).toMatchObject({ reads: 80, hits: 0.75 });
 });

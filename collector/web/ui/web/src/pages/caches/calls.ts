@@ -42,9 +42,12 @@ export interface Value {
   value?: string;
 }
 
-export const overview = (cache: string, signal: AbortSignal) => askBridge<Overview>('caches', cache, 'overview', {}, signal);
-export const hotKeys = async (cache: string, signal: AbortSignal) => (await askBridge<{ keys: HotKey[] }>('caches', cache, 'hot', { limit: 20 }, signal)).keys;
-export const valueOf = (cache: string, key: string, signal: AbortSignal) => askBridge<Value>('caches', cache, 'key', { key }, signal);
+export const overview = (cache: string, signal: AbortSignal) =>
+  askBridge<Overview>('caches', cache, 'overview', {}, signal);
+export const hotKeys = async (cache: string, signal: AbortSignal) =>
+  (await askBridge<{ keys: HotKey[] }>('caches', cache, 'hot', { limit: 20 }, signal)).keys;
+export const valueOf = (cache: string, key: string, signal: AbortSignal) =>
+  askBridge<Value>('caches', cache, 'key', { key }, signal);
 
 /** What happened between two answers. */
 export interface Stretch {

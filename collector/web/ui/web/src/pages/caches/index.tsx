@@ -64,26 +64,58 @@ function Cache({ name }: { name: string }) {
 /** What is wrong, else how it goes. */
 function Finding({ cache, latest, isUnused }: { cache: Overview; latest: Stretch | undefined; isUnused: boolean }) {
   if (cache.backend && !cache.backend.up) {
-    return <div class="finding"><h1><b>{text().away}</b></h1><p>{text().awayThen(count(cache.backend.failed))}</p></div>;
+    return (
+      <div class="finding">
+        <h1>
+          <b>{text().away}</b>
+        </h1>
+        <p>{text().awayThen(count(cache.backend.failed))}</p>
+      </div>
+    );
   }
   // A full cache that finds most keys does what it should.
   if (latest && latest.evicted > 0 && latest.hits !== null && latest.hits < HITS_LEAST) {
-    return <div class="finding"><h1 class="warn"><b>{text().evicting(share(latest.hits))}</b></h1><p>{text().evictingThen(short(latest.evicted))}</p></div>;
+    return (
+      <div class="finding">
+        <h1 class="warn">
+          <b>{text().evicting(share(latest.hits))}</b>
+        </h1>
+        <p>{text().evictingThen(short(latest.evicted))}</p>
+      </div>
+    );
   }
   if (latest && latest.refused > (latest.reads + latest.writes) * REFUSED_MOST) {
-    return <div class="finding"><h1 class="warn"><b>{text().refusing(short(latest.refused))}</b></h1><p>{text().refusingThen}</p></div>;
+    return (
+      <div class="finding">
+        <h1 class="warn">
+          <b>{text().refusing(short(latest.refused))}</b>
+        </h1>
+        <p>{text().refusingThen}</p>
+      </div>
+    );
   }
   if (isUnused) {
     return (
       <>
-        <div class="finding"><h1>{text().unused}</h1><p>{text().use}</p></div>
-        <pre class="settings" tabIndex={0}>{`redis-cli -h ${location.hostname} -p ${cache.port} set greeting hello`}</pre>
+        <div class="finding">
+          <h1>{text().unused}</h1>
+          <p>{text().use}</p>
+        </div>
+        <pre
+          class="settings"
+          tabIndex={0}
+        >{`redis-cli -h ${location.hostname} -p ${cache.port} set greeting hello`}</pre>
       </>
     );
   }
   const rate = latest ? latest.reads + latest.writes : 0;
   const hits = latest?.hits ?? null;
-  return <div class="finding"><h1>{rate > 0 ? text().calm(short(rate)) : text().quiet}</h1>{hits !== null && <p>{text().hitShare(share(hits))}</p>}</div>;
+  return (
+    <div class="finding">
+      <h1>{rate > 0 ? text().calm(short(rate)) : text().quiet}</h1>
+      {hits !== null && <p>{text().hitShare(share(hits))}</p>}
+    </div>
+  );
 }
 
 function Figures({ cache, latest }: { cache: Overview; latest: Stretch | undefined }) {
@@ -91,16 +123,39 @@ function Figures({ cache, latest }: { cache: Overview; latest: Stretch | undefin
   const ever = hits + misses > 0 ? hits / (hits + misses) : null;
   const figures: [name: string, figure: string, more: string][] = [
     cache.backend
-      ? [text().requests, latest ? text().aSecond(short(latest.reads)) : '–', text().failed(count(cache.backend.failed))]
-      : [text().reads, latest ? text().aSecond(short(latest.reads)) : '–', latest ? `${text().writes} ${text().aSecond(short(latest.writes))}` : ''],
-    [text().hits, latest?.hits != null ? share(latest.hits) : ever === null ? '–' : share(ever), ever === null ? '' : text().sinceStart(share(ever))],
+      ? [
+          text().requests,
+          latest ? text().aSecond(short(latest.reads)) : '–',
+          text().failed(count(cache.backend.failed)),
+        ]
+      : [
+          text().reads,
+          latest ? text().aSecond(short(latest.reads)) : '–',
+          latest ? `${text().writes} ${text().aSecond(short(latest.writes))}` : '',
+        ],
+    [
+      text().hits,
+      latest?.hits != null ? share(latest.hits) : ever === null ? '–' : share(ever),
+      ever === null ? '' : text().sinceStart(share(ever)),
+    ],
     [text().time, latest?.p50 ? duration(latest.p50) : '–', latest?.p95 ? text().p95(duration(latest.p95)) : ''],
     [text().memory, bytes(cache.bytes), text().of(bytes(cache.limit_bytes))],
     [text().keys, count(cache.keys), text().clients(count(cache.clients))],
     [text().gone, text().expired(count(cache.expired)), text().evicted(count(cache.evicted))],
   ];
   if (cache.near) figures.push([text().near, bytes(cache.near.bytes), text().stale(count(cache.near.stale))]);
-  return <dl class="figures">{figures.map(([name, figure, more]) => <div key={name}><dt>{name}</dt><dd><b>{figure}</b> <span>{more}</span></dd></div>)}</dl>;
+  return (
+    <dl class="figures">
+      {figures.map(([name, figure, more]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>
+            <b>{figure}</b> <span>{more}</span>
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
 }
 
 /** Requests a second over the last minutes; what finds nothing is darker. */
@@ -113,8 +168,13 @@ function Chart({ stretches }: { stretches: Stretch[] }) {
       <svg viewBox={`0 0 ${DRAWN} 40`} preserveAspectRatio="none" role="img" aria-label={label}>
         {stretches.map((stretch, index) => {
           const height = ((rates[index] ?? 0) / most) * 40;
-          const missed = (stretch.hits === null ? 0 : (1 - stretch.hits) * stretch.reads / most) * 40;
-          return <g key={index}><rect x={index} y={40 - height} width="0.8" height={height} /><rect class="miss" x={index} y={40 - missed} width="0.8" height={missed} /></g>;
+          const missed = (stretch.hits === null ? 0 : ((1 - stretch.hits) * stretch.reads) / most) * 40;
+          return (
+            <g key={index}>
+              <rect x={index} y={40 - height} width="0.8" height={height} />
+              <rect class="miss" x={index} y={40 - missed} width="0.8" height={missed} />
+            </g>
+          );
         })}
       </svg>
       <figcaption>{label}</figcaption>
@@ -126,14 +186,26 @@ function Namespaces({ cache }: { cache: Overview }) {
   return (
     <section class="listed">
       <h2>{text().namespaces}</h2>
-      {cache.namespaces.length === 0 ? <p class="said">{text().none}</p> : (
+      {cache.namespaces.length === 0 ? (
+        <p class="said">{text().none}</p>
+      ) : (
         <table class="rows">
-          <thead><tr>{[text().namespace, text().hits, text().memory, text().share].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
+          <thead>
+            <tr>
+              {[text().namespace, text().hits, text().memory, text().share].map((name) => (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
           <tbody>
             {cache.namespaces.map((one) => (
               <tr key={one.name} {...sought(one.name === param('namespace'))}>
-                <th scope="row">{one.name}</th><td>{one.hits + one.misses > 0 ? share(one.hits / (one.hits + one.misses)) : '–'}</td>
-                <td>{bytes(one.bytes)}</td><td>{cache.bytes > 0 ? share(one.bytes / cache.bytes) : '–'}</td>
+                <th scope="row">{one.name}</th>
+                <td>{one.hits + one.misses > 0 ? share(one.hits / (one.hits + one.misses)) : '–'}</td>
+                <td>{bytes(one.bytes)}</td>
+                <td>{cache.bytes > 0 ? share(one.bytes / cache.bytes) : '–'}</td>
               </tr>
             ))}
           </tbody>
@@ -156,12 +228,28 @@ function Hot({ cache }: { cache: string }) {
       {value?.length === 0 && <p class="said">{text().noHot}</p>}
       {value && value.length > 0 && (
         <table class="rows">
-          <thead><tr>{[text().key, text().type, text().size, text().frequency].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
+          <thead>
+            <tr>
+              {[text().key, text().type, text().size, text().frequency].map((name) => (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
           <tbody>
             {value.map((hot) => (
               <tr key={`${hot.database} ${hot.key}`}>
-                <th scope="row">{hot.database === 0 ? <a href={hrefWith({ key: hot.key })}>{hot.key}</a> : `${hot.key} (${hot.database})`}</th>
-                <td>{hot.type}</td><td>{bytes(hot.bytes)}</td><td>{count(hot.frequency)}</td>
+                <th scope="row">
+                  {hot.database === 0 ? (
+                    <a href={hrefWith({ key: hot.key })}>{hot.key}</a>
+                  ) : (
+                    `${hot.key} (${hot.database})`
+                  )}
+                </th>
+                <td>{hot.type}</td>
+                <td>{bytes(hot.bytes)}</td>
+                <td>{count(hot.frequency)}</td>
               </tr>
             ))}
           </tbody>
@@ -176,7 +264,9 @@ function Look({ cache }: { cache: string }) {
   const wanted = param('key');
   const [typed, setTyped] = useState(wanted);
   useEffect(() => setTyped(wanted), [wanted]);
-  const { value, error, again } = useLoad(wanted && `key ${cache} ${wanted}`, (signal) => valueOf(cache, wanted, signal));
+  const { value, error, again } = useLoad(wanted && `key ${cache} ${wanted}`, (signal) =>
+    valueOf(cache, wanted, signal),
+  );
   const show = (event: Event) => {
     event.preventDefault();
     if (typed === wanted) again();
@@ -186,17 +276,35 @@ function Look({ cache }: { cache: string }) {
   return (
     <section class="listed look">
       <form class="ask" onSubmit={show}>
-        <input class="q" aria-label={text().look} placeholder={text().lookHint} value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
-        <button class="when act" type="submit">{text().show}</button>
+        <input
+          class="q"
+          aria-label={text().look}
+          placeholder={text().lookHint}
+          value={typed}
+          onInput={(event) => setTyped(event.currentTarget.value)}
+        />
+        <button class="when act" type="submit">
+          {text().show}
+        </button>
       </form>
       {wanted && error && <ErrorNotice error={error} again={again} />}
       {wanted && value && isShown && !error && (
         <>
           <p class="bar">
-            <span><b>{value.key}</b> {value.type}, {value.elements === undefined ? bytes(value.bytes ?? 0) : text().elements(count(value.elements))}, {value.ttl_ms === undefined ? text().forever : text().left(duration(value.ttl_ms * 1e6))}</span>
-            <button type="button" onClick={() => change({ key: null })}>{text().close}</button>
+            <span>
+              <b>{value.key}</b> {value.type},{' '}
+              {value.elements === undefined ? bytes(value.bytes ?? 0) : text().elements(count(value.elements))},{' '}
+              {value.ttl_ms === undefined ? text().forever : text().left(duration(value.ttl_ms * 1e6))}
+            </span>
+            <button type="button" onClick={() => change({ key: null })}>
+              {text().close}
+            </button>
           </p>
-          {value.value !== undefined && <pre class="settings" tabIndex={0}>{value.value}</pre>}
+          {value.value !== undefined && (
+            <pre class="settings" tabIndex={0}>
+              {value.value}
+            </pre>
+          )}
           {(value.bytes ?? 0) > 65_536 && <p class="cut">{text().begins}</p>}
         </>
       )}

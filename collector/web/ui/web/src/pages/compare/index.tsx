@@ -43,10 +43,22 @@ interface Shown {
 
 async function compare(signal: Signal, question: Question, stop: AbortSignal): Promise<Shown> {
   const [selected, from, to, isSlowest] = [param('selected'), param('from'), param('to'), param('slowest') === '1'];
-  const answer = await get(`/api/v1/${signal}/compare`, { ...params(question), selected, selected_start: from, selected_end: to, slowest: isSlowest || null }, stop);
+  const answer = await get(
+    `/api/v1/${signal}/compare`,
+    { ...params(question), selected, selected_start: from, selected_end: to, slowest: isSlowest || null },
+    stop,
+  );
   const slow = answer.slow_operations[0];
-  const during = from || to ? { start: Date.parse(from) || question.range.start, end: Date.parse(to) || question.range.end } : null;
-  return { signal, answer, among: slow ? and(question.q, slow.q) : question.q, selected: slow?.selected ?? selected, during, isSlowest };
+  const during =
+    from || to ? { start: Date.parse(from) || question.range.start, end: Date.parse(to) || question.range.end } : null;
+  return {
+    signal,
+    answer,
+    among: slow ? and(question.q, slow.q) : question.q,
+    selected: slow?.selected ?? selected,
+    during,
+    isSlowest,
+  };
 }
 
 export default function Compare() {
@@ -62,25 +74,51 @@ export default function Compare() {
   };
   return (
     <div class="comparison">
-      <QueryBox question={question.q} label={text().label} hint={text().hint[signal]} run={run} complete={COMPLETE[signal]} error={error}><TimePicker /></QueryBox>
+      <QueryBox
+        question={question.q}
+        label={text().label}
+        hint={text().hint[signal]}
+        run={run}
+        complete={COMPLETE[signal]}
+        error={error}
+      >
+        <TimePicker />
+      </QueryBox>
       <div class={`finding${isLate ? ' late' : ''}`}>
-        <h1>{finding ? <>{finding[0]}<b>{finding[1]}</b>{finding[2]}</> : error ? text().title : text().comparing}</h1>
+        <h1>
+          {finding ? (
+            <>
+              {finding[0]}
+              <b>{finding[1]}</b>
+              {finding[2]}
+            </>
+          ) : error ? (
+            text().title
+          ) : (
+            text().comparing
+          )}
+        </h1>
         {shown && <p>{selectionText(shown)}</p>}
       </div>
       <Chart signal={signal} shown={shown} range={question.range} />
       {error && error.mistake.parameter !== 'q' && <ErrorNotice error={error} again={again} />}
       {shown?.answer.cut_short && <PartialNotice reason={shown.answer.cut_short} onward={again} />}
       {shown?.answer.has_more_fields && <p class="cut">{text().moreFields}</p>}
-      {shown && <Result key={JSON.stringify([shown.among, shown.selected, shown.during])} shown={shown} isLate={isLate} />}
+      {shown && (
+        <Result key={JSON.stringify([shown.among, shown.selected, shown.during])} shown={shown} isLate={isLate} />
+      )}
     </div>
   );
 }
 
-const nameOf = ({ service, name }: { service: string; name: string | null }) => (name === null ? service : `${service} ${name}`);
+const nameOf = ({ service, name }: { service: string; name: string | null }) =>
+  name === null ? service : `${service} ${name}`;
 
 function selectionText({ answer, selected, during }: Shown): string {
   const slow = answer.slow_operations[0];
-  return slow ? text().slow(nameOf(slow), duration(slow.slow_from_nano)) : [selected, during && timesText(during)].filter(Boolean).join(', ');
+  return slow
+    ? text().slow(nameOf(slow), duration(slow.slow_from_nano))
+    : [selected, during && timesText(during)].filter(Boolean).join(', ');
 }
 
 /** Both sides over time. Dragging in it selects anew. */
@@ -90,16 +128,28 @@ function Chart({ signal, shown, range: within }: { signal: Signal; shown: Shown 
   const heat = useLoad(signal === 'spans' ? key : null, (stop) => durationsOverTime(question, stop));
   const bars = useLoad(signal === 'logs' ? key : null, (stop) => histogram(question, stop));
   const bounds = shown && durationsIn(shown.selected);
-  const picked = shown && (shown.during || (bounds && shown.selected)) ? { ...(shown.during ?? within), ...bounds } : null;
+  const picked =
+    shown && (shown.during || (bounds && shown.selected)) ? { ...(shown.during ?? within), ...bounds } : null;
   const pick = (chosen: Picked) => {
     const { start, end } = toMoments(chosen.start, chosen.end);
     change({ q: question.q, selected: ofDurations(chosen), slowest: null, from: start, to: end });
   };
-  if (signal === 'spans') return <Heatmap durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} />;
-  return <VolumeChart bars={bars.value?.bars ?? []} interval={bars.value?.interval ?? 1} range={within} picked={picked} pick={pick} isLate={bars.isLate} />;
+  if (signal === 'spans')
+    return <Heatmap durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} />;
+  return (
+    <VolumeChart
+      bars={bars.value?.bars ?? []}
+      interval={bars.value?.interval ?? 1}
+      range={within}
+      picked={picked}
+      pick={pick}
+      isLate={bars.isLate}
+    />
+  );
 }
 
-const toList = (signal: Signal, changes: Changes) => href(signal === 'spans' ? '/traces' : '/logs', { ...carried(), ...changes });
+const toList = (signal: Signal, changes: Changes) =>
+  href(signal === 'spans' ? '/traces' : '/logs', { ...carried(), ...changes });
 
 function Result({ shown, isLate }: { shown: Shown; isLate: boolean }) {
   const { signal, answer, among } = shown;
@@ -114,69 +164,136 @@ function Result({ shown, isLate }: { shown: Shown; isLate: boolean }) {
   // Another span of the trace meets such a condition, so it cannot be joined with the query.
   const queryOf = (one: Condition) => (elsewhere.includes(one) ? one.q : and(among, one.q));
   const links = (one: Condition): [string, string][] => {
-    const column: [string, string][] = ['body', 'level', 'service', 'duration'].includes(one.field) ? [] : [[text().column, toList(signal, { q: among, columns: one.field, order: shown.isSlowest ? 'slowest' : null })]];
+    const column: [string, string][] = ['body', 'level', 'service', 'duration'].includes(one.field)
+      ? []
+      : [[text().column, toList(signal, { q: among, columns: one.field, order: shown.isSlowest ? 'slowest' : null })]];
     const only = toList(signal, { q: queryOf(one) });
-    return elsewhere.includes(one) ? [[text().find, only], ...column] : [[text().only, only], [text().not, toList(signal, { q: and(among, one.not_q) })], ...column];
+    return elsewhere.includes(one)
+      ? [[text().find, only], ...column]
+      : [[text().only, only], [text().not, toList(signal, { q: and(among, one.not_q) })], ...column];
   };
-  const step = (by: number) => setPlace(Math.min(rows.length - 1, Math.max(0, (chosen ? rows.indexOf(chosen) : 0) + by)));
-  const enter = ({ target }: KeyboardEvent) => (target instanceof HTMLElement && target.matches('a, button') ? target.click() : chosen && go(toList(signal, { q: queryOf(chosen) })));
+  const step = (by: number) =>
+    setPlace(Math.min(rows.length - 1, Math.max(0, (chosen ? rows.indexOf(chosen) : 0) + by)));
+  const enter = ({ target }: KeyboardEvent) =>
+    target instanceof HTMLElement && target.matches('a, button')
+      ? target.click()
+      : chosen && go(toList(signal, { q: queryOf(chosen) }));
   useKeys({ j: () => step(1), k: () => step(-1), Enter: enter });
 
   const explained = answer.differences.filter((one) => one.explained_by !== null);
   const fields = (conditions: Condition[]) => new Set(conditions.map((one) => one.field)).size;
   const because = (reason: 'failure' | 'operation') => fields(explained.filter((one) => one.explained_by === reason));
   const folded = [
-    because('failure') && text().folded.failure(because('failure')), because('operation') && text().folded.operation(because('operation'), signal),
-    answer.totals.alike && text().alike(answer.totals.alike), answer.totals.unique && text().unique(answer.totals.unique),
+    because('failure') && text().folded.failure(because('failure')),
+    because('operation') && text().folded.operation(because('operation'), signal),
+    answer.totals.alike && text().alike(answer.totals.alike),
+    answer.totals.unique && text().unique(answer.totals.unique),
   ].filter(Boolean);
-  const sampleOf = (side: 'selected' | 'others') => (compared[side] === matched[side] ? text().allOf(count(matched[side])) : text().partOf(count(compared[side]), count(matched[side])));
+  const sampleOf = (side: 'selected' | 'others') =>
+    compared[side] === matched[side]
+      ? text().allOf(count(matched[side]))
+      : text().partOf(count(compared[side]), count(matched[side]));
   const isCompared = matched.selected > 0 && matched.others > 0 && !answer.is_too_few;
   const hasMore = folded.length > 0 || all.length > SHOWN;
   return (
     <div class={`book${isLate ? ' late' : ''}`}>
       <section>
         <div class="bar">
-          <span role="status">{all.length > 0 && <><b>{text().apart(fields(all))}</b>{text().apartRest(fields(all), duration(answer.took_ms * 1e6))}</>}</span>
+          <span role="status">
+            {all.length > 0 && (
+              <>
+                <b>{text().apart(fields(all))}</b>
+                {text().apartRest(fields(all), duration(answer.took_ms * 1e6))}
+              </>
+            )}
+          </span>
           <a href={toList(signal, { q: param('q') })}>{text().back}</a>
-          <CopyText value={asText(answer, [findingOf(answer, signal, shown.isSlowest).join(''), selectionText(shown)])} hint="y" hasKey />
+          <CopyText
+            value={asText(answer, [findingOf(answer, signal, shown.isSlowest).join(''), selectionText(shown)])}
+            hint="y"
+            hasKey
+          />
         </div>
         {main && isCompared && (
           <p class="said like">
-            {text().main(share(main.counts.selected / compared.selected), nameOf(main), share(main.counts.others / compared.others))}
+            {text().main(
+              share(main.counts.selected / compared.selected),
+              nameOf(main),
+              share(main.counts.others / compared.others),
+            )}
             <a href={hrefWith({ q: and(among, main.q) })}>{text().within(nameOf(main))}</a>
           </p>
         )}
         <Conditions title={text().attribute} conditions={own} of={compared} chosen={chosen} links={links} />
         {matched.others > 0 && answer.untested.length > 0 && (
           <>
-            <Conditions title={text().untested} conditions={answer.untested.slice(0, SHOWN)} of={compared} links={links} />
+            <Conditions
+              title={text().untested}
+              conditions={answer.untested.slice(0, SHOWN)}
+              of={compared}
+              links={links}
+            />
             <p class="aside">{text().mayBeChance}</p>
           </>
         )}
         {isCompared && (
           <p class="aside">
-            {(compared.selected < matched.selected || compared.others < matched.others) && `${text().sampled(sampleOf('selected'), sampleOf('others'))} `}
+            {(compared.selected < matched.selected || compared.others < matched.others) &&
+              `${text().sampled(sampleOf('selected'), sampleOf('others'))} `}
             {folded.length > 0 && `${text().further}${folded.join(', ')}. `}
-            {hasMore && <button type="button" class="act" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>{isWhole ? text().hide : text().show}</button>}
+            {hasMore && (
+              <button type="button" class="act" aria-expanded={isWhole} onClick={() => setWhole(!isWhole)}>
+                {isWhole ? text().hide : text().show}
+              </button>
+            )}
           </p>
         )}
         {isWhole && (
           <>
             <Conditions title={text().explained} conditions={explained} of={compared} links={links} />
             <Conditions title={text().alikeHead} conditions={answer.alike} of={compared} links={links} />
-            {answer.unique.length > 0 && <p class="aside">{text().uniqueHead} {answer.unique.join(', ')}</p>}
+            {answer.unique.length > 0 && (
+              <p class="aside">
+                {text().uniqueHead} {answer.unique.join(', ')}
+              </p>
+            )}
           </>
         )}
-        {traces && <Conditions title={text().elsewhere} conditions={elsewhere} of={traces.compared} chosen={chosen} links={links} />}
+        {traces && (
+          <Conditions
+            title={text().elsewhere}
+            conditions={elsewhere}
+            of={traces.compared}
+            chosen={chosen}
+            links={links}
+          />
+        )}
         {traces && <Steps traces={traces} />}
       </section>
-      {matched.selected > 0 && <Notes shown={shown} chosen={chosen && { condition: chosen, q: queryOf(chosen), isElsewhere: elsewhere.includes(chosen) }} />}
+      {matched.selected > 0 && (
+        <Notes
+          shown={shown}
+          chosen={chosen && { condition: chosen, q: queryOf(chosen), isElsewhere: elsewhere.includes(chosen) }}
+        />
+      )}
     </div>
   );
 }
 
-function Notes({ shown, chosen }: { shown: Shown; chosen: { condition: Condition; q: string; isElsewhere: boolean } | undefined }) {
-  const { signal, answer: { traces, slow_operations: slow }, among, selected, during } = shown;
+function Notes({
+  shown,
+  chosen,
+}: {
+  shown: Shown;
+  chosen: { condition: Condition; q: string; isElsewhere: boolean } | undefined;
+}) {
+  const {
+    signal,
+    answer: { traces, slow_operations: slow },
+    among,
+    selected,
+    during,
+  } = shown;
   const search = selected ? and(among, /\bOR\b|\|\|/.test(selected) ? `(${selected})` : selected) : among;
   const medians = [traces?.median_nano.selected ?? 0, traces?.median_nano.others ?? 0];
   return (
@@ -184,10 +301,34 @@ function Notes({ shown, chosen }: { shown: Shown; chosen: { condition: Condition
       <section class="next">
         <h2>{text().next}</h2>
         <ul>
-          {chosen && <li><a href={toList(signal, { q: chosen.q })}>{text().onlyValue(phraseOf(chosen.condition))}</a><kbd>Enter</kbd></li>}
-          {chosen && !chosen.isElsewhere && <li><a href={toList(signal, { q: and(among, chosen.condition.not_q) })}>{text().allBut(phraseOf(chosen.condition))}</a></li>}
-          <li><a href={toList(signal, { q: search, ...(during && toMoments(during.start, during.end)) })}>{text().onlySelected}</a></li>
-          {selected && <li><CreateAlert signal={signal} q={search} name={selectionText({ ...shown, during: null })} service={servicesIn(search)[0] ?? ''} /></li>}
+          {chosen && (
+            <li>
+              <a href={toList(signal, { q: chosen.q })}>{text().onlyValue(phraseOf(chosen.condition))}</a>
+              <kbd>Enter</kbd>
+            </li>
+          )}
+          {chosen && !chosen.isElsewhere && (
+            <li>
+              <a href={toList(signal, { q: and(among, chosen.condition.not_q) })}>
+                {text().allBut(phraseOf(chosen.condition))}
+              </a>
+            </li>
+          )}
+          <li>
+            <a href={toList(signal, { q: search, ...(during && toMoments(during.start, during.end)) })}>
+              {text().onlySelected}
+            </a>
+          </li>
+          {selected && (
+            <li>
+              <CreateAlert
+                signal={signal}
+                q={search}
+                name={selectionText({ ...shown, during: null })}
+                service={servicesIn(search)[0] ?? ''}
+              />
+            </li>
+          )}
         </ul>
       </section>
       {traces && traces.median_nano.others !== null && (
@@ -195,7 +336,11 @@ function Notes({ shown, chosen }: { shown: Shown; chosen: { condition: Condition
           <h2>{text().median}</h2>
           <ul>
             {[text().selected, text().theOthers].map((name, side) => (
-              <li key={name}>{name}<i style={{ width: `${((medians[side] ?? 0) / Math.max(1, ...medians)) * 100}%` }} /><span>{duration(medians[side] ?? 0)}</span></li>
+              <li key={name}>
+                {name}
+                <i style={{ width: `${((medians[side] ?? 0) / Math.max(1, ...medians)) * 100}%` }} />
+                <span>{duration(medians[side] ?? 0)}</span>
+              </li>
             ))}
           </ul>
         </section>
@@ -203,7 +348,14 @@ function Notes({ shown, chosen }: { shown: Shown; chosen: { condition: Condition
       {traces && traces.examples.length > 0 && (
         <section>
           <h2>{text().three}</h2>
-          <ul>{traces.examples.map((one, index) => <li key={index}><a href={href(`/trace/${one.trace_id}`)}>{text().examples[index]}</a><span>{duration(one.duration_nano)}</span></li>)}</ul>
+          <ul>
+            {traces.examples.map((one, index) => (
+              <li key={index}>
+                <a href={href(`/trace/${one.trace_id}`)}>{text().examples[index]}</a>
+                <span>{duration(one.duration_nano)}</span>
+              </li>
+            ))}
+          </ul>
         </section>
       )}
       {slow.length > 1 && (
@@ -211,7 +363,12 @@ function Notes({ shown, chosen }: { shown: Shown; chosen: { condition: Condition
           <h2>{text().otherSlow}</h2>
           <ul>
             {slow.slice(1).map((one) => (
-              <li key={one.q}><a href={hrefWith({ q: and(param('q'), one.q), selected: one.selected, slowest: null })}>{nameOf(one)}</a><span>{text().slowOnes(count(one.slow), duration(one.slow_from_nano))}</span></li>
+              <li key={one.q}>
+                <a href={hrefWith({ q: and(param('q'), one.q), selected: one.selected, slowest: null })}>
+                  {nameOf(one)}
+                </a>
+                <span>{text().slowOnes(count(one.slow), duration(one.slow_from_nano))}</span>
+              </li>
             ))}
           </ul>
         </section>

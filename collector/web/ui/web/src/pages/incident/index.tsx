@@ -29,19 +29,47 @@ export default function IncidentPage() {
   const service = named();
   const within = range();
   const of = JSON.stringify([within, now.value, zone()]);
-  const { value, error, again, isLate } = useLoad(of, async (signal) => ({ found: await findings(within, signal), range: within, of }));
+  const { value, error, again, isLate } = useLoad(of, async (signal) => ({
+    found: await findings(within, signal),
+    range: within,
+    of,
+  }));
   const at = Date.parse(param('at'));
   const fault = value && faultIn(value.found, service, param('id'), at);
   useTitle(fault ? `${service}: ${whatOf(fault)}` : text().incident(service));
   return (
     <>
-      <QueryBox question={condition('service', service)} label={text().label} hint={text().hint} run={(asked) => { refresh(); go(destination(asked)); }}><TimePicker /></QueryBox>
+      <QueryBox
+        question={condition('service', service)}
+        label={text().label}
+        hint={text().hint}
+        run={(asked) => {
+          refresh();
+          go(destination(asked));
+        }}
+      >
+        <TimePicker />
+      </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
-      {value && fault && <div class={isLate ? 'incident late' : 'incident'}><Incident key={`${fault.id} ${value.of}`} fault={fault} {...value} /></div>}
+      {value && fault && (
+        <div class={isLate ? 'incident late' : 'incident'}>
+          <Incident key={`${fault.id} ${value.of}`} fault={fault} {...value} />
+        </div>
+      )}
       {value && !fault && (
         <>
-          <div class="finding"><h1>{text().incident(service)} {!Number.isNaN(at) && text().around(told(at))}</h1></div>
-          {value.found.cut_short ? <PartialNotice reason={value.found.cut_short} onward={again} /> : <p class="cut">{text().absent} <a href={toService(service)}>{text().service}</a></p>}
+          <div class="finding">
+            <h1>
+              {text().incident(service)} {!Number.isNaN(at) && text().around(told(at))}
+            </h1>
+          </div>
+          {value.found.cut_short ? (
+            <PartialNotice reason={value.found.cut_short} onward={again} />
+          ) : (
+            <p class="cut">
+              {text().absent} <a href={toService(service)}>{text().service}</a>
+            </p>
+          )}
         </>
       )}
     </>
@@ -55,38 +83,106 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
   const fleet = useLoad(of, (signal) => fleetOf(fault.service, within, signal));
   const alerts = useLoad(of, (signal) => alertsOf(fault, within, signal));
   // A week of spans is the dearest question, so it comes last. A file has no earlier spans.
-  const before = useLoad(isFile || lanes.isLoading || toll.isLoading ? undefined : of, (signal) => lastTime(fault, rates, signal));
+  const before = useLoad(isFile || lanes.isLoading || toll.isLoading ? undefined : of, (signal) =>
+    lastTime(fault, rates, signal),
+  );
   const loads = [lanes, toll, fleet, alerts];
   const error = loads.find((load) => load.error)?.error;
   const cutShort = found.cut_short ?? toll.value?.cutShort ?? fleet.value?.cutShort;
   const restarted = restartedIn(fleet.value?.instances ?? [], fault, within);
-  const known: Known = { fault, range: within, messages: messagesOf(found, fault), lanes: lanes.value?.lanes, toll: toll.value, restarted, lastTime: before.value };
+  const known: Known = {
+    fault,
+    range: within,
+    messages: messagesOf(found, fault),
+    lanes: lanes.value?.lanes,
+    toll: toll.value,
+    restarted,
+    lastTime: before.value,
+  };
   const services = servicesOf(fault);
-  const releases = [...new Map([...(fault.release ? [fault.release] : []), ...found.releases.filter(({ service }) => services.includes(service))].map((one) => [`${one.service} ${one.version}`, one])).values()].slice(0, 6);
-  const address = location.origin + hrefWith({ id: fault.id, at: fault.since, ...carried(), ...toMoments(within.start, within.end) }).replaceAll('%3A', ':');
+  const releases = [
+    ...new Map(
+      [
+        ...(fault.release ? [fault.release] : []),
+        ...found.releases.filter(({ service }) => services.includes(service)),
+      ].map((one) => [`${one.service} ${one.version}`, one]),
+    ).values(),
+  ].slice(0, 6);
+  const address =
+    location.origin +
+    hrefWith({ id: fault.id, at: fault.since, ...carried(), ...toMoments(within.start, within.end) }).replaceAll(
+      '%3A',
+      ':',
+    );
   const [head, ...lines] = chatText(known, address);
-  const counts = [alerts.value?.length ? text().alerts(alerts.value.length) : '', releases.length > 0 ? text().deployments(releases.length) : ''].filter(Boolean);
+  const counts = [
+    alerts.value?.length ? text().alerts(alerts.value.length) : '',
+    releases.length > 0 ? text().deployments(releases.length) : '',
+  ].filter(Boolean);
   useKeys({ c: () => go(toCommon(known)) });
   return (
     <>
       <FindingBanner all={[{ ...toldFault(fault, within), href: '', onward: '', facts: [] }]} none="" />
       <div class="bar">
-        <span><b>{text().services(services.length)}</b>{counts.map((one) => `, ${one}`)}</span>
+        <span>
+          <b>{text().services(services.length)}</b>
+          {counts.map((one) => `, ${one}`)}
+        </span>
         <CopyText value={address} label={text().link} hint="l" hasKey />
         <CopyText value={[head, ...lines].join('\n')} label={text().asText} hint="y" hasKey />
-        {!isFile && <SaveFile service={fault.service} about={`${fault.service}: ${whatOf(fault)}`} range={within} link={address} />}
-        <CreateAlert signal="spans" q={fault.q} name={`${fault.service}: ${workOf(fault)}`} service={fault.service} {...rates} />
+        {!isFile && (
+          <SaveFile
+            service={fault.service}
+            about={`${fault.service}: ${whatOf(fault)}`}
+            range={within}
+            link={address}
+          />
+        )}
+        <CreateAlert
+          signal="spans"
+          q={fault.q}
+          name={`${fault.service}: ${workOf(fault)}`}
+          service={fault.service}
+          {...rates}
+        />
       </div>
       {error && <ErrorNotice error={error} again={() => loads.forEach((load) => load.again())} />}
       <dl class="facts">
-        {factsOf(known).map(({ name, said, links }) => <div key={name}><dt>{name}</dt><dd>{said}{links.map((link) => <> <a href={link.href}>{link.text}</a></>)}</dd></div>)}
+        {factsOf(known).map(({ name, said, links }) => (
+          <div key={name}>
+            <dt>{name}</dt>
+            <dd>
+              {said}
+              {links.map((link) => (
+                <>
+                  {' '}
+                  <a href={link.href}>{link.text}</a>
+                </>
+              ))}
+            </dd>
+          </div>
+        ))}
       </dl>
       {cutShort && <PartialNotice reason={cutShort} />}
-      {lanes.value && <Lanes fault={fault} {...lanes.value} range={within} releases={releases} restarted={restarted} alerts={alerts.value ?? []} />}
+      {lanes.value && (
+        <Lanes
+          fault={fault}
+          {...lanes.value}
+          range={within}
+          releases={releases}
+          restarted={restarted}
+          alerts={alerts.value ?? []}
+        />
+      )}
       <Sample fault={fault} range={within} of={of} traces={toll.value?.traces} />
       <section class="chat">
-        <h2>{text().chat} <span>{text().forChat}</span></h2>
-        <pre><b>{head}</b>{lines.map((line) => `\n${line}`)}</pre>
+        <h2>
+          {text().chat} <span>{text().forChat}</span>
+        </h2>
+        <pre>
+          <b>{head}</b>
+          {lines.map((line) => `\n${line}`)}
+        </pre>
       </section>
     </>
   );

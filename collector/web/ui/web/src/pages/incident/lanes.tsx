@@ -35,7 +35,9 @@ export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts 
       <ul>
         {lanes.map(({ service, series, part }, index) => (
           <li key={service}>
-            <a class={colourOf(service)} href={toService(service)} title={service}>{service}</a>
+            <a class={colourOf(service)} href={toService(service)} title={service}>
+              {service}
+            </a>
             <Requests series={series} hasOwnScale={index === 0} />
             {part > 0 ? <b>{share(part)}</b> : <span>0</span>}
           </li>
@@ -43,7 +45,9 @@ export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts 
         <Memory instances={restarted} range={range} drawn={drawn} />
         {restarts.length > 0 && (
           <Event name={text().restarts} end={reasonText(restarts.at(-1)?.reason ?? '')}>
-            {restarts.map(({ time }, index) => <i key={index} class="moment" title={clock(time)} style={left(time)} />)}
+            {restarts.map(({ time }, index) => (
+              <i key={index} class="moment" title={clock(time)} style={left(time)} />
+            ))}
           </Event>
         )}
         {releases.map(({ service, version, time: when }) => {
@@ -51,27 +55,56 @@ export function Lanes({ fault, lanes, drawn, range, releases, restarted, alerts 
           return (
             <Event key={`${service} ${version}`} name={text().deployed} end="">
               <i class="moment" style={left(time)} />
-              <em style={at(time, drawn) > 0.5 ? { right: `${100 - at(time, drawn) * 100}%` } : left(time)}>{text().release(`${service} ${version}`, clock(time))}</em>
+              <em style={at(time, drawn) > 0.5 ? { right: `${100 - at(time, drawn) * 100}%` } : left(time)}>
+                {text().release(`${service} ${version}`, clock(time))}
+              </em>
             </Event>
           );
         })}
         {alerts.map((alert) => (
-          <Event key={alert.name} name={<a href={href('/alerts', { ...carried(), rule: alert.name })} title={alert.name}>{alert.name}</a>} end={alert.firing.length > 0 ? text().fired(clock(firedAt(alert))) : text().pending}>
-            {alert.pending.map((run, index) => <u key={index} style={stretch(run)} />)}
-            {alert.firing.map((run, index) => <i key={index} style={stretch(run)} />)}
+          <Event
+            key={alert.name}
+            name={
+              <a href={href('/alerts', { ...carried(), rule: alert.name })} title={alert.name}>
+                {alert.name}
+              </a>
+            }
+            end={alert.firing.length > 0 ? text().fired(clock(firedAt(alert))) : text().pending}
+          >
+            {alert.pending.map((run, index) => (
+              <u key={index} style={stretch(run)} />
+            ))}
+            {alert.firing.map((run, index) => (
+              <i key={index} style={stretch(run)} />
+            ))}
           </Event>
         ))}
       </ul>
-      <div class="over" aria-hidden="true"><i style={left(Date.parse(fault.since))} />{fault.until && <i style={left(Date.parse(fault.until))} />}</div>
+      <div class="over" aria-hidden="true">
+        <i style={left(Date.parse(fault.since))} />
+        {fault.until && <i style={left(Date.parse(fault.until))} />}
+      </div>
       <ol class="axis" aria-hidden="true">
-        {ticks(drawn, zone()).filter(({ time }) => at(time, drawn) > 0.03 && at(time, drawn) < 0.97).map((tick) => <li key={tick.time} style={left(tick.time)}>{tick.text}</li>)}
+        {ticks(drawn, zone())
+          .filter(({ time }) => at(time, drawn) > 0.03 && at(time, drawn) < 0.97)
+          .map((tick) => (
+            <li key={tick.time} style={left(tick.time)}>
+              {tick.text}
+            </li>
+          ))}
       </ol>
     </section>
   );
 }
 
 function Event({ name, end, children }: { name: ComponentChildren; end: string; children: ComponentChildren }) {
-  return <li class="event"><span>{name}</span><div>{children}</div><span>{end}</span></li>;
+  return (
+    <li class="event">
+      <span>{name}</span>
+      <div>{children}</div>
+      <span>{end}</span>
+    </li>
+  );
 }
 
 /** The memory of the instances that restarted; their limit is the dotted line. */
@@ -86,7 +119,16 @@ function Memory({ instances, range, drawn }: { instances: Instance[]; range: Ran
       <span>{text().memory}</span>
       <svg class="memory" viewBox="0 0 1000 30" preserveAspectRatio="none" aria-hidden="true">
         {limit > 0 && <path class="limit" d={`M0 ${y(limit)}H1000`} />}
-        {measured.map(({ name, memory }) => <path key={name} d={lineOf(memory, (index) => at(range.start + (index / (memory.length - 1)) * (range.end - range.start), drawn) * 1000, y)} />)}
+        {measured.map(({ name, memory }) => (
+          <path
+            key={name}
+            d={lineOf(
+              memory,
+              (index) => at(range.start + (index / (memory.length - 1)) * (range.end - range.start), drawn) * 1000,
+              y,
+            )}
+          />
+        ))}
       </svg>
       <span>{bytes(limit || top)}</span>
     </li>

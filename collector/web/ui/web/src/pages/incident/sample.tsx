@@ -22,7 +22,10 @@ const LINES_MAX = 2;
 
 /** The spans that tell the story: the affected one, the way to it, what failed or took the time below it, and those that logged a warning. */
 export function telling(tree: Tree, affected: Node | undefined, warned: Set<string>): Node[] {
-  const isBelow = (node: Node | null): boolean => node !== null && node.depth >= (affected?.depth ?? 0) && (node === affected || (node.depth < 64 && isBelow(node.parent)));
+  const isBelow = (node: Node | null): boolean =>
+    node !== null &&
+    node.depth >= (affected?.depth ?? 0) &&
+    (node === affected || (node.depth < 64 && isBelow(node.parent)));
   const isLong = (node: Node) => node.span.duration_nano * 5 >= (affected?.span.duration_nano ?? Infinity);
   const wanted = [
     ...(affected ? [affected] : tree.nodes.slice(0, 1)),
@@ -39,48 +42,114 @@ export function telling(tree: Tree, affected: Node | undefined, warned: Set<stri
 
 const weight = ({ level }: Record_) => ['warn', 'error', 'fatal'].indexOf(level ?? '');
 
-export function Sample({ fault, range, of, traces }: { fault: Fault; range: Range; of: string; traces: number | undefined }) {
+export function Sample({
+  fault,
+  range,
+  of,
+  traces,
+}: {
+  fault: Fault;
+  range: Range;
+  of: string;
+  traces: number | undefined;
+}) {
   const samples = useLoad(of, (signal) => samplesOf(fault, range, signal));
   const all = samples.value ?? [];
   const chosen = all.find(({ span_id }) => span_id === param('span')) ?? all[0];
-  const { value: trace, error, again, isLate } = useLoad(chosen ? chosen.trace_id : null, (signal) => readTrace(chosen?.trace_id ?? '', signal));
+  const {
+    value: trace,
+    error,
+    again,
+    isLate,
+  } = useLoad(chosen ? chosen.trace_id : null, (signal) => readTrace(chosen?.trace_id ?? '', signal));
   const tree = useMemo(() => (trace?.spans.length ? treeOf(trace.spans) : null), [trace]);
   const failure = samples.error ?? error;
-  if (failure) return <ErrorNotice error={failure} again={() => { samples.again(); again(); }} />;
+  if (failure)
+    return (
+      <ErrorNotice
+        error={failure}
+        again={() => {
+          samples.again();
+          again();
+        }}
+      />
+    );
   const root = tree?.nodes[0];
   if (!trace || !tree || !root || !chosen) return null;
   const affected = tree.byId.get(chosen.span_id);
-  const rows = telling(tree, affected, new Set(trace.logs.filter((record) => weight(record) >= 0).map(({ span_id }) => span_id ?? '')));
+  const rows = telling(
+    tree,
+    affected,
+    new Set(trace.logs.filter((record) => weight(record) >= 0).map(({ span_id }) => span_id ?? '')),
+  );
   const colourOf = coloursAmong([...servicesOf(fault), ...rows.map(({ span }) => span.service)]);
-  const place = (from: number, to: number) => ({ left: `${(from / tree.length) * 100}%`, width: `${((to - from) / tree.length) * 100}%` });
+  const place = (from: number, to: number) => ({
+    left: `${(from / tree.length) * 100}%`,
+    width: `${((to - from) / tree.length) * 100}%`,
+  });
   const toTrace = (span?: string) => href(`/trace/${root.span.trace_id}`, { span, tz: param('tz') });
-  const other = all.slice(all.indexOf(chosen) + 1).concat(all).find(({ trace_id }) => trace_id !== chosen.trace_id);
+  const other = all
+    .slice(all.indexOf(chosen) + 1)
+    .concat(all)
+    .find(({ trace_id }) => trace_id !== chosen.trace_id);
   return (
     <section class={isLate ? 'pair late' : 'pair'}>
       <header>
         <h2>{traces ? text().oneOf(count(traces)) : text().one}</h2>
-        <small>{text().at(root.span.name, precise(Number(tree.begun / 1_000_000n)), duration(root.span.duration_nano))}</small>
+        <small>
+          {text().at(root.span.name, precise(Number(tree.begun / 1_000_000n)), duration(root.span.duration_nano))}
+        </small>
         <small>{text().wrote}</small>
       </header>
       <ol>
         {rows.map((node) => {
           const { span, failure: fails } = node;
-          const lines = trace.logs.filter(({ span_id }) => span_id === span.span_id).sort((a, b) => weight(b) - weight(a)).slice(0, LINES_MAX);
-          const work = ownWork(node).filter(([from, to]) => node.children.length === 0 || (to - from) * 50 > tree.length).slice(0, 20);
-          const isSlow = fault.kind !== 'failure' && work.some(([from, to]) => (to - from) * 2 > (affected?.span.duration_nano ?? Infinity));
+          const lines = trace.logs
+            .filter(({ span_id }) => span_id === span.span_id)
+            .sort((a, b) => weight(b) - weight(a))
+            .slice(0, LINES_MAX);
+          const work = ownWork(node)
+            .filter(([from, to]) => node.children.length === 0 || (to - from) * 50 > tree.length)
+            .slice(0, 20);
+          const isSlow =
+            fault.kind !== 'failure' &&
+            work.some(([from, to]) => (to - from) * 2 > (affected?.span.duration_nano ?? Infinity));
           return (
-            <li key={span.span_id} class={fails === 'cause' ? 'cause' : fails === 'passed' ? 'passed' : isSlow ? 'slow' : undefined}>
-              <a href={toTrace(span.span_id)} title={`${span.service ?? ''} ${span.name}`} style={{ paddingLeft: `${Math.min(8, node.depth - (rows[0]?.depth ?? 0)) * 14}px` }}>
-                <b class={colourOf(span.service)}>{span.service}</b> {span.name}{fails && httpStatusOf(span) >= 400 && <em> {httpStatusOf(span)}</em>}
+            <li
+              key={span.span_id}
+              class={fails === 'cause' ? 'cause' : fails === 'passed' ? 'passed' : isSlow ? 'slow' : undefined}
+            >
+              <a
+                href={toTrace(span.span_id)}
+                title={`${span.service ?? ''} ${span.name}`}
+                style={{ paddingLeft: `${Math.min(8, node.depth - (rows[0]?.depth ?? 0)) * 14}px` }}
+              >
+                <b class={colourOf(span.service)}>{span.service}</b> {span.name}
+                {fails && httpStatusOf(span) >= 400 && <em> {httpStatusOf(span)}</em>}
               </a>
               <span>{duration(span.duration_nano)}</span>
-              <div class={colourOf(span.service)}><u style={place(node.start, node.end)} />{work.map(([from, to]) => <i key={from} style={place(from, to)} />)}</div>
+              <div class={colourOf(span.service)}>
+                <u style={place(node.start, node.end)} />
+                {work.map(([from, to]) => (
+                  <i key={from} style={place(from, to)} />
+                ))}
+              </div>
               <div class="lines">
                 {lines.map((record) => {
                   const level = sign(record.level);
-                  return <p key={record.id} class={level?.kind} title={bodyText(record.body).slice(0, 1000)}><abbr title={level?.name}>{level?.letter}</abbr><Message body={record.body} /></p>;
+                  return (
+                    <p key={record.id} class={level?.kind} title={bodyText(record.body).slice(0, 1000)}>
+                      <abbr title={level?.name}>{level?.letter}</abbr>
+                      <Message body={record.body} />
+                    </p>
+                  );
                 })}
-                {lines.length === 0 && fails === 'cause' && span.status_message && <p title={span.status_message.slice(0, 1000)}><abbr /><Message body={span.status_message} /></p>}
+                {lines.length === 0 && fails === 'cause' && span.status_message && (
+                  <p title={span.status_message.slice(0, 1000)}>
+                    <abbr />
+                    <Message body={span.status_message} />
+                  </p>
+                )}
               </div>
             </li>
           );
@@ -89,9 +158,20 @@ export function Sample({ fault, range, of, traces }: { fault: Fault; range: Rang
       <p class="onward">
         {tree.nodes.length > rows.length && <span>{text().others(tree.nodes.length - rows.length)}</span>}
         <a href={toTrace(chosen.span_id)}>{text().whole}</a>
-        {other && <button type="button" onClick={() => change({ span: other.span_id }, 'replace')}>{text().another}</button>}
+        {other && (
+          <button type="button" onClick={() => change({ span: other.span_id }, 'replace')}>
+            {text().another}
+          </button>
+        )}
         <a href={href('/traces', { ...carried(), q: fault.q })}>{text().allTraces}</a>
-        <a href={href('/logs', { ...carried(), q: `service in (${servicesOf(fault).slice(0, 20).map(valueText).join(', ')})` })}>{text().logs}</a>
+        <a
+          href={href('/logs', {
+            ...carried(),
+            q: `service in (${servicesOf(fault).slice(0, 20).map(valueText).join(', ')})`,
+          })}
+        >
+          {text().logs}
+        </a>
       </p>
     </section>
   );

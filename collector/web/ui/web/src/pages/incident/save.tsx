@@ -9,16 +9,30 @@ import '../../components/create-alert.css';
 
 const text = texts({
   en: {
-    open: 'Save as a file', about: 'About', mask: 'Fields to mask, with commas', save: 'Save the file', saving: 'Saving…', close: 'Close',
-    holds: (start: string, end: string) => `The file holds the logs, traces, metrics and findings of all services from ${start} to ${end}.`,
+    open: 'Save as a file',
+    about: 'About',
+    mask: 'Fields to mask, with commas',
+    save: 'Save the file',
+    saving: 'Saving…',
+    close: 'Close',
+    holds: (start: string, end: string) =>
+      `The file holds the logs, traces, metrics and findings of all services from ${start} to ${end}.`,
     secrets: 'Tokens, passwords, card numbers and resident numbers are masked too, where they can be recognised.',
-    saved: 'The file is saved. Open it anywhere with', silent: 'The server does not answer. Try again.',
+    saved: 'The file is saved. Open it anywhere with',
+    silent: 'The server does not answer. Try again.',
   },
   ko: {
-    open: '파일로 저장', about: '설명', mask: '마스킹할 필드(쉼표로 구분)', save: '파일 저장', saving: '저장 중…', close: '닫기',
-    holds: (start: string, end: string) => `${start}부터 ${end}까지 모든 서비스의 로그, 트레이스, 메트릭, 발견된 문제가 파일에 담깁니다.`,
+    open: '파일로 저장',
+    about: '설명',
+    mask: '마스킹할 필드(쉼표로 구분)',
+    save: '파일 저장',
+    saving: '저장 중…',
+    close: '닫기',
+    holds: (start: string, end: string) =>
+      `${start}부터 ${end}까지 모든 서비스의 로그, 트레이스, 메트릭, 발견된 문제가 파일에 담깁니다.`,
     secrets: '토큰, 비밀번호, 카드 번호, 주민등록번호도 식별되는 대로 마스킹합니다.',
-    saved: '파일을 저장했습니다. 어디서든 다음 명령으로 열 수 있습니다:', silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
+    saved: '파일을 저장했습니다. 어디서든 다음 명령으로 열 수 있습니다:',
+    silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
   },
 });
 
@@ -34,7 +48,9 @@ export function SaveFile(saved: Saved) {
   const [isOpen, setOpen] = useState(false);
   return (
     <>
-      <button type="button" class="act tell-me" aria-haspopup="dialog" onClick={() => setOpen(true)}>{text().open}</button>
+      <button type="button" class="act tell-me" aria-haspopup="dialog" onClick={() => setOpen(true)}>
+        {text().open}
+      </button>
       {isOpen && <Form {...saved} close={() => setOpen(false)} />}
     </>
   );
@@ -49,7 +65,12 @@ function Form({ service, about, range, link, close }: Saved & { close: () => voi
   const save = async (form: FormData) => {
     const view = new URL(link);
     view.searchParams.delete('tenant');
-    const params = { ...asked(range), about: String(form.get('about')), mask: String(form.get('mask')), view: view.pathname + view.search };
+    const params = {
+      ...asked(range),
+      about: String(form.get('about')),
+      mask: String(form.get('mask')),
+      view: view.pathname + view.search,
+    };
     const file = URL.createObjectURL(await (await open(address('/api/v1/incident/file', params), {})).blob());
     Object.assign(document.createElement('a'), { href: file, download: name }).click();
     setTimeout(() => URL.revokeObjectURL(file), 60_000);
@@ -57,22 +78,49 @@ function Form({ service, about, range, link, close }: Saved & { close: () => voi
   const submit = (event: Event) => {
     event.preventDefault();
     setState('saving');
-    save(new FormData(event.target as HTMLFormElement)).then(() => setState('saved'), (error) => setState(error instanceof ApiError ? error : new ApiError(0, '')));
+    save(new FormData(event.target as HTMLFormElement)).then(
+      () => setState('saved'),
+      (error) => setState(error instanceof ApiError ? error : new ApiError(0, '')),
+    );
   };
   return (
-    <dialog class="keys telling" ref={dialog} aria-label={text().open} onClose={close} onKeyDown={(event) => event.stopPropagation()}>
+    <dialog
+      class="keys telling"
+      ref={dialog}
+      aria-label={text().open}
+      onClose={close}
+      onKeyDown={(event) => event.stopPropagation()}
+    >
       <h2>{text().open}</h2>
-      <p>{text().holds(told(range.start), told(range.end))} {text().secrets}</p>
+      <p>
+        {text().holds(told(range.start), told(range.end))} {text().secrets}
+      </p>
       <form onSubmit={submit}>
-        <label class="whole">{text().about}<input name="about" defaultValue={about} maxLength={300} /></label>
-        <label class="whole">{text().mask}<input name="mask" placeholder="user.email, client.address" spellcheck={false} /></label>
+        <label class="whole">
+          {text().about}
+          <input name="about" defaultValue={about} maxLength={300} />
+        </label>
+        <label class="whole">
+          {text().mask}
+          <input name="mask" placeholder="user.email, client.address" spellcheck={false} />
+        </label>
         <p class="whole" role="status">
-          {state === 'saved' && <>{text().saved} <b>outrigger incident open {name}</b></>}
-          {state instanceof ApiError && <span class="wrong">{state.isSilence ? text().silent : said(state.message)}</span>}
+          {state === 'saved' && (
+            <>
+              {text().saved} <b>outrigger incident open {name}</b>
+            </>
+          )}
+          {state instanceof ApiError && (
+            <span class="wrong">{state.isSilence ? text().silent : said(state.message)}</span>
+          )}
         </p>
-        <button class="act" type="submit" disabled={state === 'saving'}>{state === 'saving' ? text().saving : text().save}</button>
+        <button class="act" type="submit" disabled={state === 'saving'}>
+          {state === 'saving' ? text().saving : text().save}
+        </button>
       </form>
-      <button class="act" type="button" onClick={() => dialog.current?.close()}>{text().close}</button>
+      <button class="act" type="button" onClick={() => dialog.current?.close()}>
+        {text().close}
+      </button>
     </dialog>
   );
 }

@@ -6,12 +6,26 @@ import type { Collectors } from '../../components/collectors';
 
 const text = texts({
   en: {
-    collector: 'Collector', state: 'State', heard: 'last heard', records: 'records', parts: 'parts', size: 'size', own: 'this one', lacks: 'answers may lack some of its data',
+    collector: 'Collector',
+    state: 'State',
+    heard: 'last heard',
+    records: 'records',
+    parts: 'parts',
+    size: 'size',
+    own: 'this one',
+    lacks: 'answers may lack some of its data',
     silent: 'Start it again, or let another collector adopt it:',
     states: { live: 'running', stopped: 'stopped', silent: 'silent', behind: 'catching up', incomplete: 'incomplete' },
   },
   ko: {
-    collector: '컬렉터', state: '상태', heard: '마지막 기록', records: '레코드', parts: '파트', size: '크기', own: '현재 컬렉터', lacks: '일부 데이터가 결과에서 빠질 수 있음',
+    collector: '컬렉터',
+    state: '상태',
+    heard: '마지막 기록',
+    records: '레코드',
+    parts: '파트',
+    size: '크기',
+    own: '현재 컬렉터',
+    lacks: '일부 데이터가 결과에서 빠질 수 있음',
     silent: '다시 시작하거나 다른 컬렉터가 인계받게 하세요:',
     states: { live: '실행 중', stopped: '중지됨', silent: '응답 없음', behind: '동기화 중', incomplete: '불완전' },
   },
@@ -21,21 +35,49 @@ export function CollectorTable({ collectors }: Pick<Collectors, 'collectors'>) {
   return (
     <section class="collectors">
       <table class="ledger">
-        <thead><tr>{[text().collector, text().state, text().heard, text().records, text().parts, text().size].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
+        <thead>
+          <tr>
+            {[text().collector, text().state, text().heard, text().records, text().parts, text().size].map((name) => (
+              <th key={name} scope="col">
+                {name}
+              </th>
+            ))}
+          </tr>
+        </thead>
         <tbody>
           {collectors.map((one) => (
             <tr key={one.name}>
-              <th scope="row" title={one.name}>{one.name}</th>
-              <td class={one.is_missing ? 'bad' : undefined}>{text().states[one.state]}{one.is_self && `, ${text().own}`}{one.is_missing && `, ${text().lacks}`}</td>
+              <th scope="row" title={one.name}>
+                {one.name}
+              </th>
+              <td class={one.is_missing ? 'bad' : undefined}>
+                {text().states[one.state]}
+                {one.is_self && `, ${text().own}`}
+                {one.is_missing && `, ${text().lacks}`}
+              </td>
               <td>{one.last_heard ? told(Date.parse(one.last_heard)) : '–'}</td>
-              <td><b>{count(one.records)}</b></td><td>{count(one.parts)}</td><td>{bytes(one.bytes)}</td>
+              <td>
+                <b>{count(one.records)}</b>
+              </td>
+              <td>{count(one.parts)}</td>
+              <td>{bytes(one.bytes)}</td>
             </tr>
           ))}
         </tbody>
       </table>
-      {collectors.map((one) => (one.problem || one.state === 'silent') && (
-        <p key={one.name}><b>{one.name}</b> {one.problem ?? <>{text().silent} <code>outrigger data adopt {one.name} --url URL</code></>}</p>
-      ))}
+      {collectors.map(
+        (one) =>
+          (one.problem || one.state === 'silent') && (
+            <p key={one.name}>
+              <b>{one.name}</b>{' '}
+              {one.problem ?? (
+                <>
+                  {text().silent} <code>outrigger data adopt {one.name} --url URL</code>
+                </>
+              )}
+            </p>
+          ),
+      )}
     </section>
   );
 }

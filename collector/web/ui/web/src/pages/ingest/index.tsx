@@ -26,41 +26,106 @@ const LOOK_MS = 5000;
 
 const text = texts({
   en: {
-    title: 'Ingest', whole: 'Everything received is accounted for', lost: (records: string) => `${records} records were lost after they were accepted`, broken: 'The ledger’s totals do not add up',
-    tell: 'This is a bug; please report it with this page.', since: 'since this process started',
-    signal: 'Signal', tenant: 'Tenant', received: 'received', stored: 'stored', rejected: 'rejected', dropped: 'dropped', flight: 'in flight', retries: 'retried',
-    signals: { logs: 'log records', spans: 'spans', traces: 'spans', metrics: 'metric points' } as Record<string, string>,
-    refused: 'Refused requests', refusedWhy: 'the senders still have the data',
-    rejections: 'Rejected and dropped records', records: (number: string) => `${number} ${number === '1' ? 'record' : 'records'}`,
-    rules: 'Masked and dropped by rules', masked: (number: string) => `${number} values masked`, droppedByRule: (number: string) => `${number} records dropped`,
-    room: 'Storage', disk: 'On disk', parts: (size: string, records: string) => `${size} in ${records} records`, daily: 'Grows by', aDay: (size: string) => `${size} a day`,
-    left: 'Lasts for', days: (days: string) => `${days} more days at this rate`, byAge: 'old records expire by age before the disk is full',
-    wal: 'Write-ahead log of all signals', walUsed: (used: string, limit: string) => `${used} of ${limit}`, damaged: 'Damaged', damagedParts: (parts: string) => `${parts} parts are quarantined; see outrigger data check`,
-    readOnly: 'This process only reads the bucket', readOnlyWhy: 'It shows what these collectors have received.',
+    title: 'Ingest',
+    whole: 'Everything received is accounted for',
+    lost: (records: string) => `${records} records were lost after they were accepted`,
+    broken: 'The ledger’s totals do not add up',
+    tell: 'This is a bug; please report it with this page.',
+    since: 'since this process started',
+    signal: 'Signal',
+    tenant: 'Tenant',
+    received: 'received',
+    stored: 'stored',
+    rejected: 'rejected',
+    dropped: 'dropped',
+    flight: 'in flight',
+    retries: 'retried',
+    signals: { logs: 'log records', spans: 'spans', traces: 'spans', metrics: 'metric points' } as Record<
+      string,
+      string
+    >,
+    refused: 'Refused requests',
+    refusedWhy: 'the senders still have the data',
+    rejections: 'Rejected and dropped records',
+    records: (number: string) => `${number} ${number === '1' ? 'record' : 'records'}`,
+    rules: 'Masked and dropped by rules',
+    masked: (number: string) => `${number} values masked`,
+    droppedByRule: (number: string) => `${number} records dropped`,
+    room: 'Storage',
+    disk: 'On disk',
+    parts: (size: string, records: string) => `${size} in ${records} records`,
+    daily: 'Grows by',
+    aDay: (size: string) => `${size} a day`,
+    left: 'Lasts for',
+    days: (days: string) => `${days} more days at this rate`,
+    byAge: 'old records expire by age before the disk is full',
+    wal: 'Write-ahead log of all signals',
+    walUsed: (used: string, limit: string) => `${used} of ${limit}`,
+    damaged: 'Damaged',
+    damagedParts: (parts: string) => `${parts} parts are quarantined; see outrigger data check`,
+    readOnly: 'This process only reads the bucket',
+    readOnlyWhy: 'It shows what these collectors have received.',
     advice: 'What to fix in senders',
-    senders: 'Senders', service: 'Service', version: 'Version', another: 'Send from another service', none: 'No service sent anything in this range.',
+    senders: 'Senders',
+    service: 'Service',
+    version: 'Version',
+    another: 'Send from another service',
+    none: 'No service sent anything in this range.',
   },
   ko: {
-    title: '수집', whole: '수신한 데이터가 빠짐없이 집계되었습니다', lost: (records: string) => `수신 후 유실된 레코드 ${records}건`, broken: '집계의 합이 맞지 않습니다',
-    tell: '버그입니다. 이 페이지의 내용과 함께 제보해 주세요.', since: '이 프로세스가 시작된 뒤',
-    signal: '시그널', tenant: '테넌트', received: '수신', stored: '저장됨', rejected: '거절됨', dropped: '폐기됨', flight: '처리 중', retries: '재전송',
+    title: '수집',
+    whole: '수신한 데이터가 빠짐없이 집계되었습니다',
+    lost: (records: string) => `수신 후 유실된 레코드 ${records}건`,
+    broken: '집계의 합이 맞지 않습니다',
+    tell: '버그입니다. 이 페이지의 내용과 함께 제보해 주세요.',
+    since: '이 프로세스가 시작된 뒤',
+    signal: '시그널',
+    tenant: '테넌트',
+    received: '수신',
+    stored: '저장됨',
+    rejected: '거절됨',
+    dropped: '폐기됨',
+    flight: '처리 중',
+    retries: '재전송',
     signals: { logs: '로그 레코드', spans: '스팬', traces: '스팬', metrics: '메트릭 포인트' } as Record<string, string>,
-    refused: '거부된 요청', refusedWhy: '데이터는 보내는 쪽에 남아 있음',
-    rejections: '거절되거나 폐기된 레코드', records: (number: string) => `레코드 ${number}건`,
-    rules: '규칙에 따른 마스킹과 폐기', masked: (number: string) => `값 ${number}개 마스킹`, droppedByRule: (number: string) => `레코드 ${number}건 폐기`,
-    room: '저장 공간', disk: '디스크', parts: (size: string, records: string) => `${size}, ${records}건`, daily: '증가', aDay: (size: string) => `하루 ${size}`,
-    left: '남은 기간', days: (days: string) => `이 속도로 ${days}일`, byAge: '공간이 차기 전에 오래된 레코드가 만료됨',
-    wal: '전체 시그널의 미리 쓰기 로그(WAL)', walUsed: (used: string, limit: string) => `${limit} 중 ${used}`, damaged: '손상', damagedParts: (parts: string) => `파트 ${parts}개 격리됨, outrigger data check로 확인`,
-    readOnly: '이 프로세스는 버킷을 읽기만 합니다', readOnlyWhy: '아래 컬렉터들이 수신한 데이터를 보여 줍니다.',
+    refused: '거부된 요청',
+    refusedWhy: '데이터는 보내는 쪽에 남아 있음',
+    rejections: '거절되거나 폐기된 레코드',
+    records: (number: string) => `레코드 ${number}건`,
+    rules: '규칙에 따른 마스킹과 폐기',
+    masked: (number: string) => `값 ${number}개 마스킹`,
+    droppedByRule: (number: string) => `레코드 ${number}건 폐기`,
+    room: '저장 공간',
+    disk: '디스크',
+    parts: (size: string, records: string) => `${size}, ${records}건`,
+    daily: '증가',
+    aDay: (size: string) => `하루 ${size}`,
+    left: '남은 기간',
+    days: (days: string) => `이 속도로 ${days}일`,
+    byAge: '공간이 차기 전에 오래된 레코드가 만료됨',
+    wal: '전체 시그널의 미리 쓰기 로그(WAL)',
+    walUsed: (used: string, limit: string) => `${limit} 중 ${used}`,
+    damaged: '손상',
+    damagedParts: (parts: string) => `파트 ${parts}개 격리됨, outrigger data check로 확인`,
+    readOnly: '이 프로세스는 버킷을 읽기만 합니다',
+    readOnlyWhy: '아래 컬렉터들이 수신한 데이터를 보여 줍니다.',
     advice: '보내는 쪽에서 고칠 점',
-    senders: '보내는 서비스', service: '서비스', version: '버전', another: '다른 서비스에서 보내기', none: '이 범위에 데이터를 보낸 서비스가 없습니다.',
+    senders: '보내는 서비스',
+    service: '서비스',
+    version: '버전',
+    another: '다른 서비스에서 보내기',
+    none: '이 범위에 데이터를 보낸 서비스가 없습니다.',
   },
 });
 
 export default function Ingest() {
   useTitle(text().title);
   const { value, error, again } = useLoad('ledger', async (signal) => {
-    const [received, refused, bucket] = await Promise.all([ledger(signal), refusedRequests(signal), collectors(signal)]);
+    const [received, refused, bucket] = await Promise.all([
+      ledger(signal),
+      refusedRequests(signal),
+      collectors(signal),
+    ]);
     return { ...received, refused, bucket };
   });
   useEffect(() => {
@@ -71,7 +136,10 @@ export default function Ingest() {
   if (value.bucket.is_read_only) {
     return (
       <>
-        <div class="finding"><h1>{text().readOnly}</h1><p>{text().readOnlyWhy}</p></div>
+        <div class="finding">
+          <h1>{text().readOnly}</h1>
+          <p>{text().readOnlyWhy}</p>
+        </div>
         {error && <ErrorNotice error={error} again={again} />}
         <CollectorTable collectors={value.bucket.collectors} />
         <Advice />
@@ -92,13 +160,26 @@ export default function Ingest() {
       {value.replay.is_replaying && <PartialNotice reason="replaying" />}
       <Accounts accounts={value.accounts} />
       {value.bucket.has_bucket && <CollectorTable collectors={value.bucket.collectors} />}
-      {causes.length > 0 && <section class="refusals"><h2>{text().refused} <span>{text().refusedWhy}</span></h2><Causes causes={causes} /></section>}
+      {causes.length > 0 && (
+        <section class="refusals">
+          <h2>
+            {text().refused} <span>{text().refusedWhy}</span>
+          </h2>
+          <Causes causes={causes} />
+        </section>
+      )}
       {rejectedOf(value.accounts).length > 0 && (
-        <Reasons title={text().rejections} rows={rejectedOf(value.accounts).map(([reason, records]) => [reason, text().records(count(records))])} />
+        <Reasons
+          title={text().rejections}
+          rows={rejectedOf(value.accounts).map(([reason, records]) => [reason, text().records(count(records))])}
+        />
       )}
       <Advice />
       <Rules accounts={value.accounts} />
-      <Storage wal={value.wal} signals={[['logs', value], ...(value.spans ? [['spans', value.spans] as [string, Stored]] : [])]} />
+      <Storage
+        wal={value.wal}
+        signals={[['logs', value], ...(value.spans ? [['spans', value.spans] as [string, Stored]] : [])]}
+      />
       <Senders />
     </>
   );
@@ -107,12 +188,14 @@ export default function Ingest() {
 const total = (reasons: Record<string, number>) => Object.values(reasons).reduce((all, one) => all + one, 0);
 /** Records that a rule dropped are not lost. */
 const lostOf = ({ dropped }: Account) => total(dropped) - (dropped['rule'] ?? 0);
-const sum = (accounts: Account[], of: (account: Account) => number) => accounts.reduce((all, account) => all + of(account), 0);
+const sum = (accounts: Account[], of: (account: Account) => number) =>
+  accounts.reduce((all, account) => all + of(account), 0);
 
 function rejectedOf(accounts: Account[]): [string, number][] {
   const reasons = new Map<string, number>();
   for (const { rejected, dropped } of accounts) {
-    for (const [reason, records] of [...Object.entries(rejected), ...Object.entries(dropped)]) reasons.set(reason, (reasons.get(reason) ?? 0) + records);
+    for (const [reason, records] of [...Object.entries(rejected), ...Object.entries(dropped)])
+      reasons.set(reason, (reasons.get(reason) ?? 0) + records);
   }
   reasons.delete('rule');
   return [...reasons].sort((a, b) => b[1] - a[1]);
@@ -121,14 +204,32 @@ function rejectedOf(accounts: Account[]): [string, number][] {
 function Accounts({ accounts }: { accounts: Account[] }) {
   return (
     <table class="ledger">
-      <thead><tr><th scope="col">{text().signal}</th><th scope="col">{text().tenant}</th>{[text().received, text().stored, text().rejected, text().dropped, text().flight, text().retries].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
+      <thead>
+        <tr>
+          <th scope="col">{text().signal}</th>
+          <th scope="col">{text().tenant}</th>
+          {[text().received, text().stored, text().rejected, text().dropped, text().flight, text().retries].map(
+            (name) => (
+              <th key={name} scope="col">
+                {name}
+              </th>
+            ),
+          )}
+        </tr>
+      </thead>
       <tbody>
         {accounts.map((account) => (
           <tr key={account.tenant + account.signal}>
-            <th scope="row">{text().signals[account.signal] ?? account.signal}</th><td>{account.tenant}</td>
-            <td><b>{count(account.received)}</b></td><td>{count(account.stored)}</td>
-            <td>{count(total(account.rejected))}</td><td class={lostOf(account) ? 'bad' : undefined}>{count(total(account.dropped))}</td>
-            <td>{count(account.in_flight)}</td><td>{count(account.retries)}</td>
+            <th scope="row">{text().signals[account.signal] ?? account.signal}</th>
+            <td>{account.tenant}</td>
+            <td>
+              <b>{count(account.received)}</b>
+            </td>
+            <td>{count(account.stored)}</td>
+            <td>{count(total(account.rejected))}</td>
+            <td class={lostOf(account) ? 'bad' : undefined}>{count(total(account.dropped))}</td>
+            <td>{count(account.in_flight)}</td>
+            <td>{count(account.retries)}</td>
           </tr>
         ))}
       </tbody>
@@ -138,22 +239,44 @@ function Accounts({ accounts }: { accounts: Account[] }) {
 
 function Advice() {
   const chosen = range();
-  const { value, error, again } = useLoad(`advice ${JSON.stringify(chosen)} ${now.value}`, (signal) => get('/api/v1/ingest/advice', { ...asked(chosen), tz: zone() }, signal));
+  const { value, error, again } = useLoad(`advice ${JSON.stringify(chosen)} ${now.value}`, (signal) =>
+    get('/api/v1/ingest/advice', { ...asked(chosen), tz: zone() }, signal),
+  );
   if (error) return <ErrorNotice error={error} again={again} />;
   if (!value || (value.advice.length === 0 && !isCut(value.cut_short))) return null;
-  return <section class="refusals"><h2>{text().advice}</h2><AdviceList advice={value.advice} />{value.cut_short && <PartialNotice reason={value.cut_short} />}</section>;
+  return (
+    <section class="refusals">
+      <h2>{text().advice}</h2>
+      <AdviceList advice={value.advice} />
+      {value.cut_short && <PartialNotice reason={value.cut_short} />}
+    </section>
+  );
 }
 
 function Rules({ accounts }: { accounts: Account[] }) {
   const rows = accounts.flatMap((account) => [
     ...Object.entries(account.masked).map(([rule, values]) => ({ account, rule, did: text().masked(count(values)) })),
-    ...Object.entries(account.dropped_by_rule).map(([rule, records]) => ({ account, rule, did: text().droppedByRule(count(records)) })),
+    ...Object.entries(account.dropped_by_rule).map(([rule, records]) => ({
+      account,
+      rule,
+      did: text().droppedByRule(count(records)),
+    })),
   ]);
   if (rows.length === 0) return null;
   return (
     <section class="reasons">
       <h2>{text().rules}</h2>
-      <ul>{rows.map(({ account, rule, did }, place) => <li key={place}><b>{rule}</b><span>{did}</span><span>{text().signals[account.signal] ?? account.signal}, {account.tenant}</span></li>)}</ul>
+      <ul>
+        {rows.map(({ account, rule, did }, place) => (
+          <li key={place}>
+            <b>{rule}</b>
+            <span>{did}</span>
+            <span>
+              {text().signals[account.signal] ?? account.signal}, {account.tenant}
+            </span>
+          </li>
+        ))}
+      </ul>
     </section>
   );
 }
@@ -162,26 +285,57 @@ function Reasons({ title, rows }: { title: string; rows: [reason: string, size: 
   return (
     <section class="reasons">
       <h2>{title}</h2>
-      <ul>{rows.map(([reason, size]) => <li key={reason}><b>{refusal(reason)[0]}</b><span>{size}</span><span>{refusal(reason)[1]}</span></li>)}</ul>
+      <ul>
+        {rows.map(([reason, size]) => (
+          <li key={reason}>
+            <b>{refusal(reason)[0]}</b>
+            <span>{size}</span>
+            <span>{refusal(reason)[1]}</span>
+          </li>
+        ))}
+      </ul>
     </section>
   );
 }
 
 function Storage({ signals, wal }: { wal: Ledger['wal']; signals: [signal: string, stored: Stored][] }) {
-  const days = ({ parts }: Stored) => (!parts.bytes_per_day ? '–' : parts.days_left === null ? text().byAge : `≈ ${text().days(short(parts.days_left))}`);
+  const days = ({ parts }: Stored) =>
+    !parts.bytes_per_day ? '–' : parts.days_left === null ? text().byAge : `≈ ${text().days(short(parts.days_left))}`;
   const rows: [name: string, of: (stored: Stored) => string][] = [
     [text().disk, ({ parts }) => text().parts(bytes(parts.bytes), count(parts.records))],
     [text().daily, ({ parts }) => (parts.bytes_per_day ? `≈ ${text().aDay(bytes(parts.bytes_per_day))}` : '–')],
     [text().left, days],
   ];
-  if (signals.some(([, { parts }]) => parts.quarantined > 0)) rows.push([text().damaged, ({ parts }) => text().damagedParts(count(parts.quarantined))]);
+  if (signals.some(([, { parts }]) => parts.quarantined > 0))
+    rows.push([text().damaged, ({ parts }) => text().damagedParts(count(parts.quarantined))]);
   return (
     <section class="room">
       <table class="ledger">
-        <thead><tr><th scope="col">{text().room}</th>{signals.map(([signal]) => <th key={signal} scope="col">{text().signals[signal]}</th>)}</tr></thead>
+        <thead>
+          <tr>
+            <th scope="col">{text().room}</th>
+            {signals.map(([signal]) => (
+              <th key={signal} scope="col">
+                {text().signals[signal]}
+              </th>
+            ))}
+          </tr>
+        </thead>
         <tbody>
-          {rows.map(([name, of]) => <tr key={name}><th scope="row">{name}</th>{signals.map(([signal, stored]) => <td key={signal}>{of(stored)}</td>)}</tr>)}
-          {wal && <tr><th scope="row">{text().wal}</th><td colSpan={signals.length}>{text().walUsed(bytes(wal.used_bytes), bytes(wal.limit_bytes))}</td></tr>}
+          {rows.map(([name, of]) => (
+            <tr key={name}>
+              <th scope="row">{name}</th>
+              {signals.map(([signal, stored]) => (
+                <td key={signal}>{of(stored)}</td>
+              ))}
+            </tr>
+          ))}
+          {wal && (
+            <tr>
+              <th scope="row">{text().wal}</th>
+              <td colSpan={signals.length}>{text().walUsed(bytes(wal.used_bytes), bytes(wal.limit_bytes))}</td>
+            </tr>
+          )}
         </tbody>
       </table>
     </section>
@@ -215,21 +369,53 @@ async function sendersOf(chosen: Range, signal: AbortSignal): Promise<Sender[]> 
 
 function Senders({ isReadOnly = false }) {
   const chosen = range();
-  const { value, error, again } = useLoad(`${JSON.stringify(chosen)} ${now.value}`, (signal) => sendersOf(chosen, signal));
+  const { value, error, again } = useLoad(`${JSON.stringify(chosen)} ${now.value}`, (signal) =>
+    sendersOf(chosen, signal),
+  );
   return (
     <section class="senders">
-      <div class="bar"><span><b>{text().senders}</b></span><div class="ask"><TimePicker /></div>{!isReadOnly && <a class="act" href={href('/welcome')}>{text().another}</a>}</div>
+      <div class="bar">
+        <span>
+          <b>{text().senders}</b>
+        </span>
+        <div class="ask">
+          <TimePicker />
+        </div>
+        {!isReadOnly && (
+          <a class="act" href={href('/welcome')}>
+            {text().another}
+          </a>
+        )}
+      </div>
       {error && <ErrorNotice error={error} again={again} />}
       {value?.length === 0 && <p class="said">{text().none}</p>}
       {value && value.length > 0 && (
         <table class="ledger">
-          <thead><tr>{[text().service, text().version, text().signals.logs, text().signals.spans].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
+          <thead>
+            <tr>
+              {[text().service, text().version, text().signals.logs, text().signals.spans].map((name) => (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
           <tbody>
             {value.map(({ service, version, records, spans }) => {
-              const link = (path: string, number: number) => (number ? <a href={href(path, { ...carried(), q: condition('service', service) })}>{count(number)}</a> : '0');
+              const link = (path: string, number: number) =>
+                number ? (
+                  <a href={href(path, { ...carried(), q: condition('service', service) })}>{count(number)}</a>
+                ) : (
+                  '0'
+                );
               return (
                 <tr key={`${service} ${version}`}>
-                  <th scope="row"><span class={colourOf(service ?? undefined)}>{service ?? '–'}</span></th><td>{version ?? '–'}</td><td>{link('/logs', records)}</td><td>{link('/traces', spans)}</td>
+                  <th scope="row">
+                    <span class={colourOf(service ?? undefined)}>{service ?? '–'}</span>
+                  </th>
+                  <td>{version ?? '–'}</td>
+                  <td>{link('/logs', records)}</td>
+                  <td>{link('/traces', spans)}</td>
                 </tr>
               );
             })}

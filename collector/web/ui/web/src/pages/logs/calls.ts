@@ -8,5 +8,9 @@ export type { Question };
 const PAGE = 200;
 
 export function search(question: Question, signal: AbortSignal, cursor?: string) {
-  return get('/api/v1/logs/search', { ...params(question), limit: cursor ? 5 * PAGE : PAGE, cursor, why: cursor ? undefined : true }, signal);
+  return get(
+    '/api/v1/logs/search',
+    { ...params(question), limit: cursor ? 5 * PAGE : PAGE, cursor, why: cursor ? undefined : true },
+    signal,
+  );
 }

@@ -30,7 +30,8 @@ export function entriesOf(record: Record_): Entry[] {
   };
   for (const [key, value] of Object.entries(record.attributes ?? {})) put(fieldName(key), value);
   put('event_name', record.event_name);
-  for (const [key, value] of Object.entries(record.resource ?? {})) if (key !== 'service.name') put(fieldName(key), value);
+  for (const [key, value] of Object.entries(record.resource ?? {}))
+    if (key !== 'service.name') put(fieldName(key), value);
   put('scope_name', record.scope?.name);
   for (const [key, value] of Object.entries(record.scope?.attributes ?? {})) put(fieldName(key), value);
   put('trace_id', record.trace_id);
@@ -42,7 +43,17 @@ function shown(value: unknown): string {
   return typeof value === 'string' ? plain(value) : JSON.stringify(value);
 }
 
-export function Detail({ record, columns, q, around }: { record: Record_; columns: string[]; q: string; around: string }) {
+export function Detail({
+  record,
+  columns,
+  q,
+  around,
+}: {
+  record: Record_;
+  columns: string[];
+  q: string;
+  around: string;
+}) {
   const entries = entriesOf(record).map((entry) => ({ ...entry, text: shown(entry.value) }));
   const isLong = (value: string) => value.length > SHORT || value.includes('\n');
   const body = typeof record.body === 'string' ? plain(record.body) : JSON.stringify(record.body, null, 2);
@@ -50,27 +61,43 @@ export function Detail({ record, columns, q, around }: { record: Record_; column
   const long = entries.filter((entry) => isLong(entry.text));
   const structure = structureOf(record.body);
   // A list as the whole body has no fields that a query could name.
-  const actions = Array.isArray(structure) ? undefined : (path: string[], value: unknown) => <Do entry={{ field: bodyField(path), value }} columns={columns} q={q} />;
+  const actions = Array.isArray(structure)
+    ? undefined
+    : (path: string[], value: unknown) => <Do entry={{ field: bodyField(path), value }} columns={columns} q={q} />;
   return (
     <div class="record">
-      {structure ? <JsonTree value={structure} actions={actions} /> : (body.length > 160 || body.includes('\n') || (record.message !== undefined && Boolean(record.body))) && <Long value={body} />}
+      {structure ? (
+        <JsonTree value={structure} actions={actions} />
+      ) : (
+        (body.length > 160 || body.includes('\n') || (record.message !== undefined && Boolean(record.body))) && (
+          <Long value={body} />
+        )
+      )}
       <dl style={{ '--names': `${Math.min(NAME_MOST, Math.max(0, ...brief.map(({ field }) => field.length)))}ch` }}>
         {brief.map((entry) => (
           <div key={entry.field}>
             <dt title={entry.field}>{entry.field}</dt>
-            <dd tabIndex={0}><span>{entry.text}</span><Do entry={entry} columns={columns} q={q} /></dd>
+            <dd tabIndex={0}>
+              <span>{entry.text}</span>
+              <Do entry={entry} columns={columns} q={q} />
+            </dd>
           </div>
         ))}
       </dl>
       {long.map((entry) => (
         <section key={entry.field} class="long">
-          <h3>{entry.field}<Do entry={entry} columns={columns} q={q} /></h3>
+          <h3>
+            {entry.field}
+            <Do entry={entry} columns={columns} q={q} />
+          </h3>
           <Whole value={entry.value} written={entry.text} />
         </section>
       ))}
       <p class="go">
         {record.trace_id && <TraceLink id={record.trace_id} span={record.span_id} />}
-        <a href={around}>{text().around} <kbd>Shift C</kbd></a>
+        <a href={around}>
+          {text().around} <kbd>Shift C</kbd>
+        </a>
         <CopyText value={typeof record.body === 'string' ? record.body : body} hint="y" />
         <CopyText value={JSON.stringify(record, null, 2)} label={text().asJson} />
       </p>
@@ -88,9 +115,15 @@ function Do({ entry, columns, q }: { entry: Entry; columns: string[]; q: string 
   const next = isColumn ? columns.filter((column) => column !== entry.field) : [...columns, entry.field];
   return (
     <span class="do">
-      <button type="button" onClick={narrow(true)}>{text().only}</button>
-      <button type="button" onClick={narrow(false)}>{text().not}</button>
-      <button type="button" onClick={() => change({ columns: next.join(' ') }, 'replace')}>{isColumn ? text().noColumn : text().column}</button>
+      <button type="button" onClick={narrow(true)}>
+        {text().only}
+      </button>
+      <button type="button" onClick={narrow(false)}>
+        {text().not}
+      </button>
+      <button type="button" onClick={() => change({ columns: next.join(' ') }, 'replace')}>
+        {isColumn ? text().noColumn : text().column}
+      </button>
     </span>
   );
 }
@@ -108,18 +141,33 @@ function Long({ value }: { value: string }) {
   return (
     <pre>
       {pieces(seen).map((piece, index) => (piece.varies ? <var key={index}>{piece.text}</var> : piece.text))}
-      {rest > 2 && <>{'\n'}<button class="act" type="button" onClick={() => setWhole(!isWhole)}>{isWhole ? text().fewer : text().moreLines(rest)}</button></>}
+      {rest > 2 && (
+        <>
+          {'\n'}
+          <button class="act" type="button" onClick={() => setWhole(!isWhole)}>
+            {isWhole ? text().fewer : text().moreLines(rest)}
+          </button>
+        </>
+      )}
     </pre>
   );
 }
 
 /** The trace of a record, with its figures as soon as they are there. */
 function TraceLink({ id, span }: { id: string; span: string | undefined }) {
-  const { value } = useLoad(id, (signal) => ask(`/api/v1/traces/${id}`, {}, signal) as Promise<{ trace: { duration_nano: number; spans: number; errors: number } }>);
+  const { value } = useLoad(
+    id,
+    (signal) =>
+      ask(`/api/v1/traces/${id}`, {}, signal) as Promise<{
+        trace: { duration_nano: number; spans: number; errors: number };
+      }>,
+  );
   const trace = value?.trace;
   return (
     <a href={href(`/trace/${id}`, { span: span ?? null })}>
-      {trace && trace.spans > 0 ? text().traceOf(duration(trace.duration_nano), trace.spans, trace.errors) : `${text().trace} ${id.slice(0, 8)}…`}
+      {trace && trace.spans > 0
+        ? text().traceOf(duration(trace.duration_nano), trace.spans, trace.errors)
+        : `${text().trace} ${id.slice(0, 8)}…`}
     </a>
   );
 }

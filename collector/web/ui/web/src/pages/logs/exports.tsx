@@ -7,7 +7,8 @@ import { Download } from '../../components/download';
 import { text } from './texts';
 
 function addressOf(q: string, columns: string[], format: 'ndjson' | 'csv'): string {
-  const listed = format === 'csv' && columns.length ? ['time', 'level', 'service', 'body', ...columns].join(',') : undefined;
+  const listed =
+    format === 'csv' && columns.length ? ['time', 'level', 'service', 'body', ...columns].join(',') : undefined;
   return address('/api/v1/logs/export', { q, ...asked(range()), tz: zone(), format, columns: listed });
 }
 
@@ -15,11 +16,17 @@ export function Exports({ q, columns }: { q: string; columns: string[] }) {
   const [isOpen, setOpen] = useState(false);
   return (
     <span class="wide exports">
-      <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>{text().exports}</button>
+      <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+        {text().exports}
+      </button>
       {isOpen && (
         <>
-          <Download address={addressOf(q, columns, 'ndjson')} name="records.ndjson">{text().json}</Download>
-          <Download address={addressOf(q, columns, 'csv')} name="records.csv">{text().csv}</Download>
+          <Download address={addressOf(q, columns, 'ndjson')} name="records.ndjson">
+            {text().json}
+          </Download>
+          <Download address={addressOf(q, columns, 'csv')} name="records.csv">
+            {text().csv}
+          </Download>
         </>
       )}
     </span>

@@ -39,7 +39,10 @@ export function newestFirst(lines: Line[]): Line[] {
   const records = (gap < 0 ? lines : lines.slice(0, gap)) as { record: Record_ }[];
   // Whole numbers as text, without leading zeros.
   const compare = (one: string, other: string) => one.length - other.length || (one < other ? -1 : Number(one > other));
-  return [...records.toSorted((a, b) => compare(b.record.time_unix_nano, a.record.time_unix_nano)), ...lines.slice(records.length)];
+  return [
+    ...records.toSorted((a, b) => compare(b.record.time_unix_nano, a.record.time_unix_nano)),
+    ...lines.slice(records.length),
+  ];
 }
 
 export function useFollowing({ q, after, of, isFree }: WantedFollowing): Following {
@@ -58,7 +61,8 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
     const arrived = held.current;
     held.current = [];
     setWaiting(0);
-    if (arrived.length) setShown((before) => ({ of, lines: newestFirst([...arrived, ...before.lines]).slice(0, HELD_MAX) }));
+    if (arrived.length)
+      setShown((before) => ({ of, lines: newestFirst([...arrived, ...before.lines]).slice(0, HELD_MAX) }));
   };
 
   useEffect(() => {

@@ -13,7 +13,15 @@ import { Columns } from '../../components/columns';
 import { completion } from '../../components/completion';
 import { histogram, type Question } from '../../components/counts';
 import { marked } from '../../components/marks';
-import { byUrgency, concerning, findings, marks, sharedByAll, type Findings, type NewPattern } from '../../components/findings';
+import {
+  byUrgency,
+  concerning,
+  findings,
+  marks,
+  sharedByAll,
+  type Findings,
+  type NewPattern,
+} from '../../components/findings';
 import { FindingBanner, type Told } from '../../components/finding-banner';
 import { NoResults } from '../../components/no-results';
 import { named, pipes, servicesIn } from '../../components/query-syntax';
@@ -60,8 +68,11 @@ export default function Logs() {
   const charted = useRef<string | undefined>('');
   if (then === undefined || !counts.isLoading) charted.current = then;
   const begun = useLoad(then && `first ${then}`, (signal) => firstOf(question.range, signal)).value;
-  const looked = useLoad(then && `findings ${JSON.stringify(question.range)}`, (signal) => findings(question.range, signal));
-  const made = useLoad(then && `marks ${JSON.stringify(question.range)}`, (signal) => marked(question.range, signal)).value ?? [];
+  const looked = useLoad(then && `findings ${JSON.stringify(question.range)}`, (signal) =>
+    findings(question.range, signal),
+  );
+  const made =
+    useLoad(then && `marks ${JSON.stringify(question.range)}`, (signal) => marked(question.range, signal)).value ?? [];
   const found = looked.value && concerning(looked.value, q);
   const patterns = byUrgency(found?.patterns ?? []);
   // The notes may know a new warning that is too rare to be a finding.
@@ -72,7 +83,8 @@ export default function Logs() {
     if (!records.answer) return;
     const id = linked.current;
     linked.current = '';
-    if (id && id === param('open') && !records.records.some((record) => record.id === id)) change({ around: id }, 'replace');
+    if (id && id === param('open') && !records.records.some((record) => record.id === id))
+      change({ around: id }, 'replace');
   }, [records.answer]);
   const isOld = records.isLate && !hasPipes;
   const [picked, pick] = usePicked();
@@ -81,22 +93,76 @@ export default function Logs() {
     refresh();
     change({ q: asked, open: null, around: null });
   };
-  const listed = (piped: unknown[]) => <List lines={(piped as Record_[]).map((record) => ({ record }))} columns={named(param('columns'))} q={q} />;
+  const listed = (piped: unknown[]) => (
+    <List lines={(piped as Record_[]).map((record) => ({ record }))} columns={named(param('columns'))} q={q} />
+  );
   return (
     <>
-      <QueryBox question={q} label={text().label} hint={text().hint} run={run} complete={complete} error={records.error}><TimePicker /></QueryBox>
+      <QueryBox
+        question={q}
+        label={text().label}
+        hint={text().hint}
+        run={run}
+        complete={complete}
+        error={records.error}
+      >
+        <TimePicker />
+      </QueryBox>
       <TraceOffer question={q} />
-      {around ? <Around position={around} /> : (
+      {around ? (
+        <Around position={around} />
+      ) : (
         <>
-          <Selection signal="logs" question={counted} picked={picked} pick={pick} size={picked && countIn(counts.value?.bars ?? [], picked, counts.value?.interval ?? 1)}>
-            <FindingBanner all={found ? patterns.map((pattern) => toldOf(pattern, found, question.range)) : records.error || looked.error ? null : undefined} none={found === looked.value && !hasNews ? text().calm : '\u00a0'} />
+          <Selection
+            signal="logs"
+            question={counted}
+            picked={picked}
+            pick={pick}
+            size={picked && countIn(counts.value?.bars ?? [], picked, counts.value?.interval ?? 1)}
+          >
+            <FindingBanner
+              all={
+                found
+                  ? patterns.map((pattern) => toldOf(pattern, found, question.range))
+                  : records.error || looked.error
+                    ? null
+                    : undefined
+              }
+              none={found === looked.value && !hasNews ? text().calm : '\u00a0'}
+            />
           </Selection>
-          <VolumeChart bars={counts.value?.bars ?? []} interval={counts.value?.interval ?? 1} range={question.range} marks={[...marks(found, text().deployed), ...made]}
-            scale={{ above: text().above, below: text().below }} isLate={counts.isLate || isOld} picked={picked} pick={pick} />
+          <VolumeChart
+            bars={counts.value?.bars ?? []}
+            interval={counts.value?.interval ?? 1}
+            range={question.range}
+            marks={[...marks(found, text().deployed), ...made]}
+            scale={{ above: text().above, below: text().below }}
+            isLate={counts.isLate || isOld}
+            picked={picked}
+            pick={pick}
+          />
           {counts.value?.cutShort && <PartialNotice reason={counts.value.cutShort} onward={counts.again} />}
           <div class="book">
-            {hasPipes ? <Table source="logs" question={question} of={of} list={listed} /> : <Answer question={question} records={records} hasSelection={picked !== null} matched={counts.of === `histogram ${records.of}` && !counts.value?.cutShort ? counts.value?.matched : undefined} />}
-            <Notes question={counted} of={charted.current} begun={begun ?? question.range.end} finding={patterns[0]} isOld={isOld} tellNews={setHasNews} />
+            {hasPipes ? (
+              <Table source="logs" question={question} of={of} list={listed} />
+            ) : (
+              <Answer
+                question={question}
+                records={records}
+                hasSelection={picked !== null}
+                matched={
+                  counts.of === `histogram ${records.of}` && !counts.value?.cutShort ? counts.value?.matched : undefined
+                }
+              />
+            )}
+            <Notes
+              question={counted}
+              of={charted.current}
+              begun={begun ?? question.range.end}
+              finding={patterns[0]}
+              isOld={isOld}
+              tellNews={setHasNews}
+            />
           </div>
         </>
       )}
@@ -117,7 +183,9 @@ function toldOf(pattern: NewPattern, { compared_with, range: { start } }: Findin
     until: pattern.until,
     facts: [
       text().times(count(pattern.records)),
-      ...sharedByAll(pattern.shared).slice(0, 2).map(({ field, value }) => text().all(field, value)),
+      ...sharedByAll(pattern.shared)
+        .slice(0, 2)
+        .map(({ field, value }) => text().all(field, value)),
       pattern.before === 0 ? text().never(compared) : text().rarer(count(pattern.before), compared),
     ],
   };
@@ -160,30 +228,88 @@ function Answer({ question, records, matched, hasSelection }: Shown) {
     <section>
       <div class="bar">
         <span role="status" class={records.isLate ? 'late' : undefined}>
-          {records.isLoading && records.isLate && !records.error?.isSilence ? <Searching stop={records.stop} /> : answer && (
-            <><b>{text().records(total)}</b>{text().order(duration(answer.took_ms * 1e6))}</>
+          {records.isLoading && records.isLate && !records.error?.isSilence ? (
+            <Searching stop={records.stop} />
+          ) : (
+            answer && (
+              <>
+                <b>{text().records(total)}</b>
+                {text().order(duration(answer.took_ms * 1e6))}
+              </>
+            )
           )}
           {state && <>, {text()[state]}</>}
         </span>
         {!hasSelection && lines.length > 0 && (
-          <CompareLink signal="logs" among="" range={question.range} {...(/^\*?$/.test(question.q) ? { selected: 'level>=error', of: 'errors' } : { selected: question.q, of: 'matches' })} />
+          <CompareLink
+            signal="logs"
+            among=""
+            range={question.range}
+            {...(/^\*?$/.test(question.q)
+              ? { selected: 'level>=error', of: 'errors' }
+              : { selected: question.q, of: 'matches' })}
+          />
         )}
-        {follows && <button type="button" onClick={following.pause}>{state === 'paused' ? text().resume : text().pause}</button>}
-        <button type="button" aria-pressed={follows} onClick={follow}>{text().follow} <kbd>f</kbd></button>
-        <button type="button" class="wide" aria-pressed={param('wrap') === '1'} onClick={() => change({ wrap: param('wrap') ? null : '1' }, 'replace')}>{text().wrap} <kbd>w</kbd></button>
-        <button type="button" class="wide" aria-expanded={choosesColumns} onClick={() => setChoosesColumns(!choosesColumns)}>{text().columns}</button>
+        {follows && (
+          <button type="button" onClick={following.pause}>
+            {state === 'paused' ? text().resume : text().pause}
+          </button>
+        )}
+        <button type="button" aria-pressed={follows} onClick={follow}>
+          {text().follow} <kbd>f</kbd>
+        </button>
+        <button
+          type="button"
+          class="wide"
+          aria-pressed={param('wrap') === '1'}
+          onClick={() => change({ wrap: param('wrap') ? null : '1' }, 'replace')}
+        >
+          {text().wrap} <kbd>w</kbd>
+        </button>
+        <button
+          type="button"
+          class="wide"
+          aria-expanded={choosesColumns}
+          onClick={() => setChoosesColumns(!choosesColumns)}
+        >
+          {text().columns}
+        </button>
         <Exports q={question.q} columns={columns} />
-        {question.q && <span class="wide"><CreateAlert signal="logs" q={question.q} name={question.q} service={servicesIn(question.q).length === 1 ? servicesIn(question.q).join('') : ''} /></span>}
+        {question.q && (
+          <span class="wide">
+            <CreateAlert
+              signal="logs"
+              q={question.q}
+              name={question.q}
+              service={servicesIn(question.q).length === 1 ? servicesIn(question.q).join('') : ''}
+            />
+          </span>
+        )}
       </div>
       {choosesColumns && <Columns source="logs" chosen={columns} question={question} />}
       {records.error && !mistake && <ErrorNotice error={records.error} again={records.again} />}
       {following.isLacking && <PartialNotice reason="missing" />}
       {following.waiting > 0 && (
-        <button type="button" class="waiting" onClick={() => { scrollTo(0, 0); following.show(); }}>{text().arrived(count(following.waiting))}</button>
+        <button
+          type="button"
+          class="waiting"
+          onClick={() => {
+            scrollTo(0, 0);
+            following.show();
+          }}
+        >
+          {text().arrived(count(following.waiting))}
+        </button>
       )}
-      {lines.length > 0 && <List lines={lines} columns={columns} q={question.q} isLate={records.isLate} more={records.more} />}
-      {answer && lines.length === 0 && !records.isLoading && !answer.cut_short && <NoResults why={answer.nothing} q={question.q} of="records" />}
-      {records.cutShort && !(following.isLacking && records.cutShort === 'missing') && <PartialNotice reason={records.cutShort} onward={records.hasMore ? records.more : records.again} />}
+      {lines.length > 0 && (
+        <List lines={lines} columns={columns} q={question.q} isLate={records.isLate} more={records.more} />
+      )}
+      {answer && lines.length === 0 && !records.isLoading && !answer.cut_short && (
+        <NoResults why={answer.nothing} q={question.q} of="records" />
+      )}
+      {records.cutShort && !(following.isLacking && records.cutShort === 'missing') && (
+        <PartialNotice reason={records.cutShort} onward={records.hasMore ? records.more : records.again} />
+      )}
       {lines.length > 0 && !records.hasMore && !records.cutShort && <p class="said end">{text().end}</p>}
     </section>
   );
@@ -197,5 +323,12 @@ function Searching({ stop }: { stop: () => void }) {
     const timer = setInterval(() => tick(Date.now()), 100);
     return () => clearInterval(timer);
   }, []);
-  return <>{text().searching}, {duration((now_ - since + 300) * 1e6)} <button type="button" class="act" onClick={stop}>{text().stop}</button></>;
+  return (
+    <>
+      {text().searching}, {duration((now_ - since + 300) * 1e6)}{' '}
+      <button type="button" class="act" onClick={stop}>
+        {text().stop}
+      </button>
+    </>
+  );
 }

@@ -57,7 +57,8 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
     if (!position || isSelecting || target.closest('.record, a')) return;
     if (target.closest('button')) toggle(position);
     // A second click would select a word: wait for it.
-    else if (event.detail < 2) waiting.current = setTimeout(() => (getSelection()?.isCollapsed ?? true) && toggle(position), DOUBLE_CLICK_MS);
+    else if (event.detail < 2)
+      waiting.current = setTimeout(() => (getSelection()?.isCollapsed ?? true) && toggle(position), DOUBLE_CLICK_MS);
   };
   const focused = () => {
     const position = (document.activeElement as HTMLElement | null)?.dataset.position;
@@ -65,10 +66,17 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
   };
   const step = (by: number) => {
     const from = focused();
-    const index = Math.min(lines.length - 1, Math.max(0, from < 0 ? (rows.items.find((item) => item.start >= scrollY)?.index ?? 0) : from + by));
+    const index = Math.min(
+      lines.length - 1,
+      Math.max(0, from < 0 ? (rows.items.find((item) => item.start >= scrollY)?.index ?? 0) : from + by),
+    );
     rows.show(index);
     const key = keyOf(lines[index], index);
-    requestAnimationFrame(() => list.current?.querySelector<HTMLElement>(`[data-position="${CSS.escape(String(key))}"]`)?.focus({ preventScroll: true }));
+    requestAnimationFrame(() =>
+      list.current
+        ?.querySelector<HTMLElement>(`[data-position="${CSS.escape(String(key))}"]`)
+        ?.focus({ preventScroll: true }),
+    );
   };
   const chosen = () => {
     const position = (document.activeElement as HTMLElement | null)?.dataset.position ?? open;
@@ -76,7 +84,10 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
     return line && 'record' in line ? line.record : undefined;
   };
   useKeys({
-    j: () => step(1), ArrowDown: () => step(1), k: () => step(-1), ArrowUp: () => step(-1),
+    j: () => step(1),
+    ArrowDown: () => step(1),
+    k: () => step(-1),
+    ArrowUp: () => step(-1),
     y: () => {
       const record = chosen();
       if (record) void copy(typeof record.body === 'string' ? record.body : JSON.stringify(record.body));
@@ -91,23 +102,57 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
   const widths = useMemo(() => columnWidths(lines, columns), [lines, columns.join(' ')]);
   return (
     <div style={{ '--who': widths[0], '--columns': widths.slice(1).join(' ') }}>
-      {columns.length > 0 && <div class="heads" aria-hidden="true"><i /><i /><i />{columns.map((column) => <small key={column} title={column}>{column}</small>)}</div>}
-      <ol ref={list} class={`log${isWrapped ? ' wrap' : ''}${isLate ? ' late' : ''}`} onClick={click} style={{ height: `${rows.height}px` }}>
+      {columns.length > 0 && (
+        <div class="heads" aria-hidden="true">
+          <i />
+          <i />
+          <i />
+          {columns.map((column) => (
+            <small key={column} title={column}>
+              {column}
+            </small>
+          ))}
+        </div>
+      )}
+      <ol
+        ref={list}
+        class={`log${isWrapped ? ' wrap' : ''}${isLate ? ' late' : ''}`}
+        onClick={click}
+        style={{ height: `${rows.height}px` }}
+      >
         {rows.items.map((item) => {
           const line = lines[item.index];
           if (!line) return null;
           const place = { transform: `translateY(${item.start - rows.top}px)` };
           if (!('record' in line)) {
-            return <li key={item.key} ref={rows.measure} data-index={item.index} style={place} class="gap"><p class="cut">{line.missed === null ? text().missedSome : text().missed(count(line.missed))}</p></li>;
+            return (
+              <li key={item.key} ref={rows.measure} data-index={item.index} style={place} class="gap">
+                <p class="cut">{line.missed === null ? text().missedSome : text().missed(count(line.missed))}</p>
+              </li>
+            );
           }
           const above = lines[item.index - 1];
           const position = line.record.id;
           const kind = sign(line.record.level)?.kind ?? '';
           return (
-            <li key={item.key} ref={rows.measure} data-index={item.index} style={place}
-              class={`${kind}${position === open ? ' open' : ''}${position === centre ? ' centre' : ''}`} aria-setsize={lines.length} aria-posinset={item.index + 1}>
-              <RecordRow record={line.record} above={above && 'record' in above ? timeOf(above.record, zoned) : ''} columns={columns}
-                isOpen={position === open} zone={zoned} language={language.value} q={q} />
+            <li
+              key={item.key}
+              ref={rows.measure}
+              data-index={item.index}
+              style={place}
+              class={`${kind}${position === open ? ' open' : ''}${position === centre ? ' centre' : ''}`}
+              aria-setsize={lines.length}
+              aria-posinset={item.index + 1}
+            >
+              <RecordRow
+                record={line.record}
+                above={above && 'record' in above ? timeOf(above.record, zoned) : ''}
+                columns={columns}
+                isOpen={position === open}
+                zone={zoned}
+                language={language.value}
+                q={q}
+              />
             </li>
           );
         })}
@@ -120,8 +165,16 @@ export function List({ lines, columns, q, isLate, more, centre }: Listed) {
 function columnWidths(lines: Line[], columns: string[]): string[] {
   const first = lines.slice(0, 100).flatMap((line) => ('record' in line ? [line.record] : []));
   const longest = (of: (record: Record_) => string, least: number, most: number) =>
-    `${Math.min(most, first.reduce((length, record) => Math.max(length, of(record).length), least)) + 2}ch`;
-  return [longest((record) => record.service ?? '', 7, 18), ...columns.map((column) => longest((record) => bodyText(valueOf(record, column)), Math.min(column.length, 14), 24))];
+    `${
+      Math.min(
+        most,
+        first.reduce((length, record) => Math.max(length, of(record).length), least),
+      ) + 2
+    }ch`;
+  return [
+    longest((record) => record.service ?? '', 7, 18),
+    ...columns.map((column) => longest((record) => bodyText(valueOf(record, column)), Math.min(column.length, 14), 24)),
+  ];
 }
 
 function keyOf(line: Line | undefined, index: number): string {

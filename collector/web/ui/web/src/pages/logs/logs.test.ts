@@ -7,8 +7,16 @@ import { newSince } from '../../components/newness';
 import { repeated, valueOf } from './record';
 
 const record: Record_ = {
-  time: '', time_unix_nano: '1', observed_time: '', sequence: '1', body: '{"code":503}', service: 'shop', level: 'error',
-  attributes: { user: 'anna', level: 'high' }, resource: { 'service.name': 'shop', host: 'a' }, scope: { name: 'x', attributes: { user: 'bob' } },
+  time: '',
+  time_unix_nano: '1',
+  observed_time: '',
+  sequence: '1',
+  body: '{"code":503}',
+  service: 'shop',
+  level: 'error',
+  attributes: { user: 'anna', level: 'high' },
+  resource: { 'service.name': 'shop', host: 'a' },
+  scope: { name: 'x', attributes: { user: 'bob' } },
 } as unknown as Record_;
 
 test('digits of a time that stand in the line above are pale, by whole figures', () => {
@@ -19,7 +27,14 @@ test('digits of a time that stand in the line above are pale, by whole figures',
 });
 
 test('a field is looked up in the record, its scope, its resource and its body', () => {
-  expect(['user', 'host', 'level', '"level"', 'body.code', 'gone'].map((field) => valueOf(record, field))).toEqual(['anna', 'a', 'error', 'high', 503, undefined]);
+  expect(['user', 'host', 'level', '"level"', 'body.code', 'gone'].map((field) => valueOf(record, field))).toEqual([
+    'anna',
+    'a',
+    'error',
+    'high',
+    503,
+    undefined,
+  ]);
   expect(entriesOf(record).map((entry) => entry.field)).toEqual(['user', '"level"', 'host', 'scope_name']);
 });
 
@@ -41,5 +56,7 @@ test('a place in bytes is found in texts of any script', () => {
 
 test('followed records are ordered by their time, and none crosses a gap', () => {
   const line = (time: string) => (time === 'gap' ? { missed: 3 } : { record: { ...record, time_unix_nano: time } });
-  expect(newestFirst(['98', '100', '99', 'gap', '97', '101'].map(line))).toEqual(['100', '99', '98', 'gap', '97', '101'].map(line));
+  expect(newestFirst(['98', '100', '99', 'gap', '97', '101'].map(line))).toEqual(
+    ['100', '99', '98', 'gap', '97', '101'].map(line),
+  );
 });

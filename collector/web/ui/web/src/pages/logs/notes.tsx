@@ -22,8 +22,13 @@ export function Notes({ question, of, begun, finding, isOld, tellNews }: Noted) 
   return (
     <aside class={isOld ? 'notes late' : 'notes'}>
       <Patterns {...question} to={(q) => hrefWith({ q, open: null })} of={of} begun={begun} tellNews={tellNews} />
-      <Facets source="logs" question={question} of={of} always={['level', 'service']}
-        telling={finding && sharedByAll(finding.shared).map(({ field }) => ({ field, service: finding.service }))[0]} />
+      <Facets
+        source="logs"
+        question={question}
+        of={of}
+        always={['level', 'service']}
+        telling={finding && sharedByAll(finding.shared).map(({ field }) => ({ field, service: finding.service }))[0]}
+      />
     </aside>
   );
 }

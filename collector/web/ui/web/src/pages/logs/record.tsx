@@ -36,11 +36,17 @@ export function repeated(time: string, above: string): number {
 /** The value of a field of a record, wherever it stands. */
 export function valueOf(record: Record_, field: string): unknown {
   const key = field.startsWith('"') ? field.slice(1, -1).replace(/\\(["\\])/g, '$1') : field;
-  if (field === key && key in record && key !== 'attributes' && key !== 'resource' && key !== 'scope') return record[key as keyof Record_];
-  const places = [record.attributes, record.scope?.attributes, record.resource] as (Record<string, unknown> | undefined)[];
+  if (field === key && key in record && key !== 'attributes' && key !== 'resource' && key !== 'scope')
+    return record[key as keyof Record_];
+  const places = [record.attributes, record.scope?.attributes, record.resource] as (
+    Record<string, unknown> | undefined
+  )[];
   const found = places.find((place) => place && key in place)?.[key];
   if (found !== undefined || !key.startsWith('body.')) return found;
-  return valueAt(structureOf(record.body), key.slice(5).replace(/^"(.*)"$/s, (_, inner: string) => inner.replace(/\\(["\\])/g, '$1')));
+  return valueAt(
+    structureOf(record.body),
+    key.slice(5).replace(/^"(.*)"$/s, (_, inner: string) => inner.replace(/\\(["\\])/g, '$1')),
+  );
 }
 
 export const RecordRow = memo(function RecordRow({ record, above, columns, isOpen, zone, q }: Row) {
@@ -50,17 +56,35 @@ export const RecordRow = memo(function RecordRow({ record, above, columns, isOpe
   const position = record.id;
   return (
     <>
-      <button type="button" class="time" aria-expanded={isOpen} data-position={position} title={told(ofNanoseconds(record.time_unix_nano), zone)}>
-        <i>{time.slice(0, same)}</i>{time.slice(same)}
+      <button
+        type="button"
+        class="time"
+        aria-expanded={isOpen}
+        data-position={position}
+        title={told(ofNanoseconds(record.time_unix_nano), zone)}
+      >
+        <i>{time.slice(0, same)}</i>
+        {time.slice(same)}
       </button>
       {mark ? <abbr title={mark.name}>{mark.letter}</abbr> : <i />}
-      <span class={`who ${colourOf(record.service)}`} title={record.service}>{record.service}</span>
+      <span class={`who ${colourOf(record.service)}`} title={record.service}>
+        {record.service}
+      </span>
       {columns.map((column) => {
         const value = valueOf(record, column);
-        return <span key={column} class="cell" title={value === undefined ? '' : bodyText(value)}>{value === undefined ? '' : bodyText(value)}</span>;
+        return (
+          <span key={column} class="cell" title={value === undefined ? '' : bodyText(value)}>
+            {value === undefined ? '' : bodyText(value)}
+          </span>
+        );
       })}
-      <p class={record.level === 'debug' || record.level === 'trace' ? 'dim' : undefined}>{roleOf(record) && <small>{roleOf(record)} </small>}<Message body={record.message ?? record.body} /></p>
-      {isOpen && <Detail record={record} columns={columns} q={q} around={hrefWith({ around: position, open: position })} />}
+      <p class={record.level === 'debug' || record.level === 'trace' ? 'dim' : undefined}>
+        {roleOf(record) && <small>{roleOf(record)} </small>}
+        <Message body={record.message ?? record.body} />
+      </p>
+      {isOpen && (
+        <Detail record={record} columns={columns} q={q} around={hrefWith({ around: position, open: position })} />
+      )}
     </>
   );
 });

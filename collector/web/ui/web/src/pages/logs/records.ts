@@ -49,7 +49,11 @@ export function useRecords(question: Question, key: string | null): Records {
     search(question, stop.signal, next).then(
       (found) => {
         running.current = null;
-        setOlder((before) => ({ records: [...(before?.records ?? []), ...found.records], next: found.next, cutShort: found.cut_short }));
+        setOlder((before) => ({
+          records: [...(before?.records ?? []), ...found.records],
+          next: found.next,
+          cutShort: found.cut_short,
+        }));
       },
       (thrown: unknown) => {
         if (stop.signal.aborted) return;

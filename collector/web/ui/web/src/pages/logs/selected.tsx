@@ -16,8 +16,11 @@ export function Selected({ q, run }: { q: string; run: (q: string) => void }) {
       const selection = getSelection();
       const chosen = selection?.toString().trim() ?? '';
       const node = selection?.anchorNode;
-      const isRecord = node instanceof Node && (node instanceof Element ? node : node.parentElement)?.closest('.log p, .log pre, .log dd') !== null;
-      if (!selection || selection.isCollapsed || !isRecord || chosen.length < 2 || chosen.length > 200) return setOffer(null);
+      const isRecord =
+        node instanceof Node &&
+        (node instanceof Element ? node : node.parentElement)?.closest('.log p, .log pre, .log dd') !== null;
+      if (!selection || selection.isCollapsed || !isRecord || chosen.length < 2 || chosen.length > 200)
+        return setOffer(null);
       const box = selection.getRangeAt(0).getBoundingClientRect();
       return setOffer({ text: chosen, left: Math.min(box.left, innerWidth - 240), top: box.bottom + 2 });
     };
@@ -36,7 +39,13 @@ export function Selected({ q, run }: { q: string; run: (q: string) => void }) {
     run(and(q, phrase(offer.text)));
   };
   return (
-    <button type="button" class="selected act" style={{ left: `${offer.left}px`, top: `${offer.top}px` }} onPointerDown={(event) => event.preventDefault()} onClick={find}>
+    <button
+      type="button"
+      class="selected act"
+      style={{ left: `${offer.left}px`, top: `${offer.top}px` }}
+      onPointerDown={(event) => event.preventDefault()}
+      onClick={find}
+    >
       {text().find} “{offer.text.length > 32 ? `${offer.text.slice(0, 32)}…` : offer.text}”
     </button>
   );

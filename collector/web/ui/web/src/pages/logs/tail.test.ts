@@ -5,7 +5,11 @@ const stream = 'id: 7\ndata: {"body":"a"}\n\n: still here\nid: 9\n\nevent: misse
 
 test('events are read whole, wherever the network cuts them', () => {
   const whole = events(stream).events;
-  expect(whole.map((event) => [event.name, event.id, event.data])).toEqual([['message', '7', '{"body":"a"}'], ['message', '9', ''], ['missed', '', '{"records":3}']]);
+  expect(whole.map((event) => [event.name, event.id, event.data])).toEqual([
+    ['message', '7', '{"body":"a"}'],
+    ['message', '9', ''],
+    ['missed', '', '{"records":3}'],
+  ]);
   for (let cut = 0; cut <= stream.length; cut += 1) {
     const first = events(stream.slice(0, cut));
     const second = events(first.rest + stream.slice(cut));

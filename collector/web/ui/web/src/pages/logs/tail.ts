@@ -40,14 +40,25 @@ export function events(text: string): { events: Event_[]; rest: string } {
 const WAIT_MS = [500, 1000, 2000, 5000];
 
 /** Follows until `signal` ends it. */
-export async function tail(q: string, after: string | null, tell: (events: TailEvent[]) => void, signal: AbortSignal): Promise<void> {
+export async function tail(
+  q: string,
+  after: string | null,
+  tell: (events: TailEvent[]) => void,
+  signal: AbortSignal,
+): Promise<void> {
   let last = after;
   let failures = 0;
   while (!signal.aborted) {
     try {
-      const response = await open(address('/api/v1/logs/tail', { q, after: last }), { signal, headers: { accept: 'text/event-stream' } });
+      const response = await open(address('/api/v1/logs/tail', { q, after: last }), {
+        signal,
+        headers: { accept: 'text/event-stream' },
+      });
       // A new stream names the missing collectors again.
-      tell([{ kind: 'state', state: 'following' }, { kind: 'missing', isLacking: false }]);
+      tell([
+        { kind: 'state', state: 'following' },
+        { kind: 'missing', isLacking: false },
+      ]);
       const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
       let text = '';
       for (;;) {
@@ -59,8 +70,10 @@ export async function tail(q: string, after: string | null, tell: (events: TailE
         const told: TailEvent[] = [];
         for (const event of found.events) {
           if (event.id) last = event.id;
-          if (event.name === 'message' && event.data) told.push({ kind: 'record', record: JSON.parse(event.data) as Record_ });
-          if (event.name === 'missed') told.push({ kind: 'missed', records: (JSON.parse(event.data) as { records: number | null }).records });
+          if (event.name === 'message' && event.data)
+            told.push({ kind: 'record', record: JSON.parse(event.data) as Record_ });
+          if (event.name === 'missed')
+            told.push({ kind: 'missed', records: (JSON.parse(event.data) as { records: number | null }).records });
           if (event.name === 'missing') {
             const data = JSON.parse(event.data) as { missing: unknown[] };
             noteMissing(data);

@@ -3,9 +3,15 @@ import { countIn, edgesOf, ofClassic, ofNative, quantile, strength, together, ty
 
 type Written = [lower: number | string, upper: number | string, count: number];
 
-const native = (...buckets: Written[]) => ofNative({}, [{ buckets: buckets.map(([lower, upper, count]) => [0, `${lower}`, `${upper}`, `${count}`]) }]);
-const at = (scale: number, index: number, count: number): Written => [2 ** ((index - 1) / 2 ** scale), 2 ** (index / 2 ** scale), count];
-const percentile = (share: number, { columns, isExponential }: Distribution) => quantile(share, columns[0] ?? [], isExponential);
+const native = (...buckets: Written[]) =>
+  ofNative({}, [{ buckets: buckets.map(([lower, upper, count]) => [0, `${lower}`, `${upper}`, `${count}`]) }]);
+const at = (scale: number, index: number, count: number): Written => [
+  2 ** ((index - 1) / 2 ** scale),
+  2 ** (index / 2 ** scale),
+  count,
+];
+const percentile = (share: number, { columns, isExponential }: Distribution) =>
+  quantile(share, columns[0] ?? [], isExponential);
 
 function rows(of: Distribution): number[] {
   const edges = edgesOf(of);
@@ -34,27 +40,50 @@ test('distant buckets keep their distance', () => {
 
 test('negative buckets lie below the zero bucket, which has a row of its own', () => {
   const both = native([-4, -2, 1], [-0.75, 0.75, 7], [0.75, 1, 2], [2, 4, 3]);
-  expect([edgesOf(both), rows(both)]).toEqual([[-4, -2, 0.75, 1, 2, 4], [1, 7, 2, 0, 3]]);
-  expect([edgesOf(native([0, 0, 4], [1, 2, 1])), rows(native([0, 0, 4], [1, 2, 1]))]).toEqual([[0, 1, 2], [4, 1]]);
+  expect([edgesOf(both), rows(both)]).toEqual([
+    [-4, -2, 0.75, 1, 2, 4],
+    [1, 7, 2, 0, 3],
+  ]);
+  expect([edgesOf(native([0, 0, 4], [1, 2, 1])), rows(native([0, 0, 4], [1, 2, 1]))]).toEqual([
+    [0, 1, 2],
+    [4, 1],
+  ]);
   expect(rows(native([0, 0, 4]))).toEqual([4]);
   expect(edgesOf(native())).toEqual([]);
 });
 
 test('series of different scales add up in the rows of the coarsest', () => {
   const sum = together([native(at(0, 1, 4)), native(at(3, 2, 1), at(3, 9, 2))]);
-  expect([edgesOf(sum), rows(sum)]).toEqual([[1, 2, 4], [5, 2]]);
+  expect([edgesOf(sum), rows(sum)]).toEqual([
+    [1, 2, 4],
+    [5, 2],
+  ]);
 });
 
 test('classic buckets are told apart from other series, and counted one by one', () => {
   const line = (labels: Record<string, string>, value: number) => ({ labels, values: [value, null] });
-  const lines = [line({ le: '+Inf' }, 9), line({ le: '10' }, 4), line({ le: '5' }, 4), line({ le: '1' }, 0), line({ le: '1', job: 'a' }, 3), line({}, 1)];
-  const { distributions: [found], others } = ofClassic(lines);
+  const lines = [
+    line({ le: '+Inf' }, 9),
+    line({ le: '10' }, 4),
+    line({ le: '5' }, 4),
+    line({ le: '1' }, 0),
+    line({ le: '1', job: 'a' }, 3),
+    line({}, 1),
+  ];
+  const {
+    distributions: [found],
+    others,
+  } = ofClassic(lines);
   expect(others).toEqual(lines.slice(4));
   expect(found && [edgesOf(found), rows(found), found.columns[1]]).toEqual([[1, 5, 10, Infinity], [4, 0, 5], []]);
 });
 
 test('hundreds of custom bounds are joined, but not with the bucket that has no end', () => {
-  const many = native(...Array.from({ length: 300 }, (_, index): Written => [index + 1, index + 2, 1]), [301, '+Inf', 9]);
+  const many = native(...Array.from({ length: 300 }, (_, index): Written => [index + 1, index + 2, 1]), [
+    301,
+    '+Inf',
+    9,
+  ]);
   expect(rows(many)).toEqual([...Array<number>(15).fill(19), 15, 9]);
 });
 

@@ -68,7 +68,9 @@ export function ofClassic(lines: Line[]): { distributions: Distribution[]; other
     group.parts.push({ bound, line });
     groups.set(key, group);
   }
-  const whole = [...groups.values()].filter(({ parts }) => parts.length > 1 && parts.some(({ bound }) => bound === Infinity));
+  const whole = [...groups.values()].filter(
+    ({ parts }) => parts.length > 1 && parts.some(({ bound }) => bound === Infinity),
+  );
   const distributions = whole.map(({ labels, parts }) => {
     parts.sort((a, b) => a.bound - b.bound);
     const columns = (parts[0]?.line.values ?? []).map((_, column) => {
@@ -178,19 +180,25 @@ export function edgesOf({ columns, isExponential }: Distribution): number[] {
   const stride = Math.ceil((bounds.length - 1) / ROWS);
   // A bucket without an end keeps a row of its own.
   const isBesideEndless = (index: number) => bounds[index - 1] === -Infinity || bounds[index + 1] === Infinity;
-  const edges = bounds.filter((_, index) => index % stride === 0 || index === bounds.length - 1 || isBesideEndless(index));
+  const edges = bounds.filter(
+    (_, index) => index % stride === 0 || index === bounds.length - 1 || isBesideEndless(index),
+  );
   return edges.length > 1 ? edges : [...bounds, ...bounds];
 }
 
 /** Rows of equal height on a log scale for each sign, and one for what lies between them. */
 function logEdges(filled: Bucket[]): number[] {
   const sides = [filled.filter(({ upper }) => upper < 0), filled.filter(({ lower }) => lower > 0)];
-  const zero = filled.filter(({ lower, upper }) => lower <= 0 && upper >= 0).reduce((most, one) => Math.max(most, outer(one)), -1);
+  const zero = filled
+    .filter(({ lower, upper }) => lower <= 0 && upper >= 0)
+    .reduce((most, one) => Math.max(most, outer(one)), -1);
   const widest = sides.flat().reduce((most, one) => Math.max(most, doublings(one)), FINEST);
   for (let height = 2 ** Math.ceil(Math.log2(widest) - 1e-4); ; height *= 2) {
     const [negative = [], positive = []] = sides.map((side) => {
       if (side.length === 0) return [];
-      const first = Math.floor(Math.log2(side.reduce((least, one) => Math.min(least, inner(one)), Infinity)) / height + 1e-9);
+      const first = Math.floor(
+        Math.log2(side.reduce((least, one) => Math.min(least, inner(one)), Infinity)) / height + 1e-9,
+      );
       const last = Math.ceil(Math.log2(side.reduce((most, one) => Math.max(most, outer(one)), 0)) / height - 1e-9);
       const edges = Array.from({ length: last - first + 1 }, (_, index) => 2 ** ((first + index) * height));
       // The server's digits of a bound count, so that no sliver of a bucket falls into the next row.

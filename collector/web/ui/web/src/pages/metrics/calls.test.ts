@@ -4,16 +4,44 @@ import { span } from '../../components/chart';
 
 test('the series of a histogram are one metric, and what came without a type is guessed by its names', () => {
   const said = { http_seconds: [{ type: 'histogram', help: 'Requests' }], pool: [{ type: 'gauge', help: '' }] };
-  const names = ['http_seconds_bucket', 'http_seconds_count', 'http_seconds_sum', 'pool', 'rpc_bucket', 'rpc_count', 'rpc_sum', 'up', 'writes_total'];
+  const names = [
+    'http_seconds_bucket',
+    'http_seconds_count',
+    'http_seconds_sum',
+    'pool',
+    'rpc_bucket',
+    'rpc_count',
+    'rpc_sum',
+    'up',
+    'writes_total',
+  ];
   const found = group(names, said);
-  expect(found.map(({ name, type }) => `${name} ${type}`)).toEqual(['http_seconds histogram', 'pool gauge', 'rpc histogram', 'up ', 'writes_total counter']);
+  expect(found.map(({ name, type }) => `${name} ${type}`)).toEqual([
+    'http_seconds histogram',
+    'pool gauge',
+    'rpc histogram',
+    'up ',
+    'writes_total counter',
+  ]);
   expect(found.map(usualQuery)[0]).toBe('sum by (job, le) (increase(http_seconds_bucket[step()] anchored))');
 });
 
 test('a native histogram is listed once, with or without its type', () => {
-  const names = ['a', 'a_bucket', 'a_count', 'a_sum', 'row_count', 'row_count_bucket', 'row_count_count', 'row_count_sum'];
+  const names = [
+    'a',
+    'a_bucket',
+    'a_count',
+    'a_sum',
+    'row_count',
+    'row_count_bucket',
+    'row_count_count',
+    'row_count_sum',
+  ];
   const found = group(names, { a: [{ type: 'histogram', help: '' }] });
-  expect(found.map(usualQuery)).toEqual(['sum by (job) (increase(a[step()] anchored))', 'sum by (job) (increase(row_count[step()] anchored))']);
+  expect(found.map(usualQuery)).toEqual([
+    'sum by (job) (increase(a[step()] anchored))',
+    'sum by (job) (increase(row_count[step()] anchored))',
+  ]);
 });
 
 test('the interval between samples is found in spite of an outage', () => {
@@ -24,7 +52,10 @@ test('the interval between samples is found in spite of an outage', () => {
 
 test('what all series have alike is said once', () => {
   const line = (labels: Record<string, string>) => ({ labels, values: [] });
-  expect(split([line({ job: 'a', code: '200' }), line({ job: 'a', code: '500' }), line({ job: 'a' })])).toEqual({ same: [['job', 'a']], differing: ['code'] });
+  expect(split([line({ job: 'a', code: '200' }), line({ job: 'a', code: '500' }), line({ job: 'a' })])).toEqual({
+    same: [['job', 'a']],
+    differing: ['code'],
+  });
 });
 
 test('gaps count for nothing', () => {

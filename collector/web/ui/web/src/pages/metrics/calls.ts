@@ -71,17 +71,27 @@ export function group(names: string[], said: Record<string, { type: string; help
     const stated = known?.type === 'unknown' ? undefined : known?.type;
     const type = stated ?? (all.has(`${whole}_bucket`) ? 'histogram' : name.endsWith('_total') ? 'counter' : '');
     const called = type.endsWith('histogram') || type === 'summary' ? whole : metric;
-    found.set(called, { name: called, type, help: known?.help ?? '', isNative: type.endsWith('histogram') && all.has(called) });
+    found.set(called, {
+      name: called,
+      type,
+      help: known?.help ?? '',
+      isNative: type.endsWith('histogram') && all.has(called),
+    });
   }
   return [...found.values()];
 }
 
 /** What the collector counts itself has no `job`. */
-const COUNTED_BY = [['traces_spanmetrics_', 'service'], ['traces_service_graph_', 'client, server'], ['log_records_total', 'service, level']] as const;
+const COUNTED_BY = [
+  ['traces_spanmetrics_', 'service'],
+  ['traces_service_graph_', 'client, server'],
+  ['log_records_total', 'service, level'],
+] as const;
 
 /** The question that most people have of a metric of this type. */
 export function usualQuery({ name, type, isNative }: Metric): string {
-  if (type === 'counter') return `sum by (${COUNTED_BY.find(([prefix]) => name.startsWith(prefix))?.[1] ?? 'job'}) (rate(${name}[5m]))`;
+  if (type === 'counter')
+    return `sum by (${COUNTED_BY.find(([prefix]) => name.startsWith(prefix))?.[1] ?? 'job'}) (rate(${name}[5m]))`;
   if (type === 'histogram') return heatQuery(isNative ? name : `${name}_bucket`);
   return type === 'gaugehistogram' && !isNative ? `${name}_bucket` : name;
 }
@@ -97,15 +107,25 @@ export async function chart(query: string, range: Range, asCurves: boolean, sign
 }
 
 /** Like {@link chart}, with the curves of `backMs` earlier. */
-export async function withPast(query: string, range: Range, asCurves: boolean, backMs: number, signal: AbortSignal): Promise<Shown> {
+export async function withPast(
+  query: string,
+  range: Range,
+  asCurves: boolean,
+  backMs: number,
+  signal: AbortSignal,
+): Promise<Shown> {
   const shown = await chart(query, range, asCurves, signal);
   const [first = 0, last = 0] = [shown.times[0], shown.times.at(-1)].map((time) => (time ?? 0) - backMs / 1000);
   if (backMs === 0 || shown.lines.length === 0) return shown;
   const step = widthMs(shown.step) / 1000;
-  const answer = (await ask('/api/v1/query_range', { query, start: first, end: last, step }, signal)) as Frame<{ result: Series[] }>;
+  const answer = (await ask('/api/v1/query_range', { query, start: first, end: last, step }, signal)) as Frame<{
+    result: Series[];
+  }>;
   const lines = answer.data.result.flatMap(({ metric, values }) => {
     const byTime = new Map(values);
-    return values ? [{ labels: metric, values: shown.times.map((time) => numberOf(byTime.get(time - backMs / 1000))) }] : [];
+    return values
+      ? [{ labels: metric, values: shown.times.map((time) => numberOf(byTime.get(time - backMs / 1000))) }]
+      : [];
   });
   return { ...shown, past: { times: shown.times, lines } };
 }
@@ -116,32 +136,61 @@ interface Series {
   histograms?: [number, Native][];
 }
 
-async function stepped(query: string, range: Range, how: { step: string; columns: number; asCurves: boolean }, signal: AbortSignal): Promise<Shown & { apart: number }> {
+async function stepped(
+  query: string,
+  range: Range,
+  how: { step: string; columns: number; asCurves: boolean },
+  signal: AbortSignal,
+): Promise<Shown & { apart: number }> {
   const wide = widthMs(how.step) / 1000;
   // Whole steps, so that the curve does not tremble when it is asked again. Counts of each step include the one that is still filling.
-  const [start, end] = [Math.ceil(range.start / 1000 / wide) * wide, Math[isPerStep(query) ? 'ceil' : 'floor'](range.end / 1000 / wide) * wide];
-  const answer = (await ask('/api/v1/query_range', { query, start, end: Math.max(start, end), step: wide }, signal)) as Frame<{ result: Series[] }>;
+  const [start, end] = [
+    Math.ceil(range.start / 1000 / wide) * wide,
+    Math[isPerStep(query) ? 'ceil' : 'floor'](range.end / 1000 / wide) * wide,
+  ];
+  const answer = (await ask(
+    '/api/v1/query_range',
+    { query, start, end: Math.max(start, end), step: wide },
+    signal,
+  )) as Frame<{ result: Series[] }>;
   const { result } = answer.data;
-  const times = Array.from({ length: Math.max(1, Math.round((end - start) / wide) + 1) }, (_, index) => start + index * wide);
+  const times = Array.from(
+    { length: Math.max(1, Math.round((end - start) / wide) + 1) },
+    (_, index) => start + index * wide,
+  );
   const placed = <T>(samples: [number, T][]) => {
     const byTime = new Map(samples);
     return times.map((time) => byTime.get(time));
   };
-  const floats = result.flatMap(({ metric, values }) => (values ? [{ labels: metric, values: placed(values).map(numberOf) }] : []));
+  const floats = result.flatMap(({ metric, values }) =>
+    values ? [{ labels: metric, values: placed(values).map(numberOf) }] : [],
+  );
   const { distributions, others } = how.asCurves ? { distributions: [], others: floats } : ofClassic(floats);
-  const natives = result.flatMap(({ metric, histograms }) => (histograms ? [ofNative(metric, placed(histograms))] : []));
+  const natives = result.flatMap(({ metric, histograms }) =>
+    histograms ? [ofNative(metric, placed(histograms))] : [],
+  );
   // A heatmap has fewer columns than a curve has points. The newest stays.
   const stride = Math.max(1, Math.ceil((times.length - 1) / how.columns));
   const thinned = <T>(all: T[]) => all.filter((_, index) => (all.length - 1 - index) % stride === 0);
   const all = [...natives, ...distributions].map((one) => ({ ...one, columns: thinned(one.columns) }));
   const notes = [...(answer.warnings ?? []), ...(answer.infos ?? [])];
   const apart = interval(result.map(({ values, histograms }) => (histograms ?? values ?? []).map(([time]) => time)));
-  return { query, times, step: how.step, lines: others, histograms: { times: thinned(times), step: wide * stride, all }, notes, apart };
+  return {
+    query,
+    times,
+    step: how.step,
+    lines: others,
+    histograms: { times: thinned(times), step: wide * stride, all },
+    notes,
+    apart,
+  };
 }
 
 /** The usual distance between the times of these series; 0 if there is none. Single long gaps do not count. */
 export function interval(series: number[][]): number {
-  const gaps = series.flatMap((times) => times.slice(1).map((time, index) => time - (times[index] ?? 0))).sort((a, b) => a - b);
+  const gaps = series
+    .flatMap((times) => times.slice(1).map((time, index) => time - (times[index] ?? 0)))
+    .sort((a, b) => a - b);
   const median = gaps[gaps.length >> 1] ?? 0;
   const usual = gaps.length < 4 ? [] : gaps.filter((gap) => gap <= median * 2);
   const mean = usual.reduce((sum, gap) => sum + gap, 0) / Math.max(usual.length, 1);
@@ -151,9 +200,11 @@ export function interval(series: number[][]): number {
 
 /** Measured values that a trace belongs to. */
 export async function examples(query: string, { start, end }: Range, signal: AbortSignal): Promise<Example[]> {
-  const answer = (await ask('/api/v1/query_exemplars', { query, start: start / 1000, end: end / 1000 }, signal)) as Frame<
-    { seriesLabels: Labels; exemplars: { labels: Labels; value: string; timestamp: number }[] }[]
-  >;
+  const answer = (await ask(
+    '/api/v1/query_exemplars',
+    { query, start: start / 1000, end: end / 1000 },
+    signal,
+  )) as Frame<{ seriesLabels: Labels; exemplars: { labels: Labels; value: string; timestamp: number }[] }[]>;
   return answer.data.flatMap(({ seriesLabels, exemplars }) =>
     exemplars.flatMap(({ labels, value, timestamp }) => {
       const trace = labels.trace_id ?? labels.traceID ?? labels.traceId;
@@ -173,7 +224,10 @@ export function split(lines: { labels: Labels }[]): { same: [string, string][]; 
   const names = [...new Set(lines.flatMap(({ labels }) => Object.keys(labels)))];
   const first = lines[0]?.labels ?? {};
   const isSame = (name: string) => lines.every(({ labels }) => labels[name] === first[name]);
-  return { same: names.filter(isSame).map((name) => [name, first[name] ?? '']), differing: names.filter((name) => !isSame(name)) };
+  return {
+    same: names.filter(isSame).map((name) => [name, first[name] ?? '']),
+    differing: names.filter((name) => !isSame(name)),
+  };
 }
 
 /** What tells a series from the others, as PromQL writes it. */

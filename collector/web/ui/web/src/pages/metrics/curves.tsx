@@ -29,11 +29,21 @@ export function curvesOf(shown: Shown, times: number[], isSecond: boolean, isNam
   const past = new Map(shown.past?.lines.map((line) => [keyOf(line), line]));
   return shown.lines.slice(0, DRAWN).map((line) => {
     const [own, then] = [nameOf(line, differing), past.get(keyOf(line))];
-    return { labels: line.labels, values: placed(shown.times, line), isSecond, name: own || (isNamed ? shown.query : text().scalar), past: then && shown.past && placed(shown.past.times, then) };
+    return {
+      labels: line.labels,
+      values: placed(shown.times, line),
+      isSecond,
+      name: own || (isNamed ? shown.query : text().scalar),
+      past: then && shown.past && placed(shown.past.times, then),
+    };
   });
 }
 
-const highest = (curves: Curve[]) => curves.reduce((most, { values }) => values.reduce<number>((high, value) => Math.max(high, Math.abs(value ?? 0)), most), 0);
+const highest = (curves: Curve[]) =>
+  curves.reduce(
+    (most, { values }) => values.reduce<number>((high, value) => Math.max(high, Math.abs(value ?? 0)), most),
+    0,
+  );
 
 /** Whether the second query needs a scale of its own. */
 export function isApart(queries: [string, string], first: Curve[], second: Curve[]): boolean {
@@ -60,24 +70,64 @@ export function Curves({ shown, second, traced, made, pastName }: Drawn) {
     const curves = [...first, ...others];
     const figures = [curveFigureOf(shown.query), curveFigureOf(second?.query ?? '')] as const;
     const hasRight = isApart([shown.query, second?.query ?? ''], first, others);
-    const styled = curves.map((curve, index) => ({ curve, line: curve as Line, colour: colourAt(index), dash: curve.isSecond ? 1 : second ? 0 : dashAt(index) }));
+    const styled = curves.map((curve, index) => ({
+      curve,
+      line: curve as Line,
+      colour: colourAt(index),
+      dash: curve.isSecond ? 1 : second ? 0 : dashAt(index),
+    }));
     // The past lies below the present.
-    const all = [...styled.flatMap((one) => (one.curve.past ? [{ ...one, line: { labels: {}, values: one.curve.past }, colour: 'calm-cap' }] : [])), ...styled];
+    const all = [
+      ...styled.flatMap((one) =>
+        one.curve.past ? [{ ...one, line: { labels: {}, values: one.curve.past }, colour: 'calm-cap' }] : [],
+      ),
+      ...styled,
+    ];
     return {
-      styled, figures, lines: all.map(({ line }) => line), colours: all.map(({ colour }) => colour), dashes: all.map(({ dash }) => DASHES[dash] ?? []),
-      figure: figures[first.length > 0 ? 0 : 1], right: hasRight ? { lines: all.map(({ curve }) => curve.isSecond), figure: figures[1] } : undefined,
+      styled,
+      figures,
+      lines: all.map(({ line }) => line),
+      colours: all.map(({ colour }) => colour),
+      dashes: all.map(({ dash }) => DASHES[dash] ?? []),
+      figure: figures[first.length > 0 ? 0 : 1],
+      right: hasRight ? { lines: all.map(({ curve }) => curve.isSecond), figure: figures[1] } : undefined,
     };
   }, [shown, second]);
   const { styled, figures, lines } = drawn;
   const hasPast = shown.past !== undefined;
-  const rows = () => [['time', ...styled.map(({ curve }) => curve.name)], ...shown.times.map((time, index) => [new Date(time * 1000).toISOString(), ...styled.map(({ curve }) => curve.values[index])])];
+  const rows = () => [
+    ['time', ...styled.map(({ curve }) => curve.name)],
+    ...shown.times.map((time, index) => [
+      new Date(time * 1000).toISOString(),
+      ...styled.map(({ curve }) => curve.values[index]),
+    ]),
+  ];
   return (
     <>
-      <Chart times={shown.times} lines={lines} colours={drawn.colours} dashes={drawn.dashes} right={drawn.right} figure={drawn.figure} examples={traced} made={made}
-        chosen={chosen === null ? null : lines.length - styled.length + chosen} />
+      <Chart
+        times={shown.times}
+        lines={lines}
+        colours={drawn.colours}
+        dashes={drawn.dashes}
+        right={drawn.right}
+        figure={drawn.figure}
+        examples={traced}
+        made={made}
+        chosen={chosen === null ? null : lines.length - styled.length + chosen}
+      />
       {hasPast && lines.length === styled.length && <p class="said">{text().noPast(pastName)}</p>}
       <table class="rows series">
-        <thead><tr>{[text().name, text().last, text().least, text().most, text().mean, ...(hasPast ? [pastName] : [])].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
+        <thead>
+          <tr>
+            {[text().name, text().last, text().least, text().most, text().mean, ...(hasPast ? [pastName] : [])].map(
+              (name) => (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ),
+            )}
+          </tr>
+        </thead>
         <tbody>
           {styled.map(({ curve, colour, dash }, index) => {
             const { last, least, most, mean } = figuresOf(curve.values);
@@ -86,16 +136,27 @@ export function Curves({ shown, second, traced, made, pastName }: Drawn) {
             return (
               <tr key={index} onPointerEnter={() => choose(index)} onPointerLeave={() => choose(null)}>
                 <th scope="row" title={nameOf(curve, Object.keys(curve.labels))}>
-                  <i class={`${colour} dash-${dash}`} aria-hidden="true" />{curve.name}{curve.isSecond && drawn.right && <small> {text().rightAxis}</small>}
+                  <i class={`${colour} dash-${dash}`} aria-hidden="true" />
+                  {curve.name}
+                  {curve.isSecond && drawn.right && <small> {text().rightAxis}</small>}
                 </th>
-                {[last, least, most, mean, ...(hasPast ? [then] : [])].map((figure, column) => <td key={column}>{figure === null ? '–' : figures[curve.isSecond ? 1 : 0](figure)}</td>)}
+                {[last, least, most, mean, ...(hasPast ? [then] : [])].map((figure, column) => (
+                  <td key={column}>{figure === null ? '–' : figures[curve.isSecond ? 1 : 0](figure)}</td>
+                ))}
               </tr>
             );
           })}
         </tbody>
       </table>
-      {second && second.lines.length > DRAWN && <p class="cut">{text().series(count(second.lines.length))}{text().drawn(count(DRAWN))}</p>}
-      <button type="button" class="act more-rows" onClick={() => saveCsv('series.csv', rows())}>{text().exports}</button>
+      {second && second.lines.length > DRAWN && (
+        <p class="cut">
+          {text().series(count(second.lines.length))}
+          {text().drawn(count(DRAWN))}
+        </p>
+      )}
+      <button type="button" class="act more-rows" onClick={() => saveCsv('series.csv', rows())}>
+        {text().exports}
+      </button>
     </>
   );
 }

@@ -7,7 +7,11 @@ import type { Labels } from './calls';
 
 const SPANS = 'traces_spanmetrics_latency';
 /** Durations that the collector counts from spans, and the label that names the service of those spans. */
-const SERVICE_LABELS = new Map([[SPANS, 'service'], ['traces_service_graph_request_server_seconds', 'server'], ['traces_service_graph_request_client_seconds', 'client']]);
+const SERVICE_LABELS = new Map([
+  [SPANS, 'service'],
+  ['traces_service_graph_request_server_seconds', 'server'],
+  ['traces_service_graph_request_client_seconds', 'client'],
+]);
 const SELECTOR = String.raw`([a-zA-Z_:][\w:]*)(\{(?:"(?:[^"\\]|\\.)*"|[^"}])*\})?`;
 const WHOLE = new RegExp(String.raw`^\s*${SELECTOR}\s*$`);
 const RANGED = new RegExp(String.raw`${SELECTOR}\s*\[`, 'g');
@@ -37,7 +41,8 @@ export function heatQueryOf(query: string): string | null {
 }
 
 /** A value of a query's histogram in seconds, if that has durations. */
-export const secondsOf = (query: string, value: number) => (value * nanosecondsOf(selectorOf(query)?.name.replace(/_bucket$/, '') ?? '')) / 1e9;
+export const secondsOf = (query: string, value: number) =>
+  (value * nanosecondsOf(selectorOf(query)?.name.replace(/_bucket$/, '') ?? '')) / 1e9;
 
 /** The seconds before its time that a value is about. */
 export function reachOf(query: string, step: number): number {
@@ -45,7 +50,8 @@ export function reachOf(query: string, step: number): number {
 }
 
 /** The nanoseconds in the unit of a metric; 0 if it is not a duration. */
-const nanosecondsOf = (name: string) => (name === SPANS || name.endsWith('_seconds') ? 1e9 : name.endsWith('_milliseconds') ? 1e6 : 0);
+const nanosecondsOf = (name: string) =>
+  name === SPANS || name.endsWith('_seconds') ? 1e9 : name.endsWith('_milliseconds') ? 1e6 : 0;
 
 /** Writes a measured value in the unit that the name of the metric ends with. */
 export function figureOf(query: string): (value: number) => string {
@@ -57,7 +63,10 @@ export function figureOf(query: string): (value: number) => string {
     if (nanoseconds && size * nanoseconds >= 1 && size < 1e9) return duration(value * nanoseconds);
     if (name.endsWith('_bytes') && value >= 1) return bytes(value);
     const digits = size < 1000 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 0 };
-    return value.toLocaleString(language.value, size < 1e-4 || size >= 1e7 ? { notation: 'scientific', maximumSignificantDigits: 3 } : digits);
+    return value.toLocaleString(
+      language.value,
+      size < 1e-4 || size >= 1e7 ? { notation: 'scientific', maximumSignificantDigits: 3 } : digits,
+    );
   };
 }
 
@@ -73,7 +82,9 @@ export function spanSearch(query: string, labels: Labels, lower: number, upper: 
   const { name = '', matchers = '' } = selectorOf(query) ?? {};
   const family = name.replace(/_bucket$/, '');
   const [serviceLabel, unit] = [SERVICE_LABELS.get(family), nanosecondsOf(family)];
-  const asked = [...matchers.matchAll(/(\w+)\s*=\s*"([^"\\]*)"/g)].map(([, label = '', value = '']) => [label, value] as const);
+  const asked = [...matchers.matchAll(/(\w+)\s*=\s*"([^"\\]*)"/g)].map(
+    ([, label = '', value = '']) => [label, value] as const,
+  );
   const all: Labels = { ...Object.fromEntries(asked), ...labels };
   // A job is `namespace/name`, or the name alone.
   const service = (serviceLabel ? all[serviceLabel] : all.job?.replace(/^[^/]*\//, '')) ?? '';
@@ -94,7 +105,9 @@ export function spanSearch(query: string, labels: Labels, lower: number, upper: 
 
 const GROUPING = String.raw`(?:\s*(?:by|without)\s*\([^()]*\))?`;
 const AGGREGATED = new RegExp(String.raw`^\s*(?:sum|avg|min|max)${GROUPING}\s*\((\s*${SELECTOR}\s*)\)${GROUPING}\s*$`);
-const QUANTILE = new RegExp(String.raw`^\s*histogram_quantile\([\d.\s]+,\s*(?:sum${GROUPING}\s*\(\s*)?(?:rate|increase)\((${SELECTOR})\s*\[[^\]]*\][\s)]*${GROUPING}[\s)]*$`);
+const QUANTILE = new RegExp(
+  String.raw`^\s*histogram_quantile\([\d.\s]+,\s*(?:sum${GROUPING}\s*\(\s*)?(?:rate|increase)\((${SELECTOR})\s*\[[^\]]*\][\s)]*${GROUPING}[\s)]*$`,
+);
 
 /** Writes the values of curves: in the unit of their metric if the query certainly keeps it. */
 export function curveFigureOf(query: string): (value: number) => string {

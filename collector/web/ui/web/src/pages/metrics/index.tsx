@@ -40,7 +40,8 @@ export default function Metrics() {
   useTitle(text().title);
   const asCurves = param('view') === 'curves';
   const past = pastOf();
-  const load = (asked: string, asLines: boolean) => (signal: AbortSignal) => withPast(asked, within, asLines, past ? PASTS[past] : 0, signal);
+  const load = (asked: string, asLines: boolean) => (signal: AbortSignal) =>
+    withPast(asked, within, asLines, past ? PASTS[past] : 0, signal);
   const shown = useLoad(query ? `${query} ${of} ${asCurves} ${past}` : null, load(query, asCurves));
   const other = query && param('q2');
   const second = useLoad(other ? `${other} ${of} ${past}` : null, load(other, true));
@@ -64,22 +65,77 @@ export default function Metrics() {
   const isMistake = shown.error?.mistake.parameter === 'q';
   return (
     <>
-      <QueryBox question={query} label={text().label} hint={text().hint} run={run} language="promql" error={shown.error}><TimePicker /></QueryBox>
+      <QueryBox
+        question={query}
+        label={text().label}
+        hint={text().hint}
+        run={run}
+        language="promql"
+        error={shown.error}
+      >
+        <TimePicker />
+      </QueryBox>
       {query && (other || isAdding) && (
-        <QueryBox question={other} label={text().secondLabel} hint={text().secondLabel} language="promql" error={second.error} isSecond takesFocus={isAdding}
-          run={(asked) => { refresh(); setAdding(false); change({ q2: asked }); }} />
+        <QueryBox
+          question={other}
+          label={text().secondLabel}
+          hint={text().secondLabel}
+          language="promql"
+          error={second.error}
+          isSecond
+          takesFocus={isAdding}
+          run={(asked) => {
+            refresh();
+            setAdding(false);
+            change({ q2: asked });
+          }}
+        />
       )}
-      {other && second.error && second.error.mistake.parameter !== 'q' && <ErrorNotice error={second.error} again={second.again} />}
+      {other && second.error && second.error.mistake.parameter !== 'q' && (
+        <ErrorNotice error={second.error} again={second.again} />
+      )}
       {query && shown.error && !isMistake && <ErrorNotice error={shown.error} again={shown.again} />}
       {query && shown.value && (
-        <Answer shown={shown.value} second={second.value} traced={traced.value ?? NONE} made={made.value ?? NONE} isLate={shown.isLate || second.isLate}>
-          {shown.value.lines.length > 0 && (['1d', '7d'] as const).map((one) => <button key={one} type="button" aria-pressed={one === past} onClick={() => change({ past: one === past ? null : one })}>{text().pasts[one]}</button>)}
-          <button type="button" onClick={switchSecond}>{other || isAdding ? text().removeSecond : <>{text().addSecond} <kbd>+</kbd></>}</button>
+        <Answer
+          shown={shown.value}
+          second={second.value}
+          traced={traced.value ?? NONE}
+          made={made.value ?? NONE}
+          isLate={shown.isLate || second.isLate}
+        >
+          {shown.value.lines.length > 0 &&
+            (['1d', '7d'] as const).map((one) => (
+              <button
+                key={one}
+                type="button"
+                aria-pressed={one === past}
+                onClick={() => change({ past: one === past ? null : one })}
+              >
+                {text().pasts[one]}
+              </button>
+            ))}
+          <button type="button" onClick={switchSecond}>
+            {other || isAdding ? (
+              text().removeSecond
+            ) : (
+              <>
+                {text().addSecond} <kbd>+</kbd>
+              </>
+            )}
+          </button>
         </Answer>
       )}
-      {!query && param('of') && <p class="said">{text().only} <code>{param('of')}</code> <a href={hrefWith({ of: null })}>{text().choose}</a></p>}
+      {!query && param('of') && (
+        <p class="said">
+          {text().only} <code>{param('of')}</code> <a href={hrefWith({ of: null })}>{text().choose}</a>
+        </p>
+      )}
       {!query && all.error && <ErrorNotice error={all.error} again={all.again} />}
-      {!query && all.value?.length === 0 && !param('of') && <p class="said"><b>{text().none}</b> <a href={href('/welcome')}>{text().send}</a></p>}
+      {!query && all.value?.length === 0 && !param('of') && (
+        <p class="said">
+          <b>{text().none}</b> <a href={href('/welcome')}>{text().send}</a>
+        </p>
+      )}
       {!query && all.value && (all.value.length > 0 || param('of')) && <List all={all.value} selector={param('of')} />}
     </>
   );
@@ -99,9 +155,20 @@ function Answer({ shown, second, traced, made, isLate, children }: Answered) {
   const { query, lines, histograms } = shown;
   const all = useMemo(() => [...lines, ...histograms.all], [shown]);
   const { same } = useMemo(() => split(all), [all]);
-  const notes = [...new Set([...shown.notes, ...(second?.notes ?? [])])].map((note) => <p key={note} class="cut">{note}</p>);
+  const notes = [...new Set([...shown.notes, ...(second?.notes ?? [])])].map((note) => (
+    <p key={note} class="cut">
+      {note}
+    </p>
+  ));
   if (all.length === 0 && !second?.lines.length) {
-    return <><p class="said"><b>{text().empty}</b> {notes.length === 0 && text().emptyThen} <a href={asking(null)}>{text().choose}</a></p>{notes}</>;
+    return (
+      <>
+        <p class="said">
+          <b>{text().empty}</b> {notes.length === 0 && text().emptyThen} <a href={asking(null)}>{text().choose}</a>
+        </p>
+        {notes}
+      </>
+    );
   }
   const hasHistograms = histograms.all.length > 0;
   const heat = hasHistograms || query.includes('histogram_') ? heatQueryOf(query) : null;
@@ -109,21 +176,53 @@ function Answer({ shown, second, traced, made, isLate, children }: Answered) {
     <div class={isLate ? 'late' : undefined}>
       <div class="bar figures-of">
         <span>
-          {text().series(count(all.length))}{lines.length > DRAWN && text().drawn(count(DRAWN))}
-          {' · '}{text().every(lines.length > 0 || isPerStep(query) ? shown.step : duration(histograms.step * 1e9))}
-          {same.length > 0 && <> · {text().same} <code>{same.map(([name, value]) => `${name}="${value}"`).join(', ')}</code></>}
-          {lines.length > 10 && <> · <a href={hrefWith({ q: `topk(10, ${query})` })}>{text().top}</a></>}
-          {heat && <> · <a href={asking(heat)}>{hasHistograms ? text().perStep : text().asHeatmap}</a></>}
-          {histograms.all.some(({ isClassic }) => isClassic) && <> · <a href={hrefWith({ view: 'curves' })}>{text().asCurves}</a></>}
-          {param('view') && <> · <a href={hrefWith({ view: null })}>{text().asHeatmap}</a></>}
-          {' · '}<a href={asking(null)}>{text().choose}</a>
+          {text().series(count(all.length))}
+          {lines.length > DRAWN && text().drawn(count(DRAWN))}
+          {' · '}
+          {text().every(lines.length > 0 || isPerStep(query) ? shown.step : duration(histograms.step * 1e9))}
+          {same.length > 0 && (
+            <>
+              {' '}
+              · {text().same} <code>{same.map(([name, value]) => `${name}="${value}"`).join(', ')}</code>
+            </>
+          )}
+          {lines.length > 10 && (
+            <>
+              {' '}
+              · <a href={hrefWith({ q: `topk(10, ${query})` })}>{text().top}</a>
+            </>
+          )}
+          {heat && (
+            <>
+              {' '}
+              · <a href={asking(heat)}>{hasHistograms ? text().perStep : text().asHeatmap}</a>
+            </>
+          )}
+          {histograms.all.some(({ isClassic }) => isClassic) && (
+            <>
+              {' '}
+              · <a href={hrefWith({ view: 'curves' })}>{text().asCurves}</a>
+            </>
+          )}
+          {param('view') && (
+            <>
+              {' '}
+              · <a href={hrefWith({ view: null })}>{text().asHeatmap}</a>
+            </>
+          )}
+          {' · '}
+          <a href={asking(null)}>{text().choose}</a>
         </span>
         {children}
       </div>
       {notes}
-      {second?.lines.length === 0 && <p class="said">{second.histograms.all.length > 0 ? text().secondIsHistogram : text().secondEmpty}</p>}
+      {second?.lines.length === 0 && (
+        <p class="said">{second.histograms.all.length > 0 ? text().secondIsHistogram : text().secondEmpty}</p>
+      )}
       {hasHistograms && <Heat histograms={histograms} query={query} traced={traced} made={made} />}
-      {lines.length + (second?.lines.length ?? 0) > 0 && <Curves shown={shown} second={second} traced={traced} made={made} pastName={text().pasts[pastOf() ?? '1d']} />}
+      {lines.length + (second?.lines.length ?? 0) > 0 && (
+        <Curves shown={shown} second={second} traced={traced} made={made} pastName={text().pasts[pastOf() ?? '1d']} />
+      )}
     </div>
   );
 }

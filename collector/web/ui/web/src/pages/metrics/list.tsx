@@ -14,7 +14,11 @@ const ROWS = 300;
 const FOUND = 500;
 
 /** Puts a selector such as `{job="cart"}` behind the metric in a query. */
-const narrowed = (query: string, metric: string, selector: string) => query.replace(new RegExp(`(?<![\\w:])${metric.replace(/\W/g, '\\$&')}(?:_bucket)?(?![\\w:])`), (found) => found + selector);
+const narrowed = (query: string, metric: string, selector: string) =>
+  query.replace(
+    new RegExp(`(?<![\\w:])${metric.replace(/\W/g, '\\$&')}(?:_bucket)?(?![\\w:])`),
+    (found) => found + selector,
+  );
 
 export function List({ all, selector }: { all: Metric[]; selector: string }) {
   const [asked, setAsked] = useState('');
@@ -29,20 +33,44 @@ export function List({ all, selector }: { all: Metric[]; selector: string }) {
   return (
     <>
       <p class="find">
-        <input type="search" value={asked} placeholder={text().find} aria-label={text().find} onInput={(event) => setAsked(event.currentTarget.value)} />
-        {found.length === all.length ? text().all(count(all.length)) : text().found(count(found.length), count(all.length))}
+        <input
+          type="search"
+          value={asked}
+          placeholder={text().find}
+          aria-label={text().find}
+          onInput={(event) => setAsked(event.currentTarget.value)}
+        />
+        {found.length === all.length
+          ? text().all(count(all.length))
+          : text().found(count(found.length), count(all.length))}
       </p>
       {error && <ErrorNotice error={error} again={again} />}
       {value?.cut_short && <PartialNotice reason={value.cut_short} />}
       {found.length === 0 && <p class="said">{text().no}</p>}
       {found.length > 0 && (
         <table class="rows metrics">
-          <thead><tr>{[text().metric, text().type, text().help].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
+          <thead>
+            <tr>
+              {[text().metric, text().type, text().help].map((name) => (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
           <tbody>
             {found.slice(0, ROWS).map((metric) => (
               <tr key={metric.name}>
-                <th scope="row"><a href={href('/metrics', { ...carried(), q: narrowed(usualQuery(metric), metric.name, selector) })} title={metric.name}>{metric.name}</a></th>
-                <td>{metric.type}</td><td title={metric.help}>{metric.help}</td>
+                <th scope="row">
+                  <a
+                    href={href('/metrics', { ...carried(), q: narrowed(usualQuery(metric), metric.name, selector) })}
+                    title={metric.name}
+                  >
+                    {metric.name}
+                  </a>
+                </th>
+                <td>{metric.type}</td>
+                <td title={metric.help}>{metric.help}</td>
               </tr>
             ))}
           </tbody>

@@ -46,7 +46,8 @@ export interface Place {
 /** Dead letters that are read at a time. */
 const PAGE = 500;
 
-export const topics = async (queue: string, signal: AbortSignal) => (await askBridge<{ topics: Topic[] }>('queues', queue, 'topics', {}, signal)).topics;
+export const topics = async (queue: string, signal: AbortSignal) =>
+  (await askBridge<{ topics: Topic[] }>('queues', queue, 'topics', {}, signal)).topics;
 
 const lettersOf = ({ topic, subscription }: Place) => `topics/${topic}/subscriptions/${subscription}/dead-letters`;
 
@@ -57,8 +58,10 @@ export function deadLetters(place: Place, signal: AbortSignal): Promise<Letters>
 /** Which of them: these, or all there are. */
 export type Meant = { sequences: number[] } | { all: true };
 
-export const sendBack = (place: Place, meant: Meant) => tellBridge('queues', place.queue, `${lettersOf(place)}/redrive`, meant);
-export const remove = (place: Place, meant: Meant) => tellBridge('queues', place.queue, `${lettersOf(place)}/delete`, meant);
+export const sendBack = (place: Place, meant: Meant) =>
+  tellBridge('queues', place.queue, `${lettersOf(place)}/redrive`, meant);
+export const remove = (place: Place, meant: Meant) =>
+  tellBridge('queues', place.queue, `${lettersOf(place)}/delete`, meant);
 
 export interface Group {
   reason: string;
@@ -82,7 +85,9 @@ export function grouped(letters: Letter[]): Group[] {
 
 /** An error without numbers and ids. */
 function fixed(error: string): string {
-  return (error.split('\n')[0] ?? '').replace(/\b(?:[0-9a-f]{8}-[0-9a-f-]{27}|(?=[a-f]*\d)[0-9a-f]{8,}|\d[\d.,:]*)/gi, '…').slice(0, 300);
+  return (error.split('\n')[0] ?? '')
+    .replace(/\b(?:[0-9a-f]{8}-[0-9a-f-]{27}|(?=[a-f]*\d)[0-9a-f]{8,}|\d[\d.,:]*)/gi, '…')
+    .slice(0, 300);
 }
 
 /** The trace that a message was published in. */

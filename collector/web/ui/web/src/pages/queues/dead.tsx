@@ -7,7 +7,18 @@ import { toMoments } from '../../frame/range';
 import { change, href } from '../../frame/router';
 import { told } from '../../frame/time';
 import { ErrorNotice } from '../../components/error-notice';
-import { deadLetters, grouped, payloadOf, remove, sendBack, traceOf, type Group, type Letter, type Meant, type Place } from './calls';
+import {
+  deadLetters,
+  grouped,
+  payloadOf,
+  remove,
+  sendBack,
+  traceOf,
+  type Group,
+  type Letter,
+  type Meant,
+  type Place,
+} from './calls';
 import { text } from './texts';
 
 /** Dead letters shown per group until the user asks for the rest. */
@@ -23,7 +34,9 @@ interface Wanted {
 
 export function Dead({ place, number, changed }: Wanted) {
   // A change of the number is news of dead letters.
-  const { value, error, again } = useLoad(`dead ${JSON.stringify(place)} ${number}`, (signal) => deadLetters(place, signal));
+  const { value, error, again } = useLoad(`dead ${JSON.stringify(place)} ${number}`, (signal) =>
+    deadLetters(place, signal),
+  );
   const [chosen, setChosen] = useState(new Set<number>());
   const [asked, setAsked] = useState<{ meant: Meant; number: number } | null>(null);
   const [said, setSaid] = useState('');
@@ -44,32 +57,59 @@ export function Dead({ place, number, changed }: Wanted) {
   };
   const choose = (sequences: number[], isOn: boolean) => {
     const next = new Set(chosen);
-    for (const sequence of sequences) if (isOn) next.add(sequence); else next.delete(sequence);
+    for (const sequence of sequences)
+      if (isOn) next.add(sequence);
+      else next.delete(sequence);
     setChosen(next);
   };
-  const [meant, size]: [Meant, number] = chosen.size ? [{ sequences: [...chosen] }, chosen.size] : [{ all: true }, number];
+  const [meant, size]: [Meant, number] = chosen.size
+    ? [{ sequences: [...chosen] }, chosen.size]
+    : [{ all: true }, number];
   return (
     <section class="listed dead">
       <div class="bar">
-        <span role="status"><b>{place.topic}, {place.subscription}</b> {said || text().dead(count(number))}</span>
+        <span role="status">
+          <b>
+            {place.topic}, {place.subscription}
+          </b>{' '}
+          {said || text().dead(count(number))}
+        </span>
         {letters.length > 0 && (
           <>
-            <button type="button" class="act" onClick={() => void act('back', meant, size)}>{chosen.size ? text().backChosen(count(size)) : text().backAll}</button>
-            <button type="button" class="act" onClick={() => setAsked({ meant, number: size })}>{chosen.size ? text().deleteChosen(count(size)) : text().deleteAll}</button>
+            <button type="button" class="act" onClick={() => void act('back', meant, size)}>
+              {chosen.size ? text().backChosen(count(size)) : text().backAll}
+            </button>
+            <button type="button" class="act" onClick={() => setAsked({ meant, number: size })}>
+              {chosen.size ? text().deleteChosen(count(size)) : text().deleteAll}
+            </button>
           </>
         )}
-        <button type="button" onClick={() => change({ topic: null, of: null })}>{text().close}</button>
+        <button type="button" onClick={() => change({ topic: null, of: null })}>
+          {text().close}
+        </button>
       </div>
       {asked && (
         <p class="mistake sure" role="alertdialog" aria-label={text().sure(count(asked.number))}>
           <b>{text().sure(count(asked.number))}</b>
-          <button type="button" class="act" onClick={() => void act('delete', asked.meant, asked.number)}>{text().sureYes}</button>
-          <button type="button" class="act" ref={(button) => button?.focus()} onClick={() => setAsked(null)}>{text().keep}</button>
+          <button type="button" class="act" onClick={() => void act('delete', asked.meant, asked.number)}>
+            {text().sureYes}
+          </button>
+          <button type="button" class="act" ref={(button) => button?.focus()} onClick={() => setAsked(null)}>
+            {text().keep}
+          </button>
         </p>
       )}
       {(problem ?? error) && <ErrorNotice error={(problem ?? error) as ApiError} again={again} />}
       {value && letters.length === 0 && !said && <p class="said">{text().none}</p>}
-      {grouped(letters).map((group) => <OfGroup key={group.reason + group.error} group={group} chosen={chosen} choose={choose} back={(sequences) => void act('back', { sequences }, sequences.length)} />)}
+      {grouped(letters).map((group) => (
+        <OfGroup
+          key={group.reason + group.error}
+          group={group}
+          chosen={chosen}
+          choose={choose}
+          back={(sequences) => void act('back', { sequences }, sequences.length)}
+        />
+      ))}
       {value?.next !== undefined && <p class="cut">{text().first(count(letters.length), count(number))}</p>}
     </section>
   );
@@ -90,12 +130,36 @@ function OfGroup({ group, chosen, choose, back }: OfGroupWanted) {
   return (
     <section class="group">
       <h2>
-        <input type="checkbox" aria-label={text().chooseAll} checked={sequences.every((sequence) => chosen.has(sequence))} onChange={(event) => choose(sequences, event.currentTarget.checked)} />
-        <b>{group.error || text().noError}</b> <span>{count(letters.length)}, {text().reasons[group.reason] ?? group.reason}</span>
-        <button type="button" class="act" onClick={() => back(sequences)}>{text().back}</button>
+        <input
+          type="checkbox"
+          aria-label={text().chooseAll}
+          checked={sequences.every((sequence) => chosen.has(sequence))}
+          onChange={(event) => choose(sequences, event.currentTarget.checked)}
+        />
+        <b>{group.error || text().noError}</b>{' '}
+        <span>
+          {count(letters.length)}, {text().reasons[group.reason] ?? group.reason}
+        </span>
+        <button type="button" class="act" onClick={() => back(sequences)}>
+          {text().back}
+        </button>
       </h2>
-      <ul>{shown.map((letter) => <Row key={letter.sequence} letter={letter} isChosen={chosen.has(letter.sequence)} choose={choose} back={back} />)}</ul>
-      {letters.length > shown.length && <button type="button" class="act more" onClick={() => setShowsAll(true)}>{text().more(count(letters.length - shown.length))}</button>}
+      <ul>
+        {shown.map((letter) => (
+          <Row
+            key={letter.sequence}
+            letter={letter}
+            isChosen={chosen.has(letter.sequence)}
+            choose={choose}
+            back={back}
+          />
+        ))}
+      </ul>
+      {letters.length > shown.length && (
+        <button type="button" class="act more" onClick={() => setShowsAll(true)}>
+          {text().more(count(letters.length - shown.length))}
+        </button>
+      )}
     </section>
   );
 }
@@ -114,17 +178,41 @@ function Row({ letter, isChosen, choose, back }: RowWanted) {
   const around = toMoments(published - 60_000, died + 60_000);
   return (
     <li>
-      <input type="checkbox" aria-label={text().choose(letter.id)} checked={isChosen} onChange={(event) => choose([letter.sequence], event.currentTarget.checked)} />
+      <input
+        type="checkbox"
+        aria-label={text().choose(letter.id)}
+        checked={isChosen}
+        onChange={(event) => choose([letter.sequence], event.currentTarget.checked)}
+      />
       <time>{told(died)}</time>
-      <span class="id" title={letter.id}>{letter.id}</span>
+      <span class="id" title={letter.id}>
+        {letter.id}
+      </span>
       <span>{text().attempts(count(letter.attempts))}</span>
       <span class="ways">
-        {trace && <a class="act" href={href(`/trace/${trace}`)}>{text().trace}</a>}
-        {trace && <a class="act" href={href('/logs', { q: `trace_id:${trace}`, ...around })}>{text().logs}</a>}
-        <button type="button" class="act" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>{text().content}</button>
-        <button type="button" class="act" onClick={() => back([letter.sequence])}>{text().back}</button>
+        {trace && (
+          <a class="act" href={href(`/trace/${trace}`)}>
+            {text().trace}
+          </a>
+        )}
+        {trace && (
+          <a class="act" href={href('/logs', { q: `trace_id:${trace}`, ...around })}>
+            {text().logs}
+          </a>
+        )}
+        <button type="button" class="act" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          {text().content}
+        </button>
+        <button type="button" class="act" onClick={() => back([letter.sequence])}>
+          {text().back}
+        </button>
       </span>
-      {isOpen && <pre class="settings" tabIndex={0}>{letter.error && `${letter.error}\n\n`}{payloadOf(letter)}</pre>}
+      {isOpen && (
+        <pre class="settings" tabIndex={0}>
+          {letter.error && `${letter.error}\n\n`}
+          {payloadOf(letter)}
+        </pre>
+      )}
     </li>
   );
 }

@@ -2,7 +2,15 @@ import { expect, test } from 'vitest';
 import { grouped, payloadOf, traceOf, type Letter } from './calls';
 
 const letter = (sequence: number, error: string, more: Partial<Letter> = {}): Letter => ({
-  id: `m${sequence}`, sequence, published_at: '', dead_since: '', reason: 'rejected', error, attempts: 1, content_type: 'application/json', ...more,
+  id: `m${sequence}`,
+  sequence,
+  published_at: '',
+  dead_since: '',
+  reason: 'rejected',
+  error,
+  attempts: 1,
+  content_type: 'application/json',
+  ...more,
 });
 
 test('dead letters are grouped by reason and by what stays the same of their errors', () => {

@@ -35,49 +35,93 @@ function Service({ service }: { service: string }) {
   const found = useLoad(of, (signal) => findings(within, signal));
   const faults = found.value ? faultsOf(found.value, service) : [];
   // The figures do not depend on the findings being there.
-  const portrait = useLoad(found.of === of || found.error ? of : undefined, (signal) => portraitOf(service, within, faults, signal));
+  const portrait = useLoad(found.of === of || found.error ? of : undefined, (signal) =>
+    portraitOf(service, within, faults, signal),
+  );
   const fleet = useLoad(of, (signal) => fleetOf(service, within, signal));
   const loads = [found, portrait, fleet];
   const error = loads.find((load) => load.error)?.error;
   const again = () => loads.forEach((load) => load.again());
   const fault = portrait.value?.fault ?? faults[0];
-  const common = fault?.service === service
-    ? toFaultComparison(fault, within)
-    : toComparison({ signal: 'spans', selected: '', slowest: true, among: own, range: within });
+  const common =
+    fault?.service === service
+      ? toFaultComparison(fault, within)
+      : toComparison({ signal: 'spans', selected: '', slowest: true, among: own, range: within });
   useTitle(service);
   useKeys({ c: () => go(common) });
 
   const series = portrait.value?.course.services.get(service);
   const { instances = [], versions = [], namespaces = [] } = fleet.value ?? {};
-  const told = found.value && [...toldFaults({ faults }, within), ...toldPatterns(found.value.patterns.filter((pattern) => pattern.service === service), within)];
+  const told = found.value && [
+    ...toldFaults({ faults }, within),
+    ...toldPatterns(
+      found.value.patterns.filter((pattern) => pattern.service === service),
+      within,
+    ),
+  ];
   const running = instances.filter((instance) => !isGone(instance, within)).length;
-  const facts = [running < instances.length && text().ended(instances.length - running), versions.length > 0 && text().versionCount(versions.length), namespaces.length > 0 && text().namespace(namespaces.join(', '))].filter(Boolean);
+  const facts = [
+    running < instances.length && text().ended(instances.length - running),
+    versions.length > 0 && text().versionCount(versions.length),
+    namespaces.length > 0 && text().namespace(namespaces.join(', ')),
+  ].filter(Boolean);
   const cutShort = portrait.value?.cutShort ?? fleet.value?.cutShort ?? found.value?.cut_short;
   const isAbsent = !cutShort && portrait.value && fleet.value?.isSilent && !series && !portrait.value.node;
   return (
     <>
-      <QueryBox question={own} label={text().label} hint={text().hint} run={(asked) => { refresh(); go(destination(asked)); }}><TimePicker /></QueryBox>
+      <QueryBox
+        question={own}
+        label={text().label}
+        hint={text().hint}
+        run={(asked) => {
+          refresh();
+          go(destination(asked));
+        }}
+      >
+        <TimePicker />
+      </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
       {!told?.length && <h1 class="unseen">{service}</h1>}
       {isAbsent ? (
-        <p class="said"><b>{text().absent(service)}</b> <a href={hrefWith(toSince('24h'))}>{text().day}</a> · <a href={href('/services', carried())}>{text().all}</a></p>
+        <p class="said">
+          <b>{text().absent(service)}</b> <a href={hrefWith(toSince('24h'))}>{text().day}</a> ·{' '}
+          <a href={href('/services', carried())}>{text().all}</a>
+        </p>
       ) : (
         <div class={loads.some((load) => load.isLate && load.value) ? 'service late' : 'service'}>
-          <FindingBanner all={told ?? (found.error ? null : undefined)} none={found.value?.cut_short ? '' : text().calm(service)} />
+          <FindingBanner
+            all={told ?? (found.error ? null : undefined)}
+            none={found.value?.cut_short ? '' : text().calm(service)}
+          />
           <Alerts service={service} />
           <div class="bar">
-            <span><b>{instances.length > 0 ? text().instanceCount(running) : service}</b>{facts.map((fact) => `, ${fact}`)}</span>
+            <span>
+              <b>{instances.length > 0 ? text().instanceCount(running) : service}</b>
+              {facts.map((fact) => `, ${fact}`)}
+            </span>
             <a href={href('/logs', { ...carried(), q: own })}>{text().logs}</a>
             {series && <a href={href('/traces', { ...carried(), q: own, order: 'slowest' })}>{text().slowest}</a>}
-            {series && <a href={common}>{text().common} <kbd>c</kbd></a>}
+            {series && (
+              <a href={common}>
+                {text().common} <kbd>c</kbd>
+              </a>
+            )}
             <a href={href('/alerts', { ...carried(), service })}>{text().alerts}</a>
             <a href={href('/metrics', { ...carried(), of: `{${ofJob(service)}}` })}>{text().metrics}</a>
           </div>
           {portrait.value && (
             <>
-              {series
-                ? <Timeline course={portrait.value.course} series={series} range={within} releases={found.value?.releases.filter((release) => release.service === service) ?? []} isLate={portrait.isLate} />
-                : portrait.value.operations.length === 0 && <p class="said">{text().noSpans}</p>}
+              {series ? (
+                <Timeline
+                  course={portrait.value.course}
+                  series={series}
+                  range={within}
+                  releases={found.value?.releases.filter((release) => release.service === service) ?? []}
+                  isLate={portrait.isLate}
+                />
+              ) : (
+                portrait.value.operations.length === 0 && <p class="said">{text().noSpans}</p>
+              )}
               {series && <Versions versions={versions} range={within} />}
               {cutShort && <PartialNotice reason={cutShort} onward={again} />}
               <div class="book">
@@ -86,8 +130,18 @@ function Service({ service }: { service: string }) {
                   <Instances service={service} instances={instances} range={within} />
                 </div>
                 <aside class="notes">
-                  <Neighbours title={text().callers} service={service} all={portrait.value.callers} shown={portrait.value.shown} />
-                  <Neighbours title={text().callees} service={service} all={portrait.value.callees} shown={portrait.value.shown} />
+                  <Neighbours
+                    title={text().callers}
+                    service={service}
+                    all={portrait.value.callers}
+                    shown={portrait.value.shown}
+                  />
+                  <Neighbours
+                    title={text().callees}
+                    service={service}
+                    all={portrait.value.callees}
+                    shown={portrait.value.shown}
+                  />
                   {portrait.value.node?.proxy && <Sidecar service={service} proxy={portrait.value.node.proxy} />}
                   <PatternsOf q={own} range={within} of={of} />
                 </aside>

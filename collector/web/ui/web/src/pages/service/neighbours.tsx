@@ -14,10 +14,23 @@ import { text } from './texts';
 /** From this share on, failures are shown instead of the duration. */
 const FAILING = 0.01;
 
-export function Neighbours({ title, service, all, shown }: { title: string; service: string; all: Neighbour[]; shown: Range }) {
+export function Neighbours({
+  title,
+  service,
+  all,
+  shown,
+}: {
+  title: string;
+  service: string;
+  all: Neighbour[];
+  shown: Range;
+}) {
   const isFailing = ({ errors, requests }: Neighbour) => errors / Math.max(1, requests) >= FAILING;
   const isTroubled = (one: Neighbour) => Number(isFailing(one) || isSlower(one.p95_nano, one.usually));
-  const [rows, more] = useFold(all.toSorted((a, b) => isTroubled(b) - isTroubled(a)), 6);
+  const [rows, more] = useFold(
+    all.toSorted((a, b) => isTroubled(b) - isTroubled(a)),
+    6,
+  );
   if (all.length === 0) return null;
   return (
     <section class="neighbours">
@@ -25,9 +38,29 @@ export function Neighbours({ title, service, all, shown }: { title: string; serv
       <ul>
         {rows.map((one) => (
           <li key={one.name}>
-            <a title={one.name} href={one.kind === 'service' ? toService(one.name) : href('/traces', { ...carried(), q: `${condition('service', service)} ${callsOf(one.name, one.kind)}` })}>{one.name}</a>
+            <a
+              title={one.name}
+              href={
+                one.kind === 'service'
+                  ? toService(one.name)
+                  : href('/traces', {
+                      ...carried(),
+                      q: `${condition('service', service)} ${callsOf(one.name, one.kind)}`,
+                    })
+              }
+            >
+              {one.name}
+            </a>
             <span>{short(one.requests / ((shown.end - shown.start) / 1000))}/s</span>
-            {isFailing(one) ? <b>{share(one.errors / one.requests)} {text().fail}</b> : isSlower(one.p95_nano, one.usually) ? <b class="slow">{took(one.p95_nano)}</b> : <span>{took(one.p95_nano)}</span>}
+            {isFailing(one) ? (
+              <b>
+                {share(one.errors / one.requests)} {text().fail}
+              </b>
+            ) : isSlower(one.p95_nano, one.usually) ? (
+              <b class="slow">{took(one.p95_nano)}</b>
+            ) : (
+              <span>{took(one.p95_nano)}</span>
+            )}
           </li>
         ))}
       </ul>
@@ -38,13 +71,28 @@ export function Neighbours({ title, service, all, shown }: { title: string; serv
 
 export function Sidecar({ service, proxy }: { service: string; proxy: ProxyFigures }) {
   const traces = (and: string) => href('/traces', { ...carried(), q: `${condition('service', service)} ${and}` });
-  const facts = [refusedIn(proxy) > 0 && text().refused(count(refusedIn(proxy)), count(proxy.requests)), proxy.p50_nano !== null && text().adds(took(proxy.p50_nano))];
+  const facts = [
+    refusedIn(proxy) > 0 && text().refused(count(refusedIn(proxy)), count(proxy.requests)),
+    proxy.p50_nano !== null && text().adds(took(proxy.p50_nano)),
+  ];
   return (
     <section class="neighbours sidecar">
-      <h2>{text().sidecar} <small>{facts.filter(Boolean).join(', ')}</small></h2>
+      <h2>
+        {text().sidecar} <small>{facts.filter(Boolean).join(', ')}</small>
+      </h2>
       <ul>
-        {proxy.refused.map(({ reason, requests }) => <li key={reason}><a href={traces(`outrigger.proxy.refusal=${reason}`)}>{proxyText().reasons[reason]}</a><b>{count(requests)}</b></li>)}
-        {proxy.retries > 0 && <li><a href={traces('outrigger.proxy:*')}>{text().retries}</a><span>{count(proxy.retries)}</span></li>}
+        {proxy.refused.map(({ reason, requests }) => (
+          <li key={reason}>
+            <a href={traces(`outrigger.proxy.refusal=${reason}`)}>{proxyText().reasons[reason]}</a>
+            <b>{count(requests)}</b>
+          </li>
+        ))}
+        {proxy.retries > 0 && (
+          <li>
+            <a href={traces('outrigger.proxy:*')}>{text().retries}</a>
+            <span>{count(proxy.retries)}</span>
+          </li>
+        )}
       </ul>
     </section>
   );

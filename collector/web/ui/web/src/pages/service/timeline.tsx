@@ -24,10 +24,22 @@ interface Drawn {
 
 export function Timeline({ course, series, range, releases, isLate }: Drawn) {
   const { start, interval } = course;
-  const bars = series.all.map((all, index) => ({ start: start + index * interval, all, errors: series.errors[index] ?? 0, warnings: series.slow[index] ?? 0 }));
+  const bars = series.all.map((all, index) => ({
+    start: start + index * interval,
+    all,
+    errors: series.errors[index] ?? 0,
+    warnings: series.slow[index] ?? 0,
+  }));
   const perSecond = (of: number[]) => () => `${short(Math.max(...of) / (interval / 1000))}/s`;
-  const scale = { above: perSecond(series.all), below: perSecond(bars.map((bar) => bar.errors + bar.warnings)), bad: text().trouble };
-  const marks = releases.map(({ version, time }) => ({ time: Date.parse(time), text: text().deployed(version, clock(Date.parse(time))) }));
+  const scale = {
+    above: perSecond(series.all),
+    below: perSecond(bars.map((bar) => bar.errors + bar.warnings)),
+    bad: text().trouble,
+  };
+  const marks = releases.map(({ version, time }) => ({
+    time: Date.parse(time),
+    text: text().deployed(version, clock(Date.parse(time))),
+  }));
   return (
     <VolumeChart bars={bars} interval={interval} range={range} marks={marks} scale={scale} isLate={isLate}>
       <Durations series={series} x={(index) => at(start + (index + 0.5) * interval, range) * WIDE} />
@@ -42,9 +54,12 @@ function Durations({ series: { p50, p95 }, x }: { series: Series; x: (index: num
   // At least a factor of ten, so that noise does not look like a change.
   const low = Math.min(...powers) - 0.1;
   const high = Math.max(low + 1.2, Math.max(...powers) + 0.1);
-  const y = (nanoseconds: number) => HIGH - 4 - ((Math.log10(Math.max(1, nanoseconds)) - low) / (high - low)) * (HIGH - 16);
+  const y = (nanoseconds: number) =>
+    HIGH - 4 - ((Math.log10(Math.max(1, nanoseconds)) - low) / (high - low)) * (HIGH - 16);
   const every = Math.ceil((high - low) / 4);
-  const lines = Array.from({ length: 20 }, (_, power) => power).filter((power) => power >= low && power <= high && power % every === 0).map((power) => 10 ** power);
+  const lines = Array.from({ length: 20 }, (_, power) => power)
+    .filter((power) => power >= low && power <= high && power % every === 0)
+    .map((power) => 10 ** power);
   const usual = known(p95).toSorted((a, b) => a - b)[known(p95).length >> 2];
   // The percentile of a few requests jumps by chance, so only a run of four high values is marked.
   const isRun = (from: number) => [0, 1, 2, 3].every((by) => isSlower(p95[from + by], usual));
@@ -59,9 +74,17 @@ function Durations({ series: { p50, p95 }, x }: { series: Series; x: (index: num
         <path d={lineOf(p95, x, y)} />
         <path class="slow" d={lineOf(slow, x, y)} />
       </svg>
-      {lines.map((one) => <small key={one} style={{ top: `${y(one) - 14}px` }}>{duration(one).replace(/\.0+ /, ' ')}</small>)}
-      <small class="last" style={{ top: `${tailAt - 7}px` }}>p95 {duration(tail)}</small>
-      <small class="last" style={{ top: `${Math.max(y(median), tailAt + 13) - 7}px` }}>p50 {duration(median)}</small>
+      {lines.map((one) => (
+        <small key={one} style={{ top: `${y(one) - 14}px` }}>
+          {duration(one).replace(/\.0+ /, ' ')}
+        </small>
+      ))}
+      <small class="last" style={{ top: `${tailAt - 7}px` }}>
+        p95 {duration(tail)}
+      </small>
+      <small class="last" style={{ top: `${Math.max(y(median), tailAt + 13) - 7}px` }}>
+        p50 {duration(median)}
+      </small>
     </div>
   );
 }
@@ -75,7 +98,9 @@ export function Versions({ versions, range }: { versions: Version[]; range: Rang
         return (
           <li key={version}>
             <i style={{ left: `${from}%`, right: `${100 - to}%` }} />
-            <span style={from > 70 ? { right: `${100 - from}%` } : { left: `${from}%` }}>{version}, {text().instanceCount(instances)}</span>
+            <span style={from > 70 ? { right: `${100 - from}%` } : { left: `${from}%` }}>
+              {version}, {text().instanceCount(instances)}
+            </span>
           </li>
         );
       })}

@@ -8,7 +8,10 @@ const edge = (from: string, to: string) => ({ from, to, ...figures });
 test('figures are those since a fault began, beside those before it', () => {
   const time = (minutes: number) => new Date(minutes * 60_000).toISOString();
   const range = { start: 0, end: 3_600_000 };
-  expect(stretches(range, { since: time(40) })).toEqual({ shown: { start: 2_400_000, end: 3_600_000 }, earlier: { start: 0, end: 2_400_000 } });
+  expect(stretches(range, { since: time(40) })).toEqual({
+    shown: { start: 2_400_000, end: 3_600_000 },
+    earlier: { start: 0, end: 2_400_000 },
+  });
   // It began before the range: the time before that is what was usual.
   expect(stretches(range, { since: time(-5) })).toEqual({ shown: range, earlier: { start: -3_600_000, end: 0 } });
   expect(stretches(range, undefined).earlier).toEqual({ start: -3_600_000, end: 0 });
@@ -16,9 +19,19 @@ test('figures are those since a fault began, beside those before it', () => {
 
 test('a map holds circles and many services', () => {
   const node = (name: string) => ({ name, kind: 'service' as const, ...figures });
-  const map = place({ nodes: ['a', 'b', 'c'].map(node), edges: [edge('a', 'b'), edge('b', 'c'), edge('c', 'a')], cut_short: null }, []);
+  const map = place(
+    { nodes: ['a', 'b', 'c'].map(node), edges: [edge('a', 'b'), edge('b', 'c'), edge('c', 'a')], cut_short: null },
+    [],
+  );
   expect(map.nodes.map((one) => one.x).every(Number.isFinite)).toBe(true);
   expect(map.streams.every((one) => !one.path.includes('NaN'))).toBe(true);
-  const many = place({ nodes: Array.from({ length: 100 }, (_, index) => node(`s${index}`)), edges: [edge('s1', 's77'), edge('s77', 's2'), edge('s2', 's3')], cut_short: null }, ['gone', 's77']);
+  const many = place(
+    {
+      nodes: Array.from({ length: 100 }, (_, index) => node(`s${index}`)),
+      edges: [edge('s1', 's77'), edge('s77', 's2'), edge('s2', 's3')],
+      cut_short: null,
+    },
+    ['gone', 's77'],
+  );
   expect([many.nodes.map(({ name }) => name).sort(), many.left]).toEqual([['s1', 's2', 's77'], 97]);
 });

@@ -27,21 +27,61 @@ import './services.css';
 
 const text = texts({
   en: {
-    title: 'Services', calm: 'Nothing started failing or slowing down in this range.',
-    steady: (names: string) => `Nothing new, but ${names} fails often: either it already did, or there is no earlier data to compare with.`, hint: 'A service, a trace id, or any words', label: 'Search',
-    unanswered: (count: string) => `${count} unanswered`, map: 'Calls between services; the table below has the same data', fail: (part: string) => `${part} fail`,
-    troubleOnly: (count: string) => `The map shows what fails or is slow, with its neighbours. ${count} more are in the table.`, busiestOnly: (count: string) => `The map shows the busiest services, with their neighbours. ${count} more are in the table.`,
-    service: 'Service', requests: 'Requests, failures below', rate: 'Rate (/s)', failing: 'Failures', before: (time: string) => `before ${time}`, earlier: 'earlier', over: 'p95 over time', version: 'Version',
-    kinds: { service: '', database: 'database', cache: 'cache', queue: 'queue', external: 'external' }, at: (version: string, time: string) => `${version} at ${time}`, none: 'No spans in this range.', logs: 'Show the logs', send: 'How to send spans',
+    title: 'Services',
+    calm: 'Nothing started failing or slowing down in this range.',
+    steady: (names: string) =>
+      `Nothing new, but ${names} fails often: either it already did, or there is no earlier data to compare with.`,
+    hint: 'A service, a trace id, or any words',
+    label: 'Search',
+    unanswered: (count: string) => `${count} unanswered`,
+    map: 'Calls between services; the table below has the same data',
+    fail: (part: string) => `${part} fail`,
+    troubleOnly: (count: string) =>
+      `The map shows what fails or is slow, with its neighbours. ${count} more are in the table.`,
+    busiestOnly: (count: string) =>
+      `The map shows the busiest services, with their neighbours. ${count} more are in the table.`,
+    service: 'Service',
+    requests: 'Requests, failures below',
+    rate: 'Rate (/s)',
+    failing: 'Failures',
+    before: (time: string) => `before ${time}`,
+    earlier: 'earlier',
+    over: 'p95 over time',
+    version: 'Version',
+    kinds: { service: '', database: 'database', cache: 'cache', queue: 'queue', external: 'external' },
+    at: (version: string, time: string) => `${version} at ${time}`,
+    none: 'No spans in this range.',
+    logs: 'Show the logs',
+    send: 'How to send spans',
     onlyLogs: 'Services that send logs but no spans are not listed here.',
   },
   ko: {
-    title: '서비스', calm: '이 범위에 새로 발생한 실패나 지연이 없습니다.',
-    steady: (names: string) => `새로 생긴 문제는 없지만 ${names}에서 실패가 잦습니다. 이전부터 그랬거나 비교할 이전 데이터가 없습니다.`, hint: '서비스, 트레이스 ID 또는 검색어', label: '검색',
-    unanswered: (count: string) => `응답 없음 ${count}건`, map: '서비스 사이의 호출, 아래 표와 같은 내용', fail: (part: string) => `${part} 실패`,
-    troubleOnly: (count: string) => `지도에는 실패하거나 느린 서비스와 그 이웃만 표시합니다. 나머지 ${count}개는 표에 있습니다.`, busiestOnly: (count: string) => `지도에는 트래픽이 많은 서비스와 그 이웃만 표시합니다. 나머지 ${count}개는 표에 있습니다.`,
-    service: '서비스', requests: '요청(아래는 실패)', rate: '초당', failing: '실패', before: (time: string) => `${time} 이전`, earlier: '이전', over: 'p95 추이', version: '버전',
-    kinds: { service: '', database: '데이터베이스', cache: '캐시', queue: '큐', external: '외부' }, at: (version: string, time: string) => `${time} ${version}`, none: '이 범위에 스팬이 없습니다.', logs: '로그 보기', send: '스팬 보내는 방법',
+    title: '서비스',
+    calm: '이 범위에 새로 발생한 실패나 지연이 없습니다.',
+    steady: (names: string) =>
+      `새로 생긴 문제는 없지만 ${names}에서 실패가 잦습니다. 이전부터 그랬거나 비교할 이전 데이터가 없습니다.`,
+    hint: '서비스, 트레이스 ID 또는 검색어',
+    label: '검색',
+    unanswered: (count: string) => `응답 없음 ${count}건`,
+    map: '서비스 사이의 호출, 아래 표와 같은 내용',
+    fail: (part: string) => `${part} 실패`,
+    troubleOnly: (count: string) =>
+      `지도에는 실패하거나 느린 서비스와 그 이웃만 표시합니다. 나머지 ${count}개는 표에 있습니다.`,
+    busiestOnly: (count: string) =>
+      `지도에는 트래픽이 많은 서비스와 그 이웃만 표시합니다. 나머지 ${count}개는 표에 있습니다.`,
+    service: '서비스',
+    requests: '요청(아래는 실패)',
+    rate: '초당',
+    failing: '실패',
+    before: (time: string) => `${time} 이전`,
+    earlier: '이전',
+    over: 'p95 추이',
+    version: '버전',
+    kinds: { service: '', database: '데이터베이스', cache: '캐시', queue: '큐', external: '외부' },
+    at: (version: string, time: string) => `${time} ${version}`,
+    none: '이 범위에 스팬이 없습니다.',
+    logs: '로그 보기',
+    send: '스팬 보내는 방법',
     onlyLogs: '스팬 없이 로그만 보내는 서비스는 여기에 나오지 않습니다.',
   },
 });
@@ -77,22 +117,47 @@ export default function Services() {
   useTitle(text().title);
   const run = (asked: string) => {
     refresh();
-    go(destination(asked, value?.services.map(({ service }) => service)));
+    go(
+      destination(
+        asked,
+        value?.services.map(({ service }) => service),
+      ),
+    );
   };
   return (
     <>
-      <QueryBox question="" label={text().label} hint={text().hint} run={run}><TimePicker /></QueryBox>
+      <QueryBox question="" label={text().label} hint={text().hint} run={run}>
+        <TimePicker />
+      </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
-      {value?.services.length !== 0 && <div class="headline"><FindingBanner all={found.value && (value || found.value.faults.length > 0) ? toldFaults(found.value, within) : error ? null : undefined} none={steady(value?.services ?? [])} /></div>}
+      {value?.services.length !== 0 && (
+        <div class="headline">
+          <FindingBanner
+            all={
+              found.value && (value || found.value.faults.length > 0)
+                ? toldFaults(found.value, within)
+                : error
+                  ? null
+                  : undefined
+            }
+            none={steady(value?.services ?? [])}
+          />
+        </div>
+      )}
       <Alerts />
       {value && value.services.length === 0 && (
-        <p class="said"><b>{text().none}</b> <a href={href('/logs', carried())}>{text().logs}</a> · <a href={href('/welcome')}>{text().send}</a></p>
+        <p class="said">
+          <b>{text().none}</b> <a href={href('/logs', carried())}>{text().logs}</a> ·{' '}
+          <a href={href('/welcome')}>{text().send}</a>
+        </p>
       )}
       {value && value.services.length > 0 && (
         <div class={isLate ? 'late' : undefined}>
           <Map overview={value} />
           <Table overview={value} />
-          <p class="said">{text().onlyLogs} <a href={href('/logs', carried())}>{text().logs}</a></p>
+          <p class="said">
+            {text().onlyLogs} <a href={href('/logs', carried())}>{text().logs}</a>
+          </p>
           <Proxies graph={value.graph} />
           {value.cutShort && <PartialNotice reason={value.cutShort} onward={again} />}
         </div>
@@ -112,46 +177,113 @@ function Map({ overview }: { overview: Overview }) {
   return (
     <>
       <svg class="map" viewBox={`0 0 ${WIDE} ${map.high}`} role="group" aria-label={text().map}>
-        <path d={map.streams.map((one) => one.path).join('') + map.nodes.map(({ x, y, thick }) => `M${x} ${y}h168v${thick}h-168Z`).join('')} />
-        <path class="w" d={map.nodes.map(({ name, x, y, thick }) => (slow.has(name) ? `M${x} ${y}h168v${thick}h-168Z` : '')).join('')} />
-        <path class="x" d={map.streams.map((one) => one.bad).join('') + map.nodes.map(({ x, y, thick, bad }) => (bad ? `M${x} ${y + thick - bad}h168v${bad}h-168Z` : '')).join('')} />
+        <path
+          d={
+            map.streams.map((one) => one.path).join('') +
+            map.nodes.map(({ x, y, thick }) => `M${x} ${y}h168v${thick}h-168Z`).join('')
+          }
+        />
+        <path
+          class="w"
+          d={map.nodes.map(({ name, x, y, thick }) => (slow.has(name) ? `M${x} ${y}h168v${thick}h-168Z` : '')).join('')}
+        />
+        <path
+          class="x"
+          d={
+            map.streams.map((one) => one.bad).join('') +
+            map.nodes.map(({ x, y, thick, bad }) => (bad ? `M${x} ${y + thick - bad}h168v${bad}h-168Z` : '')).join('')
+          }
+        />
         {map.nodes.map(({ name, kind, node, x, y, thick }) => (
-          <a key={name} href={kind === 'service' ? toService(name) : href('/traces', { ...carried(), q: callsOf(name, kind) })}>
-            <text class="n" x={x} y={y - 6}>{name.length > 26 ? `${name.slice(0, 25)}…` : name}<title>{name}</title></text>
+          <a
+            key={name}
+            href={kind === 'service' ? toService(name) : href('/traces', { ...carried(), q: callsOf(name, kind) })}
+          >
+            <text class="n" x={x} y={y - 6}>
+              {name.length > 26 ? `${name.slice(0, 25)}…` : name}
+              <title>{name}</title>
+            </text>
             <text x={x} y={y + thick + 15}>
               {node.errors > 0 && <tspan class="f">{text().fail(share(node.errors / node.requests))}</tspan>}
-              {node.errors > 0 && '  '}{short(node.requests / seconds)}/s{'  '}<tspan class={slow.has(name) ? 'slow' : undefined}>{took(node.p95_nano)}</tspan>
+              {node.errors > 0 && '  '}
+              {short(node.requests / seconds)}/s{'  '}
+              <tspan class={slow.has(name) ? 'slow' : undefined}>{took(node.p95_nano)}</tspan>
             </text>
-            {kind === 'service' && troubleOf(node.proxy) && <text x={x} y={y + thick + 30}>{troubleOf(node.proxy)}</text>}
-            {refused.has(name) && <text class="f" x={x} y={y + thick + (kind === 'service' && troubleOf(node.proxy) ? 45 : 30)}>{proxyText().callsRefused(count(refused.get(name)?.calls ?? 0))}</text>}
-            {!refused.has(name) && unanswered.has(name) && <text class="f" x={x} y={y + thick + (troubleOf(node.proxy) ? 45 : 30)}>{text().unanswered(count(unanswered.get(name)?.during.errors ?? 0))}</text>}
+            {kind === 'service' && troubleOf(node.proxy) && (
+              <text x={x} y={y + thick + 30}>
+                {troubleOf(node.proxy)}
+              </text>
+            )}
+            {refused.has(name) && (
+              <text class="f" x={x} y={y + thick + (kind === 'service' && troubleOf(node.proxy) ? 45 : 30)}>
+                {proxyText().callsRefused(count(refused.get(name)?.calls ?? 0))}
+              </text>
+            )}
+            {!refused.has(name) && unanswered.has(name) && (
+              <text class="f" x={x} y={y + thick + (troubleOf(node.proxy) ? 45 : 30)}>
+                {text().unanswered(count(unanswered.get(name)?.during.errors ?? 0))}
+              </text>
+            )}
           </a>
         ))}
       </svg>
-      {map.left > 0 && <p class="said">{(troubled.length > 0 ? text().troubleOnly : text().busiestOnly)(count(map.left))}</p>}
+      {map.left > 0 && (
+        <p class="said">{(troubled.length > 0 ? text().troubleOnly : text().busiestOnly)(count(map.left))}</p>
+      )}
     </>
   );
 }
 
 /** A service, or what services call: then with its kind. */
-type Row = Omit<ServiceFigures, 'spans' | 'last_time'> & { kind?: 'service' | 'database' | 'cache' | 'queue' | 'external' };
+type Row = Omit<ServiceFigures, 'spans' | 'last_time'> & {
+  kind?: 'service' | 'database' | 'cache' | 'queue' | 'external';
+};
 
-function Table({ overview: { services, graph, series: courses, findings: found, current, before, shown, order } }: { overview: Overview }) {
+function Table({
+  overview: { services, graph, series: courses, findings: found, current, before, shown, order },
+}: {
+  overview: Overview;
+}) {
   const fault = lasting(found?.faults);
   const seconds = (shown.end - shown.start) / 1000;
   // Databases, caches and what is outside send no spans; what their callers saw stands in the map.
-  const called = graph.nodes.filter((node) => node.kind !== 'service' && !services.some(({ service }) => service === node.name));
-  const all: Row[] = [...services, ...called.map((node) => ({ ...node, service: node.name, rate_per_s: node.requests / seconds }))];
+  const called = graph.nodes.filter(
+    (node) => node.kind !== 'service' && !services.some(({ service }) => service === node.name),
+  );
+  const all: Row[] = [
+    ...services,
+    ...called.map((node) => ({ ...node, service: node.name, rate_per_s: node.requests / seconds })),
+  ];
   const failing = (one: Row) => one.errors / Math.max(1, one.requests);
   all.sort((a, b) => placeIn(order, a.service) - placeIn(order, b.service));
   const isService = (one: Row) => one.kind === undefined;
-  const traces = (one: Row, and = '') => href('/traces', { ...carried(), q: `${isService(one) ? condition('service', one.service) : callsOf(one.service, one.kind)}${and}` });
+  const traces = (one: Row, and = '') =>
+    href('/traces', {
+      ...carried(),
+      q: `${isService(one) ? condition('service', one.service) : callsOf(one.service, one.kind)}${and}`,
+    });
   const refused = refusedCalls(graph.edges);
   const unanswered = unansweredIn(found);
   return (
     <table class="services">
       <thead>
-        <tr>{[text().service, text().requests, text().rate, text().failing, 'p50', 'p95', fault ? text().before(minute(Date.parse(fault.since))) : text().earlier, text().over, text().version].map((name) => <th key={name} scope="col">{name}</th>)}</tr>
+        <tr>
+          {[
+            text().service,
+            text().requests,
+            text().rate,
+            text().failing,
+            'p50',
+            'p95',
+            fault ? text().before(minute(Date.parse(fault.since))) : text().earlier,
+            text().over,
+            text().version,
+          ].map((name) => (
+            <th key={name} scope="col">
+              {name}
+            </th>
+          ))}
+        </tr>
       </thead>
       <tbody>
         {all.map((one) => {
@@ -164,19 +296,47 @@ function Table({ overview: { services, graph, series: courses, findings: found, 
           const deployed = found?.releases.findLast((release) => release.service === one.service);
           return (
             <tr key={one.service}>
-              <th scope="row"><a class={isService(one) ? colourOf(one.service) : 's6'} href={isService(one) ? toService(one.service) : traces(one)} title={one.service}>{one.service}</a></th>
+              <th scope="row">
+                <a
+                  class={isService(one) ? colourOf(one.service) : 's6'}
+                  href={isService(one) ? toService(one.service) : traces(one)}
+                  title={one.service}
+                >
+                  {one.service}
+                </a>
+              </th>
               <td>{series && <Requests series={series} />}</td>
-              <td><a href={traces(one)} title={count(one.requests)}>{short(one.rate_per_s)}</a></td>
               <td>
-                <a href={traces(one, ' status:error')}>{part >= 0.01 ? <b>{share(part)}</b> : part > 0 ? share(part) : '0'}</a>
+                <a href={traces(one)} title={count(one.requests)}>
+                  {short(one.rate_per_s)}
+                </a>
+              </td>
+              <td>
+                <a href={traces(one, ' status:error')}>
+                  {part >= 0.01 ? <b>{share(part)}</b> : part > 0 ? share(part) : '0'}
+                </a>
                 {toIt && <RefusedCalls callee={one.service} {...toIt} />}
-                {lost && <a class="to-it" href={href('/traces', { ...carried(), q: lost.q })}><b>{text().unanswered(count(lost.during.errors))}</b></a>}
+                {lost && (
+                  <a class="to-it" href={href('/traces', { ...carried(), q: lost.q })}>
+                    <b>{text().unanswered(count(lost.during.errors))}</b>
+                  </a>
+                )}
               </td>
               <td>{took(one.p50_nano)}</td>
-              <td><a href={`${traces(one)}&order=slowest`}>{isSlow ? <b class="slow">{took(one.p95_nano)}</b> : took(one.p95_nano)}</a></td>
+              <td>
+                <a href={`${traces(one)}&order=slowest`}>
+                  {isSlow ? <b class="slow">{took(one.p95_nano)}</b> : took(one.p95_nano)}
+                </a>
+              </td>
               <td>{took(usually)}</td>
               <td>{series && <Line values={series.p95} tone={isSlow ? 'slow' : ''} />}</td>
-              <td>{deployed ? <b class="calm">{text().at(deployed.version, clock(Date.parse(deployed.time)))}</b> : (current.get(one.service) ?? (isService(one) ? '' : text().kinds[one.kind ?? 'external']))}</td>
+              <td>
+                {deployed ? (
+                  <b class="calm">{text().at(deployed.version, clock(Date.parse(deployed.time)))}</b>
+                ) : (
+                  (current.get(one.service) ?? (isService(one) ? '' : text().kinds[one.kind ?? 'external']))
+                )}
+              </td>
             </tr>
           );
         })}

@@ -46,15 +46,26 @@ type Node = Services['nodes'][number];
 /** The nodes that are drawn: all, or the first of those in `troubled` with their neighbours; without any trouble, the busiest. */
 export function drawnOf({ nodes, edges }: Services, troubled: string[]): Node[] {
   const busiest = nodes.toSorted((a, b) => b.requests - a.requests);
-  if (nodes.length <= NODES_MAX && nodes.filter(({ kind }) => kind === 'service').length <= SERVICES_MAX) return busiest;
+  if (nodes.length <= NODES_MAX && nodes.filter(({ kind }) => kind === 'service').length <= SERVICES_MAX)
+    return busiest;
   const known = troubled.filter((name) => nodes.some((node) => node.name === name));
   const centres = [...new Set(known.length > 0 ? known : busiest.map(({ name }) => name))].slice(0, CENTRES);
-  const telling = edges.filter(({ from, to }) => from !== to).sort((a, b) => b.errors - a.errors || b.requests - a.requests);
-  const names = new Set(centres.flatMap((name) => [
-    name,
-    ...telling.filter(({ to }) => to === name).slice(0, NEIGHBOURS).map(({ from }) => from),
-    ...telling.filter(({ from }) => from === name).slice(0, NEIGHBOURS).map(({ to }) => to),
-  ]));
+  const telling = edges
+    .filter(({ from, to }) => from !== to)
+    .sort((a, b) => b.errors - a.errors || b.requests - a.requests);
+  const names = new Set(
+    centres.flatMap((name) => [
+      name,
+      ...telling
+        .filter(({ to }) => to === name)
+        .slice(0, NEIGHBOURS)
+        .map(({ from }) => from),
+      ...telling
+        .filter(({ from }) => from === name)
+        .slice(0, NEIGHBOURS)
+        .map(({ to }) => to),
+    ]),
+  );
   return busiest.filter(({ name }) => names.has(name));
 }
 
@@ -62,7 +73,9 @@ export function place(graph: Services, troubled: string[]): Map_ {
   const nodes = drawnOf(graph, troubled);
   const names = new Set(nodes.map((node) => node.name));
   const edges = graph.edges.filter((edge) => edge.from !== edge.to && names.has(edge.from) && names.has(edge.to));
-  const drawn = new Graph({ directed: true }).setGraph({ rankdir: 'LR', ranker: 'network-simplex', nodesep: 10, ranksep: 100 }).setDefaultEdgeLabel(() => ({}));
+  const drawn = new Graph({ directed: true })
+    .setGraph({ rankdir: 'LR', ranker: 'network-simplex', nodesep: 10, ranksep: 100 })
+    .setDefaultEdgeLabel(() => ({}));
   for (const node of nodes) drawn.setNode(node.name, { width: NODE, height: 20 });
   for (const edge of edges) drawn.setEdge(edge.from, edge.to, { weight: 1 });
   layout(drawn);
@@ -80,15 +93,28 @@ export function place(graph: Services, troubled: string[]): Map_ {
       const row = Math.max(free, Math.round(at(node.name).y / 32));
       free = row + 1;
       const wide = thick(node.requests);
-      placed.set(node.name, { name: node.name, kind: node.kind, node, x: column * step, y: row, thick: wide, bad: badOf(node, wide) });
+      placed.set(node.name, {
+        name: node.name,
+        kind: node.kind,
+        node,
+        x: column * step,
+        y: row,
+        thick: wide,
+        bad: badOf(node, wide),
+      });
     }
   }
   const rows = [...new Set([...placed.values()].map((node) => node.y))].sort((a, b) => a - b);
   for (const node of placed.values()) node.y = TOP + rows.indexOf(node.y) * ROW;
   return {
     nodes: [...placed.values()],
-    streams: edges.map((edge) => stream(edge, placed.get(edge.from) as Placed, placed.get(edge.to) as Placed, thick(edge.requests))),
-    high: TOP + Math.max(0, rows.length - 1) * ROW + (graph.edges.some((edge) => refusedIn(edge.proxy) > 0) ? 64 : nodes.some((node) => node.proxy) ? 48 : 32),
+    streams: edges.map((edge) =>
+      stream(edge, placed.get(edge.from) as Placed, placed.get(edge.to) as Placed, thick(edge.requests)),
+    ),
+    high:
+      TOP +
+      Math.max(0, rows.length - 1) * ROW +
+      (graph.edges.some((edge) => refusedIn(edge.proxy) > 0) ? 64 : nodes.some((node) => node.proxy) ? 48 : 32),
     left: graph.nodes.length - nodes.length,
   };
 }

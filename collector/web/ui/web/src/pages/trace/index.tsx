@@ -17,7 +17,17 @@ import { Logs } from './logs';
 import { SpanDetail } from './span-detail';
 import { text } from './texts';
 import { refusalOfSpan, roleOf } from '../../components/proxies';
-import { causeOf, httpStatusOf, matches, slowestOf, treeOf, visible, type Cause, type Node, type Tree } from '../../components/tree';
+import {
+  causeOf,
+  httpStatusOf,
+  matches,
+  slowestOf,
+  treeOf,
+  visible,
+  type Cause,
+  type Node,
+  type Tree,
+} from '../../components/tree';
 import { useUsual } from './usual';
 import { Waterfall, type Zoom } from './waterfall';
 import './trace.css';
@@ -36,10 +46,18 @@ export default function TracePage() {
   return (
     <>
       <QueryBox question={param('find')} label={text().label} hint={text().hint} run={run}>
-        {start !== null && <span class="when"><b>{precise(start)}</b> {day(start)}, {zoneName(zone())}</span>}
+        {start !== null && (
+          <span class="when">
+            <b>{precise(start)}</b> {day(start)}, {zoneName(zone())}
+          </span>
+        )}
       </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
-      {value && tree && <Colours.Provider value={colours}><Spans id={id} trace={value} tree={tree} again={again} /></Colours.Provider>}
+      {value && tree && (
+        <Colours.Provider value={colours}>
+          <Spans id={id} trace={value} tree={tree} again={again} />
+        </Colours.Provider>
+      )}
       {value && !tree && <Logs records={value.logs} begun={null} chosen="" id={id} />}
     </>
   );
@@ -59,7 +77,10 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
   const root = tree.nodes[0] as Node;
   const usual = useUsual(root.span.service, root.span.name);
   // Twice as long as usual asks for the one who took the time.
-  const slow = useMemo(() => (!cause && usual && root.span.duration_nano > 2 * usual ? slowestOf(tree) : null), [tree, usual]);
+  const slow = useMemo(
+    () => (!cause && usual && root.span.duration_nano > 2 * usual ? slowestOf(tree) : null),
+    [tree, usual],
+  );
   const chosen = tree.byId.get(param('span')) ?? cause?.first ?? slow ?? root;
   const choose = (node: Node | undefined) => {
     if (!node) return;
@@ -67,24 +88,46 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
     const open = new Set(folded);
     for (let at = node.parent; at; at = at.parent) open.delete(at.span.span_id);
     if (open.size !== folded.size) setFolded(open);
-    change({ span: node.span.span_id, ...(node.end < zoom.from || node.start > zoom.to ? { zoom: null } : {}) }, 'replace');
+    change(
+      { span: node.span.span_id, ...(node.end < zoom.from || node.start > zoom.to ? { zoom: null } : {}) },
+      'replace',
+    );
   };
-  const step = (by: number) => choose(nodes[Math.min(nodes.length - 1, Math.max(0, nodes.indexOf(chosen as Node) + by))]);
+  const step = (by: number) =>
+    choose(nodes[Math.min(nodes.length - 1, Math.max(0, nodes.indexOf(chosen as Node) + by))]);
   const seek = (by: number) => choose(found[(found.indexOf(chosen as Node) + by + found.length) % found.length]);
   const isFolded = folded.size > 0;
-  const foldAll = () => setFolded(isFolded ? new Set() : new Set(tree.nodes.filter((node) => node.depth > 0 && node.children.length > 0).map((node) => node.span.span_id)));
+  const foldAll = () =>
+    setFolded(
+      isFolded
+        ? new Set()
+        : new Set(
+            tree.nodes.filter((node) => node.depth > 0 && node.children.length > 0).map((node) => node.span.span_id),
+          ),
+    );
   const margin = Math.max(500, (chosen.end - chosen.start) / 10);
-  const switchZoom = () => (isZoomed ? change({ zoom: null }) : zoomTo({ from: chosen.start - margin, to: chosen.end + margin }));
+  const switchZoom = () =>
+    isZoomed ? change({ zoom: null }) : zoomTo({ from: chosen.start - margin, to: chosen.end + margin });
   useKeys({
-    j: () => step(1), k: () => step(-1), ArrowDown: () => step(1), ArrowUp: () => step(-1),
-    n: () => seek(1), p: () => seek(-1), e: foldAll, z: switchZoom,
+    j: () => step(1),
+    k: () => step(-1),
+    ArrowDown: () => step(1),
+    ArrowUp: () => step(-1),
+    n: () => seek(1),
+    p: () => seek(-1),
+    e: foldAll,
+    z: switchZoom,
   });
   useEffect(() => {
     if (wanted && found.length && !found.includes(chosen as Node)) choose(found[0]);
   }, [wanted]);
   const failed = tree.nodes.filter((node) => node.failure === 'cause').length;
   const passed = tree.nodes.filter((node) => node.failure === 'passed').length;
-  const facts = [text().services(new Set(tree.nodes.map((node) => node.span.service)).size), failed ? text().failed(failed) : '', passed ? text().passed(passed) : ''].filter(Boolean);
+  const facts = [
+    text().services(new Set(tree.nodes.map((node) => node.span.service)).size),
+    failed ? text().failed(failed) : '',
+    passed ? text().passed(passed) : '',
+  ].filter(Boolean);
   return (
     <>
       <Finding root={root} cause={cause} slow={slow} usual={usual} />
@@ -93,22 +136,70 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
         <span>
           <b>{text().spans(count(tree.nodes.length))}</b> {facts.join(', ')}
           {isZoomed && <>, {text().zoomed(duration(zoom.to - zoom.from), count(nodes.length))}</>}
-          {wanted && <span role="status">, {found.length ? text().matches(Math.max(1, found.indexOf(chosen as Node) + 1), found.length) : text().noMatch}</span>}
+          {wanted && (
+            <span role="status">
+              ,{' '}
+              {found.length
+                ? text().matches(Math.max(1, found.indexOf(chosen as Node) + 1), found.length)
+                : text().noMatch}
+            </span>
+          )}
         </span>
-        <button type="button" aria-pressed={onlyErrors} onClick={() => change({ errors: onlyErrors ? null : '1' }, 'replace')}>{text().errors}</button>
-        <button type="button" aria-pressed={isJourney} onClick={() => change({ view: isJourney ? null : 'journey' }, 'replace')}>{text().journey}</button>
-        {!isJourney && <button type="button" aria-pressed={isZoomed} onClick={switchZoom}>{isZoomed ? text().zoomOut : text().zoomIn} <kbd>z</kbd></button>}
-        <button type="button" onClick={foldAll}>{isFolded ? text().expand : text().collapse} <kbd>e</kbd></button>
-        <Download class="wide" address={`/api/v1/traces/${id}`} name={`trace-${id}.json`}>{text().exports}</Download>
+        <button
+          type="button"
+          aria-pressed={onlyErrors}
+          onClick={() => change({ errors: onlyErrors ? null : '1' }, 'replace')}
+        >
+          {text().errors}
+        </button>
+        <button
+          type="button"
+          aria-pressed={isJourney}
+          onClick={() => change({ view: isJourney ? null : 'journey' }, 'replace')}
+        >
+          {text().journey}
+        </button>
+        {!isJourney && (
+          <button type="button" aria-pressed={isZoomed} onClick={switchZoom}>
+            {isZoomed ? text().zoomOut : text().zoomIn} <kbd>z</kbd>
+          </button>
+        )}
+        <button type="button" onClick={foldAll}>
+          {isFolded ? text().expand : text().collapse} <kbd>e</kbd>
+        </button>
+        <Download class="wide" address={`/api/v1/traces/${id}`} name={`trace-${id}.json`}>
+          {text().exports}
+        </Download>
       </div>
-      {isJourney ? <Journey id={id} /> : <Waterfall zoom={zoom} zoomTo={zoomTo} nodes={nodes} folded={folded} chosen={chosen} found={new Set(found)} choose={choose}
-        fold={(id) => setFolded((before) => (before.has(id) ? new Set([...before].filter((one) => one !== id)) : new Set([...before, id])))} />}
+      {isJourney ? (
+        <Journey id={id} />
+      ) : (
+        <Waterfall
+          zoom={zoom}
+          zoomTo={zoomTo}
+          nodes={nodes}
+          folded={folded}
+          chosen={chosen}
+          found={new Set(found)}
+          choose={choose}
+          fold={(id) =>
+            setFolded((before) =>
+              before.has(id) ? new Set([...before].filter((one) => one !== id)) : new Set([...before, id]),
+            )
+          }
+        />
+      )}
       {trace.cut_short && <PartialNotice reason={trace.cut_short} onward={again} />}
       {trace.has_more_spans && <p class="cut missing">{text().tooMany(count(tree.nodes.length))}</p>}
       {tree.orphans.length > 0 && (
         <p class="cut missing">
-          {text().orphans(tree.orphans.length, [...new Set(tree.orphans.map((node) => node.span.service ?? '–'))].join(', '))}{' '}
-          <button type="button" class="act" onClick={again}>{text().look}</button>
+          {text().orphans(
+            tree.orphans.length,
+            [...new Set(tree.orphans.map((node) => node.span.service ?? '–'))].join(', '),
+          )}{' '}
+          <button type="button" class="act" onClick={again}>
+            {text().look}
+          </button>
         </p>
       )}
       <div class="under">
@@ -129,7 +220,15 @@ function zoomOf(written: string, { length }: Tree): Zoom {
 export function Clocks({ trace }: { trace: Pick<Trace, 'trace'> }) {
   // The offset is an estimate, so two digits are enough.
   const by = (nanos: number) => duration(Number(Math.abs(nanos).toPrecision(2)));
-  return <>{trace.trace?.clock_skews?.map(({ service, offset_nano }) => <p key={service} class="cut">{text().clock(service, by(offset_nano), offset_nano < 0)}</p>)}</>;
+  return (
+    <>
+      {trace.trace?.clock_skews?.map(({ service, offset_nano }) => (
+        <p key={service} class="cut">
+          {text().clock(service, by(offset_nano), offset_nano < 0)}
+        </p>
+      ))}
+    </>
+  );
 }
 
 interface Told {
@@ -148,23 +247,56 @@ export function Finding({ root, cause, slow, usual }: Told) {
   if (slow && slow !== root) {
     return (
       <div class="finding">
-        <h1 class="warn"><b>{slow.span.service}</b>: {slow.span.name} <b>{text().took} {duration(slow.span.duration_nano)}</b></h1>
-        <p>{name}, {duration(root.span.duration_nano)}{facts}</p>
+        <h1 class="warn">
+          <b>{slow.span.service}</b>: {slow.span.name}{' '}
+          <b>
+            {text().took} {duration(slow.span.duration_nano)}
+          </b>
+        </h1>
+        <p>
+          {name}, {duration(root.span.duration_nano)}
+          {facts}
+        </p>
       </div>
     );
   }
-  if (!cause) return <div class="finding"><h1>{name}</h1><p>{text().took} {took}{facts}</p></div>;
+  if (!cause)
+    return (
+      <div class="finding">
+        <h1>{name}</h1>
+        <p>
+          {text().took} {took}
+          {facts}
+        </p>
+      </div>
+    );
   const { span } = cause.first;
-  const time = cause.times > 1 ? text().times(cause.times, duration(span.duration_nano)) : text().after(duration(span.duration_nano));
+  const time =
+    cause.times > 1
+      ? text().times(cause.times, duration(span.duration_nano))
+      : text().after(duration(span.duration_nano));
   // A callee's sidecar that refuses a request does not mark its own span as failed.
-  const why = [cause.first, ...cause.first.children].map((node) => refusalOfSpan(node.span)).find(Boolean) ?? span.status_message;
+  const why =
+    [cause.first, ...cause.first.children].map((node) => refusalOfSpan(node.span)).find(Boolean) ?? span.status_message;
   // A proxy's span seldom has a message, and its name is only an address.
-  const failed = roleOf(span) || !why ? ` ${text().failedAs(httpStatusOf(span) >= 400 ? String(httpStatusOf(span)) : '')}` : '';
-  const status = root.span.attributes?.['http.response.status_code'] ?? root.span.attributes?.['http.status_code'] ?? root.span.status_message ?? '';
+  const failed =
+    roleOf(span) || !why ? ` ${text().failedAs(httpStatusOf(span) >= 400 ? String(httpStatusOf(span)) : '')}` : '';
+  const status =
+    root.span.attributes?.['http.response.status_code'] ??
+    root.span.attributes?.['http.status_code'] ??
+    root.span.status_message ??
+    '';
   return (
     <div class="finding">
-      <h1><b>{span.service}</b>: {span.name}{failed}{why ? `, ${why}` : ''} <b>{time}</b></h1>
-      <p>{root.failure ? text().failedWith(root.span.name, String(status), took) : `${name}, ${took}`}{facts}</p>
+      <h1>
+        <b>{span.service}</b>: {span.name}
+        {failed}
+        {why ? `, ${why}` : ''} <b>{time}</b>
+      </h1>
+      <p>
+        {root.failure ? text().failedWith(root.span.name, String(status), took) : `${name}, ${took}`}
+        {facts}
+      </p>
     </div>
   );
 }

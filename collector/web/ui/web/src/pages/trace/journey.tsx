@@ -31,20 +31,40 @@ interface Part {
 }
 
 export function Journey({ id }: { id: string }) {
-  const { value, error, again } = useLoad(`journey ${id}`, async (signal) => ((await ask(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[] }).traces);
+  const { value, error, again } = useLoad(
+    `journey ${id}`,
+    async (signal) => ((await ask(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[] }).traces,
+  );
   if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
   return (
     <>
       {value.map((part) => (
         <table key={part.trace_id} class="journey">
           {part.relation !== 'asked' && (
-            <caption>{text().relations[part.relation]}: <a href={href(`/trace/${part.trace_id}`)}>{part.trace_id}</a>, {duration(part.duration_nano)}</caption>
+            <caption>
+              {text().relations[part.relation]}: <a href={href(`/trace/${part.trace_id}`)}>{part.trace_id}</a>,{' '}
+              {duration(part.duration_nano)}
+            </caption>
           )}
-          <thead><tr>{[text().journeyOf, text().ownTime, text().ofWhole].map((name) => <th key={name} scope="col">{name}</th>)}</tr></thead>
-          <tbody>{part.steps.map((step, index) => <Place key={index} step={step} />)}</tbody>
+          <thead>
+            <tr>
+              {[text().journeyOf, text().ownTime, text().ofWhole].map((name) => (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {part.steps.map((step, index) => (
+              <Place key={index} step={step} />
+            ))}
+          </tbody>
         </table>
       ))}
-      {value.find((part) => part.cut_short) && <PartialNotice reason={value.find((part) => part.cut_short)?.cut_short ?? ''} onward={again} />}
+      {value.find((part) => part.cut_short) && (
+        <PartialNotice reason={value.find((part) => part.cut_short)?.cut_short ?? ''} onward={again} />
+      )}
     </>
   );
 }
@@ -53,18 +73,34 @@ function Place({ step }: { step: Step }) {
   const colourOf = useContext(Colours);
   const isOurs = step.kind === 'service' || step.kind === 'consumer';
   const kind = text().kinds[step.kind];
-  const facts = [step.times > 1 && text().askedTimes(count(step.times)), step.errors > 0 && text().failedTimes(count(step.errors)), step.warnings > 0 && text().warned(count(step.warnings))];
+  const facts = [
+    step.times > 1 && text().askedTimes(count(step.times)),
+    step.errors > 0 && text().failedTimes(count(step.errors)),
+    step.warnings > 0 && text().warned(count(step.warnings)),
+  ];
   const { own_nano: inProxy = 0, retries = 0, refused } = step.proxy ?? {};
   facts.push(refusalOf(refused), retries > 0 && proxyText().retries(count(retries)));
   return (
     <tr>
       <th scope="row" style={{ paddingLeft: `${Math.min(step.depth, 12) * 20}px` }}>
-        {kind && <span>{kind} </span>}<b class={isOurs ? colourOf(step.name) : 's6'}>{step.name}</b> {step.kind === 'waiting' ? '' : step.work}
-        {facts.filter(Boolean).map((fact) => <span key={fact as string} class={step.errors > 0 ? 'bad' : undefined}> · {fact}</span>)}
+        {kind && <span>{kind} </span>}
+        <b class={isOurs ? colourOf(step.name) : 's6'}>{step.name}</b> {step.kind === 'waiting' ? '' : step.work}
+        {facts.filter(Boolean).map((fact) => (
+          <span key={fact as string} class={step.errors > 0 ? 'bad' : undefined}>
+            {' '}
+            · {fact}
+          </span>
+        ))}
         {inProxy > 0 && <span> · {proxyText().within(duration(inProxy))}</span>}
       </th>
       <td>{duration(step.own_nano)}</td>
-      <td><i style={{ width: `${Math.max(1, step.share * 100)}%` }} class={step.kind === 'waiting' ? 'waits' : undefined} /><span>{share(step.share)}</span></td>
+      <td>
+        <i
+          style={{ width: `${Math.max(1, step.share * 100)}%` }}
+          class={step.kind === 'waiting' ? 'waits' : undefined}
+        />
+        <span>{share(step.share)}</span>
+      </td>
     </tr>
   );
 }

@@ -15,39 +15,73 @@ import { text } from './texts';
 const SHOWN = 500;
 
 /** The search for the log records of a span. Many records have no span id: then those of its service in the trace, else of the trace. */
-export function recordsOf(span: Span, { logs, has_more_logs }: Pick<Trace, 'logs' | 'has_more_logs'>): { q: string; label: string } {
+export function recordsOf(
+  span: Span,
+  { logs, has_more_logs }: Pick<Trace, 'logs' | 'has_more_logs'>,
+): { q: string; label: string } {
   const ofTrace = `trace_id:${span.trace_id}`;
   // The service of a span may be shown with its namespace.
   const ofService = logs.filter(({ service }) => service && `${span.service}.`.startsWith(`${service}.`));
   const mayBeLeftOut = has_more_logs && ofService.some((record) => record.span_id);
   // Stored records have the id that the span was sent with.
   const id = span.attributes?.['outrigger.sent_span_id'] ?? span.span_id;
-  if (mayBeLeftOut || logs.some((record) => record.span_id === span.span_id)) return { q: `${ofTrace} span_id:${String(id)}`, label: text().records };
+  if (mayBeLeftOut || logs.some((record) => record.span_id === span.span_id))
+    return { q: `${ofTrace} span_id:${String(id)}`, label: text().records };
   const record = ofService.find(({ service }) => service === span.service) ?? ofService[0];
-  return record ? { q: `${ofTrace} ${condition('service', record.service)}`, label: text().serviceRecords } : { q: ofTrace, label: text().traceRecords };
+  return record
+    ? { q: `${ofTrace} ${condition('service', record.service)}`, label: text().serviceRecords }
+    : { q: ofTrace, label: text().traceRecords };
 }
 
-export function Logs({ records, begun, chosen, id }: { records: Record_[]; begun: bigint | null; chosen: string; id: string }) {
+export function Logs({
+  records,
+  begun,
+  chosen,
+  id,
+}: {
+  records: Record_[];
+  begun: bigint | null;
+  chosen: string;
+  id: string;
+}) {
   const colourOf = useContext(Colours);
   const first = begun ?? BigInt(records[0]?.time_unix_nano ?? 0);
   return (
     <section>
-      <h2>{text().logs} {records.length > 0 && <span>{text().logsOf(count(records.length))}</span>}</h2>
+      <h2>
+        {text().logs} {records.length > 0 && <span>{text().logsOf(count(records.length))}</span>}
+      </h2>
       {records.length === 0 && <p class="said">{text().noLogs}</p>}
       <ol class="of-trace">
         {records.slice(0, SHOWN).map((record) => {
           const mark = sign(record.level);
           return (
-            <li key={record.id} class={`${colourOf(record.service)} ${mark?.kind ?? ''}${record.span_id && record.span_id === chosen ? ' sel' : ''}`}>
+            <li
+              key={record.id}
+              class={`${colourOf(record.service)} ${mark?.kind ?? ''}${record.span_id && record.span_id === chosen ? ' sel' : ''}`}
+            >
               <time>{count(Number((BigInt(record.time_unix_nano) - first) / 1_000_000n))}</time>
               {mark ? <abbr title={mark.name}>{mark.letter}</abbr> : <i />}
-              <button type="button" title={record.service} onClick={() => record.span_id && change({ span: record.span_id }, 'replace')}>{record.service}</button>
-              <p>{roleOf(record) && <small>{roleOf(record)} </small>}<Message body={record.message ?? record.body} isWhole /></p>
+              <button
+                type="button"
+                title={record.service}
+                onClick={() => record.span_id && change({ span: record.span_id }, 'replace')}
+              >
+                {record.service}
+              </button>
+              <p>
+                {roleOf(record) && <small>{roleOf(record)} </small>}
+                <Message body={record.message ?? record.body} isWhole />
+              </p>
             </li>
           );
         })}
       </ol>
-      {records.length > SHOWN && <p class="cut"><a href={href('/logs', { q: `trace_id:${id}`, since: '7d' })}>{text().moreLogs}</a></p>}
+      {records.length > SHOWN && (
+        <p class="cut">
+          <a href={href('/logs', { q: `trace_id:${id}`, since: '7d' })}>{text().moreLogs}</a>
+        </p>
+      )}
     </section>
   );
 }

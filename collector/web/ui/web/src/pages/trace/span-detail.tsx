@@ -18,36 +18,90 @@ export function SpanDetail({ node, tree, trace }: { node: Node; tree: Tree; trac
   const { span } = node;
   const usual = useUsual(span.service, span.name);
   const isSlow = usual !== undefined && span.duration_nano > 2 * usual;
-  const like = [span.service && condition('service', span.service), condition('name', span.name), span.status === 'error' && 'status:error'].filter(Boolean).join(' ');
+  const like = [
+    span.service && condition('service', span.service),
+    condition('name', span.name),
+    span.status === 'error' && 'status:error',
+  ]
+    .filter(Boolean)
+    .join(' ');
   const records = recordsOf(span, trace);
   return (
     <section class="span">
-      <h2 class="whole">{span.service} {span.name}</h2>
+      <h2 class="whole">
+        {span.service} {span.name}
+      </h2>
       <dl>
-        <div><dt>{text().took}</dt><dd>{duration(span.duration_nano)}{usual !== undefined && <>, <em class={isSlow ? 'bad' : undefined}>{text().usually(duration(usual))}</em></>}</dd></div>
-        <div><dt>{text().began}</dt><dd>{duration(node.start)}</dd></div>
-        {span.kind && <div><dt>{text().kind}</dt><dd>{span.kind}</dd></div>}
-        {span.status_message && <div><dt>status_message</dt><dd class="bad">{span.status_message}</dd></div>}
+        <div>
+          <dt>{text().took}</dt>
+          <dd>
+            {duration(span.duration_nano)}
+            {usual !== undefined && (
+              <>
+                , <em class={isSlow ? 'bad' : undefined}>{text().usually(duration(usual))}</em>
+              </>
+            )}
+          </dd>
+        </div>
+        <div>
+          <dt>{text().began}</dt>
+          <dd>{duration(node.start)}</dd>
+        </div>
+        {span.kind && (
+          <div>
+            <dt>{text().kind}</dt>
+            <dd>{span.kind}</dd>
+          </div>
+        )}
+        {span.status_message && (
+          <div>
+            <dt>status_message</dt>
+            <dd class="bad">{span.status_message}</dd>
+          </div>
+        )}
         <Values of={span.attributes} />
       </dl>
       {span.ends_before_start && <p class="said">{text().backwards}</p>}
       {(span.events ?? []).map((event, index) => (
         <dl key={index}>
-          <div><dt>{event.time ? text().event(duration(Number(nanoseconds(event.time) - tree.begun) - node.start)) : '–'}</dt><dd>{event.name}</dd></div>
+          <div>
+            <dt>
+              {event.time ? text().event(duration(Number(nanoseconds(event.time) - tree.begun) - node.start)) : '–'}
+            </dt>
+            <dd>{event.name}</dd>
+          </div>
           <Values of={event.attributes} />
         </dl>
       ))}
       {(span.links ?? []).map((link, index) => (
         <dl key={index}>
-          <div><dt>{text().link}</dt><dd>{link.trace_id ? <a class="act" href={href(`/trace/${link.trace_id}`, { span: link.span_id })}>{link.trace_id.slice(0, 8)}…</a> : '–'}</dd></div>
+          <div>
+            <dt>{text().link}</dt>
+            <dd>
+              {link.trace_id ? (
+                <a class="act" href={href(`/trace/${link.trace_id}`, { span: link.span_id })}>
+                  {link.trace_id.slice(0, 8)}…
+                </a>
+              ) : (
+                '–'
+              )}
+            </dd>
+          </div>
           <Values of={link.attributes} />
         </dl>
       ))}
-      {(span.dropped_events_count ?? 0) + (span.dropped_links_count ?? 0) + (span.dropped_attributes_count ?? 0) > 0 && (
-        <p class="said">{text().dropped((span.dropped_events_count ?? 0) + (span.dropped_links_count ?? 0) + (span.dropped_attributes_count ?? 0))}</p>
+      {(span.dropped_events_count ?? 0) + (span.dropped_links_count ?? 0) + (span.dropped_attributes_count ?? 0) >
+        0 && (
+        <p class="said">
+          {text().dropped(
+            (span.dropped_events_count ?? 0) + (span.dropped_links_count ?? 0) + (span.dropped_attributes_count ?? 0),
+          )}
+        </p>
       )}
       <h3>{text().from}</h3>
-      <dl><Values of={span.resource} /></dl>
+      <dl>
+        <Values of={span.resource} />
+      </dl>
       <p class="go">
         <a href={href('/traces', { q: like })}>{text().like}</a>
         <a href={href('/logs', { q: records.q, since: '7d' })}>{records.label}</a>
@@ -63,10 +117,28 @@ function Values({ of }: { of: Record<string, unknown> | undefined }) {
       {Object.entries(of ?? {}).map(([key, value]) => {
         const written = shown(value);
         const structure = written.length > 40 ? structureOf(value) : undefined;
-        if (structure) return <div key={key} class="long"><dt title={key}>{fieldName(key)}</dt><dd><JsonTree value={structure} /></dd></div>;
-        return written.includes('\n') || written.length > 160
-          ? <div key={key} class="long"><dt title={key}>{fieldName(key)}</dt><dd><pre tabIndex={0}>{written}</pre></dd></div>
-          : <div key={key}><dt title={key}>{fieldName(key)}</dt><dd>{written}</dd></div>;
+        if (structure)
+          return (
+            <div key={key} class="long">
+              <dt title={key}>{fieldName(key)}</dt>
+              <dd>
+                <JsonTree value={structure} />
+              </dd>
+            </div>
+          );
+        return written.includes('\n') || written.length > 160 ? (
+          <div key={key} class="long">
+            <dt title={key}>{fieldName(key)}</dt>
+            <dd>
+              <pre tabIndex={0}>{written}</pre>
+            </dd>
+          </div>
+        ) : (
+          <div key={key}>
+            <dt title={key}>{fieldName(key)}</dt>
+            <dd>{written}</dd>
+          </div>
+        );
       })}
     </>
   );

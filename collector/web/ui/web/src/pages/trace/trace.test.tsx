@@ -6,9 +6,19 @@ import { Clocks, Finding } from '.';
 import { Logs, recordsOf } from './logs';
 import { causeOf, treeOf, type Node } from '../../components/tree';
 
-const span: Span = { time: '', time_unix_nano: '1', duration_nano: 18e6, sequence: '1', service: 'cart.shop', name: 'cart:80/*', trace_id: 't', span_id: 'a' };
+const span: Span = {
+  time: '',
+  time_unix_nano: '1',
+  duration_nano: 18e6,
+  sequence: '1',
+  service: 'cart.shop',
+  name: 'cart:80/*',
+  trace_id: 't',
+  span_id: 'a',
+};
 const resource = { 'outrigger.proxy': 'inbound' };
-const record = (service: string, more = {}) => ({ id: service, time_unix_nano: '1', service, body: 'GET /', ...more }) as unknown as Record_;
+const record = (service: string, more = {}) =>
+  ({ id: service, time_unix_nano: '1', service, body: 'GET /', ...more }) as unknown as Record_;
 
 function textsOf(view: ComponentChild, selector: string): string[] {
   const root = document.createElement('div');
@@ -28,25 +38,43 @@ test('a span without records of its own leads to those of its service, else of i
 test('the headline says that a span failed, and with which status', () => {
   const headline = (more: Partial<Span>) => {
     const tree = treeOf([{ ...span, status: 'error', ...more }]);
-    return textsOf(<Finding root={tree.nodes[0] as Node} cause={causeOf(tree)} slow={null} usual={undefined} />, 'h1')[0];
+    return textsOf(
+      <Finding root={tree.nodes[0] as Node} cause={causeOf(tree)} slow={null} usual={undefined} />,
+      'h1',
+    )[0];
   };
-  expect(headline({ resource, attributes: { 'http.status_code': '500' } })).toBe('cart.shop: cart:80/* failed with 500 after 18 ms');
-  expect(headline({ resource, attributes: { 'http.status_code': '0' } })).toBe('cart.shop: cart:80/* failed after 18 ms');
-  expect(headline({ resource, attributes: { 'http.response.status_code': 503, 'outrigger.proxy.refusal': 'no_route' } })).toContain('failed with 503, refused by the proxy');
+  expect(headline({ resource, attributes: { 'http.status_code': '500' } })).toBe(
+    'cart.shop: cart:80/* failed with 500 after 18 ms',
+  );
+  expect(headline({ resource, attributes: { 'http.status_code': '0' } })).toBe(
+    'cart.shop: cart:80/* failed after 18 ms',
+  );
+  expect(
+    headline({ resource, attributes: { 'http.response.status_code': 503, 'outrigger.proxy.refusal': 'no_route' } }),
+  ).toContain('failed with 503, refused by the proxy');
   expect(headline({ status_message: 'timeout' })).toBe('cart.shop: cart:80/*, timeout after 18 ms');
 });
 
 test('the lines of a sidecar are marked', () => {
-  expect(textsOf(<Logs records={[record('cart', { resource }), record('web')]} begun={null} chosen="" id="t" />, 'li p')).toEqual(['sidecar in GET /', 'GET /']);
+  expect(
+    textsOf(<Logs records={[record('cart', { resource }), record('web')]} begun={null} chosen="" id="t" />, 'li p'),
+  ).toEqual(['sidecar in GET /', 'GET /']);
 });
 
 test('a wrong clock is named', () => {
-  const trace = { clock_skews: [{ service: 'stock', offset_nano: -5.003e9 }, { service: 'bank', offset_nano: 3e8 }] } as TraceSummary;
+  const trace = {
+    clock_skews: [
+      { service: 'stock', offset_nano: -5.003e9 },
+      { service: 'bank', offset_nano: 3e8 },
+    ],
+  } as TraceSummary;
   const lines = textsOf(<Clocks trace={{ trace }} />, 'p').map((line) => line.split('. ')[0]);
   expect(lines).toEqual(['The clock of stock is 5.00 s behind', 'The clock of bank is 300 ms ahead']);
 });
 
 test('a span that got a new id leads to the records with the id that it was sent with', () => {
   const renamed = { ...span, attributes: { 'outrigger.sent_span_id': 'b' } };
-  expect(recordsOf(renamed, { logs: [record('cart', { span_id: 'a' })], has_more_logs: false }).q).toBe('trace_id:t span_id:b');
+  expect(recordsOf(renamed, { logs: [record('cart', { span_id: 'a' })], has_more_logs: false }).q).toBe(
+    'trace_id:t span_id:b',
+  );
 });

@@ -7,5 +7,8 @@ const SPANS_LEAST = 5;
 
 export function useUsual(service: string | undefined, name: string): number | undefined {
   const { value } = useLoad(service ?? null, (signal) => readOperations(service ?? '', { since: '24h' }, signal));
-  return value?.operations.find((operation) => operation.name === name && operation.requests >= SPANS_LEAST)?.p50_nano ?? undefined;
+  return (
+    value?.operations.find((operation) => operation.name === name && operation.requests >= SPANS_LEAST)?.p50_nano ??
+    undefined
+  );
 }

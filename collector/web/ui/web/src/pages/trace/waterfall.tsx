@@ -54,25 +54,49 @@ export function Waterfall({ zoom, zoomTo, nodes, folded, chosen, found, choose, 
   };
   const clamped = (event: PointerEvent) => Math.min(zoom.to, Math.max(zoom.from, timeAt(event)));
   const begin = (event: PointerEvent & { currentTarget: Element }) => {
-    if (event.button !== 0 || event.pointerType === 'touch' || timeAt(event) !== clamped(event) || (event.target as Element).closest('button')) return;
+    if (
+      event.button !== 0 ||
+      event.pointerType === 'touch' ||
+      timeAt(event) !== clamped(event) ||
+      (event.target as Element).closest('button')
+    )
+      return;
     event.currentTarget.setPointerCapture(event.pointerId);
     setDrag([clamped(event), clamped(event)]);
   };
   const end = () => {
     setDrag(null);
-    if (drag && (Math.abs(drag[1] - drag[0]) / length) * (grid.current?.clientWidth ?? 0) >= DRAG_MIN) zoomTo({ from: Math.min(...drag), to: Math.max(...drag) });
+    if (drag && (Math.abs(drag[1] - drag[0]) / length) * (grid.current?.clientWidth ?? 0) >= DRAG_MIN)
+      zoomTo({ from: Math.min(...drag), to: Math.max(...drag) });
   };
   const scale = marks(length).filter((mark) => mark < length * 0.97);
-  const round = (mark: number) => duration(mark).replace(/\.0+ /, ' ').replace(/(\.\d*[1-9])0+ /, '$1 ');
+  const round = (mark: number) =>
+    duration(mark)
+      .replace(/\.0+ /, ' ')
+      .replace(/(\.\d*[1-9])0+ /, '$1 ');
   const left = (mark: number) => ({ left: percent(mark, zoom) });
   return (
-    <div class="fall" onPointerDown={begin} onPointerMove={(event) => drag && setDrag([drag[0], clamped(event)])} onPointerUp={end} onPointerCancel={() => setDrag(null)}>
+    <div
+      class="fall"
+      onPointerDown={begin}
+      onPointerMove={(event) => drag && setDrag([drag[0], clamped(event)])}
+      onPointerUp={end}
+      onPointerCancel={() => setDrag(null)}
+    >
       <ol class="axis" aria-hidden="true" title={text().drag}>
-        {scale.map((mark) => <li key={mark} style={left(mark)}>{zoom.from === 0 ? (mark === 0 ? '0' : round(mark)) : mark === 0 ? duration(zoom.from) : `+${round(mark)}`}</li>)}
+        {scale.map((mark) => (
+          <li key={mark} style={left(mark)}>
+            {zoom.from === 0 ? (mark === 0 ? '0' : round(mark)) : mark === 0 ? duration(zoom.from) : `+${round(mark)}`}
+          </li>
+        ))}
       </ol>
       <div ref={grid} class="grid" aria-hidden="true">
-        {scale.map((mark) => <i key={mark} style={left(mark)} />)}
-        {drag && <b style={{ ...left(Math.min(...drag) - zoom.from), width: percent(Math.abs(drag[1] - drag[0]), zoom) }} />}
+        {scale.map((mark) => (
+          <i key={mark} style={left(mark)} />
+        ))}
+        {drag && (
+          <b style={{ ...left(Math.min(...drag) - zoom.from), width: percent(Math.abs(drag[1] - drag[0]), zoom) }} />
+        )}
       </div>
       <div ref={scroller} class="window">
         <ol ref={list} class="spans" style={{ height: `${rows.height}px` }}>
@@ -80,10 +104,23 @@ export function Waterfall({ zoom, zoomTo, nodes, folded, chosen, found, choose, 
             const node = nodes[item.index];
             if (!node) return null;
             return (
-              <li key={item.key} ref={rows.measure} data-index={item.index} style={{ transform: `translateY(${item.start - rows.top}px)` }}
-                aria-setsize={nodes.length} aria-posinset={item.index + 1}
-                class={`${colourOf(node.span.service)}${node.failure === 'cause' ? ' x' : node.failure === 'passed' ? ' e' : ''}${node === chosen ? ' sel' : ''}${found.has(node) ? ' found' : ''}${roleOf(node.span) ? ' proxy' : ''}`}>
-                <Row node={node} zoom={zoom} isFolded={folded.has(node.span.span_id)} isChosen={node === chosen} choose={choose} fold={fold} />
+              <li
+                key={item.key}
+                ref={rows.measure}
+                data-index={item.index}
+                style={{ transform: `translateY(${item.start - rows.top}px)` }}
+                aria-setsize={nodes.length}
+                aria-posinset={item.index + 1}
+                class={`${colourOf(node.span.service)}${node.failure === 'cause' ? ' x' : node.failure === 'passed' ? ' e' : ''}${node === chosen ? ' sel' : ''}${found.has(node) ? ' found' : ''}${roleOf(node.span) ? ' proxy' : ''}`}
+              >
+                <Row
+                  node={node}
+                  zoom={zoom}
+                  isFolded={folded.has(node.span.span_id)}
+                  isChosen={node === chosen}
+                  choose={choose}
+                  fold={fold}
+                />
               </li>
             );
           })}
@@ -102,40 +139,64 @@ interface RowOf {
   fold: (id: string) => void;
 }
 
-const Row = memo(
-  function Row({ node, zoom, isFolded, isChosen, choose, fold }: RowOf) {
-    const { span, depth } = node;
-    const status = httpStatusOf(span);
-    return (
-      <>
-        <span class="name" style={{ paddingLeft: `${Math.min(depth, 16) * 14}px` }}>
-          <button type="button" aria-pressed={isChosen} title={`${span.service ?? ''} ${span.name}`} onClick={() => choose(node)}>
-            <b>{span.service}</b> {roleOf(span) && <small>{roleOf(span)} </small>}{span.name}{node.failure && status >= 400 && <em> {status}</em>}
+const Row = memo(function Row({ node, zoom, isFolded, isChosen, choose, fold }: RowOf) {
+  const { span, depth } = node;
+  const status = httpStatusOf(span);
+  return (
+    <>
+      <span class="name" style={{ paddingLeft: `${Math.min(depth, 16) * 14}px` }}>
+        <button
+          type="button"
+          aria-pressed={isChosen}
+          title={`${span.service ?? ''} ${span.name}`}
+          onClick={() => choose(node)}
+        >
+          <b>{span.service}</b> {roleOf(span) && <small>{roleOf(span)} </small>}
+          {span.name}
+          {node.failure && status >= 400 && <em> {status}</em>}
+        </button>
+        {node.children.length > 0 && (
+          <button type="button" class={isFolded ? 'act' : 'act fold'} onClick={() => fold(span.span_id)}>
+            {isFolded ? text().hidden(count(node.below)) : text().fold}
           </button>
-          {node.children.length > 0 && (
-            <button type="button" class={isFolded ? 'act' : 'act fold'} onClick={() => fold(span.span_id)}>{isFolded ? text().hidden(count(node.below)) : text().fold}</button>
-          )}
-        </span>
-        <span class="took">{duration(span.duration_nano)}</span>
-        <Bar node={node} zoom={zoom} />
-      </>
-    );
-  },
-);
+        )}
+      </span>
+      <span class="took">{duration(span.duration_nano)}</span>
+      <Bar node={node} zoom={zoom} />
+    </>
+  );
+});
 
 function Bar({ node, zoom }: { node: Node; zoom: Zoom }) {
   if (node.end < zoom.from || node.start > zoom.to) return <div class="time" />;
   const within = (time: number) => Math.min(zoom.to, Math.max(zoom.from, time)) - zoom.from;
-  const stretch = (from: number, to: number) => ({ left: percent(within(from), zoom), width: percent(within(to) - within(from), zoom) });
+  const stretch = (from: number, to: number) => ({
+    left: percent(within(from), zoom),
+    width: percent(within(to) - within(from), zoom),
+  });
   // A moment between two calls is too short to be seen.
-  const work = ownWork(node).filter(([from, to]) => node.children.length === 0 || within(to) - within(from) > (zoom.to - zoom.from) / 250);
+  const work = ownWork(node).filter(
+    ([from, to]) => node.children.length === 0 || within(to) - within(from) > (zoom.to - zoom.from) / 250,
+  );
   const note = noteOf(node);
   const side = sideFor(note, node, zoom);
   return (
     <div class="time">
       <u style={stretch(node.start, node.end)} />
-      {(node.failure === 'cause' ? [[node.start, node.end] as [number, number]] : work).map(([from, to]) => <i key={from} style={stretch(from, to)} />)}
-      {side && <q style={side === 'before' ? { right: percent(zoom.to - node.start, zoom) } : { left: percent(within(node.end), zoom) }}>{note}</q>}
+      {(node.failure === 'cause' ? [[node.start, node.end] as [number, number]] : work).map(([from, to]) => (
+        <i key={from} style={stretch(from, to)} />
+      ))}
+      {side && (
+        <q
+          style={
+            side === 'before'
+              ? { right: percent(zoom.to - node.start, zoom) }
+              : { left: percent(within(node.end), zoom) }
+          }
+        >
+          {note}
+        </q>
+      )}
     </div>
   );
 }

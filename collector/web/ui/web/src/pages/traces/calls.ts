@@ -9,10 +9,21 @@ import { tableOfSpans, type TraceSummary } from '../../components/spans';
 const CLOCK_MARGIN_MS = 600_000;
 
 /** Spans over time, those that failed below the line. */
-export async function spansOverTime(q: string, range: Range, signal: AbortSignal): Promise<{ bars: Bar[]; interval: number }> {
+export async function spansOverTime(
+  q: string,
+  range: Range,
+  signal: AbortSignal,
+): Promise<{ bars: Bar[]; interval: number }> {
   const step = width(range);
-  const answer = await tableOfSpans({ q: `${q || '*'} | stats count() as n by status, ${step}`, ...asked(range), tz: zone() }, signal);
-  const [time, status, n] = ['time', 'status', 'n'].map((name) => answer.columns.indexOf(name)) as [number, number, number];
+  const answer = await tableOfSpans(
+    { q: `${q || '*'} | stats count() as n by status, ${step}`, ...asked(range), tz: zone() },
+    signal,
+  );
+  const [time, status, n] = ['time', 'status', 'n'].map((name) => answer.columns.indexOf(name)) as [
+    number,
+    number,
+    number,
+  ];
   const bars = new Map<number, Bar>();
   for (const row of answer.rows as unknown[][]) {
     const start = Date.parse(String(row[time]));
@@ -26,12 +37,20 @@ export async function spansOverTime(q: string, range: Range, signal: AbortSignal
 
 /** What is near when no span matches: other spellings, one condition less, other times. */
 export async function whyNothing(q: string, range: Range, signal: AbortSignal): Promise<Schemas['Nothing'] | null> {
-  const answer = (await ask('/api/v1/spans/search', { q, ...asked(range), tz: zone(), limit: 1, why: true }, signal)) as { nothing?: Schemas['Nothing'] };
+  const answer = (await ask(
+    '/api/v1/spans/search',
+    { q, ...asked(range), tz: zone(), limit: 1, why: true },
+    signal,
+  )) as { nothing?: Schemas['Nothing'] };
   return answer.nothing ?? null;
 }
 
 /** For each field, its values in any span of each trace, the most frequent first. */
-export async function valuesOfTraces(traces: TraceSummary[], fields: string[], signal: AbortSignal): Promise<Map<string, Map<string, string[]>>> {
+export async function valuesOfTraces(
+  traces: TraceSummary[],
+  fields: string[],
+  signal: AbortSignal,
+): Promise<Map<string, Map<string, string[]>>> {
   const starts = traces.map((trace) => Date.parse(trace.time));
   const end = Math.max(...traces.map((trace) => Date.parse(trace.time) + trace.duration_nano / 1e6));
   // A wrong clock may put a span outside its trace.
@@ -39,9 +58,16 @@ export async function valuesOfTraces(traces: TraceSummary[], fields: string[], s
   const ids = traces.map((trace) => trace.trace_id).join(',');
   const all = new Map<string, Map<string, string[]>>();
   for (const field of fields) {
-    const { rows } = await tableOfSpans({ q: `trace_id in (${ids}) ${field}:* | stats count() as n by trace_id as "trace", ${field} as "value" | sort by n desc`, ...range }, signal);
+    const { rows } = await tableOfSpans(
+      {
+        q: `trace_id in (${ids}) ${field}:* | stats count() as n by trace_id as "trace", ${field} as "value" | sort by n desc`,
+        ...range,
+      },
+      signal,
+    );
     const values = new Map<string, string[]>();
-    for (const [trace, value] of rows as [string, unknown][]) values.set(trace, [...(values.get(trace) ?? []), bodyText(value)]);
+    for (const [trace, value] of rows as [string, unknown][])
+      values.set(trace, [...(values.get(trace) ?? []), bodyText(value)]);
     all.set(field, values);
   }
   return all;

@@ -39,18 +39,40 @@ const COLUMNS_MAX = 8;
 
 const text = texts({
   en: {
-    title: 'Traces', label: 'Search traces', hint: 'service:checkout status:error duration>250ms, or a trace id',
-    above: (most: string) => `${most} spans`, below: (most: string) => `${most} failed`,
-    traces: (count: string) => `${count} ${count === '1' ? 'trace' : 'traces'}`, newest: 'Newest', slowest: 'Slowest', errors: 'Only errors',
-    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`, failed: (count: string) => `${count} failed`, rootless: 'its root span has not arrived',
-    more: 'More', error: 'error', columns: 'Columns', calm: 'Nothing started failing or slowing down in this range.',
+    title: 'Traces',
+    label: 'Search traces',
+    hint: 'service:checkout status:error duration>250ms, or a trace id',
+    above: (most: string) => `${most} spans`,
+    below: (most: string) => `${most} failed`,
+    traces: (count: string) => `${count} ${count === '1' ? 'trace' : 'traces'}`,
+    newest: 'Newest',
+    slowest: 'Slowest',
+    errors: 'Only errors',
+    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`,
+    failed: (count: string) => `${count} failed`,
+    rootless: 'its root span has not arrived',
+    more: 'More',
+    error: 'error',
+    columns: 'Columns',
+    calm: 'Nothing started failing or slowing down in this range.',
   },
   ko: {
-    title: '트레이스', label: '트레이스 검색', hint: 'service:checkout status:error duration>250ms 또는 트레이스 ID',
-    above: (most: string) => `스팬 ${most}`, below: (most: string) => `실패 ${most}`,
-    traces: (count: string) => `트레이스 ${count}개`, newest: '최신순', slowest: '느린 순', errors: '오류만',
-    spans: (count: string) => `스팬 ${count}개`, failed: (count: string) => `실패 ${count}개`, rootless: '루트 스팬이 아직 도착하지 않음',
-    more: '더 보기', error: '오류', columns: '열', calm: '이 범위에 새로 발생한 실패나 지연이 없습니다.',
+    title: '트레이스',
+    label: '트레이스 검색',
+    hint: 'service:checkout status:error duration>250ms 또는 트레이스 ID',
+    above: (most: string) => `스팬 ${most}`,
+    below: (most: string) => `실패 ${most}`,
+    traces: (count: string) => `트레이스 ${count}개`,
+    newest: '최신순',
+    slowest: '느린 순',
+    errors: '오류만',
+    spans: (count: string) => `스팬 ${count}개`,
+    failed: (count: string) => `실패 ${count}개`,
+    rootless: '루트 스팬이 아직 도착하지 않음',
+    more: '더 보기',
+    error: '오류',
+    columns: '열',
+    calm: '이 범위에 새로 발생한 실패나 지연이 없습니다.',
   },
 });
 
@@ -66,12 +88,16 @@ export default function TracesPage() {
   const counted: Question = { q: pipes(wanted).query, range: within };
   const of = JSON.stringify([wanted, within, now.value, zone()]);
   const [limit, setLimit] = useState(PAGE);
-  const found = useLoad(hasPipes ? null : `traces ${order} ${limit} ${of}`, (signal) => searchTraces({ q: wanted, order, ...asked(within), tz: zone(), limit }, signal));
+  const found = useLoad(hasPipes ? null : `traces ${order} ${limit} ${of}`, (signal) =>
+    searchTraces({ q: wanted, order, ...asked(within), tz: zone(), limit }, signal),
+  );
   const traces = found.value?.traces ?? [];
   // The answer is as long as was asked: there may be more.
   const hasMore = traces.length >= limit && limit < MOST;
   // Durations are the chart of the slowest traces; counts and failures that of the newest.
-  const spans = useLoad(order === 'newest' ? `spans ${of}` : null, (signal) => spansOverTime(counted.q, within, signal));
+  const spans = useLoad(order === 'newest' ? `spans ${of}` : null, (signal) =>
+    spansOverTime(counted.q, within, signal),
+  );
   const heat = useLoad(order === 'slowest' ? `heat ${of}` : null, (signal) => durationsOverTime(counted, signal));
   const looked = useLoad(`findings ${JSON.stringify(within)}`, (signal) => findings(within, signal));
   // The facets come last, and never for a mistake: the server works at few queries at a time.
@@ -96,39 +122,103 @@ export default function TracesPage() {
   };
   const isMistake = found.error?.mistake.parameter === 'q';
   const services = servicesIn(q);
-  const faults = looked.value?.faults.filter((fault) => services.length === 0 || [fault.service, ...fault.passed_on_by].some((name) => services.includes(name)));
-  const size = picked && (heat.value ? countPicked(heat.value, picked) : countIn(spans.value?.bars ?? [], picked, spans.value?.interval ?? 1));
-  const compared = onlyErrors ? { of: 'failed', selected: 'status:error', among: q } as const
-    : order === 'slowest' || /^\*?$/.test(q) ? { of: 'slowest', selected: '', slowest: true, among: q } as const
-      : { of: 'matches', selected: q, among: '' } as const;
+  const faults = looked.value?.faults.filter(
+    (fault) => services.length === 0 || [fault.service, ...fault.passed_on_by].some((name) => services.includes(name)),
+  );
+  const size =
+    picked &&
+    (heat.value
+      ? countPicked(heat.value, picked)
+      : countIn(spans.value?.bars ?? [], picked, spans.value?.interval ?? 1));
+  const compared = onlyErrors
+    ? ({ of: 'failed', selected: 'status:error', among: q } as const)
+    : order === 'slowest' || /^\*?$/.test(q)
+      ? ({ of: 'slowest', selected: '', slowest: true, among: q } as const)
+      : ({ of: 'matches', selected: q, among: '' } as const);
   return (
     <>
-      <QueryBox question={q} label={text().label} hint={text().hint} run={run} complete={complete} error={found.error}><TimePicker /></QueryBox>
+      <QueryBox question={q} label={text().label} hint={text().hint} run={run} complete={complete} error={found.error}>
+        <TimePicker />
+      </QueryBox>
       <Selection signal="spans" question={counted} picked={picked} pick={pick} size={size}>
-        <FindingBanner all={faults ? toldFaults({ faults }, within) : looked.error ? null : undefined} none={services.length === 0 ? text().calm : '\u00a0'} />
+        <FindingBanner
+          all={faults ? toldFaults({ faults }, within) : looked.error ? null : undefined}
+          none={services.length === 0 ? text().calm : '\u00a0'}
+        />
       </Selection>
-      {order === 'slowest' ? <Heatmap durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} /> : (
-        <VolumeChart bars={spans.value?.bars ?? []} interval={spans.value?.interval ?? 1} range={within} scale={{ above: text().above, below: text().below }} isLate={spans.isLate} picked={picked} pick={pick} />
+      {order === 'slowest' ? (
+        <Heatmap durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} />
+      ) : (
+        <VolumeChart
+          bars={spans.value?.bars ?? []}
+          interval={spans.value?.interval ?? 1}
+          range={within}
+          scale={{ above: text().above, below: text().below }}
+          isLate={spans.isLate}
+          picked={picked}
+          pick={pick}
+        />
       )}
       <div class="book">
-        {hasPipes ? <Table source="spans" question={{ q: wanted, range: within }} of={of} list={(piped) => <Spans spans={piped as PipedSpan[]} />} /> : (
+        {hasPipes ? (
+          <Table
+            source="spans"
+            question={{ q: wanted, range: within }}
+            of={of}
+            list={(piped) => <Spans spans={piped as PipedSpan[]} />}
+          />
+        ) : (
           <section>
             <div class="bar">
               <span role="status" class={found.isLate ? 'late' : undefined}>
-                {found.value && <><b>{text().traces(count(traces.length) + (hasMore ? '+' : ''))}</b>, {duration(found.value.took_ms * 1e6)}</>}
+                {found.value && (
+                  <>
+                    <b>{text().traces(count(traces.length) + (hasMore ? '+' : ''))}</b>,{' '}
+                    {duration(found.value.took_ms * 1e6)}
+                  </>
+                )}
               </span>
               {!picked && traces.length > 0 && <CompareLink signal="spans" range={within} {...compared} />}
-              <button type="button" aria-pressed={order === 'newest'} onClick={() => change({ order: null }, 'replace')}>{text().newest}</button>
-              <button type="button" aria-pressed={order === 'slowest'} onClick={() => change({ order: 'slowest' }, 'replace')}>{text().slowest}</button>
-              <button type="button" aria-pressed={onlyErrors} onClick={() => change({ errors: onlyErrors ? null : '1' }, 'replace')}>{text().errors}</button>
-              <button type="button" class="wide" aria-expanded={choosesColumns} onClick={() => setChoosesColumns(!choosesColumns)}>{text().columns}</button>
+              <button
+                type="button"
+                aria-pressed={order === 'newest'}
+                onClick={() => change({ order: null }, 'replace')}
+              >
+                {text().newest}
+              </button>
+              <button
+                type="button"
+                aria-pressed={order === 'slowest'}
+                onClick={() => change({ order: 'slowest' }, 'replace')}
+              >
+                {text().slowest}
+              </button>
+              <button
+                type="button"
+                aria-pressed={onlyErrors}
+                onClick={() => change({ errors: onlyErrors ? null : '1' }, 'replace')}
+              >
+                {text().errors}
+              </button>
+              <button
+                type="button"
+                class="wide"
+                aria-expanded={choosesColumns}
+                onClick={() => setChoosesColumns(!choosesColumns)}
+              >
+                {text().columns}
+              </button>
             </div>
             {choosesColumns && <Columns source="spans" chosen={columns} question={counted} />}
             {found.error && !isMistake && <ErrorNotice error={found.error} again={found.again} />}
             <List traces={traces} columns={columns} isLate={found.isLate} />
             {isEmpty && (why.value !== undefined || why.error) && <NoResults why={why.value} q={wanted} of="spans" />}
             {found.value?.cut_short && <PartialNotice reason={found.value.cut_short} onward={found.again} />}
-            {hasMore && <button type="button" class="act" onClick={() => setLimit(MOST)}>{text().more}</button>}
+            {hasMore && (
+              <button type="button" class="act" onClick={() => setLimit(MOST)}>
+                {text().more}
+              </button>
+            )}
           </section>
         )}
         <aside class={found.isLate ? 'notes late' : 'notes'}>
@@ -140,15 +230,33 @@ export default function TracesPage() {
 }
 
 function List({ traces, columns, isLate }: { traces: TraceSummary[]; columns: string[]; isLate: boolean }) {
-  const key = columns.length > 0 && traces.length > 0 ? JSON.stringify([columns, traces.map((trace) => [trace.trace_id, trace.spans])]) : null;
+  const key =
+    columns.length > 0 && traces.length > 0
+      ? JSON.stringify([columns, traces.map((trace) => [trace.trace_id, trace.spans])])
+      : null;
   const values = useLoad(key, (signal) => valuesOfTraces(traces, columns, signal));
   const most = Math.max(1, ...traces.map((trace) => trace.duration_nano));
   return (
     <div class={columns.length > 0 ? 'with-columns' : undefined} style={{ '--count': columns.length }}>
       {values.error && <ErrorNotice error={values.error} again={values.again} />}
-      {columns.length > 0 && traces.length > 0 && <div class="found-heads">{columns.map((column) => <small key={column} title={column}>{column}</small>)}</div>}
+      {columns.length > 0 && traces.length > 0 && (
+        <div class="found-heads">
+          {columns.map((column) => (
+            <small key={column} title={column}>
+              {column}
+            </small>
+          ))}
+        </div>
+      )}
       <ol class={`found${isLate ? ' late' : ''}`}>
-        {traces.map((trace) => <Row key={trace.trace_id} trace={trace} most={most} cells={columns.map((column) => values.value?.get(column)?.get(trace.trace_id)?.join(', ') ?? '')} />)}
+        {traces.map((trace) => (
+          <Row
+            key={trace.trace_id}
+            trace={trace}
+            most={most}
+            cells={columns.map((column) => values.value?.get(column)?.get(trace.trace_id)?.join(', ') ?? '')}
+          />
+        ))}
       </ol>
     </div>
   );
@@ -162,16 +270,33 @@ function Row({ trace, most, cells }: { trace: TraceSummary; most: number; cells:
       <time title={told(time)}>{precise(time)}</time>
       {trace.errors > 0 ? <abbr title={text().error}>E</abbr> : <i />}
       <a href={href(`/trace/${trace.trace_id}`)} title={named && `${named.service} ${named.name}`}>
-        {named && <><b class={colourOf(named.service)}>{named.service}</b> {named.name}</>}
+        {named && (
+          <>
+            <b class={colourOf(named.service)}>{named.service}</b> {named.name}
+          </>
+        )}
         {!trace.root && <em> ({text().rootless})</em>}
       </a>
       <span class="took">{duration(trace.duration_nano)}</span>
-      <span class="long"><i style={{ width: `${Math.max(0.5, (trace.duration_nano / most) * 100)}%` }} /></span>
-      <span class="size">{text().spans(count(trace.spans))}{trace.errors > 0 && <em>, {text().failed(count(trace.errors))}</em>}</span>
-      {cells.map((cell, index) => <span key={index} class="cell" title={cell}>{cell}</span>)}
+      <span class="long">
+        <i style={{ width: `${Math.max(0.5, (trace.duration_nano / most) * 100)}%` }} />
+      </span>
+      <span class="size">
+        {text().spans(count(trace.spans))}
+        {trace.errors > 0 && <em>, {text().failed(count(trace.errors))}</em>}
+      </span>
+      {cells.map((cell, index) => (
+        <span key={index} class="cell" title={cell}>
+          {cell}
+        </span>
+      ))}
       {cells.length === 0 && (
         <span class="through" title={trace.services.map((one) => one.service).join(', ')}>
-          {trace.services.map((one) => <span key={one.service} class={one.errors ? 'bad' : undefined}>{one.service}</span>)}
+          {trace.services.map((one) => (
+            <span key={one.service} class={one.errors ? 'bad' : undefined}>
+              {one.service}
+            </span>
+          ))}
         </span>
       )}
     </li>
@@ -185,15 +310,27 @@ function Spans({ spans }: { spans: PipedSpan[] }) {
   return (
     <ol class="found piped">
       {spans.map((span, index) => {
-        const name = <><b class={colourOf(span.service)}>{span.service}</b> {span.name ?? span.trace_id}</>;
-        const fields = Object.entries({ ...span.fields, ...span.attributes }).map(([key, value]) => `${key}=${bodyText(value)}`).join(' ');
+        const name = (
+          <>
+            <b class={colourOf(span.service)}>{span.service}</b> {span.name ?? span.trace_id}
+          </>
+        );
+        const fields = Object.entries({ ...span.fields, ...span.attributes })
+          .map(([key, value]) => `${key}=${bodyText(value)}`)
+          .join(' ');
         return (
           <li key={index} class={span.status === 'error' ? 'e' : undefined}>
             <time>{precise(ofNanoseconds(span.time_unix_nano))}</time>
             {span.status === 'error' ? <abbr title={text().error}>E</abbr> : <i />}
-            {span.trace_id ? <a href={href(`/trace/${span.trace_id}`, { span: span.span_id })}>{name}</a> : <span>{name}</span>}
+            {span.trace_id ? (
+              <a href={href(`/trace/${span.trace_id}`, { span: span.span_id })}>{name}</a>
+            ) : (
+              <span>{name}</span>
+            )}
             <span class="took">{span.duration_nano !== undefined && duration(span.duration_nano)}</span>
-            <span class="through" title={fields}>{fields}</span>
+            <span class="through" title={fields}>
+              {fields}
+            </span>
           </li>
         );
       })}

@@ -20,15 +20,31 @@ const LOOK_MS = 1000;
 
 const text = texts({
   en: {
-    title: 'Nothing has arrived yet', then: 'Send one record, and it appears here.', demo: 'No service at hand? Run', another: 'Send from another service', already: 'Already collecting',
-    records: 'log records', spans: 'spans', listening: (grpc: string, http: string) => `listening on ${grpc} (gRPC) and ${http} (HTTP)`, since: 'page opened',
-    refused: (number: number) => `${number} ${number === 1 ? 'request' : 'requests'} refused`, mend: 'and how to fix them',
+    title: 'Nothing has arrived yet',
+    then: 'Send one record, and it appears here.',
+    demo: 'No service at hand? Run',
+    another: 'Send from another service',
+    already: 'Already collecting',
+    records: 'log records',
+    spans: 'spans',
+    listening: (grpc: string, http: string) => `listening on ${grpc} (gRPC) and ${http} (HTTP)`,
+    since: 'page opened',
+    refused: (number: number) => `${number} ${number === 1 ? 'request' : 'requests'} refused`,
+    mend: 'and how to fix them',
     credential: 'Senders need a token with the scope ingest:',
   },
   ko: {
-    title: '아직 수신한 데이터가 없습니다', then: '레코드를 하나 보내면 여기에 바로 나타납니다.', demo: '보낼 서비스가 없다면 실행하세요:', another: '다른 서비스에서 보내기', already: '이미 수집 중이라면',
-    records: '로그 레코드', spans: '스팬', listening: (grpc: string, http: string) => `${grpc} (gRPC), ${http} (HTTP)에서 수신 대기 중`, since: '페이지 연 시각',
-    refused: (number: number) => `거부된 요청 ${number}건`, mend: '해결 방법',
+    title: '아직 수신한 데이터가 없습니다',
+    then: '레코드를 하나 보내면 여기에 바로 나타납니다.',
+    demo: '보낼 서비스가 없다면 실행하세요:',
+    another: '다른 서비스에서 보내기',
+    already: '이미 수집 중이라면',
+    records: '로그 레코드',
+    spans: '스팬',
+    listening: (grpc: string, http: string) => `${grpc} (gRPC), ${http} (HTTP)에서 수신 대기 중`,
+    since: '페이지 연 시각',
+    refused: (number: number) => `거부된 요청 ${number}건`,
+    mend: '해결 방법',
     credential: '보내는 쪽에는 ingest 권한이 있는 토큰이 필요합니다:',
   },
 });
@@ -39,7 +55,11 @@ export default function Welcome() {
   useTitle(text().title);
   const addresses = useLoad('endpoints', endpoints);
   const state = useLoad('received', async (signal) => {
-    const [received, refused, bucket] = await Promise.all([ledger(signal), refusedRequests(signal), collectors(signal)]);
+    const [received, refused, bucket] = await Promise.all([
+      ledger(signal),
+      refusedRequests(signal),
+      collectors(signal),
+    ]);
     return { ledger: received, refused, bucket, at: Date.now() };
   });
   const sums = state.value ? receivedOf(state.value.ledger) : new Map<string, number>();
@@ -65,33 +85,63 @@ export default function Welcome() {
   const causes = state.value ? causesOf(refusedOf(state.value.ledger.accounts), state.value.refused) : [];
   const port = (url: string) => new URL(url).port;
   const link = (one: (typeof senders)[number]) => (
-    <li key={one.name}><a href={hrefWith({ from: one.name })} aria-current={one === sender ? 'true' : undefined}>{one.name}</a></li>
+    <li key={one.name}>
+      <a href={hrefWith({ from: one.name })} aria-current={one === sender ? 'true' : undefined}>
+        {one.name}
+      </a>
+    </li>
   );
   return (
     <>
-      <div class="finding"><h1>{total > 0 ? text().another : text().title}</h1>{total === 0 && <p>{text().then} {text().demo} <code>outrigger demo</code></p>}</div>
+      <div class="finding">
+        <h1>{total > 0 ? text().another : text().title}</h1>
+        {total === 0 && (
+          <p>
+            {text().then} {text().demo} <code>outrigger demo</code>
+          </p>
+        )}
+      </div>
       <div class="send">
         <ul class="from">
           {senders.filter((one) => !one.collects).map(link)}
-          <li><small>{text().already}</small></li>
+          <li>
+            <small>{text().already}</small>
+          </li>
           {senders.filter((one) => one.collects).map(link)}
         </ul>
         <section>
           {addresses.error && <ErrorNotice error={addresses.error} again={addresses.again} />}
           {addresses.value && sender && <Settings marked={sender.text(addresses.value)} />}
-          {addresses.value?.has_credentials && <p class="said">{text().credential} <code>outrigger token new NAME --scope ingest</code></p>}
+          {addresses.value?.has_credentials && (
+            <p class="said">
+              {text().credential} <code>outrigger token new NAME --scope ingest</code>
+            </p>
+          )}
           <div class="calm">
             <p>
-              <span><b>{count(sums.get('logs') ?? 0)}</b> {text().records}</span>
-              <span><b>{count(sums.get('spans') ?? sums.get('traces') ?? 0)}</b> {text().spans}</span>
-              {addresses.value && <span>{text().listening(port(addresses.value.otlp_grpc), port(addresses.value.otlp_http))}</span>}
+              <span>
+                <b>{count(sums.get('logs') ?? 0)}</b> {text().records}
+              </span>
+              <span>
+                <b>{count(sums.get('spans') ?? sums.get('traces') ?? 0)}</b> {text().spans}
+              </span>
+              {addresses.value && (
+                <span>{text().listening(port(addresses.value.otlp_grpc), port(addresses.value.otlp_http))}</span>
+              )}
             </p>
             <div />
-            <ol><li>{minute(opened)}, {text().since}</li><li>{minute(state.value?.at ?? opened)}</li></ol>
+            <ol>
+              <li>
+                {minute(opened)}, {text().since}
+              </li>
+              <li>{minute(state.value?.at ?? opened)}</li>
+            </ol>
           </div>
           {causes.length > 0 && (
             <div class="refused">
-              <h2>{text().refused(causes.reduce((all, one) => all + one.requests, 0))} <span>{text().mend}</span></h2>
+              <h2>
+                {text().refused(causes.reduce((all, one) => all + one.requests, 0))} <span>{text().mend}</span>
+              </h2>
               <Causes causes={causes} />
             </div>
           )}
@@ -104,7 +154,9 @@ export default function Welcome() {
 function Settings({ marked }: { marked: string }) {
   return (
     <div class="ask">
-      <pre tabIndex={0}>{marked.split(/«([^»]*)»/).map((piece, index) => (index % 2 ? <var key={index}>{piece}</var> : piece))}</pre>
+      <pre tabIndex={0}>
+        {marked.split(/«([^»]*)»/).map((piece, index) => (index % 2 ? <var key={index}>{piece}</var> : piece))}
+      </pre>
       <CopyText value={plainText(marked)} />
     </div>
   );

@@ -10,7 +10,10 @@ export interface Sender {
 
 const token = (endpoints: Endpoints, line: string) => (endpoints.has_credentials ? line : '');
 /** The lines that every SDK reads. */
-const variables = (endpoints: Endpoints, endpoint = endpoints.otlp_http) => `export OTEL_EXPORTER_OTLP_ENDPOINT=«${endpoint}»
+const variables = (
+  endpoints: Endpoints,
+  endpoint = endpoints.otlp_http,
+) => `export OTEL_EXPORTER_OTLP_ENDPOINT=«${endpoint}»
 export OTEL_SERVICE_NAME=«checkout»
 ${token(endpoints, 'export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"\n')}`;
 
@@ -20,7 +23,9 @@ const port = (url: string) => new URL(url).port || (url.startsWith('https') ? '4
 export const senders: Sender[] = [
   {
     name: 'curl',
-    text: (endpoints) => `curl «${endpoints.otlp_http}»/v1/logs -H 'content-type: application/json' ${token(endpoints, "-H 'authorization: Bearer «TOKEN»' ")}-d '{
+    text: (
+      endpoints,
+    ) => `curl «${endpoints.otlp_http}»/v1/logs -H 'content-type: application/json' ${token(endpoints, "-H 'authorization: Bearer «TOKEN»' ")}-d '{
   "resourceLogs": [{
     "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "«checkout»"}}]},
     "scopeLogs": [{"logRecords": [{"severityText": "ERROR", "body": {"stringValue": "payment timeout after 30s"}}]}]
