@@ -150,11 +150,7 @@ fn reads(counts: &Value) -> String {
 }
 
 fn size(bytes: u64) -> String {
-    match bytes {
-        bytes if bytes >= basics::MIB => format!("{}MiB", bytes / basics::MIB),
-        bytes if bytes >= basics::KIB => format!("{}KiB", bytes / basics::KIB),
-        bytes => format!("{bytes}B"),
-    }
+    basics::ByteSize(bytes).rounded()
 }
 
 fn hot_text(answer: &Value) -> String {

@@ -41,8 +41,8 @@ pub(crate) struct DemoArgs {
     /// Send no incident
     #[arg(long, conflicts_with = "incidents")]
     calm: bool,
-    /// Deploy a new build of every service after each so many minutes, as 2.9.1-b1 and so on, to try `outrigger gate`
-    #[arg(long, value_name = "MINUTES", value_parser = clap::value_parser!(i64).range(1..=1_440))]
+    /// Deploy a new build of every service at this interval (minutes, or a duration such as 1h), as 2.9.1-b1 and so on, to try `outrigger gate`
+    #[arg(long, value_name = "INTERVAL", value_parser = whole_minutes)]
     deploy_every: Option<i64>,
     /// Exit after sending the last hour
     #[arg(long)]
@@ -55,6 +55,12 @@ pub(crate) struct DemoArgs {
     rate: u32,
     #[command(flatten)]
     connection: ConnectionArgs,
+}
+
+fn whole_minutes(text: &str) -> Result<i64, &'static str> {
+    let ms = basics::quantity::parse_duration_ms::<i64>(text).ok().filter(|ms| ms % 60_000 == 0);
+    let minutes = ms.map(|ms| ms / 60_000).or_else(|| text.parse().ok());
+    minutes.filter(|minutes| (1..=1_440).contains(minutes)).ok_or("allowed: whole minutes from 1m to 1d")
 }
 
 /// `outrigger demo`

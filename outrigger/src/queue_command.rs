@@ -112,9 +112,9 @@ pub(crate) struct PullArgs {
     /// Maximum number of messages
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: u32,
-    /// How long to wait for the first one, in seconds
-    #[arg(long, default_value_t = 0)]
-    wait: u32,
+    /// How long to wait for the first one: seconds, or a duration such as 500ms
+    #[arg(long, default_value = "0", value_parser = wait_ms)]
+    wait: u64,
     #[command(flatten)]
     connection: QueueConnectionArgs,
 }
@@ -261,10 +261,17 @@ fn read_input() -> Result<Vec<u8>, Failure> {
     Ok(payload)
 }
 
+fn wait_ms(text: &str) -> Result<u64, String> {
+    match text.parse::<u32>() {
+        Ok(seconds) => Ok(u64::from(seconds) * 1_000),
+        Err(_) => basics::quantity::parse_duration_ms(text).map_err(|error| format!("{text:?} {error}")),
+    }
+}
+
 async fn pull(args: PullArgs) -> Result<(), Failure> {
     let client = args.connection.client()?;
     let path = of_subscription(&args.topic, &args.subscription);
-    let asked = json!({ "max_messages": args.limit, "wait_ms": u64::from(args.wait) * 1_000 });
+    let asked = json!({ "max_messages": args.limit, "wait_ms": args.wait });
     let answer = client.call(Call::post(format!("{path}/pull"), &asked)).await?;
     let messages = view::list(&answer, "messages");
     if messages.is_empty() {

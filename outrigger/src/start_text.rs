@@ -144,7 +144,11 @@ impl StartFacts {
         if let Some(ReaderFacts { web, bucket_url, cache_bytes }) = &self.reader {
             rows.push(("page, API", self.url(*web), "collector.http.listen"));
             rows.push(("bucket", bucket_url.clone(), "collector.bucket.url"));
-            rows.push(("fetched files", format!("at most {}", rounded(*cache_bytes)), "collector.bucket.cache_size"));
+            rows.push((
+                "fetched files",
+                format!("at most {}", basics::ByteSize(*cache_bytes).rounded()),
+                "collector.bucket.cache_size",
+            ));
         }
         if let Some(cache) = &self.cache_proxy {
             let scheme = if self.has_tls { "rediss" } else { "redis" };
@@ -161,12 +165,12 @@ impl StartFacts {
                 cache_proxy::WhenFull::Evict => "evicts; lists last, job queues never",
                 cache_proxy::WhenFull::Refuse => "refuses new data",
             };
-            rows.push(("cache keys", format!("at most {}", rounded(bytes)), "cache.memory"));
+            rows.push(("cache keys", format!("at most {}", basics::ByteSize(bytes).rounded()), "cache.memory"));
             rows.push(("a full cache", when_full.to_owned(), "cache.when_full"));
         }
         if let Some(collector) = &self.collector {
             let own_logs = if collector.keeps_own_logs { "kept as tenant _self" } else { "not kept" };
-            let at_most = |bytes| format!("at most {}", rounded(bytes));
+            let at_most = |bytes| format!("at most {}", basics::ByteSize(bytes).rounded());
             rows.push(("write-ahead log", at_most(collector.wal_budget_bytes), "collector.wal.budget"));
             rows.push(("one request", at_most(collector.request_bytes_max), "collector.otlp.request_size"));
             rows.push(("own log records", own_logs.to_owned(), "telemetry.self_logs"));
@@ -201,7 +205,7 @@ impl StartFacts {
     }
 
     fn memory(&self) -> String {
-        let bytes = rounded(self.memory_budget_bytes);
+        let bytes = basics::ByteSize(self.memory_budget_bytes).rounded();
         if self.memory_budget_written.ends_with('%') {
             format!("at most {bytes}, {} of the machine", self.memory_budget_written)
         } else {
@@ -251,19 +255,6 @@ fn storage_left(days: f64) -> String {
         _ if hours >= 1.0 => format!("for about {hours:.0} hours at this rate"),
         _ => "for less than an hour at this rate".to_owned(),
     }
-}
-
-/// A readable size: `11.6GiB` says more than an exact number of bytes.
-pub(crate) fn rounded(bytes: u64) -> String {
-    const UNITS: [(u64, &str); 3] = [(basics::GIB, "GiB"), (basics::MIB, "MiB"), (basics::KIB, "KiB")];
-    for (unit, name) in UNITS {
-        if bytes >= unit {
-            let tenths = bytes / (unit / 10);
-            let (whole, tenth) = (tenths / 10, tenths % 10);
-            return if tenth == 0 { format!("{whole}{name}") } else { format!("{whole}.{tenth}{name}") };
-        }
-    }
-    format!("{bytes}B")
 }
 
 /// The name by which this program was called; a name that a shell would misread is replaced.

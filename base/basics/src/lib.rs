@@ -1,4 +1,4 @@
-//! What every crate of every service needs: time, disk, sizes, error classes, the memory budget, tenants.
+//! What every crate of every service needs: time, disk, units, error classes, the memory budget, tenants.
 //!
 //! Always true:
 //! - nothing here starts a thread, reads a clock or the environment, or opens a socket;
@@ -13,6 +13,7 @@ mod contain;
 mod disk;
 mod error_class;
 mod os_disk;
+pub mod quantity;
 mod size;
 mod state_file;
 mod tenant;

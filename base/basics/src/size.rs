@@ -3,12 +3,16 @@
 use std::fmt;
 use std::str::FromStr;
 
+use crate::quantity::{QuantityError, SCALE, scaled_bytes};
+
 /// 1,024 bytes.
 pub const KIB: u64 = 1024;
 /// 1,048,576 bytes.
 pub const MIB: u64 = 1024 * KIB;
 /// 1,073,741,824 bytes.
 pub const GIB: u64 = 1024 * MIB;
+
+const PRINTED_UNITS: [(u64, &str); 4] = [(1024 * GIB, "TiB"), (GIB, "GiB"), (MIB, "MiB"), (KIB, "KiB")];
 
 /// A number of bytes that reads and prints as `64MiB`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -17,9 +21,9 @@ pub struct ByteSize(pub u64);
 /// Why a text is not a size.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ByteSizeError {
-    /// The text does not start with a number.
-    #[error("a size starts with a whole number, for example 64MiB")]
-    NoNumber,
+    /// The text is not a number with a unit.
+    #[error("a size is a number with a unit, for example 64MiB")]
+    Malformed,
     /// The unit is unknown.
     #[error("unknown unit {0:?}, allowed: B, KiB, MiB, GiB, TiB, kB, MB, GB, TB")]
     UnknownUnit(String),
@@ -28,36 +32,35 @@ pub enum ByteSizeError {
     TooLarge,
 }
 
+impl ByteSize {
+    /// Formats the size with at most one decimal, such as `11.6GiB`. `Display` is exact.
+    pub fn rounded(self) -> String {
+        let (unit, name) = PRINTED_UNITS.into_iter().find(|(unit, _)| self.0 >= *unit).unwrap_or((1, "B"));
+        let number = format!("{:.1}", self.0 as f64 / unit as f64);
+        format!("{}{name}", number.trim_end_matches(".0"))
+    }
+}
+
 impl FromStr for ByteSize {
     type Err = ByteSizeError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let text = text.trim();
-        let digits_end = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
-        let (digits, unit) = text.split_at(digits_end);
-        if digits.is_empty() {
-            return Err(ByteSizeError::NoNumber);
-        }
-        let number: u64 = digits.parse().map_err(|_| ByteSizeError::TooLarge)?;
-        let factor = match unit.trim() {
-            "" | "B" => 1,
-            "KiB" => KIB,
-            "MiB" => MIB,
-            "GiB" => GIB,
-            "TiB" => 1024 * GIB,
-            "kB" | "KB" => 1_000,
-            "MB" => 1_000_000,
-            "GB" => 1_000_000_000,
-            "TB" => 1_000_000_000_000,
-            other => return Err(ByteSizeError::UnknownUnit(other.to_owned())),
+        let bytes = match scaled_bytes(text) {
+            Ok(scaled) => u64::try_from(scaled.div_ceil(SCALE)).ok(),
+            // A whole number without a unit counts bytes.
+            Err(QuantityError::NoUnit) if !text.contains('.') => text.parse().ok(),
+            Err(QuantityError::NoUnit | QuantityError::Malformed) => return Err(ByteSizeError::Malformed),
+            Err(QuantityError::UnknownUnit(unit)) => return Err(ByteSizeError::UnknownUnit(unit.to_owned())),
+            Err(QuantityError::TooLarge) => None,
         };
-        number.checked_mul(factor).map(ByteSize).ok_or(ByteSizeError::TooLarge)
+        bytes.map(ByteSize).ok_or(ByteSizeError::TooLarge)
     }
 }
 
 impl fmt::Display for ByteSize {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (unit, name) in [(1024 * GIB, "TiB"), (GIB, "GiB"), (MIB, "MiB"), (KIB, "KiB")] {
+        for (unit, name) in PRINTED_UNITS {
             if self.0 >= unit && self.0.is_multiple_of(unit) {
                 return write!(out, "{}{name}", self.0 / unit);
             }

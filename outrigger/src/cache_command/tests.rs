@@ -7,7 +7,7 @@ fn the_state_of_a_cache_is_read_at_a_glance() {
         "hits": 75, "misses": 25, "expired": 3, "evicted": 0,
         "namespaces": [{ "name": "user", "bytes": 2_048, "hits": 0, "misses": 0 }],
     });
-    let want = "keys       12\nmemory     3MiB of 1024MiB\nclients    2\ncommands   90, 1 of them refused\n\
+    let want = "keys       12\nmemory     3.3MiB of 1GiB\nclients    2\ncommands   90, 1 of them refused\n\
                 reads      100, 75% hits\nexpired    3\nevicted    0\nuser       2KiB, none yet\n";
     assert_eq!(stats_text(&stats), want);
 }

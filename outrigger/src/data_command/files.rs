@@ -3,7 +3,6 @@
 //! Start at [`list`].
 
 use crate::failure::Failure;
-use crate::start_text::rounded;
 use std::fs::{self, DirBuilder, File};
 use std::io;
 use std::os::unix::fs::DirBuilderExt;
@@ -79,7 +78,7 @@ pub(super) fn names(dir: &Path) -> io::Result<Vec<String>> {
 pub(super) fn describe(entries: &[Entry]) -> String {
     let kinds = [("wal", "telemetry"), ("queue/wal", "the queue"), ("cache/wal", "durable keys")];
     let held = kinds.into_iter().filter(|(folder, _)| entries.iter().any(|entry| entry.name == Path::new(folder)));
-    let bytes = rounded(entries.iter().filter_map(|entry| entry.bytes).sum());
+    let bytes = basics::ByteSize(entries.iter().filter_map(|entry| entry.bytes).sum()).rounded();
     held.map(|(_, kind)| kind).chain([bytes.as_str()]).collect::<Vec<_>>().join(", ")
 }
 

@@ -2,7 +2,7 @@
 
 use super::Finding;
 use crate::config::OutriggerConfig;
-use basics::{Disk, GIB, MIB, OpenMode, OsDisk};
+use basics::{ByteSize, Disk, GIB, OpenMode, OsDisk};
 use http::Uri;
 use rustix::process::{Resource, getrlimit};
 use std::io::{self, IoSlice};
@@ -24,9 +24,9 @@ pub(super) fn look(config: &OutriggerConfig) -> Vec<Finding> {
     let budget = config.memory.budget.bytes(memory);
     let processors = std::thread::available_parallelism().map_or(0, usize::from);
     let mut found = vec![Finding::good(format!(
-        "{processors} processors, {:.1} GiB of memory, of which Outrigger takes {:.1} GiB at most",
-        memory as f64 / GIB as f64,
-        budget as f64 / GIB as f64
+        "{processors} processors, {} of memory, of which Outrigger takes {} at most",
+        ByteSize(memory).rounded(),
+        ByteSize(budget).rounded()
     ))];
     // The start raises the soft limit to this one.
     let files = getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX);
@@ -51,9 +51,9 @@ fn disk(data_dir: &Path) -> Vec<Finding> {
     let mut found = Vec::new();
     let shown = data_dir.display();
     match OsDisk.free_bytes(there) {
-        Ok(free) if free >= FREE_LEAST => found.push(Finding::good(format!("{shown}: {:.0} GiB are free", free as f64 / GIB as f64))),
+        Ok(free) if free >= FREE_LEAST => found.push(Finding::good(format!("{shown}: {} are free", ByteSize(free).rounded()))),
         Ok(free) => found.push(Finding::weak(
-            format!("{shown}: only {:.0} MiB are free", free as f64 / MIB as f64),
+            format!("{shown}: only {} are free", ByteSize(free).rounded()),
             "without space for the write-ahead log senders are refused; set retention_bytes for logs, traces and metrics, or use a larger disk",
         )),
         Err(error) => found.push(Finding::bad(format!("{shown}: {error}"), "choose a data_dir that this user may use")),

@@ -28,7 +28,7 @@ fn added(left: &Value, right: &Value) -> Value {
 pub(crate) fn describe(explained: &Value, scanned: u64, took_ms: f64) -> String {
     let parts = |key: &str| explained["parts"][key].as_u64().unwrap_or(0);
     let groups = |key: &str| explained["row_groups"][key].as_u64().unwrap_or(0);
-    let bytes = |key: &str| size(explained["bytes_read"][key].as_u64().unwrap_or(0));
+    let bytes = |key: &str| basics::ByteSize(explained["bytes_read"][key].as_u64().unwrap_or(0)).rounded();
     let mut out = String::new();
     let mut line = |text: std::fmt::Arguments<'_>| {
         out.write_fmt(format_args!("explain: {text}\n")).expect("writing to a String does not fail");
@@ -51,17 +51,6 @@ pub(crate) fn describe(explained: &Value, scanned: u64, took_ms: f64) -> String 
     ));
     line(format_args!("read from files: {} of indexes, {} of records", bytes("index"), bytes("records")));
     out
-}
-
-fn size(bytes: u64) -> String {
-    const KIB: f64 = 1024.0;
-    // A displayed size needs no more digits than a double has.
-    let bytes_shown = bytes as f64;
-    match bytes {
-        0..1_024 => format!("{bytes} B"),
-        1_024..1_048_576 => format!("{:.1} KiB", bytes_shown / KIB),
-        _ => format!("{:.1} MiB", bytes_shown / KIB / KIB),
-    }
 }
 
 #[cfg(test)]

@@ -153,14 +153,6 @@ fn a_program_is_named_as_it_was_called_when_a_shell_reads_that_as_one_word() {
 }
 
 #[test]
-fn sizes_are_rounded_down_to_what_a_person_compares() {
-    let all = [(64 << 20, "64MiB"), (1 << 30, "1GiB"), (12_455_405_158, "11.6GiB"), (1_536, "1.5KiB"), (900, "900B")];
-    for (bytes, want) in all {
-        assert_eq!(rounded(bytes), want);
-    }
-}
-
-#[test]
 fn a_collector_with_a_bucket_shows_it_and_its_name_there() {
     let mut facts = facts();
     facts.collector.as_mut().unwrap().bucket = Some(("s3://telemetry/shop".to_owned(), "a".to_owned()));

@@ -204,7 +204,7 @@ fn twelve_planted_mistakes_are_reported_all_at_once() {
          2:12: log_level: \"warning\" is not one of the allowed values, did you mean `warn`?; allowed: error, warn, info\n\
          4:3: http.listn: unknown key, did you mean `listen`?; allowed: compress, connections_max, idle, listen\n\
          5:20: http.connections_max: 0 is out of range; allowed: a whole number from 1 to 100000\n\
-         6:9: http.idle: \"10 parsecs\" has the unknown unit \" parsecs\"; allowed: a duration such as 500ms, 10s, 5m, 1h, 30d from 1s to 1h\n\
+         6:9: http.idle: \"10 parsecs\" has the unknown unit \"parsecs\"; allowed: a duration such as 500ms, 10s, 5m, 1h, 30d from 1s to 1h\n\
          7:13: http.compress: \"yes\" is quoted, so it is a text; allowed: true, false\n\
          8:11: http.listen: \"127.0.0.1\" has no port; allowed: host:port, such as 127.0.0.1:4317 or [::1]:4317\n\
          11:3: wal.budget: the budget holds no two segments (with wal.segment_size in line 10); allowed: at least 2 * wal.segment_size\n\
@@ -266,7 +266,7 @@ fn no_mistake_repeats_a_secret() {
     }
     check(
         "memory: ${env:SECRET}\n",
-        "1:9: memory: \"${env:SECRET}\" is not a size: a size starts with a whole number, for example 64MiB; allowed: a size such as 4GiB, or a share of the machine such as 50%",
+        "1:9: memory: \"${env:SECRET}\" is not a size: a size is a number with a unit, for example 64MiB; allowed: a size such as 4GiB, or a share of the machine such as 50%",
     );
 }
 

@@ -77,32 +77,8 @@ impl FromStr for ConfigDuration {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let wrong = || format!("{text:?} is not a duration");
-        let mut total = Duration::ZERO;
-        let mut rest = text;
-        if rest.is_empty() {
-            return Err(wrong());
-        }
-        while !rest.is_empty() {
-            let digits_end = rest.find(|sign: char| !sign.is_ascii_digit()).unwrap_or(rest.len());
-            let (digits, tail) = rest.split_at(digits_end);
-            let unit_end = tail.find(|sign: char| sign.is_ascii_digit()).unwrap_or(tail.len());
-            let (unit, next) = tail.split_at(unit_end);
-            let number: u64 = digits.parse().map_err(|_| wrong())?;
-            let unit_ms = match unit {
-                "ms" => 1,
-                "s" => 1_000,
-                "m" | "min" => 60_000,
-                "h" => 3_600_000,
-                "d" => 86_400_000,
-                "" => return Err(format!("{text:?} has no unit")),
-                other => return Err(format!("{text:?} has the unknown unit {other:?}")),
-            };
-            let part = number.checked_mul(unit_ms).map(Duration::from_millis);
-            total = part.and_then(|part| total.checked_add(part)).ok_or_else(wrong)?;
-            rest = next;
-        }
-        Ok(ConfigDuration(total))
+        let ms = basics::quantity::parse_duration_ms(text).map_err(|error| format!("{text:?} {error}"))?;
+        Ok(ConfigDuration(Duration::from_millis(ms)))
     }
 }
 

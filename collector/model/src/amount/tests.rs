@@ -11,6 +11,9 @@ fn durations_and_sizes_are_read_with_their_units() {
         ("15µs", Some((Duration, 15_000.0))),
         ("900 ms", Some((Duration, 9e8))),
         ("-3ms", Some((Duration, -3e6))),
+        ("0.5ns", Some((Duration, 0.5))),
+        ("2min", Some((Duration, 120e9))),
+        ("1y", Some((Duration, 31_536e12))),
         ("0s", Some((Duration, 0.0))),
         ("3MiB", Some((Size, 3_145_728.0))),
         ("300Mi", Some((Size, 314_572_800.0))),
@@ -23,7 +26,7 @@ fn durations_and_sizes_are_read_with_their_units() {
         ("5msx", None),
         ("1.s", None),
         ("1MB2kB", None),
-        ("12345678901234567890s", None),
+        ("123456789012345678901s", None),
         ("", None),
     ] {
         assert_eq!(Amount::parse(text).map(|amount| (amount.kind, amount.quantity)), want, "{text:?}");

@@ -170,7 +170,6 @@ fn the_seeds_of_the_fuzz_target_and_their_neighbours_are_handled() {
 fn a_range_may_have_years() {
     let range = |text| metric(&format!("rate({{}}[{text}])")).ranges[0].range;
     assert_eq!((range("1y"), range("2y1w")), (range("365d"), range("737d")));
-    assert!(parse("rate({}[1y1y])").is_err());
 }
 
 #[test]

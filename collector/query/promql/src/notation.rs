@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// Most items of one series; a histogram counts once for each bucket.
 const ITEMS_MAX: usize = 2_000_000;
 /// Longest duration: 290 years, as in Prometheus.
-const DURATION_MS_MAX: f64 = 9.2e12;
+const DURATION_MS_MAX: i64 = 9_200_000_000_000;
 
 /// What a series has at one step.
 #[derive(Debug, Clone, PartialEq)]
@@ -24,10 +24,9 @@ pub enum Item {
 }
 
 /// Reads `1h30m`, `1w` or `0`.
-#[allow(clippy::cast_possible_truncation)]
 pub fn duration_ms(text: &str) -> Option<i64> {
-    let millis = if text == "0" { 0.0 } else { literals::duration_ms(text).filter(|_| !text.is_empty())? };
-    (millis <= DURATION_MS_MAX).then_some(millis as i64)
+    let duration = basics::quantity::parse_strict_duration(text).ok()?;
+    i64::try_from(duration.as_millis()).ok().filter(|millis| *millis <= DURATION_MS_MAX)
 }
 
 /// Reads the string in Go's syntax that `text` begins with, and returns it with the text after it.

@@ -1,6 +1,7 @@
 //! Times as people write them.
 
 use basics::Timestamp;
+use basics::quantity::parse_duration;
 use model::{Present, TimeStep, Zone};
 use std::time::Duration;
 
@@ -33,7 +34,7 @@ impl Span {
 /// Moments: RFC 3339; the same without zone (that of `present`), without seconds, or without the time of day; `today` and
 /// `yesterday`; a number of 10, 13, 16 or 19 digits counts seconds, milliseconds, microseconds or
 /// nanoseconds since 1970. Distances: `now`, `-1h`, `now-1h30m`, `+5m`; without a sign they lie in the past.
-/// Units are `ns us µs ms s m h d w`. `None` for all else and beyond the nameable range.
+/// Units are `ns us µs ms s m h d w y`. `None` for all else and beyond the nameable range.
 pub fn parse_time(text: &str, present: impl Into<Present>) -> Option<Timestamp> {
     parse_span(text, present.into()).map(|span| span.start)
 }
@@ -58,22 +59,7 @@ pub(crate) fn parse_span(text: &str, present: Present) -> Option<Span> {
 const MOMENT: Duration = Duration::from_nanos(1);
 const SECOND: Duration = Duration::from_secs(1);
 const MINUTE: Duration = Duration::from_secs(60);
-const HOUR: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(86_400);
-
-/// Longest unit first where one begins like another.
-const UNITS: &[(&str, Duration)] = &[
-    ("ns", Duration::from_nanos(1)),
-    ("us", Duration::from_micros(1)),
-    ("µs", Duration::from_micros(1)),
-    ("μs", Duration::from_micros(1)),
-    ("ms", Duration::from_millis(1)),
-    ("s", SECOND),
-    ("m", MINUTE),
-    ("h", HOUR),
-    ("d", DAY),
-    ("w", Duration::from_secs(7 * 86_400)),
-];
 
 fn since_1970(text: &str) -> Option<Span> {
     if !text.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -93,24 +79,9 @@ fn since_1970(text: &str) -> Option<Span> {
 fn relative(text: &str, now: Timestamp) -> Option<Timestamp> {
     let text = text.strip_prefix("now").unwrap_or(text);
     match text.strip_prefix('+') {
-        Some(later) => Some(now.saturating_add(duration(later)?)),
-        None => Some(now.saturating_sub(duration(text.strip_prefix('-').unwrap_or(text))?)),
+        Some(later) => Some(now.saturating_add(parse_duration(later).ok()?)),
+        None => Some(now.saturating_sub(parse_duration(text.strip_prefix('-').unwrap_or(text)).ok()?)),
     }
-}
-
-/// `1h30m`: whole numbers, each with its unit.
-pub(crate) fn duration(text: &str) -> Option<Duration> {
-    let mut total = Duration::ZERO;
-    let mut rest = text;
-    while !rest.is_empty() {
-        let digits = rest.find(|next: char| !next.is_ascii_digit())?;
-        let count: u32 = rest.get(..digits)?.parse().ok()?;
-        rest = rest.get(digits..)?;
-        let (name, unit) = UNITS.iter().find(|(name, _)| rest.starts_with(name))?;
-        total = total.checked_add(unit.checked_mul(count)?)?;
-        rest = rest.get(name.len()..)?;
-    }
-    (!text.is_empty()).then_some(total)
 }
 
 /// RFC 3339, and without what it demands but people leave out.

@@ -192,11 +192,10 @@ fn name_of_few(few: &Few, word: &Word) -> Result<Box<str>, SearchLangError> {
 }
 
 /// Other spellings of units, each with the correct one.
-const OTHER_UNITS: [(&str, &str); 16] = [
+const OTHER_UNITS: [(&str, &str); 15] = [
     ("sec", "s"),
     ("secs", "s"),
     ("S", "s"),
-    ("min", "m"),
     ("mins", "m"),
     ("hr", "h"),
     ("hrs", "h"),

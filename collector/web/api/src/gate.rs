@@ -190,7 +190,7 @@ fn time_of(parameter: &'static str, text: Option<&str>, present: Present) -> Res
 }
 
 fn duration_of(parameter: &'static str, text: Option<&str>) -> Result<Option<Duration>, ApiError> {
-    let parsed = |text| promql::notation::duration_ms(text).and_then(|ms| u64::try_from(ms).ok());
+    let parsed = |text: &str| if text == "0" { Some(0) } else { basics::quantity::parse_duration_ms::<u64>(text).ok() };
     let wrong = |text| ApiError::parameter(parameter, format!("{text:?} is not a duration; examples: 90s, 10m, 1h30m"));
     text.map(|text| parsed(text).map(Duration::from_millis).ok_or_else(|| wrong(text))).transpose()
 }

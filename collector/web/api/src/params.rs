@@ -11,10 +11,10 @@ use axum::extract::rejection::QueryRejection;
 use axum::http::{HeaderMap, header};
 use basics::{ErrorClass, TenantId, Timestamp};
 use model::{Field, Filter, Present, Signal, TimeRange, Zone};
+use record_store::{RecordStore, Snapshot};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer};
 use service::openapi::parameter_names;
-use record_store::{RecordStore, Snapshot};
 use std::time::Duration;
 
 /// The parameters of a query string.
@@ -114,8 +114,7 @@ pub(crate) fn parse_range(
     present: Present,
 ) -> Result<TimeRange, ApiError> {
     const ALLOWED: &str = "allowed: 15m, 1h30m or 7d before now, RFC 3339, or a Unix time";
-    const SINCE_ALLOWED: &str =
-        "allowed: whole numbers, each with a unit of ns us ms s m h d w, such as 15m, 1h30m or 7d";
+    const SINCE_ALLOWED: &str = "allowed: numbers, each with a unit of ns us ms s m h d w y, such as 15m, 1h30m or 7d";
     if since.is_some() && (start.is_some() || end.is_some()) {
         return Err(ApiError::parameter("since", "since excludes start and end"));
     }

@@ -18,7 +18,7 @@ fn an_explanation_is_told_in_lines() {
     assert_eq!(lines[2], "explain: on disk: 3 parts, 1 skipped by time");
     let groups = "3, 0 skipped by time, 2 by their words, 4 counted in advance, 0 not reached";
     assert_eq!(lines[3], format!("explain: row groups of the others: {groups}"));
-    assert_eq!(lines[5], "explain: read from files: 2.0 KiB of indexes, 3.0 MiB of records");
+    assert_eq!(lines[5], "explain: read from files: 2KiB of indexes, 3MiB of records");
 }
 
 #[test]

@@ -16,8 +16,10 @@ fn durations_have_a_unit() {
     duration("5min", Some(300_000));
     duration("1h30m", Some(5_400_000));
     duration("30d", Some(2_592_000_000));
+    duration("1y", Some(31_536_000_000));
+    duration("1.5s", Some(1_500));
     duration("0s", Some(0));
-    for wrong in ["", "10", "s", "-1s", "1.5s", "10 s", "1y", "s10", "99999999999999999999s", "9999999999999999999d"] {
+    for wrong in ["", "10", "s", "-1s", "s10", "99999999999999999999s", "9999999999999999999d"] {
         duration(wrong, None);
     }
 }

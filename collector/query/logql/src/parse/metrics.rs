@@ -193,12 +193,7 @@ impl Parser<'_> {
 
     /// In nanoseconds, and not negative.
     fn duration(&mut self) -> Result<i64, LogqlError> {
-        // A range may begin with years of 365 days, as in PromQL. Amounts have no such unit.
-        let written = self.peek().written;
-        let years = written.split_once('y').and_then(|(years, rest)| Some((years.parse::<u32>().ok()?, rest)));
-        let in_days = years.map(|(years, rest)| format!("{}d{rest}", 365 * u64::from(years)));
-        let amount = Amount::parse(in_days.as_deref().unwrap_or(written));
-        let amount = amount.filter(|amount| amount.kind == AmountKind::Duration);
+        let amount = Amount::parse(self.peek().written).filter(|amount| amount.kind == AmountKind::Duration);
         #[expect(clippy::cast_possible_truncation, reason = "the cast saturates at 292 years")]
         let nanos = amount.map(|amount| amount.quantity as i64);
         let nanos = nanos.ok_or_else(|| self.expected("a duration such as 5m"))?;

@@ -1,15 +1,14 @@
 //! The values of numbers, durations and quoted texts, which are written as in Go.
 
 use crate::limits::DURATION_MS_MAX;
-
-/// In milliseconds, in the order in which a duration has them.
-const UNITS: [(&str, f64); 7] =
-    [("y", 365.0 * 8.64e7), ("w", 7.0 * 8.64e7), ("d", 8.64e7), ("h", 3.6e6), ("m", 6e4), ("s", 1e3), ("ms", 1.0)];
+use basics::quantity::{QuantityError, parse_strict_duration};
 
 /// A number, or a duration in seconds. The error is a message for the user.
 pub(super) fn number(text: &str) -> Result<f64, String> {
-    if let Some(milliseconds) = duration_ms(text) {
-        return if milliseconds > DURATION_MS_MAX { Err(too_long(text)) } else { Ok(milliseconds / 1e3) };
+    match parse_strict_duration(text).map(|duration| duration.as_millis() as f64) {
+        Ok(milliseconds) if milliseconds <= DURATION_MS_MAX => return Ok(milliseconds / 1e3),
+        Ok(_) | Err(QuantityError::TooLarge) => return Err(too_long(text)),
+        Err(QuantityError::Malformed | QuantityError::NoUnit | QuantityError::UnknownUnit(_)) => {}
     }
     let digits = text.replace('_', "").to_ascii_lowercase();
     let whole = |digits: &str, radix: u32| {
@@ -29,17 +28,6 @@ pub(super) fn number(text: &str) -> Result<f64, String> {
 
 pub(super) fn too_long(duration: &str) -> String {
     format!("`{duration}` is longer than a thousand years")
-}
-
-pub(crate) fn duration_ms(mut rest: &str) -> Option<f64> {
-    let (mut units, mut total) = (UNITS.iter(), 0.0);
-    while !rest.is_empty() {
-        let (count, after) = rest.split_at(rest.find(|next: char| !next.is_ascii_digit())?);
-        let (unit, after) = after.split_at(after.find(|next: char| next.is_ascii_digit()).unwrap_or(after.len()));
-        total += count.parse::<f64>().ok()? * units.find(|(name, _)| *name == unit)?.1;
-        rest = after;
-    }
-    Some(total)
 }
 
 /// The bytes of a text with its quotes; `None` if an escape is unknown.

@@ -10,7 +10,7 @@ use super::words;
 use crate::error::SearchLangError;
 use crate::nearest::nearest;
 use crate::scanner::Scanner;
-use crate::time::duration;
+use basics::quantity::parse_duration;
 use model::{Field, GroupColumn, Literal, Pipe, StatColumn, StatFunction, StatGroup, TimeStep, Zone};
 use std::time::Duration;
 
@@ -138,7 +138,10 @@ fn group(scanner: &mut Scanner<'_>, has_step: &mut bool, zone: Zone) -> Result<S
     if std::mem::replace(has_step, true) {
         return Err(SearchLangError::new(span, "time can only be grouped in steps of one width"));
     }
-    match duration(scanner.rest().get(..span.len()).unwrap_or_default()).filter(|step| *step > Duration::ZERO) {
+    match parse_duration(scanner.rest().get(..span.len()).unwrap_or_default())
+        .ok()
+        .filter(|step| *step > Duration::ZERO)
+    {
         Some(step) => {
             scanner.advance(span.len());
             Ok(StatGroup::TimeBucket(TimeStep { width: step, zone }))

@@ -37,7 +37,7 @@ fn figures_are_made_over_groups() {
     refuse("* | stats sum(a «b»)", "a parenthesis is missing", None);
     refuse("* | stats quantile(«95», a)", "a number from 0 to 1", None);
     refuse("* | stats count() as «level»", "a field of the record", Some("\"level\""));
-    refuse("* | stats count() by «1y»", "a step of time", Some("1m"));
+    refuse("* | stats count() by «1x»", "a step of time", Some("1m"));
     refuse("* | stats count() by 1m, «5m»", "steps of one width", None);
     refuse("* | stats count() by 1m «x»", "the pipe stats ends before this", None);
     refuse(&format!("* | stats {}«count»()", "count(), ".repeat(64)), "at most 64 parts", None);

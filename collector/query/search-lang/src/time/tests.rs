@@ -16,6 +16,8 @@ fn distances_are_counted_from_now() {
     check("+90s", "2026-11-24T10:31:30Z");
     check("250ms", "2026-11-24T10:29:59.750Z");
     check("1µs", "2026-11-24T10:29:59.999999Z");
+    check("1y", "2025-11-24T10:30:00Z");
+    check("1.5h", "2026-11-24T09:00:00Z");
     check("2w", "2026-11-10T10:30:00Z");
     check("today", "2026-11-24T00:00:00Z");
     check("yesterday", "2026-11-23T00:00:00Z");
@@ -35,9 +37,7 @@ fn moments_may_leave_out_seconds_and_zone() {
 
 #[test]
 fn all_else_is_no_time() {
-    for text in
-        ["", "-", "now-", "1", "1x", "h", "-1h-1m", "1.5h", "tomorrow", "2026-13-01", "2026-11-24T8:15", "10:30"]
-    {
+    for text in ["", "-", "now-", "1", "1x", "h", "-1h-1m", "0", "tomorrow", "2026-13-01", "2026-11-24T8:15", "10:30"] {
         check(text, "none");
     }
     check("99999999999999999999", "none");

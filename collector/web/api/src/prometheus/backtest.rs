@@ -176,7 +176,9 @@ fn answer(question: &Question<'_>, params: RulesCheckParams, tenant: &str) -> Re
 
 fn duration(name: &'static str, text: Option<&str>) -> Result<Option<Duration>, ApiError> {
     let read = |text: &str| {
-        let millis = promql::notation::duration_ms(text).filter(|millis| (1..=366 * 86_400_000).contains(millis));
+        let millis = basics::quantity::parse_duration_ms::<i64>(text)
+            .ok()
+            .filter(|millis| (1..=366 * 86_400_000).contains(millis));
         let millis =
             millis.ok_or_else(|| ApiError::parameter(name, "it is a duration such as 30s or 5m, up to a year"));
         millis.map(|millis| Duration::from_millis(millis.unsigned_abs()))

@@ -49,28 +49,7 @@ pub(crate) fn duration_ms(text: &str) -> Option<i64> {
     let text = text.trim();
     let millis = match text.parse::<f64>() {
         Ok(seconds) if seconds.is_finite() => to_millis(seconds),
-        _ => {
-            let (mut rest, mut total) = (text, 0i64);
-            while !rest.is_empty() {
-                let end = rest.find(|letter: char| !letter.is_ascii_digit())?;
-                let count: i64 = rest[..end].parse().ok()?;
-                let unit = &rest[end..];
-                let length = unit.find(|letter: char| letter.is_ascii_digit()).unwrap_or(unit.len());
-                let factor = match &unit[..length] {
-                    "ms" => 1,
-                    "s" => 1_000,
-                    "m" => 60_000,
-                    "h" => 3_600_000,
-                    "d" => 86_400_000,
-                    "w" => 604_800_000,
-                    "y" => 31_536_000_000,
-                    _ => return None,
-                };
-                total = total.checked_add(count.checked_mul(factor)?)?;
-                rest = &unit[length..];
-            }
-            total
-        }
+        _ => basics::quantity::parse_duration_ms::<i64>(text).ok()?,
     };
     // Longer than any stored range, yet small enough to subtract from any time.
     (millis > 0).then_some(millis.min(i64::MAX / 8))

@@ -130,7 +130,9 @@ async fn end(State(state): State<ApiState>, access: Access, request: Request) ->
 impl NewSilence {
     pub(super) fn checked(self, caller: Option<String>, now_ms: i64) -> Result<Silence, ApiError> {
         let ends_ms = match (&self.duration, &self.until) {
-            (Some(duration), None) => promql::notation::duration_ms(duration).map(|ms| now_ms.saturating_add(ms)),
+            (Some(duration), None) => {
+                basics::quantity::parse_duration_ms::<i64>(duration).ok().map(|ms| now_ms.saturating_add(ms))
+            }
             (None, Some(until)) => Timestamp::parse_rfc3339(until).map(|time| time.0.div_euclid(1_000_000)),
             (None, None) | (Some(_), Some(_)) => None,
         };
