@@ -12,6 +12,7 @@ mod byte_reader;
 mod contain;
 mod disk;
 mod error_class;
+pub mod go_string;
 mod os_disk;
 pub mod quantity;
 mod size;

@@ -56,6 +56,11 @@ impl LabelSet {
         self.0.iter()
     }
 
+    /// Returns all labels by name, without copying them.
+    pub fn shared_pairs(&self) -> Arc<[(Arc<str>, Arc<str>)]> {
+        self.0.clone()
+    }
+
     /// How many there are.
     pub fn len(&self) -> usize {
         self.0.len()

@@ -6,15 +6,11 @@ use std::time::Duration;
 pub(crate) const TEXT_BYTES_MAX: usize = 64 << 10;
 /// Bytes of texts and query results that one expansion may create or pass to functions, in total.
 pub(crate) const EXPANSION_BYTES_MAX: usize = 16 << 20;
-/// Actions, operands and loop iterations of one expansion.
-pub(crate) const EXPANSION_STEPS_MAX: usize = 200_000;
 /// Calls of `query` in one expansion.
 pub(crate) const EXPANSION_QUERIES_MAX: usize = 100;
-/// Variables in scope, which are searched one by one. A template with more is refused.
-pub(crate) const VARIABLES_MAX: usize = 1_000;
 /// Characters of the reason why a template failed. The rest is cut off, because a reason may quote a long value.
 pub(crate) const REASON_CHARS_MAX: usize = 400;
-/// Nesting of blocks, parentheses and template calls, and of YAML.
+/// Nesting of YAML.
 pub(crate) const DEPTH_MAX: usize = 64;
 /// Bytes of all expanded texts in one evaluation of a rule.
 pub(crate) const RULE_TEXT_BYTES_MAX: usize = 32 << 20;

@@ -3,40 +3,45 @@
 //! Always true:
 //! - a syntax error, an unknown function and an undefined variable are found when the rule is read;
 //! - an expansion always yields a text: after a failure it is `<error expanding template: …>`, as in Prometheus;
-//! - steps, recursion, queries, memory and length are bounded by [`crate::limits`].
+//! - steps, recursion, queries, memory and length are bounded by [`crate::limits`] and [`go_template::limits`].
 //!
 //! Start at [`Template::parse`] and [`Expander::expand`].
 
-mod lex;
-mod parse;
-mod value;
-
-mod execute;
-
-mod builtins;
 mod functions;
 mod humanize;
 mod notification;
-mod printf;
-mod time;
 
 use crate::group::Asker;
-use crate::limits::{QUOTED_NAME_CHARS_MAX, REASON_CHARS_MAX, RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX};
+use crate::limits::{
+    EXPANSION_BYTES_MAX, QUOTED_NAME_CHARS_MAX, REASON_CHARS_MAX, RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX,
+    TEXT_BYTES_MAX,
+};
+use go_template::{Dialect, Environment, Program, Settings, Struct, Value};
 use model::{InterruptibleRegex, LabelSet};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
-use value::{Data, Value};
 
-pub(crate) use builtins::url_query;
 pub use notification::{Notification, strip_markup};
+
+const PROMETHEUS: Dialect = Dialect {
+    functions: functions::NAMES,
+    variables: &[
+        ("$labels", "Labels"),
+        ("$externalLabels", "ExternalLabels"),
+        ("$externalURL", "ExternalURL"),
+        ("$value", "Value"),
+    ],
+};
+/// Work between two checks of the deadline. Templates with less work are expanded even after the deadline.
+const WORK_PER_CHECK: usize = 64 * 1_024;
 
 /// A text with actions in `{{ }}`.
 #[derive(Debug, Clone)]
 pub struct Template {
     text: Arc<str>,
     /// `None` for a text that stands for itself.
-    program: Option<Arc<parse::Program>>,
+    program: Option<Arc<Program>>,
 }
 
 /// What is wrong with a text.
@@ -59,7 +64,8 @@ impl Template {
     /// # Errors
     /// The first syntax error, unknown function or undefined variable.
     pub fn parse(text: &str) -> Result<Template, TemplateError> {
-        let program = text.contains("{{").then(|| parse::program(text)).transpose().map_err(TemplateError)?;
+        let program =
+            text.contains("{{").then(|| Program::parse(text, PROMETHEUS)).transpose().map_err(TemplateError)?;
         Ok(Template { text: text.into(), program: program.map(Arc::new) })
     }
 
@@ -84,7 +90,7 @@ impl Template {
 
     /// Whether an action prints the alert's value. A value that only chooses a branch does not count.
     pub(crate) fn prints_value(&self) -> bool {
-        self.program.as_ref().is_some_and(|program| program.prints_value)
+        self.program.as_ref().is_some_and(|program| program.prints("$value") || program.prints("Value"))
     }
 }
 
@@ -96,6 +102,10 @@ pub(crate) struct Expander<'a> {
     deadline: Duration,
     bytes_left: usize,
     regexes: BTreeMap<String, InterruptibleRegex>,
+    /// Queries of the current expansion.
+    queries: usize,
+    /// Work of the current expansion since the deadline was last checked.
+    work: usize,
     /// The template is JSON, and what it prints inside a string is escaped.
     is_json: bool,
     /// The first failure.
@@ -113,6 +123,8 @@ impl<'a> Expander<'a> {
             deadline,
             bytes_left,
             regexes: BTreeMap::new(),
+            queries: 0,
+            work: 0,
             is_json: false,
             failure: None,
         }
@@ -121,8 +133,14 @@ impl<'a> Expander<'a> {
     /// The text for one series of the rule `name`.
     pub(crate) fn expand(&mut self, name: &str, template: &Template, labels: &LabelSet, value: f64) -> String {
         let Some(program) = &template.program else { return template.text.to_string() };
-        let data = Value::Data(Arc::new(Data { labels: labels.clone(), external: self.external.clone(), value }));
-        let expanded = self.asker.check_limits().and_then(|()| execute::run(program, &data, self)).and_then(|text| {
+        let fields = vec![
+            ("Labels", labels_value(labels)),
+            ("ExternalLabels", labels_value(&self.external.labels)),
+            ("ExternalURL", Value::text(&self.external.url)),
+            ("Value", Value::Float(value)),
+        ];
+        let data = Value::Struct(Arc::new(Struct { type_name: "struct", fields }));
+        let expanded = self.asker.check_limits().and_then(|()| self.run(program, &data)).and_then(|text| {
             let left = self.bytes_left.checked_sub(text.len());
             self.bytes_left = left.ok_or(format!("the texts of this rule exceed {RULE_TEXT_BYTES_MAX} bytes"))?;
             Ok(text)
@@ -136,12 +154,61 @@ impl<'a> Expander<'a> {
         })
     }
 
+    fn run(&mut self, program: &Program, data: &Value) -> Result<String, String> {
+        (self.queries, self.work) = (0, 0);
+        let settings =
+            Settings { text_bytes_max: TEXT_BYTES_MAX, total_bytes_max: EXPANSION_BYTES_MAX, is_json: self.is_json };
+        go_template::run(program, data, self, settings)
+    }
+
     fn check_deadline(&self) -> Result<(), String> {
         if self.asker.monotonic() > self.deadline {
             return Err(format!("the templates of this rule take more than {} s", RULE_TEXT_TIME_MAX.as_secs()));
         }
         self.asker.check_limits()
     }
+}
+
+impl Environment for Expander<'_> {
+    fn call(&mut self, name: &str, arguments: &[Value]) -> Result<Value, String> {
+        functions::call(name, arguments, self)
+    }
+
+    fn spend(&mut self, work: usize) -> Result<(), String> {
+        self.work += work;
+        if self.work < WORK_PER_CHECK {
+            return Ok(());
+        }
+        self.work = 0;
+        self.check_deadline()
+    }
+
+    fn field(&self, of: &Value, name: &str) -> Option<Value> {
+        match (of, of.field(name)?) {
+            // The group `order.type` of a search is the label `order_type`.
+            (Value::Labels(_), Value::Text(text)) if text.is_empty() => of.field(&crate::search::label_name(name)),
+            (_, value) => Some(value),
+        }
+    }
+
+    fn method(&self, of: &Value, name: &str) -> Option<Value> {
+        notification::method(of, name)
+    }
+
+    fn result_bytes(&self, function: &str, result: &Value) -> usize {
+        let ("query", Value::List(samples)) = (function, result) else { return result.weight() };
+        let labels = samples.iter().filter_map(|sample| sample.field("Labels"));
+        result.weight() + labels.map(|labels| size_of::<Struct>() + labels.weight()).sum::<usize>()
+    }
+}
+
+/// Escapes a text for the query of a URL.
+pub(crate) fn url_query(text: &str) -> Result<String, String> {
+    go_template::url_query(text, TEXT_BYTES_MAX)
+}
+
+fn labels_value(labels: &LabelSet) -> Value {
+    Value::Labels(labels.shared_pairs())
 }
 
 #[cfg(test)]

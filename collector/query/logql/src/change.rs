@@ -67,8 +67,8 @@ impl Change {
         Change(Action::Logfmt { is_strict: true, chosen: Vec::new() })
     }
 
-    /// Applies the stage. A failure sets the label `__error__`, and keeps the entry. Regular expressions and paths report their
-    /// work to `spend`; after its error the entry is incomplete.
+    /// Applies the stage. A failure sets the label `__error__`, and keeps the entry. Regular expressions, paths and templates
+    /// report their work to `spend`; after its error the entry is incomplete.
     pub fn apply<E>(&self, entry: &mut Entry<'_>, spend: Spend<'_, E>) -> Result<(), E> {
         // Taken out, so that a parser can read it while it adds labels.
         let line = std::mem::take(&mut entry.line);
@@ -87,10 +87,11 @@ impl Change {
                 }
             }
             Action::Pattern(pattern) => pattern.extract(&line, entry),
-            Action::LineFormat(template) => new_line = template.render(&line, entry),
+            Action::LineFormat(template) => new_line = template.render(&line, entry, spend)?,
             Action::LabelFormat(formats) => {
                 // All values are made from the labels as they were before the stage.
-                let values: Vec<_> = formats.iter().map(|(_, template, _)| template.render(&line, entry)).collect();
+                let values = formats.iter().map(|(_, template, _)| template.render(&line, entry, spend));
+                let values = values.collect::<Result<Vec<_>, E>>()?;
                 for old in formats.iter().filter_map(|(.., old)| old.as_deref()) {
                     entry.labels.remove(old);
                 }

@@ -130,7 +130,7 @@ impl<'r> Entry<'r> {
     }
 
     /// Marks the entry as one on which a stage failed.
-    pub(crate) fn fail(&mut self, kind: &'static str, details: &'static str) {
+    pub(crate) fn fail(&mut self, kind: &'static str, details: impl Into<Cow<'r, str>>) {
         self.labels.insert(ERROR.into(), (kind.into(), LabelKind::Parsed));
         self.labels.insert("__error_details__".into(), (details.into(), LabelKind::Parsed));
     }

@@ -24,5 +24,7 @@ pub const MADE_BYTES_MAX: usize = 1024 * 1024;
 /// A template makes at most twice the bytes of its record and this many more, with the same outcome beyond. So a query
 /// cannot turn a short line into a long text for the stages that follow.
 pub(crate) const TEMPLATE_MORE_BYTES_MAX: usize = 8 * 1024;
+/// Characters of the reason why a template failed. The rest is cut off.
+pub(crate) const ERROR_DETAILS_CHARS_MAX: usize = 180;
 /// The memory of a label beside its name and value.
 pub(crate) const LABEL_BYTES: usize = 96;

@@ -78,9 +78,49 @@ fn a_template_takes_the_first_branch_whose_condition_holds() {
 }
 
 #[test]
+fn templates_have_the_whole_language_of_go() {
+    for (template, want) in [
+        (r#"{{ printf "%-5s|" .method }}"#, "=> GET  |"),
+        ("{{ range $name, $value := . }}{{ $name }}:{{ $value }};{{ end }}", "=> method:GET;status:500;"),
+        ("{{ with .method }}{{ lower . }}{{ $.status }}{{ end }}", "=> get500"),
+        ("{{ with .none }}{{ else }}{{ .method }}{{ end }}{{ .status }}", "=> GET500"),
+        (r#"{{ define "a" }}{{ index . "status" }}{{ end }}{{ template "a" $ }}"#, "=> 500"),
+        ("{{ if and (eq .status 404 500) (not .none) }}{{ default 0 .none }}{{ end }}", "=> 0"),
+        ("{{ upper }}", "__error__=TemplateFormatErr"),
+        ("{{ range 999999999 }}{{ end }}", "__error__=TemplateFormatErr"),
+        (r#"{{ range 999 }}{{ $x := printf "%8000s" "" }}{{ end }}"#, "__error__=TemplateFormatErr"),
+        (r#"{{ define "a" }}{{ template "a" }}{{ end }}{{ template "a" }}"#, "__error__=TemplateFormatErr"),
+    ] {
+        check(
+            &format!("| logfmt | keep method, status | line_format `{template}` | keep none"),
+            "method=GET status=500",
+            want,
+        );
+    }
+    check("| line_format `{{ __line__ | upper }}`", &"x".repeat(400_000), &format!("=> {}", "X".repeat(400_000)));
+}
+
+#[test]
+fn a_template_reports_its_work_and_copies_only_the_labels_that_it_uses() {
+    let record = record(&format!("short=1 long={}", "x".repeat(100_000)));
+    for (template, want) in [
+        ("{{ with .short }}{{ . }}{{ end }}", Ok(())),
+        ("{{ len . }}", Err(())),
+        ("{{ range 1000 }}{{ end }}", Err(())),
+    ] {
+        let (mut entry, left) = (Entry::of(&record), std::cell::Cell::new(10_000usize));
+        let spend = |work| left.get().checked_sub(work).map(|rest| left.set(rest)).ok_or(());
+        let plan = logs(&format!("{{}} | logfmt | line_format `{template}`")).plan(&Keys::default());
+        let [Step::Change(parser), Step::Change(format)] = &plan.steps[..] else { panic!("{plan:?}") };
+        parser.apply(&mut entry, &spend).unwrap();
+        assert_eq!(format.apply(&mut entry, &spend), want, "{template}");
+    }
+}
+
+#[test]
 fn stages_that_multiply_a_line_end_with_an_error() {
     let tenfold = format!("| line_format `{}`", "{{__line__}}".repeat(10));
-    check(&tenfold.repeat(5), "x", &format!("__error__=TooLargeErr => {}", "x".repeat(1_000)));
+    check(&tenfold.repeat(5), "x", &format!("__error__=TemplateFormatErr => {}", "x".repeat(1_000)));
     let stages = "| line_format `{{__line__}}{{__line__}}{{__line__}}`".repeat(60);
     crate::fuzz::logql(format!("{{}} {stages}\0x").as_bytes());
     let keys: Vec<String> = (0..10_000).map(|key| format!("\"{key}\":1")).collect();
@@ -145,9 +185,9 @@ fn a_mistake_has_its_position_and_says_what_to_do() {
         ("{} | unpack", (1, 6), "/api/v1/logs/query"),
         ("{} | a > b", (1, 10), "a duration such as 250ms"),
         ("{} |> `<a>`", (1, 7), "write <_>"),
-        ("{} | line_format `{{ range .a }}x{{ end }}`", (1, 18), "`range` in a template is not supported"),
-        ("{} | line_format `{{ if .a }}x`", (1, 18), "{{ end }}"),
-        ("{} | line_format `{{ else }}`", (1, 18), "{{ end }}"),
+        ("{} | line_format `{{ add 1 2 }}`", (1, 18), "function \"add\" not defined"),
+        ("{} | line_format `{{ if .a }}x`", (1, 18), "lacks its {{end}}"),
+        ("{} | line_format `{{ else }}`", (1, 18), "unexpected {{else}}"),
         ("rate_counter({} | unwrap a [1m])", (1, 1), "stats p95(took)"),
         ("quantile_over_time(95, {} | unwrap a [1m])", (1, 20), "from 0 to 1"),
         ("sum(up)", (1, 5), "count_over_time"),

@@ -1,9 +1,9 @@
-//! The notations of Prometheus outside of queries: durations, quoted strings, and the series of its tests.
+//! The notations of Prometheus outside of queries: durations, and the series of its tests.
 //!
 //! A series is written `metric{a="b"} 1 2+1x5 _ stale {{count:2 sum:3}}`. Start at [`labels`] and [`items`].
 
 use crate::histograms::joined_hint;
-use crate::parse::literals;
+use basics::go_string;
 use model::{Bucket, BucketLayout, LabelSet, NAME_LABEL, NativeHistogram, ResetHint, STALE};
 use std::sync::Arc;
 
@@ -29,20 +29,6 @@ pub fn duration_ms(text: &str) -> Option<i64> {
     i64::try_from(duration.as_millis()).ok().filter(|millis| *millis <= DURATION_MS_MAX)
 }
 
-/// Reads the string in Go's syntax that `text` begins with, and returns it with the text after it.
-pub fn quoted(text: &str) -> Option<(String, &str)> {
-    let quote = text.chars().next().filter(|quote| matches!(quote, '"' | '\'' | '`'))?;
-    let mut is_escaped = false;
-    for (offset, next) in text.char_indices().skip(1) {
-        if next == quote && !is_escaped {
-            let (literal, after) = text.split_at(offset + 1);
-            return Some((String::from_utf8_lossy(&literals::unquote(literal)?).into_owned(), after));
-        }
-        is_escaped = next == '\\' && !is_escaped && quote != '`';
-    }
-    None
-}
-
 /// Reads the `metric{a="b"}` that `text` begins with, and returns it with the text after it.
 pub fn labels(text: &str) -> Option<(LabelSet, &str)> {
     let (name, rest) = text.split_at(text.find(|next: char| next == '{' || next.is_whitespace()).unwrap_or(text.len()));
@@ -56,9 +42,9 @@ pub fn labels(text: &str) -> Option<(LabelSet, &str)> {
             return Some((LabelSet::new(pairs), after));
         }
         let plain = || rest.find(['=', ' ']).map(|end| (rest[..end].to_owned(), &rest[end..]));
-        let (name, after) = quoted(rest).or_else(plain)?;
+        let (name, after) = go_string::parse_lossy(rest).or_else(plain)?;
         let (name, (value, after)) = match after.trim_start().strip_prefix('=') {
-            Some(value) => (name, quoted(value.trim_start())?),
+            Some(value) => (name, go_string::parse_lossy(value.trim_start())?),
             None => (NAME_LABEL.to_owned(), (name, after)),
         };
         pairs.push((name.into(), value.into()));

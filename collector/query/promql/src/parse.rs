@@ -6,7 +6,7 @@
 //!
 //! Start at [`parse`].
 
-pub(crate) mod literals;
+mod literals;
 mod tokens;
 
 mod calls;
@@ -110,7 +110,7 @@ impl<'q> Parser<'q, '_> {
             return self.unexpected("a text in quotes");
         }
         let Token { text, start, .. } = self.take();
-        let Some(bytes) = literals::unquote(text) else {
+        let Ok((bytes, _)) = basics::go_string::parse(text) else {
             let advice = "write `\\\\` for a backslash, or use backquotes";
             return self.fail(start, format!("{text} has an escape that is unknown: {advice}"));
         };

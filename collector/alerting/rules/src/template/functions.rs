@@ -1,12 +1,11 @@
-//! The functions that Prometheus adds to templates. `tmpl` runs a template, so it is in `execute`.
+//! The functions that Prometheus adds to templates. `tmpl` runs a template, so the engine provides it.
 
-use super::builtins::{url_query, wrong_count};
-use super::printf::push;
-use super::value::Value;
-use super::{Expander, humanize, notification, time};
+use super::{Expander, humanize, labels_value, notification, url_query};
 use crate::group::{number_of, points_of};
-use crate::limits::{DEPTH_MAX, REGEXES_MAX, TEXT_BYTES_MAX};
+use crate::limits::{EXPANSION_QUERIES_MAX, REGEXES_MAX, TEXT_BYTES_MAX};
 use core::net::IpAddr;
+use go_template::limits::DEPTH_MAX;
+use go_template::{Struct, TextBuffer, Value, wrong_count};
 use model::limits::{REGEX_COST_MAX, REGEX_PROGRAM_BYTES_MAX, REGEX_STEPS_MAX};
 use model::{InterruptibleRegex, LabelSet};
 use promql::Query;
@@ -17,6 +16,7 @@ use std::sync::Arc;
 const MATCHES_PER_CHECK: usize = 64;
 /// A search that may take more steps than this is preceded by a look at the clock.
 const CHEAP_SEARCH_STEPS: usize = 64 * 1_024;
+const SAMPLE_TYPE: &str = "*template.sample";
 
 #[rustfmt::skip]
 pub(super) const NAMES: &[&str] = &[
@@ -36,41 +36,41 @@ pub(super) fn call(name: &str, arguments: &[Value], expander: &mut Expander<'_>)
         }
         ("sortByLabel", [label, list]) => {
             let (label, mut sorted) = (label.as_text()?, samples(list)?.to_vec());
-            sorted.sort_by_cached_key(|one| sample(one).ok().and_then(|(labels, _)| labels.value(label).cloned()));
-            return Ok(Value::Samples(sorted.into()));
+            sorted.sort_by_cached_key(|one| sample_label(one, label).ok());
+            return Ok(Value::List(sorted.into()));
         }
-        ("value", [of]) => return Ok(Value::Float(sample(of)?.1)),
+        ("value", [of]) => return sample_field(of, "Value"),
         ("args", _) => return args(arguments),
         ("match", [pattern, text]) => {
             let text = text.as_text()?;
             return Ok(Value::Bool(regex(pattern, text, expander)?.plain().is_match(text)));
         }
         ("now", []) => return Ok(Value::Float(expander.time_ms as f64 / 1e3)),
-        ("toTime", [seconds]) => return time::of_seconds(number(seconds)?),
-        ("toDuration", [seconds]) => return Ok(Value::Duration(time::nanos(number(seconds)?)?)),
+        ("toTime", [seconds]) => return humanize::time_of_seconds(number(seconds)?),
+        ("toDuration", [seconds]) => return Ok(Value::Duration(humanize::nanos(number(seconds)?)?)),
         ("parseDuration", [text]) => {
             let text = text.as_text()?;
             let (sign, size) = text.strip_prefix('-').map_or((1.0, text), |size| (-1.0, size));
             let millis = promql::notation::duration_ms(size).ok_or(format!("not a valid duration string: {text:?}"))?;
             return Ok(Value::Float(sign * millis as f64 / 1e3));
         }
-        ("label", [label, of]) => sample(of)?.0.get(label.as_text()?).to_owned(),
-        ("strvalue", [of]) => sample(of)?.0.get("__value__").to_owned(),
+        ("label", [label, of]) => return sample_label(of, label.as_text()?).map(Value::Text),
+        ("strvalue", [of]) => return sample_label(of, "__value__").map(Value::Text),
         ("reReplaceAll", [pattern, replacement, text]) => {
             regex(pattern, text.as_text()?, expander)?;
             replaced(&expander.regexes[pattern.as_text()?], text.as_text()?, replacement.as_text()?, expander)?
         }
         ("join", [separator, list]) => {
-            let mut out = String::new();
+            let mut out = TextBuffer::new(TEXT_BYTES_MAX);
             for (place, item) in samples(list)?.iter().enumerate() {
-                push(&mut out, if place > 0 { separator.as_text()? } else { "" })?;
-                push(&mut out, item.as_text()?)?;
+                out.append(if place > 0 { separator.as_text()? } else { "" })?;
+                out.append(item.as_text()?)?;
             }
-            out
+            out.text
         }
         ("toJson", [value]) => {
-            let mut out = String::new();
-            notification::push_json(&mut out, value, 0).map(|()| out)?
+            let mut out = TextBuffer::new(TEXT_BYTES_MAX);
+            go_template::push_json(&mut out, value, 0).map(|()| out.text)?
         }
         ("stripMarkup", [text]) => notification::strip_markup(text.as_text()?),
         ("trimSpace", [text]) => text.as_text()?.trim().to_owned(),
@@ -110,22 +110,32 @@ fn number(value: &Value) -> Result<f64, String> {
 }
 
 fn samples(value: &Value) -> Result<&[Value], String> {
-    if let Value::Samples(samples) = value { Ok(samples) } else { Err(value.wrong_type("template.queryResult")) }
+    if let Value::List(samples) = value { Ok(samples) } else { Err(value.wrong_type("template.queryResult")) }
 }
 
-fn sample(value: &Value) -> Result<(&LabelSet, f64), String> {
-    if let Value::Sample(labels, value) = value {
-        Ok((labels, *value))
-    } else {
-        Err(value.wrong_type("*template.sample"))
+fn sample(labels: &LabelSet, value: f64) -> Value {
+    let fields = vec![("Labels", labels_value(labels)), ("Value", Value::Float(value))];
+    Value::Struct(Arc::new(Struct { type_name: SAMPLE_TYPE, fields }))
+}
+
+fn sample_field(sample: &Value, name: &str) -> Result<Value, String> {
+    sample.field(name).filter(|_| sample.type_name() == SAMPLE_TYPE).ok_or_else(|| sample.wrong_type(SAMPLE_TYPE))
+}
+
+fn sample_label(sample: &Value, name: &str) -> Result<Arc<str>, String> {
+    let label = sample_field(sample, "Labels")?.field(name);
+    Ok(if let Some(Value::Text(text)) = label { text } else { Arc::default() })
+}
+
+fn query(text: &str, expander: &mut Expander<'_>) -> Result<Value, String> {
+    expander.queries += 1;
+    if expander.queries > EXPANSION_QUERIES_MAX {
+        return Err(format!("the template makes more than {EXPANSION_QUERIES_MAX} queries"));
     }
-}
-
-fn query(text: &str, expander: &Expander<'_>) -> Result<Value, String> {
     expander.check_deadline()?;
     let answer = Query::parse(text).and_then(|query| expander.asker.ask(&query, expander.time_ms));
     let points = points_of(answer.map_err(|error| error.to_string())?)?;
-    Ok(Value::Samples(points.iter().map(|point| Value::Sample(point.labels.clone(), number_of(point))).collect()))
+    Ok(Value::List(points.iter().map(|point| sample(&point.labels, number_of(point))).collect()))
 }
 
 fn args(values: &[Value]) -> Result<Value, String> {
@@ -135,7 +145,7 @@ fn args(values: &[Value]) -> Result<Value, String> {
     let mut entries: Vec<(Arc<str>, Value)> =
         values.iter().enumerate().map(|(place, value)| (format!("arg{place}").into(), value.clone())).collect();
     entries.sort_by(|one, other| one.0.cmp(&other.0));
-    Ok(Value::Arguments(entries.into()))
+    Ok(Value::Map(entries.into()))
 }
 
 /// Refuses a pattern whose search in this text could not be ended in time.
@@ -170,23 +180,21 @@ fn replaced(
     replacement: &str,
     expander: &Expander<'_>,
 ) -> Result<String, String> {
-    let (mut out, mut behind, references) = (String::new(), 0, replacement.matches('$').count());
+    let (mut out, mut behind, references) = (TextBuffer::new(TEXT_BYTES_MAX), 0, replacement.matches('$').count());
     for (count, found) in (1usize..).zip(regex.plain().captures_iter(text)) {
         // The search for each match may read all of the remaining text.
         if count.is_multiple_of(MATCHES_PER_CHECK) || regex.steps_with_groups(text) > CHEAP_SEARCH_STEPS {
             expander.check_deadline()?;
         }
         let whole = found.get_match();
-        push(&mut out, &text[behind..whole.start()])?;
+        out.append(&text[behind..whole.start()])?;
         behind = whole.end();
         // No group is longer than the whole match.
-        if out.len() + replacement.len() + references * whole.len() > TEXT_BYTES_MAX {
-            return Err(super::printf::too_long());
-        }
-        found.expand(replacement, &mut out);
+        out.check_space(replacement.len() + references * whole.len())?;
+        found.expand(replacement, &mut out.text);
     }
-    push(&mut out, &text[behind..])?;
-    Ok(out)
+    out.append(&text[behind..])?;
+    Ok(out.text)
 }
 
 /// Go changes the case of a letter only if the result is one letter.

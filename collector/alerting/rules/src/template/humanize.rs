@@ -1,10 +1,11 @@
 //! Numbers for people to read, digit for digit as Prometheus writes them.
 
-use super::{printf, time};
+use crate::limits::TEXT_BYTES_MAX;
+use go_template::Value;
 
 /// Four significant digits.
 pub(super) fn figures(number: f64) -> String {
-    printf::general(number, Some(4))
+    go_template::general(number, Some(4))
 }
 
 pub(super) fn decimal(number: f64) -> String {
@@ -49,5 +50,20 @@ pub(super) fn duration(seconds: f64) -> String {
 }
 
 pub(super) fn timestamp(seconds: f64) -> Result<String, String> {
-    if seconds.is_finite() { printf::print(&[time::of_seconds(seconds)?]) } else { Ok(figures(seconds)) }
+    if seconds.is_finite() {
+        go_template::print(&[time_of_seconds(seconds)?], TEXT_BYTES_MAX)
+    } else {
+        Ok(figures(seconds))
+    }
+}
+
+#[allow(clippy::cast_possible_truncation)]
+pub(super) fn nanos(seconds: f64) -> Result<i64, String> {
+    let nanos = seconds * 1e9;
+    if nanos.abs() < i64::MAX as f64 { Ok(nanos as i64) } else { Err(format!("{seconds:e} seconds overflow int64")) }
+}
+
+/// Prometheus keeps the milliseconds of a time.
+pub(super) fn time_of_seconds(seconds: f64) -> Result<Value, String> {
+    Ok(Value::Time(nanos(seconds)? / 1_000_000 * 1_000_000))
 }

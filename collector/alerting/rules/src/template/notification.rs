@@ -3,12 +3,12 @@
 //! Always true: in a JSON body, whatever an action prints between quotes is escaped, and a label that is printed elsewhere is
 //! quoted. So no label can add to the structure, unless the template passes it through `printf` or `tmpl` outside of quotes.
 
-use super::value::Value;
-use super::{Expander, External, Template, execute, printf};
+use super::{Expander, External, Template, labels_value};
 use crate::alert::{Alert, AlertState};
 use crate::group::Asker;
-use crate::limits::{DEPTH_MAX, REASON_CHARS_MAX};
+use crate::limits::REASON_CHARS_MAX;
 use basics::Timestamp;
+use go_template::Value;
 use model::LabelSet;
 use promql::{Answer, PromqlError, Query};
 use std::sync::Arc;
@@ -51,8 +51,7 @@ impl Notification<'_> {
         let now_ms = self.alerts.iter().map(Alert::told_ms).max().unwrap_or(0);
         let mut expander = Expander::new(&NoStore, &external, now_ms);
         expander.is_json = self.is_json;
-        execute::run(program, &self.data(), &mut expander)
-            .map_err(|reason| reason.chars().take(REASON_CHARS_MAX).collect())
+        expander.run(program, &self.data()).map_err(|reason| reason.chars().take(REASON_CHARS_MAX).collect())
     }
 
     fn data(&self) -> Value {
@@ -63,11 +62,11 @@ impl Notification<'_> {
         let one = |alert: &Alert| {
             let ended_ms = if let AlertState::Resolved { at_ms } = alert.state { Some(at_ms) } else { None };
             map([
-                ("Annotations", Value::Labels(annotations(alert))),
+                ("Annotations", labels_value(&annotations(alert))),
                 ("EndsAt", time(ended_ms.unwrap_or(0))),
                 ("Fingerprint", Value::text(&format!("{:016x}", alert.fingerprint()))),
                 ("GeneratorURL", Value::text(&alert.url(self.external_url))),
-                ("Labels", Value::Labels(alert.labels.clone())),
+                ("Labels", labels_value(&alert.labels)),
                 ("StartsAt", time(alert.fired_ms.unwrap_or(alert.active_ms))),
                 ("Status", status(ended_ms.is_none())),
                 ("Value", Value::Float(alert.value)),
@@ -77,16 +76,16 @@ impl Notification<'_> {
             let shared = self.alerts.iter().map(pairs_of).reduce(|shared, own| {
                 LabelSet::new(shared.iter().filter(|(name, value)| own.value(name) == Some(value)).cloned().collect())
             });
-            Value::Labels(shared.unwrap_or_default())
+            labels_value(&shared.unwrap_or_default())
         };
         let name = self.alerts.first().map_or("", |alert| alert.labels.get("alertname"));
         let left_out = self.alerts.len().saturating_sub(self.shown);
         map([
-            ("Alerts", Value::Samples(self.alerts.iter().take(self.shown).map(one).collect())),
+            ("Alerts", Value::List(self.alerts.iter().take(self.shown).map(one).collect())),
             ("CommonAnnotations", common(&annotations)),
             ("CommonLabels", common(&|alert| alert.labels.clone())),
             ("ExternalURL", Value::text(self.external_url)),
-            ("GroupLabels", Value::Labels(LabelSet::new(vec![("alertname".into(), name.into())]))),
+            ("GroupLabels", labels_value(&LabelSet::new(vec![("alertname".into(), name.into())]))),
             ("Receiver", Value::text("outrigger")),
             ("Status", status(self.alerts.iter().any(Alert::is_active))),
             ("TruncatedAlerts", Value::Int(i64::try_from(left_out).unwrap_or(i64::MAX))),
@@ -100,15 +99,15 @@ fn status(is_firing: bool) -> Value {
 
 /// The entries must be sorted by their keys.
 fn map<const COUNT: usize>(entries: [(&str, Value); COUNT]) -> Value {
-    Value::Arguments(entries.into_iter().map(|(key, value)| (Arc::from(key), value)).collect())
+    Value::Map(entries.into_iter().map(|(key, value)| (Arc::from(key), value)).collect())
 }
 
 /// The methods that Alertmanager gives to lists of alerts and to labels.
 pub(super) fn method(of: &Value, name: &str) -> Option<Value> {
     let text = |text: &Arc<str>| Value::Text(text.clone());
     let items: Arc<[Value]> = match (of, name) {
-        (Value::Labels(labels), _) if labels.value(name).is_some() => return None,
-        (Value::Samples(alerts), "Firing" | "Resolved") => {
+        (Value::Labels(_), _) if of.field(name) != Some(Value::text("")) => return None,
+        (Value::List(alerts), "Firing" | "Resolved") => {
             let wanted = Some(status(name == "Firing"));
             alerts.iter().filter(|alert| alert.field("Status") == wanted).cloned().collect()
         }
@@ -119,7 +118,7 @@ pub(super) fn method(of: &Value, name: &str) -> Option<Value> {
         }
         _ => return None,
     };
-    Some(Value::Samples(items))
+    Some(Value::List(items))
 }
 
 /// A text on one line, in which no chat finds a mention, a tag, a disguised link or code.
@@ -138,61 +137,4 @@ pub fn strip_markup(text: &str) -> String {
         }
     }
     out
-}
-
-/// Appends a text as it is written between the quotes of a JSON string.
-pub(super) fn push_escaped(out: &mut String, text: &str) -> Result<(), String> {
-    text.chars().try_for_each(|letter| match letter {
-        '"' | '\\' => printf::push(out, &format!("\\{letter}")),
-        '\n' => printf::push(out, "\\n"),
-        '\0'..='\u{1f}' => printf::push(out, &format!("\\u{:04x}", u32::from(letter))),
-        _ => printf::push(out, letter.encode_utf8(&mut [0; 4])),
-    })
-}
-
-/// Whether JSON is inside a string after this piece of it.
-pub(super) fn is_in_string_after(piece: &str, mut is_in_string: bool) -> bool {
-    let mut bytes = piece.bytes();
-    while let Some(byte) = bytes.next() {
-        match byte {
-            b'"' => is_in_string = !is_in_string,
-            b'\\' => drop(bytes.next()),
-            _ => {}
-        }
-    }
-    is_in_string
-}
-
-/// Appends a value as JSON. A number that JSON cannot write is `null`.
-pub(super) fn push_json(out: &mut String, value: &Value, depth: usize) -> Result<(), String> {
-    let quoted = |out: &mut String, text: &str| {
-        printf::push(out, "\"").and_then(|()| push_escaped(out, text)).and_then(|()| printf::push(out, "\""))
-    };
-    match value {
-        _ if depth > DEPTH_MAX => Err(format!("the value is nested more than {DEPTH_MAX} deep")),
-        Value::Text(text) => quoted(out, text),
-        Value::Time(nanos) => quoted(out, &Timestamp(*nanos).to_string()),
-        Value::Bool(_) | Value::Int(_) => printf::push_value(out, value),
-        Value::Duration(nanos) => printf::push(out, &nanos.to_string()),
-        Value::Float(number) if number.is_finite() => printf::push_value(out, value),
-        Value::Nil | Value::Float(_) => printf::push(out, "null"),
-        Value::Labels(_) | Value::Arguments(_) | Value::Samples(_) => {
-            let is_list = matches!(value, Value::Samples(_));
-            printf::push(out, if is_list { "[" } else { "{" })?;
-            for (place, (key, element)) in (0..).map_while(|place| value.entry(place)).enumerate() {
-                printf::push(out, if place > 0 { "," } else { "" })?;
-                if !is_list {
-                    quoted(out, key.as_text()?).and_then(|()| printf::push(out, ":"))?;
-                }
-                push_json(out, &element, depth + 1)?;
-            }
-            printf::push(out, if is_list { "]" } else { "}" })
-        }
-        Value::Sample(labels, number) => push_json(
-            out,
-            &map([("Labels", Value::Labels(labels.clone())), ("Value", Value::Float(*number))]),
-            depth + 1,
-        ),
-        Value::Complex(..) | Value::Data(_) => Err(format!("unsupported type: {}", value.type_name())),
-    }
 }

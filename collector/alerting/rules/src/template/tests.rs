@@ -48,7 +48,7 @@ fn cases() -> Vec<[&'static str; 2]> {
 fn templates_expand_as_in_prometheus() {
     let differences = cases().into_iter().filter_map(|[text, expected]| {
         let found = expanded(text);
-        let is_right = match promql::notation::quoted(expected) {
+        let is_right = match basics::go_string::parse_lossy(expected) {
             Some((expected, _)) => found == expected,
             None => found.starts_with("<error expanding template: error executing template __alert_A: "),
         };

@@ -114,7 +114,7 @@ impl Parser<'_> {
         self.expect("=")?;
         if self.peek().kind == Kind::Name {
             let old = self.label()?;
-            return Ok((name, Template::of_label(&old), Some(old)));
+            return Ok((name, Template::Label(old.clone()), Some(old)));
         }
         Ok((name, self.string(|_, text| Template::new(text))?, None))
     }

@@ -1,7 +1,7 @@
 //! Calls of functions and aggregations, and the arguments that each takes.
 
+use super::Parser;
 use super::tokens::{Kind as TokenKind, Token};
-use super::{Parser, literals};
 use crate::PromqlError;
 use crate::functions::math::Math;
 use crate::functions::{self, Function};
@@ -90,7 +90,7 @@ impl Parser<'_, '_> {
         let name = self.take();
         let before = self.grouping(Some(name))?;
         let first = self.ahead(1);
-        let is_binary = || literals::unquote(first.text).is_some_and(|bytes| str::from_utf8(&bytes).is_err());
+        let is_binary = || basics::go_string::parse(first.text).is_ok_and(|(bytes, _)| str::from_utf8(&bytes).is_err());
         if operator == CountValues && first.kind == TokenKind::Quoted && is_binary() {
             return self.fail(first.start, format!("invalid label name {}", first.text));
         }

@@ -1,4 +1,4 @@
-//! The values of numbers, durations and quoted texts, which are written as in Go.
+//! The values of numbers and durations, which are written as in Go.
 
 use crate::limits::DURATION_MS_MAX;
 use basics::quantity::{QuantityError, parse_strict_duration};
@@ -28,34 +28,4 @@ pub(super) fn number(text: &str) -> Result<f64, String> {
 
 pub(super) fn too_long(duration: &str) -> String {
     format!("`{duration}` is longer than a thousand years")
-}
-
-/// The bytes of a text with its quotes; `None` if an escape is unknown.
-pub(crate) fn unquote(quoted: &str) -> Option<Vec<u8>> {
-    let mut rest = quoted.get(1..quoted.len().checked_sub(1)?)?;
-    let mut bytes = Vec::with_capacity(rest.len());
-    while let Some((plain, escape)) = rest.split_once('\\').filter(|_| !quoted.starts_with('`')) {
-        bytes.extend(plain.bytes());
-        let letter = escape.chars().next()?;
-        let (digits, radix) = match letter {
-            'x' => (1..3, 16),
-            'u' => (1..5, 16),
-            'U' => (1..9, 16),
-            '0'..='7' => (0..3, 8),
-            _ => {
-                bytes.push(b"\x07\x08\x0c\n\r\t\x0b\\'\""["abfnrtv\\'\"".find(letter)?]);
-                rest = &escape[1..];
-                continue;
-            }
-        };
-        rest = escape.get(digits.end..)?;
-        let code =
-            escape.get(digits)?.chars().try_fold(0, |code, digit| Some(code * radix + digit.to_digit(radix)?))?;
-        match letter {
-            'u' | 'U' => bytes.extend(char::from_u32(code)?.encode_utf8(&mut [0; 4]).bytes()),
-            _ => bytes.push(u8::try_from(code).ok()?),
-        }
-    }
-    bytes.extend(rest.bytes());
-    Some(bytes)
 }

@@ -136,7 +136,7 @@ fn expect(eval: &mut Eval, expectation: &str) {
         "no_warn" => eval.has_no_warning = true,
         "no_info" => eval.has_no_info = true,
         "ordered" => eval.is_ordered = true,
-        "string" => eval.text = Some(notation::quoted(rest).unwrap().0),
+        "string" => eval.text = Some(basics::go_string::parse_lossy(rest).unwrap().0),
         // range vector from 0 to 5m step 1m
         "range" => {
             let words: Vec<&str> = rest.split_whitespace().collect();

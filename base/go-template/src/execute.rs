@@ -1,14 +1,14 @@
 //! Runs the syntax tree of a template, and counts what it uses.
 
-use super::parse::{Branch, Node, Operand, Pipeline, Program, Term, VARIABLES};
+use super::buffer::TextBuffer;
+use super::environment::{Environment, Settings};
+use super::parse::{Branch, Node, Operand, Pipeline, Program, Term};
 use super::value::Value;
-use super::{Expander, builtins, functions, notification, printf, time};
-use crate::limits::{DEPTH_MAX, EXPANSION_BYTES_MAX, EXPANSION_QUERIES_MAX, EXPANSION_STEPS_MAX};
+use super::{builtins, json, printf, time};
+use crate::limits::{DEPTH_MAX, EXPANSION_STEPS_MAX};
 
-/// Steps between two looks at the clock. Templates with fewer steps are expanded even after the deadline.
-const STEPS_PER_CHECK: usize = 1_024;
-/// The same for the bytes that a template handles.
-const BYTES_PER_CHECK: usize = 64 * 1_024;
+/// The work that is reported for one step.
+const WORK_PER_STEP: usize = 64;
 
 /// How a list of nodes ended.
 #[derive(PartialEq)]
@@ -18,10 +18,10 @@ enum Flow {
     Continue,
 }
 
-struct Machine<'p, 'e> {
+struct Machine<'p> {
     program: &'p Program,
-    expander: &'p mut Expander<'e>,
-    out: String,
+    environment: &'p mut dyn Environment,
+    out: TextBuffer,
     /// Whether `out` ends inside a JSON string; `None` if it is not JSON.
     is_in_string: Option<bool>,
     variables: Vec<(&'p str, Value)>,
@@ -30,16 +30,23 @@ struct Machine<'p, 'e> {
     depth: usize,
     steps: usize,
     bytes: usize,
-    queries: usize,
+    bytes_max: usize,
 }
 
-pub(super) fn run(program: &Program, data: &Value, expander: &mut Expander<'_>) -> Result<String, String> {
-    let predefined = VARIABLES.iter().filter_map(|(name, field)| Some((*name, data.field(field)?)));
-    let (variables, out) = (predefined.chain([("$", data.clone())]).collect(), String::new());
-    let is_in_string = expander.is_json.then_some(false);
+/// Runs a template with `data` as its dot, and returns the output.
+pub fn run(
+    program: &Program,
+    data: &Value,
+    environment: &mut dyn Environment,
+    settings: Settings,
+) -> Result<String, String> {
+    let predefined = program.dialect.variables.iter().filter_map(|(name, field)| Some((*name, data.field(field)?)));
+    let (variables, out) =
+        (predefined.chain([("$", data.clone())]).collect(), TextBuffer::new(settings.text_bytes_max));
+    let is_in_string = settings.is_json.then_some(false);
     let mut machine = Machine {
         program,
-        expander,
+        environment,
         out,
         is_in_string,
         variables,
@@ -47,10 +54,12 @@ pub(super) fn run(program: &Program, data: &Value, expander: &mut Expander<'_>) 
         depth: 0,
         steps: 0,
         bytes: 0,
-        queries: 0,
+        bytes_max: settings.total_bytes_max,
     };
-    match (machine.list(&program.main, data), machine.failed_at) {
-        (Ok(_), _) => Ok(machine.out),
+    let result = machine.list(&program.main, data);
+    machine.environment.spend(machine.out.text.len())?;
+    match (result, machine.failed_at) {
+        (Ok(_), _) => Ok(machine.out.text),
         (Err(reason), Some(command)) => Err(format!("at <{command}>: {reason}")),
         (Err(reason), None) => Err(reason),
     }
@@ -67,22 +76,21 @@ fn is_json_already(pipeline: &Pipeline, text: &str) -> bool {
     }
 }
 
-impl<'p> Machine<'p, '_> {
+impl<'p> Machine<'p> {
     fn step(&mut self) -> Result<(), String> {
         self.steps += 1;
         if self.steps > EXPANSION_STEPS_MAX {
             return Err(format!("the template takes more than {EXPANSION_STEPS_MAX} steps"));
         }
-        if self.steps.is_multiple_of(STEPS_PER_CHECK) { self.expander.check_deadline() } else { Ok(()) }
+        self.environment.spend(WORK_PER_STEP)
     }
 
     fn charge(&mut self, bytes: usize) -> Result<(), String> {
-        let checks = self.bytes / BYTES_PER_CHECK;
         self.bytes = self.bytes.saturating_add(bytes);
-        if self.bytes > EXPANSION_BYTES_MAX {
-            return Err(format!("the template handles more than {EXPANSION_BYTES_MAX} bytes"));
+        if self.bytes > self.bytes_max {
+            return Err(format!("the template handles more than {} bytes", self.bytes_max));
         }
-        if self.bytes / BYTES_PER_CHECK > checks { self.expander.check_deadline() } else { Ok(()) }
+        self.environment.spend(bytes)
     }
 
     fn nested<T>(&mut self, work: impl FnOnce(&mut Self) -> Result<T, String>) -> Result<T, String> {
@@ -109,18 +117,18 @@ impl<'p> Machine<'p, '_> {
     fn node(&mut self, node: &'p Node, dot: &Value) -> Result<Flow, String> {
         match node {
             Node::Text(text) => {
-                printf::push(&mut self.out, text)?;
-                self.is_in_string =
-                    self.is_in_string.map(|is_inside| notification::is_in_string_after(text, is_inside));
+                self.out.append(text)?;
+                self.is_in_string = self.is_in_string.map(|is_inside| json::is_in_string_after(text, is_inside));
             }
             Node::Action(pipeline) => match self.pipeline(pipeline, dot)? {
                 _ if !pipeline.variables.is_empty() => {}
-                Value::Nil => printf::push(&mut self.out, "<no value>")?,
+                Value::Nil => self.out.append("<no value>")?,
                 value if self.is_in_string == Some(true) => {
-                    notification::push_escaped(&mut self.out, &printf::print(&[value])?)?;
+                    let text = printf::print(&[value], self.out.bytes_max)?;
+                    json::push_escaped(&mut self.out, &text)?;
                 }
                 Value::Text(text) if self.is_in_string.is_some() && !is_json_already(pipeline, &text) => {
-                    notification::push_json(&mut self.out, &Value::Text(text), 0)?;
+                    json::push_json(&mut self.out, &Value::Text(text), 0)?;
                 }
                 value => printf::push_value(&mut self.out, &value)?,
             },
@@ -153,7 +161,7 @@ impl<'p> Machine<'p, '_> {
             Value::Int(_) if branch.pipeline.variables.len() > 1 => {
                 return Err("can't use an integer to iterate over more than one variable".to_owned());
             }
-            Value::Nil | Value::Int(_) | Value::Labels(_) | Value::Arguments(_) | Value::Samples(_) => {}
+            Value::Nil | Value::Int(_) | Value::Labels(_) | Value::Map(_) | Value::List(_) => {}
             _ => return Err(format!("range can't iterate over a {}", over.type_name())),
         }
         if over.entry(0).is_none() {
@@ -231,15 +239,16 @@ impl<'p> Machine<'p, '_> {
                 Value::Nil => Value::Nil,
                 Value::Time(_) | Value::Duration(_) => {
                     let is_last = place + 1 == operand.fields.len();
-                    let result =
-                        time::method(&value, name, &if is_last { std::mem::take(&mut arguments) } else { vec![] })?;
+                    let own = if is_last { std::mem::take(&mut arguments) } else { vec![] };
+                    let result = time::method(&value, name, &own, self.out.bytes_max)?;
                     self.charge(result.weight())?;
                     result
                 }
-                _ => match notification::method(&value, name) {
+                _ => match self.environment.method(&value, name) {
                     Some(list) => self.charge(value.weight()).map(|()| list)?,
-                    None => value
-                        .field(name)
+                    None => self
+                        .environment
+                        .field(&value, name)
                         .ok_or_else(|| format!("can't evaluate field {name} in type {}", value.type_name()))?,
                 },
             };
@@ -278,25 +287,16 @@ impl<'p> Machine<'p, '_> {
         let arguments = self.arguments(operands, piped, dot)?;
         let result = match (name, &arguments[..]) {
             ("tmpl", [template, data]) => {
-                let (outer, is_in_string) = (std::mem::take(&mut self.out), self.is_in_string.take());
+                let (outer, is_in_string) = (std::mem::take(&mut self.out.text), self.is_in_string.take());
                 self.template(template.as_text()?, data)?;
                 self.is_in_string = is_in_string;
-                Ok(Value::Text(std::mem::replace(&mut self.out, outer).into()))
+                Ok(Value::Text(std::mem::replace(&mut self.out.text, outer).into()))
             }
-            ("query", _) if self.queries == EXPANSION_QUERIES_MAX => {
-                Err(format!("the template makes more than {EXPANSION_QUERIES_MAX} queries"))
-            }
-            _ if builtins::NAMES.contains(&name) => builtins::call(name, &arguments),
-            _ => functions::call(name, &arguments, self.expander),
+            _ if self.program.dialect.functions.contains(&name) => self.environment.call(name, &arguments),
+            _ => builtins::call(name, &arguments, self.environment, self.out.bytes_max),
         };
         let value = result.map_err(|reason| format!("error calling {name}: {reason}"))?;
-        if let ("query", Value::Samples(samples)) = (name, &value) {
-            self.queries += 1;
-            self.charge(
-                samples.iter().filter_map(|sample| sample.field("Labels")).map(|labels| labels.weight()).sum(),
-            )?;
-        }
-        self.charge(value.weight())?;
+        self.charge(self.environment.result_bytes(name, &value))?;
         Ok(value)
     }
 }

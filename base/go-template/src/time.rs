@@ -1,6 +1,6 @@
-//! Go's `time.Time` and `time.Duration`, which `toTime` and `toDuration` return. All times are in UTC.
+//! Go's `time.Time` and `time.Duration`. All times are in UTC.
 
-use super::printf::push;
+use super::buffer::TextBuffer;
 use super::value::Value;
 use chrono::{DateTime, Datelike, Timelike};
 
@@ -18,20 +18,9 @@ const LAYOUT: &[(&str, &str)] = &[
     ("-07", "+00"), ("Z07:00:00", "Z"), ("Z070000", "Z"), ("Z07:00", "Z"), ("Z0700", "Z"), ("Z07", "Z"),
 ];
 
-#[allow(clippy::cast_possible_truncation)]
-pub(super) fn nanos(seconds: f64) -> Result<i64, String> {
-    let nanos = seconds * 1e9;
-    if nanos.abs() < i64::MAX as f64 { Ok(nanos as i64) } else { Err(format!("{seconds:e} seconds overflow int64")) }
-}
-
-/// Prometheus keeps the milliseconds of a time.
-pub(super) fn of_seconds(seconds: f64) -> Result<Value, String> {
-    Ok(Value::Time(nanos(seconds)? / 1_000_000 * 1_000_000))
-}
-
-pub(super) fn method(of: &Value, name: &str, arguments: &[Value]) -> Result<Value, String> {
+pub(super) fn method(of: &Value, name: &str, arguments: &[Value], bytes_max: usize) -> Result<Value, String> {
     if let (Value::Time(time), "Format", [layout]) = (of, name, arguments) {
-        return Ok(Value::text(&format(*time, layout.as_text()?)?));
+        return Ok(Value::text(&format(*time, layout.as_text()?, bytes_max)?));
     }
     let result = match of {
         Value::Time(time) => time_method(*time, name, arguments),
@@ -96,7 +85,7 @@ fn rounded(nanos: i128, method: &str, unit: i64) -> i128 {
 }
 
 pub(super) fn time_text(nanos: i64) -> String {
-    format(nanos, "2006-01-02 15:04:05.999999999 -0700 MST").unwrap_or_default()
+    format(nanos, "2006-01-02 15:04:05.999999999 -0700 MST", usize::MAX).unwrap_or_default()
 }
 
 /// `1h2m3.5s`, `250ms`.
@@ -119,8 +108,8 @@ pub(super) fn duration_text(nanos: i64) -> String {
     format!("{sign}{text}")
 }
 
-fn format(nanos: i64, layout: &str) -> Result<String, String> {
-    let (time, mut out, mut rest) = (DateTime::from_timestamp_nanos(nanos), String::new(), layout);
+fn format(nanos: i64, layout: &str, bytes_max: usize) -> Result<String, String> {
+    let (time, mut out, mut rest) = (DateTime::from_timestamp_nanos(nanos), TextBuffer::new(bytes_max), layout);
     while let Some(first) = rest.chars().next() {
         let after = &rest[first.len_utf8()..];
         let digits =
@@ -135,10 +124,10 @@ fn format(nanos: i64, layout: &str) -> Result<String, String> {
         } else {
             (first.to_string(), first.len_utf8())
         };
-        push(&mut out, &text)?;
+        out.append(&text)?;
         rest = &rest[length..];
     }
-    Ok(out)
+    Ok(out.text)
 }
 
 /// `Jan` and `Mon` are no elements at the start of a longer word, such as `Month`.

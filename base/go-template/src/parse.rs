@@ -1,27 +1,26 @@
 //! The syntax tree of a template, and its parser.
 
+use super::builtins;
+use super::environment::Dialect;
 use super::lex::{self, Kind, Token};
 use super::value::Value;
-use super::{builtins, functions};
 use crate::limits::{DEPTH_MAX, VARIABLES_MAX};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-/// The variables that Prometheus defines, and the fields of the data that they hold.
-pub(super) const VARIABLES: [(&str, &str); 4] = [
-    ("$labels", "Labels"),
-    ("$externalLabels", "ExternalLabels"),
-    ("$externalURL", "ExternalURL"),
-    ("$value", "Value"),
-];
 /// Characters of a command that an error message quotes.
 const QUOTED_MAX: usize = 80;
 
+/// A parsed template.
 #[derive(Debug, Default)]
-pub(super) struct Program {
+pub struct Program {
     pub(super) main: Vec<Node>,
     /// Templates from `define` and `block`.
     pub(super) named: BTreeMap<String, Vec<Node>>,
-    pub(super) prints_value: bool,
+    pub(super) dialect: Dialect,
+    printed_names: BTreeSet<String>,
+    data_fields: BTreeSet<Arc<str>>,
+    uses_whole_data: bool,
 }
 
 #[derive(Debug)]
@@ -90,18 +89,42 @@ struct Parser<'t> {
     variables: Vec<&'t str>,
     depth: usize,
     is_in_range: bool,
-    value_uses: usize,
+    /// Whether `with` or `range` has replaced the dot.
+    is_dot_replaced: bool,
+    /// The variables and single fields in the current action.
+    used_names: Vec<String>,
     program: Program,
 }
 
-pub(super) fn program(text: &str) -> Result<Program, String> {
-    let tokens = &lex::tokens(text)?;
-    let (variables, program) = (VARIABLES.iter().map(|(name, _)| *name).chain(["$"]).collect(), Program::default());
-    let mut parser = Parser { text, tokens, end: 0, variables, depth: 0, is_in_range: false, value_uses: 0, program };
-    match parser.list()? {
-        (main, Ending::Template) => Ok(Program { main, ..parser.program }),
-        (_, Ending::End) => Err("unexpected {{end}}".to_owned()),
-        (_, Ending::Else) => Err("unexpected {{else}}".to_owned()),
+impl Program {
+    /// Parses a template. The error is the first syntax error, unknown function or undefined variable.
+    pub fn parse(text: &str, dialect: Dialect) -> Result<Program, String> {
+        let mut parser = Parser {
+            text,
+            tokens: &lex::tokens(text)?,
+            end: 0,
+            variables: dialect.variables.iter().map(|(name, _)| *name).chain(["$"]).collect(),
+            depth: 0,
+            is_in_range: false,
+            is_dot_replaced: false,
+            used_names: Vec::new(),
+            program: Program { dialect, ..Program::default() },
+        };
+        match parser.list()? {
+            (main, Ending::Template) => Ok(Program { main, ..parser.program }),
+            (_, Ending::End) => Err("unexpected {{end}}".to_owned()),
+            (_, Ending::Else) => Err("unexpected {{else}}".to_owned()),
+        }
+    }
+
+    /// Whether an action prints something that uses this variable (`$value`) or field (`Value`). Conditions do not count.
+    pub fn prints(&self, name: &str) -> bool {
+        self.printed_names.contains(name)
+    }
+
+    /// Lists the fields of the data that the template may read through `.` and `$`. `None` means that it may read any.
+    pub fn data_fields(&self) -> Option<&BTreeSet<Arc<str>>> {
+        (!self.uses_whole_data).then_some(&self.data_fields)
     }
 }
 
@@ -161,9 +184,11 @@ impl<'t> Parser<'t> {
                     }
                 }
                 _ => {
-                    let uses = self.value_uses;
+                    self.used_names.clear();
                     let pipeline = self.pipeline("}}", 1)?;
-                    self.program.prints_value |= self.value_uses > uses && pipeline.variables.is_empty();
+                    if pipeline.variables.is_empty() {
+                        self.program.printed_names.extend(self.used_names.drain(..));
+                    }
                     nodes.push(Node::Action(pipeline));
                 }
             }
@@ -226,7 +251,10 @@ impl<'t> Parser<'t> {
         let (scope, was_in_range, is_range) = (self.variables.len(), self.is_in_range, keyword == "range");
         let pipeline = self.pipeline("}}", if is_range { 2 } else { 1 })?;
         self.is_in_range |= is_range;
+        let was_dot_replaced = self.is_dot_replaced;
+        self.is_dot_replaced |= keyword != "if";
         let (then, ending) = self.list()?;
+        self.is_dot_replaced = was_dot_replaced;
         self.is_in_range = was_in_range;
         let otherwise = match ending {
             Ending::Template => return Err(format!("{{{{{keyword}}}}} lacks its {{{{end}}}}")),
@@ -297,7 +325,9 @@ impl<'t> Parser<'t> {
             Some(Kind::Constant(value)) => Term::Constant(value.clone()),
             Some(Kind::Variable(name)) if self.variables.contains(name) => Term::Variable((*name).to_owned()),
             Some(Kind::Variable(name)) => return Err(format!("undefined variable {name:?}")),
-            Some(Kind::Word(name)) if builtins::NAMES.contains(name) || functions::NAMES.contains(name) => {
+            Some(Kind::Word(name))
+                if builtins::NAMES.contains(name) || self.program.dialect.functions.contains(name) =>
+            {
                 Term::Function((*name).to_owned())
             }
             Some(Kind::Word(name)) => return Err(format!("function {name:?} not defined")),
@@ -316,8 +346,25 @@ impl<'t> Parser<'t> {
             fields.push((*name).to_owned());
             self.advance();
         }
-        let is_value = matches!(&term, Term::Variable(name) if name == "$value") || fields == ["Value"];
-        self.value_uses += usize::from(is_value);
+        self.record_use(&term, &fields);
         Ok(Operand { term, fields })
+    }
+
+    fn record_use(&mut self, term: &Term, fields: &[String]) {
+        let may_be_data = match term {
+            Term::Dot => !self.is_dot_replaced,
+            Term::Variable(name) => {
+                self.used_names.push(name.clone());
+                name == "$"
+            }
+            Term::Constant(_) | Term::Function(_) | Term::Pipeline(_) => false,
+        };
+        if may_be_data {
+            self.program.uses_whole_data |= fields.is_empty();
+            self.program.data_fields.extend(fields.first().map(|name| name.as_str().into()));
+        }
+        if let [name] = fields {
+            self.used_names.push(name.clone());
+        }
     }
 }

@@ -1,6 +1,8 @@
 //! The functions that are built into Go's templates. `and` and `or` evaluate lazily, so they are in `execute`.
 
-use super::printf::{self, push};
+use super::buffer::TextBuffer;
+use super::environment::Environment;
+use super::printf;
 use super::value::Value;
 use std::cmp::Ordering;
 
@@ -9,9 +11,15 @@ pub(super) const NAMES: &[&str] = &[
     "println", "slice", "urlquery",
 ];
 
-pub(super) fn call(name: &str, arguments: &[Value]) -> Result<Value, String> {
+pub(super) fn call(
+    name: &str,
+    arguments: &[Value],
+    environment: &dyn Environment,
+    bytes_max: usize,
+) -> Result<Value, String> {
     let is_less = |one, other| Ok::<_, String>(order(one, other)? == Some(Ordering::Less));
     let is_at_most = |one, other| Ok::<_, String>(order(one, other)?.is_some_and(Ordering::is_le));
+    let print = || printf::print(arguments, bytes_max);
     Ok(match (name, arguments) {
         ("not", [value]) => Value::Bool(!value.is_true()),
         ("eq", [one, others @ ..]) if !others.is_empty() => {
@@ -28,20 +36,23 @@ pub(super) fn call(name: &str, arguments: &[Value]) -> Result<Value, String> {
             let length = value.length().ok_or_else(|| format!("len of type {}", value.type_name()))?;
             Value::Int(i64::try_from(length).unwrap_or(i64::MAX))
         }
-        ("index", [value, keys @ ..]) => keys.iter().try_fold(value.clone(), |value, key| index(&value, key))?,
+        ("index", [value, keys @ ..]) => {
+            keys.iter().try_fold(value.clone(), |value, key| index(&value, key, environment))?
+        }
         ("slice", [value, bounds @ ..]) => slice(value, bounds)?,
         ("call", [value, ..]) => return Err(format!("non-function of type {}", value.type_name())),
-        ("print", _) => Value::text(&printf::print(arguments)?),
-        ("println", _) => Value::text(&printf::println(arguments)?),
-        ("printf", [format, values @ ..]) => Value::text(&printf::printf(format.as_text()?, values)?),
-        ("html", _) => Value::text(&escaped(&printf::print(arguments)?, html)?),
-        ("js", _) => Value::text(&escaped(&printf::print(arguments)?, javascript)?),
-        ("urlquery", _) => Value::text(&url_query(&printf::print(arguments)?)?),
+        ("print", _) => Value::text(&print()?),
+        ("println", _) => Value::text(&printf::println(arguments, bytes_max)?),
+        ("printf", [format, values @ ..]) => Value::text(&printf::printf(format.as_text()?, values, bytes_max)?),
+        ("html", _) => Value::text(&escaped(&print()?, bytes_max, html)?),
+        ("js", _) => Value::text(&escaped(&print()?, bytes_max, javascript)?),
+        ("urlquery", _) => Value::text(&url_query(&print()?, bytes_max)?),
         _ => return Err(wrong_count(name, arguments)),
     })
 }
 
-pub(super) fn wrong_count(name: &str, arguments: &[Value]) -> String {
+/// Returns the error for a call with too few or too many arguments.
+pub fn wrong_count(name: &str, arguments: &[Value]) -> String {
     format!("wrong number of args for {name}: got {}", arguments.len())
 }
 
@@ -53,7 +64,8 @@ fn is_equal(one: &Value, other: &Value) -> Result<bool, String> {
     match (one, other) {
         (Value::Nil, _) | (_, Value::Nil) => Ok(one == other),
         _ if one.type_name() != other.type_name() => Err(incompatible(one, other)),
-        (Value::Labels(_) | Value::Arguments(_) | Value::Samples(_) | Value::Data(_), _) => {
+        (Value::Struct(record), _) if record.type_name.starts_with('*') => Ok(one == other),
+        (Value::Labels(_) | Value::Map(_) | Value::List(_) | Value::Struct(_), _) => {
             Err(format!("non-comparable type {}", one.type_name()))
         }
         _ => Ok(one == other),
@@ -78,10 +90,10 @@ fn place(index: &Value, end: usize) -> Result<usize, String> {
     usize::try_from(*index).ok().filter(|place| *place < end).ok_or_else(|| format!("index out of range: {index}"))
 }
 
-fn index(value: &Value, key: &Value) -> Result<Value, String> {
+fn index(value: &Value, key: &Value, environment: &dyn Environment) -> Result<Value, String> {
     match value {
-        Value::Labels(_) | Value::Arguments(_) => Ok(value.field(key.as_text()?).unwrap_or(Value::Nil)),
-        Value::Samples(samples) => Ok(samples[place(key, samples.len())?].clone()),
+        Value::Labels(_) | Value::Map(_) => Ok(environment.field(value, key.as_text()?).unwrap_or(Value::Nil)),
+        Value::List(items) => Ok(items[place(key, items.len())?].clone()),
         Value::Text(text) => Ok(Value::Int(text.as_bytes()[place(key, text.len())?].into())),
         _ => Err(format!("can't index item of type {}", value.type_name())),
     }
@@ -96,17 +108,17 @@ fn slice(value: &Value, bounds: &[Value]) -> Result<Value, String> {
     let range = bounds.first().copied().unwrap_or(0)..bounds.get(1).copied().unwrap_or(length);
     match value {
         Value::Text(text) if bounds.len() <= 2 => Ok(Value::text(&String::from_utf8_lossy(&text.as_bytes()[range]))),
-        Value::Samples(samples) if bounds.len() <= 3 => Ok(Value::Samples(samples[range].into())),
+        Value::List(items) if bounds.len() <= 3 => Ok(Value::List(items[range].into())),
         _ => Err(format!("can't slice item of type {} with {} indexes", value.type_name(), bounds.len())),
     }
 }
 
-fn escaped(text: &str, escape: fn(char) -> Option<String>) -> Result<String, String> {
-    let mut out = String::new();
+fn escaped(text: &str, bytes_max: usize, escape: fn(char) -> Option<String>) -> Result<String, String> {
+    let mut out = TextBuffer::new(bytes_max);
     for letter in text.chars() {
-        push(&mut out, &escape(letter).unwrap_or_else(|| letter.to_string()))?;
+        out.append(&escape(letter).unwrap_or_else(|| letter.to_string()))?;
     }
-    Ok(out)
+    Ok(out.text)
 }
 
 fn html(letter: char) -> Option<String> {
@@ -123,8 +135,8 @@ fn javascript(letter: char) -> Option<String> {
 }
 
 /// Escapes a text for the query of a URL.
-pub(crate) fn url_query(text: &str) -> Result<String, String> {
-    escaped(text, |letter| match letter {
+pub fn url_query(text: &str, bytes_max: usize) -> Result<String, String> {
+    escaped(text, bytes_max, |letter| match letter {
         ' ' => Some("+".to_owned()),
         _ if letter.is_ascii_alphanumeric() || "-_.~".contains(letter) => None,
         _ => Some(letter.to_string().bytes().map(|byte| format!("%{byte:02X}")).collect()),

@@ -2,9 +2,10 @@
 //!
 //! As in Go, a verb that does not fit its value is no error: it prints a note such as `%!d(float64=1.5)`.
 
+use super::buffer::TextBuffer;
 use super::time;
 use super::value::Value;
-use crate::limits::TEXT_BYTES_MAX;
+use crate::limits::FORMAT_BYTES_MAX;
 
 /// Largest width or precision.
 const WIDTH_MAX: usize = 10_000;
@@ -31,74 +32,68 @@ struct Format<'a> {
     has_bad_index: bool,
 }
 
-pub(super) fn too_long() -> String {
-    format!("a text becomes longer than {TEXT_BYTES_MAX} bytes")
-}
-
-/// Appends within the limit of a text's length.
-pub(super) fn push(out: &mut String, text: &str) -> Result<(), String> {
-    if out.len() + text.len() > TEXT_BYTES_MAX {
-        return Err(too_long());
-    }
-    out.push_str(text);
-    Ok(())
-}
-
 /// Appends a value as `%v` does.
-pub(super) fn push_value(out: &mut String, value: &Value) -> Result<(), String> {
-    Directive { verb: 'v', ..Directive::default() }.write(out, value)
+pub(super) fn push_value(out: &mut TextBuffer, value: &Value) -> Result<(), String> {
+    match value {
+        Value::Text(text) => out.append(text),
+        _ => Directive { verb: 'v', ..Directive::default() }.write(out, value),
+    }
 }
 
-pub(super) fn print(values: &[Value]) -> Result<String, String> {
-    joined(values, |pair| !pair.iter().any(|value| matches!(value, Value::Text(_))))
+/// Formats values as Go's `fmt.Sprint` does.
+pub fn print(values: &[Value], bytes_max: usize) -> Result<String, String> {
+    joined(values, bytes_max, |pair| !pair.iter().any(|value| matches!(value, Value::Text(_))))
 }
 
-pub(super) fn println(values: &[Value]) -> Result<String, String> {
-    Ok(joined(values, |_| true)? + "\n")
+pub(super) fn println(values: &[Value], bytes_max: usize) -> Result<String, String> {
+    Ok(joined(values, bytes_max, |_| true)? + "\n")
 }
 
-fn joined(values: &[Value], needs_space: fn(&[Value]) -> bool) -> Result<String, String> {
-    let mut out = String::new();
+fn joined(values: &[Value], bytes_max: usize, needs_space: fn(&[Value]) -> bool) -> Result<String, String> {
+    let mut out = TextBuffer::new(bytes_max);
     for (place, value) in values.iter().enumerate() {
         if place > 0 && needs_space(&values[place - 1..=place]) {
-            out.push(' ');
+            out.text.push(' ');
         }
         push_value(&mut out, value)?;
     }
-    Ok(out)
+    Ok(out.text)
 }
 
-pub(super) fn printf(format: &str, values: &[Value]) -> Result<String, String> {
-    let mut out = String::new();
+pub(super) fn printf(format: &str, values: &[Value], bytes_max: usize) -> Result<String, String> {
+    if format.len() > FORMAT_BYTES_MAX {
+        return Err(format!("the format is longer than {FORMAT_BYTES_MAX} bytes"));
+    }
+    let mut out = TextBuffer::new(bytes_max);
     let mut format = Format { rest: format, values, next: 0, is_reordered: false, has_bad_index: false };
     while let Some((text, rest)) = format.rest.split_once('%') {
-        push(&mut out, text)?;
+        out.append(text)?;
         format.rest = rest;
-        let Some(directive) = format.directive(&mut out) else { return Ok(out + "%!(NOVERB)") };
+        let Some(directive) = format.directive(&mut out) else { return Ok(out.text + "%!(NOVERB)") };
         match directive.verb {
-            '%' => out.push('%'),
-            verb if format.has_bad_index => out.push_str(&format!("%!{verb}(BADINDEX)")),
+            '%' => out.text.push('%'),
+            verb if format.has_bad_index => out.text.push_str(&format!("%!{verb}(BADINDEX)")),
             verb => match format.value() {
                 Some(value) => directive.write(&mut out, value)?,
-                None => out.push_str(&format!("%!{verb}(MISSING)")),
+                None => out.text.push_str(&format!("%!{verb}(MISSING)")),
             },
         }
     }
-    push(&mut out, format.rest)?;
+    out.append(format.rest)?;
     if !format.is_reordered && format.next < values.len() {
         for (place, value) in values[format.next..].iter().enumerate() {
-            out.push_str(if place == 0 { "%!(EXTRA " } else { ", " });
+            out.text.push_str(if place == 0 { "%!(EXTRA " } else { ", " });
             push_typed(&mut out, value)?;
         }
-        out.push(')');
+        out.text.push(')');
     }
-    Ok(out)
+    Ok(out.text)
 }
 
-fn push_typed(out: &mut String, value: &Value) -> Result<(), String> {
+fn push_typed(out: &mut TextBuffer, value: &Value) -> Result<(), String> {
     if *value != Value::Nil {
-        out.push_str(value.type_name());
-        out.push('=');
+        out.text.push_str(value.type_name());
+        out.text.push('=');
     }
     push_value(out, value)
 }
@@ -135,7 +130,7 @@ impl<'a> Format<'a> {
         (number.unsigned_abs() <= WIDTH_MAX as u64).then_some(number)
     }
 
-    fn directive(&mut self, out: &mut String) -> Option<Directive> {
+    fn directive(&mut self, out: &mut TextBuffer) -> Option<Directive> {
         let (flags, rest) = self.rest.split_at(self.rest.bytes().take_while(|byte| b"+-# 0".contains(byte)).count());
         (self.rest, self.has_bad_index) = (rest, false);
         let [plus, minus, sharp, space, zero] = ['+', '-', '#', ' ', '0'].map(|flag| flags.contains(flag));
@@ -145,12 +140,12 @@ impl<'a> Format<'a> {
                 directive.width = usize::try_from(width.abs()).ok()?;
                 directive.minus |= width < 0;
             }
-            None => out.push_str("%!(BADWIDTH)"),
+            None => out.text.push_str("%!(BADWIDTH)"),
         }
         if self.accept('.') {
             directive.precision = self.number().and_then(|precision| precision.try_into().ok());
             if directive.precision.is_none() {
-                out.push_str("%!(BADPREC)");
+                out.text.push_str("%!(BADPREC)");
             }
         }
         self.index();
@@ -161,7 +156,7 @@ impl<'a> Format<'a> {
 }
 
 impl Directive {
-    fn write(self, out: &mut String, value: &Value) -> Result<(), String> {
+    fn write(self, out: &mut TextBuffer, value: &Value) -> Result<(), String> {
         let is_syntax = self.sharp && self.verb == 'v';
         let text = match (value, self.verb) {
             (_, 'T') | (Value::Nil, 'v') => Some(self.padded(value.type_name())),
@@ -178,45 +173,44 @@ impl Directive {
             (Value::Text(text), _) => self.text(text),
             (Value::Time(nanos), _) => self.text(&time::time_text(*nanos)),
             (Value::Duration(nanos), _) => self.text(&time::duration_text(*nanos)),
-            (Value::Labels(_) | Value::Arguments(_) | Value::Samples(_), _) => {
-                let is_map = !matches!(value, Value::Samples(_));
+            (Value::Labels(_) | Value::Map(_) | Value::List(_), _) => {
+                let is_map = !matches!(value, Value::List(_));
                 let opening = if is_map { "map[" } else { "[" };
-                push(out, &if is_syntax { format!("{}{{", value.type_name()) } else { opening.to_owned() })?;
+                out.append(&if is_syntax { format!("{}{{", value.type_name()) } else { opening.to_owned() })?;
                 for (place, (key, element)) in (0..).map_while(|place| value.entry(place)).enumerate() {
                     if place > 0 {
-                        out.push_str(if is_syntax { ", " } else { " " });
+                        out.text.push_str(if is_syntax { ", " } else { " " });
                     }
                     if is_map {
                         self.write(out, &key)?;
-                        out.push(':');
+                        out.text.push(':');
                     }
                     self.write(out, &element)?;
                 }
                 Some(if is_syntax { "}" } else { "]" }.to_owned())
             }
-            (Value::Sample(..) | Value::Data(_), _) => {
-                let names = ["Labels", "ExternalLabels", "ExternalURL", "Value"].into_iter();
-                for (place, (name, field)) in names.filter_map(|name| Some((name, value.field(name)?))).enumerate() {
-                    out.push(if place == 0 { '{' } else { ' ' });
+            (Value::Struct(record), _) => {
+                for (place, (name, field)) in record.fields.iter().enumerate() {
+                    out.text.push(if place == 0 { '{' } else { ' ' });
                     if self.verb == 'v' && (self.plus || self.sharp) {
-                        out.push_str(&format!("{name}:"));
+                        out.text.push_str(&format!("{name}:"));
                     }
-                    self.write(out, &field)?;
+                    self.write(out, field)?;
                 }
                 Some("}".to_owned())
             }
         };
         if let Some(text) = text {
-            return push(out, &text);
+            return out.append(&text);
         }
-        out.push_str(&format!("%!{}(", self.verb));
+        out.text.push_str(&format!("%!{}(", self.verb));
         if *value == Value::Nil {
-            return push(out, "<nil>)");
+            return out.append("<nil>)");
         }
-        out.push_str(&format!("{}=", value.type_name()));
+        out.text.push_str(&format!("{}=", value.type_name()));
         let verb = if matches!(value, Value::Float(_)) { 'g' } else { 'v' };
         Directive { verb, sharp: false, ..self }.write(out, value)?;
-        push(out, ")")
+        out.append(")")
     }
 
     fn padded(self, text: &str) -> String {
@@ -321,7 +315,7 @@ impl Directive {
 }
 
 /// `%g`: that many significant digits, or as many as identify the number.
-pub(super) fn general(number: f64, precision: Option<usize>) -> String {
+pub fn general(number: f64, precision: Option<usize>) -> String {
     if !number.is_finite() {
         return if number.is_nan() {
             "NaN"

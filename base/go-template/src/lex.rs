@@ -79,7 +79,8 @@ fn token(text: &str) -> Result<(Kind<'_>, usize), String> {
         '.' if !second.is_ascii_digit() => (Kind::Sign("."), 1),
         '=' | '|' | '(' | ')' | ',' => (Kind::Sign(&text[..1]), 1),
         '"' | '`' | '\'' => {
-            let (content, after) = promql::notation::quoted(text).ok_or("unterminated or invalid quoted string")?;
+            let (content, after) =
+                basics::go_string::parse_lossy(text).ok_or("unterminated or invalid quoted string")?;
             let mut letters = content.chars();
             let value = match (first, letters.next(), letters.next()) {
                 ('\'', Some(letter), None) => Value::Int(u32::from(letter).into()),

@@ -1,0 +1,32 @@
+//! A text with a length limit.
+
+/// Collects the output of a template or a function.
+#[derive(Debug)]
+pub struct TextBuffer {
+    /// The output so far. Direct writes are not checked until the next [`TextBuffer::append`].
+    pub text: String,
+    /// The limit.
+    pub bytes_max: usize,
+}
+
+impl TextBuffer {
+    /// Creates an empty buffer.
+    pub fn new(bytes_max: usize) -> TextBuffer {
+        TextBuffer { text: String::new(), bytes_max }
+    }
+
+    /// Fails unless this many more bytes fit.
+    pub fn check_space(&self, bytes: usize) -> Result<(), String> {
+        if self.text.len() + bytes > self.bytes_max {
+            return Err(format!("a text becomes longer than {} bytes", self.bytes_max));
+        }
+        Ok(())
+    }
+
+    /// Appends a text, or fails at the limit.
+    pub fn append(&mut self, text: &str) -> Result<(), String> {
+        self.check_space(text.len())?;
+        self.text.push_str(text);
+        Ok(())
+    }
+}
