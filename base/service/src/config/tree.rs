@@ -1,12 +1,11 @@
-//! Parses YAML into a tree with locations.
+//! Turns YAML into the tree of a configuration, and substitutes variables.
 //!
 //! Only the YAML that a configuration needs is supported: one document of mappings, lists and scalars. Anchors, aliases
 //! and tags are refused, because they let a file say one thing and mean another.
 
 use std::borrow::Cow;
-use std::iter::Peekable;
 
-use granit_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span, StrInput};
+use yaml::{Settings, YamlError};
 
 use super::environment::{substitute, without_defaults};
 use super::mistakes::{Location, Mistakes};
@@ -43,86 +42,75 @@ pub(crate) struct Entry {
 
 /// Reads a text; `None` if it is not YAML, which is then the only mistake that can be reported.
 pub(crate) fn read(text: &str, env: Lookup<'_>, mistakes: &mut Mistakes) -> Option<Node> {
-    let mut reader = TreeReader { events: Parser::new_from_str(text).peekable(), env, mistakes, nodes: 0 };
-    match reader.document() {
-        Ok(node) => Some(node),
-        Err(Stop::Syntax(error)) => {
-            let place = place_of(error.marker());
+    // Without aliases, the size of the file already limits the bytes.
+    let settings = Settings {
+        expands_aliases: false,
+        bytes_max: usize::MAX,
+        values_max: CONFIG_NODES_MAX,
+        depth_max: CONFIG_DEPTH_MAX,
+    };
+    match yaml::documents(text, settings) {
+        Ok(documents) => Some(TreeReader { env, mistakes }.root(&documents)),
+        Err(YamlError::Syntax(error) | YamlError::Expansion(error)) => {
+            let place = Location { line: error.line, column: error.column };
             let line = text.lines().nth(place.line.saturating_sub(1)).unwrap_or_default();
             let has_tab = line.trim_start_matches(' ').starts_with('\t');
             let allowed = if has_tab { "spaces for indentation, never tabs" } else { "valid YAML 1.2" };
-            mistakes.note(place, "", format!("this is not YAML: {}", error.info()), allowed);
+            mistakes.note(place, "", error.message, allowed);
             None
         }
-        Err(Stop::TooLarge(place)) => {
+        Err(YamlError::TooLarge(error)) => {
             let allowed = format!("{CONFIG_DEPTH_MAX} levels and {CONFIG_NODES_MAX} values");
-            mistakes.note(place, "", "the file is nested too deeply or holds too many values", allowed);
+            mistakes.note(Location { line: error.line, column: error.column }, "", error.message, allowed);
             None
         }
     }
-}
-
-enum Stop {
-    Syntax(ScanError),
-    TooLarge(Location),
 }
 
 struct TreeReader<'a> {
-    events: Peekable<Parser<'a, StrInput<'a>>>,
     env: Lookup<'a>,
     mistakes: &'a mut Mistakes,
-    nodes: usize,
 }
 
-impl<'a> TreeReader<'a> {
-    fn document(&mut self) -> Result<Node, Stop> {
-        let mut root = None;
-        while let Some(next) = self.events.next() {
-            let (event, span) = next.map_err(Stop::Syntax)?;
-            match event {
-                Event::DocumentStart(..) if root.is_some() => {
-                    let message = "a second document begins here";
-                    self.mistakes.note(place_of(&span.start), "", message, "one document per file");
-                    break;
-                }
-                Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd => {}
-                Event::StreamEnd => break,
-                Event::Comment(..) => {}
-                event => root = Some(self.node(event, span, "", 0)?),
-            }
+impl TreeReader<'_> {
+    fn root(&mut self, documents: &[yaml::Document]) -> Node {
+        let root = documents.first().map(|first| self.node(&first.root, ""));
+        if let Some(second) = documents.get(1) {
+            let at = Location { line: second.line, column: 1 };
+            self.mistakes.note(at, "", "a second document begins here", "one document per file");
         }
-        let empty = Node { at: Location { line: 1, column: 1 }, content: Content::Map(Vec::new()) };
-        Ok(root.unwrap_or(empty))
+        root.unwrap_or(Node { at: Location { line: 1, column: 1 }, content: Content::Map(Vec::new()) })
     }
 
-    /// Reads the node that `event` begins. `key` is its path.
-    fn node(&mut self, event: Event<'a>, span: Span, key: &str, depth: usize) -> Result<Node, Stop> {
-        let at = place_of(&span.start);
-        self.nodes += 1;
-        if depth > CONFIG_DEPTH_MAX || self.nodes > CONFIG_NODES_MAX {
-            return Err(Stop::TooLarge(at));
-        }
-        if let Some(message) = unsupported(&event) {
+    /// `key` is the path of the node.
+    fn node(&mut self, node: &yaml::Node, key: &str) -> Node {
+        let at = place_of(node);
+        if let Some(message) = unsupported(node) {
             self.mistakes.note(at, key, message, "plain values, lists and mappings");
         }
-        let content = match event {
-            Event::Scalar(text, style, ..) => self.scalar(&text, style, at, key),
-            Event::SequenceStart(..) => self.list(key, depth)?,
-            Event::MappingStart(..) => self.map(key, depth)?,
-            _ => Content::Broken,
+        let content = match node.content() {
+            yaml::Content::Scalar { text, is_plain } => {
+                self.scalar(text, at, key).map_or(Content::Broken, |text| Content::Scalar { text, is_plain: *is_plain })
+            }
+            yaml::Content::List(items) => {
+                let nodes = items.iter().enumerate().map(|(index, item)| self.node(item, &format!("{key}[{index}]")));
+                Content::List(nodes.collect())
+            }
+            yaml::Content::Map(pairs) => self.map(pairs, key),
+            yaml::Content::Alias => Content::Broken,
         };
-        Ok(Node { at, content })
+        Node { at, content }
     }
 
-    fn scalar(&mut self, text: &str, style: ScalarStyle, at: Location, key: &str) -> Content {
+    fn scalar(&mut self, text: &str, at: Location, key: &str) -> Option<String> {
         match substitute(text, self.env) {
             Ok(value) => {
                 self.hide_secrets(text, &value);
-                Content::Scalar { text: value, is_plain: style == ScalarStyle::Plain }
+                Some(value)
             }
             Err((message, allowed)) => {
                 self.mistakes.note(at, key, message, allowed);
-                Content::Broken
+                None
             }
         }
     }
@@ -138,36 +126,20 @@ impl<'a> TreeReader<'a> {
         }
     }
 
-    fn list(&mut self, key: &str, depth: usize) -> Result<Content, Stop> {
-        let mut nodes = Vec::new();
-        while let Some((event, span)) = self.next_node()? {
-            if event == Event::SequenceEnd {
-                break;
-            }
-            let item_key = format!("{key}[{}]", nodes.len());
-            nodes.push(self.node(event, span, &item_key, depth + 1)?);
-        }
-        Ok(Content::List(nodes))
-    }
-
-    fn map(&mut self, key: &str, depth: usize) -> Result<Content, Stop> {
+    fn map(&mut self, pairs: &[(yaml::Node, yaml::Node)], key: &str) -> Content {
         let mut entries: Vec<Entry> = Vec::new();
-        while let Some((event, span)) = self.next_node()? {
-            if event == Event::MappingEnd {
-                break;
-            }
-            let key_at = place_of(&span.start);
-            let name = match &event {
-                Event::Scalar(text, ..) => text.clone().into_owned(),
-                _ => {
+        for (name, value) in pairs {
+            let key_at = place_of(name);
+            let name = match name.content() {
+                yaml::Content::Scalar { text, .. } => text.clone(),
+                yaml::Content::List(_) | yaml::Content::Map(_) | yaml::Content::Alias => {
                     self.mistakes.note(key_at, key, "a key must be a word", "a mapping of words to values");
-                    self.node(event, span, key, depth + 1)?;
+                    self.node(name, key);
                     String::new()
                 }
             };
             let path = schema::join(key, &name);
-            let Some((event, span)) = self.next_node()? else { break };
-            let value = self.node(event, span, &path, depth + 1)?;
+            let value = self.node(value, &path);
             let first = entries.iter().find(|entry| entry.key == name);
             if let Some(first) = first {
                 let message = format!("the key appears twice, first in line {}", first.key_at.line);
@@ -176,35 +148,20 @@ impl<'a> TreeReader<'a> {
                 entries.push(Entry { key: name, key_at, value });
             }
         }
-        Ok(Content::Map(entries))
-    }
-
-    fn next_node(&mut self) -> Result<Option<(Event<'a>, Span)>, Stop> {
-        for next in self.events.by_ref() {
-            let (event, span) = next.map_err(Stop::Syntax)?;
-            if !matches!(event, Event::Comment(..)) {
-                return Ok(Some((event, span)));
-            }
-        }
-        Ok(None)
+        Content::Map(entries)
     }
 }
 
-fn unsupported(event: &Event<'_>) -> Option<&'static str> {
-    match event {
-        Event::Alias(_) | Event::UnresolvedAlias(_) => Some("aliases are not supported"),
-        Event::Scalar(_, _, anchor, _) | Event::SequenceStart(_, anchor, _) | Event::MappingStart(_, anchor, _)
-            if *anchor != 0 =>
-        {
-            Some("anchors are not supported")
-        }
-        Event::Scalar(_, _, _, Some(_)) | Event::SequenceStart(_, _, Some(_)) | Event::MappingStart(_, _, Some(_)) => {
-            Some("tags are not supported")
-        }
-        _ => None,
+fn unsupported(node: &yaml::Node) -> Option<&'static str> {
+    if matches!(node.content(), yaml::Content::Alias) {
+        Some("aliases are not supported")
+    } else if node.has_anchor {
+        Some("anchors are not supported")
+    } else {
+        node.has_tag.then_some("tags are not supported")
     }
 }
 
-fn place_of(marker: &Marker) -> Location {
-    Location { line: marker.line(), column: marker.col() + 1 }
+fn place_of(node: &yaml::Node) -> Location {
+    Location { line: node.line, column: node.column }
 }

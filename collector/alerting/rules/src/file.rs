@@ -9,17 +9,18 @@ mod language;
 
 use crate::group::{Group, RuleState};
 use crate::limits::{PARSED_BYTES_PER_BYTE, QUOTED_NAME_CHARS_MAX, WINDOW_MAX, YAML_BYTES_MAX};
+use crate::notation::{documents, duration_of};
 use crate::rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};
 use crate::search::{Records, Search};
 use crate::template::Template;
 use crate::unit_test::store::Unwatched;
-use crate::yaml::{self, Mistake, Node};
 use language::LOGQL_EXAMPLE;
 use model::{QuestionWatch, Signal};
 use promql::Query;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
+use yaml::{Mistake, Node};
 
 /// The group that lists the mistakes of a file as a whole.
 pub(crate) const UNREADABLE_GROUP: &str = "(file)";
@@ -81,7 +82,7 @@ impl RuleFile {
     /// Like [`RuleFile::parse`], for a text from any caller. A file or rule whose time or memory `watch` refuses is
     /// invalid.
     pub fn parse_under(name: &str, text: &str, interval: Duration, watch: &dyn QuestionWatch) -> RuleFile {
-        let groups = yaml::documents(text).and_then(|documents| {
+        let groups = documents(text).and_then(|documents| {
             let mut groups = Vec::new();
             documents.iter().try_for_each(|document| collect_groups(document, &mut groups))?;
             // Texts become syntax trees, and each value may become a problem that repeats the name of the file.
@@ -175,8 +176,8 @@ impl RuleFile {
         let name = node.text_of("name").unwrap_or_default();
         mistakes.extend(name.is_empty().then(|| node.mistake("a group needs a name")));
         let interval =
-            Some(or_default(node.duration_of("interval"), &mut mistakes)).filter(|interval| !interval.is_zero());
-        let offset = or_default(node.duration_of("query_offset"), &mut mistakes);
+            Some(or_default(duration_of(node, "interval"), &mut mistakes)).filter(|interval| !interval.is_zero());
+        let offset = or_default(duration_of(node, "query_offset"), &mut mistakes);
         let limit = node.get("limit").map_or(Ok(0), |limit| {
             limit.text()?.parse().map_err(|_| limit.mistake("limit: expected a number of series, or 0 for no limit"))
         });
@@ -294,7 +295,7 @@ fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Ru
         (None, None) => return Err(node.mistake("a rule needs a query in `expr`, or a `search`")),
         (Some(_), Some(search)) => return Err(search.mistake("a rule has either `expr` or `search`, not both")),
     };
-    let (hold, keep_firing) = (node.duration_of("for")?, node.duration_of("keep_firing_for")?);
+    let (hold, keep_firing) = (duration_of(node, "for")?, duration_of(node, "keep_firing_for")?);
     let (mut labels, annotations) = (shared.labels.clone(), node.map_of("annotations")?);
     labels.extend(node.map_of("labels")?);
     if let Some((name, label)) = labels.iter().find(|(name, _)| matches!(**name, "" | model::NAME_LABEL)) {
@@ -340,7 +341,7 @@ fn search_of(rule: &Node, text: &Node, interval: Duration) -> Result<Search, Mis
         "spans" | "traces" => Signal::Spans,
         other => return Err(at("signal").mistake(format!("signal: {other:?} is neither logs nor spans"))),
     };
-    let window = rule.get("window").map_or(Ok(WINDOW_DEFAULT), |_| rule.duration_of("window"))?;
+    let window = rule.get("window").map_or(Ok(WINDOW_DEFAULT), |_| duration_of(rule, "window"))?;
     if window.is_zero() || window > WINDOW_MAX {
         return Err(at("window").mistake("window: expected more than 0 and at most 31d"));
     }

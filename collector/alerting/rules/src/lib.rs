@@ -11,9 +11,9 @@
 //! Start at [`RuleFile::parse`], [`RuleSet`] and [`Group::evaluate`]. [`Backtest`] runs rules over the past.
 
 mod file;
+mod notation;
 mod rule;
 mod search;
-mod yaml;
 
 mod alert;
 mod group;

@@ -11,13 +11,14 @@ use crate::alert::{AlertState, millis};
 use crate::file::{Problem, RuleFile};
 use crate::group::{Asker, Group, points_of};
 use crate::limits::{TEST_EVALUATIONS_MAX, TEST_SAMPLES_MAX};
+use crate::notation::{documents, duration_of};
 use crate::template::External;
-use crate::yaml::{self, Mistake, Node};
 use basics::Timestamp;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, ResetHint};
 use promql::Query;
 use promql::notation::{self, Item};
 use store::TestStore;
+use yaml::{Mistake, Node};
 
 const FILE_KEYS: &[&str] = &["rule_files", "evaluation_interval", "group_eval_order", "fuzzy_compare", "tests"];
 #[rustfmt::skip]
@@ -56,7 +57,7 @@ struct Run<'a> {
 impl TestFile {
     /// Reads a text; `None` if it is not a file of tests.
     pub fn parse(name: &str, text: &str) -> Option<TestFile> {
-        let root = yaml::documents(text).ok()?.into_iter().next()?;
+        let root = documents(text).ok()?.into_iter().next()?;
         (root.get("tests").is_some() || root.get("rule_files").is_some())
             .then(|| TestFile { name: name.to_owned(), root })
     }
@@ -243,12 +244,12 @@ fn shown_histogram(histogram: &NativeHistogram) -> String {
 }
 
 fn interval_ms(node: &Node, key: &str, default_ms: i64) -> Result<i64, Mistake> {
-    Ok(Some(millis(node.duration_of(key)?)).filter(|interval| *interval > 0).unwrap_or(default_ms))
+    Ok(Some(millis(duration_of(node, key)?)).filter(|interval| *interval > 0).unwrap_or(default_ms))
 }
 
 /// The cases under a key, each with its `eval_time` in milliseconds.
 fn timed<'a>(test: &'a Node, key: &str) -> Result<Vec<(i64, &'a Node)>, Mistake> {
-    test.list_of(key)?.iter().map(|case| Ok((millis(case.duration_of("eval_time")?), case))).collect()
+    test.list_of(key)?.iter().map(|case| Ok((millis(duration_of(case, "eval_time")?), case))).collect()
 }
 
 fn labels_of(node: &Node, key: &str) -> Result<LabelSet, Mistake> {

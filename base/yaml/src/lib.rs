@@ -1,0 +1,304 @@
+//! Reads YAML into a tree with locations, for the configuration and for rule files.
+//!
+//! Always true:
+//! - every scalar stays a text, so the caller decides what `severity: 1` means;
+//! - size and depth are limited, also after aliases are expanded;
+//! - this crate does no I/O.
+//!
+//! Start at [`documents`].
+
+use granit_parser::{Event, Marker, Parser, ScalarStyle};
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+/// How a text is read. A text that exceeds a limit is refused.
+#[derive(Debug, Clone, Copy)]
+pub struct Settings {
+    /// Whether aliases and merge keys are expanded. Otherwise an alias is [`Content::Alias`], and `<<` is an ordinary key.
+    pub expands_aliases: bool,
+    /// The size with aliases expanded. Each node counts its text and 16 bytes.
+    pub bytes_max: usize,
+    /// Nodes as they are written, not counting keys.
+    pub values_max: usize,
+    /// Levels of lists and mappings.
+    pub depth_max: usize,
+}
+
+/// What is wrong, and where.
+#[derive(Debug)]
+pub struct Mistake {
+    /// Counted from 1.
+    pub line: usize,
+    /// Counted from 1, in characters.
+    pub column: usize,
+    /// What is wrong.
+    pub message: String,
+}
+
+/// Why a text cannot be read.
+#[derive(Debug)]
+pub enum YamlError {
+    /// The text is not YAML.
+    Syntax(Mistake),
+    /// An alias or a merge key cannot be expanded.
+    Expansion(Mistake),
+    /// The text exceeds a limit of its [`Settings`].
+    TooLarge(Mistake),
+}
+
+/// One document of a text.
+#[derive(Debug)]
+pub struct Document {
+    /// The line where it starts, which is that of its `---` if it has one.
+    pub line: usize,
+    /// Its value.
+    pub root: Node,
+}
+
+/// A value and its location. Cloning it is cheap.
+#[derive(Debug, Clone)]
+pub struct Node {
+    /// Counted from 1.
+    pub line: usize,
+    /// Counted from 1, in characters.
+    pub column: usize,
+    /// Whether it is written with `&name`.
+    pub has_anchor: bool,
+    /// Whether it is written with `!name`. Tags have no effect.
+    pub has_tag: bool,
+    content: Rc<Content>,
+    /// Its bytes and its levels, with aliases expanded.
+    weight: usize,
+    height: usize,
+}
+
+/// What a node holds.
+#[derive(Debug)]
+pub enum Content {
+    /// A text, a number, a boolean or null.
+    Scalar {
+        /// Its text, with escapes resolved.
+        text: String,
+        /// Whether it is neither quoted nor a block.
+        is_plain: bool,
+    },
+    /// A sequence.
+    List(Vec<Node>),
+    /// Keys and values, including repeated keys. Merged entries come last.
+    Map(Vec<(Node, Node)>),
+    /// An alias that was not expanded.
+    Alias,
+}
+
+/// A list or mapping whose end has not been read.
+struct Open {
+    at: Marker,
+    anchor: usize,
+    has_tag: bool,
+    is_map: bool,
+    children: Vec<Node>,
+}
+
+/// Reads all documents of a text.
+pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlError> {
+    let Settings { expands_aliases, bytes_max, values_max, depth_max } = settings;
+    let (mut documents, mut open, mut anchors) = (Vec::new(), Vec::<Open>::new(), BTreeMap::<usize, Node>::new());
+    let (mut bytes, mut values, mut document_line) = (0, 0, 1);
+    for next in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
+        let (event, span) = next.map_err(|error| {
+            YamlError::Syntax(mistake_at(error.marker(), format!("this is not YAML: {}", error.info())))
+        })?;
+        let too_large = || {
+            YamlError::TooLarge(mistake_at(
+                &span.start,
+                "the file is nested too deeply or holds too many values".to_owned(),
+            ))
+        };
+        let (node, anchor) = match event {
+            Event::DocumentStart(..) => {
+                document_line = span.start.line();
+                continue;
+            }
+            Event::SequenceStart(..) | Event::MappingStart(..) if open.len() > depth_max => return Err(too_large()),
+            Event::SequenceStart(_, anchor, ref tag) | Event::MappingStart(_, anchor, ref tag) => {
+                let is_map = matches!(event, Event::MappingStart(..));
+                open.push(Open { at: span.start, anchor, has_tag: tag.is_some(), is_map, children: Vec::new() });
+                continue;
+            }
+            Event::SequenceEnd | Event::MappingEnd => {
+                let Some(Open { at, anchor, has_tag, is_map, children }) = open.pop() else { continue };
+                let weight = 16 + children.iter().map(|child| child.weight).sum::<usize>();
+                let height = 1 + children.iter().map(|child| child.height).max().unwrap_or(0);
+                bytes += 16;
+                let content = if is_map {
+                    merged(&children, settings).map_err(YamlError::Expansion)?
+                } else {
+                    Content::List(children)
+                };
+                (Node { has_tag, ..node_at(&at, content, weight, height) }, anchor)
+            }
+            Event::Scalar(text, style, anchor, tag) => {
+                let weight = 16 + text.len();
+                bytes += weight;
+                let content = Content::Scalar { text: text.into(), is_plain: style == ScalarStyle::Plain };
+                (Node { has_tag: tag.is_some(), ..node_at(&span.start, content, weight, 0) }, anchor)
+            }
+            Event::Alias(_) | Event::UnresolvedAlias(_) if !expands_aliases => {
+                (node_at(&span.start, Content::Alias, 0, 0), 0)
+            }
+            Event::Alias(anchor) if anchors.contains_key(&anchor) => {
+                bytes += anchors[&anchor].weight;
+                (anchors[&anchor].clone(), 0)
+            }
+            Event::Alias(_) | Event::UnresolvedAlias(_) => {
+                let message = "this alias has no complete anchor before it".to_owned();
+                return Err(YamlError::Expansion(mistake_at(&span.start, message)));
+            }
+            _ => continue,
+        };
+        let is_key = open.last().is_some_and(|parent| parent.is_map && parent.children.len().is_multiple_of(2));
+        values += usize::from(!is_key);
+        if bytes > bytes_max || values > values_max || node.height + open.len() > depth_max {
+            return Err(too_large());
+        }
+        let node = Node { has_anchor: anchor != 0, ..node };
+        if node.has_anchor {
+            anchors.insert(anchor, node.clone());
+        }
+        match open.last_mut() {
+            Some(parent) => parent.children.push(node),
+            None => documents.push(Document { line: document_line, root: node }),
+        }
+    }
+    Ok(documents)
+}
+
+fn mistake_at(at: &Marker, message: String) -> Mistake {
+    Mistake { line: at.line(), column: at.col() + 1, message }
+}
+
+fn node_at(at: &Marker, content: Content, weight: usize, height: usize) -> Node {
+    Node {
+        line: at.line(),
+        column: at.col() + 1,
+        has_anchor: false,
+        has_tag: false,
+        content: Rc::new(content),
+        weight,
+        height,
+    }
+}
+
+/// Pairs keys with values, and adds the entries under `<<` whose keys are not there yet.
+fn merged(children: &[Node], settings: Settings) -> Result<Content, Mistake> {
+    let (merges, own): (Vec<_>, Vec<_>) = children
+        .as_chunks()
+        .0
+        .iter()
+        .partition(|[key, _]| settings.expands_aliases && key.text().is_ok_and(|key| key == "<<"));
+    // `{{ $value }}` without quotes has a mapping as its key. The caller reports that.
+    let mut keys: BTreeSet<_> = own.iter().filter_map(|[key, _]| key.text().ok()).collect();
+    let mut entries: Vec<_> = own.iter().map(|[key, value]| (key.clone(), value.clone())).collect();
+    for source in merges.iter().flat_map(|[_, sources]| sources.list().unwrap_or(std::slice::from_ref(sources))) {
+        for (key, value) in source.entries()? {
+            if keys.insert(key.text()?) {
+                entries.push((key.clone(), value.clone()));
+            }
+        }
+    }
+    Ok(Content::Map(entries))
+}
+
+impl Node {
+    /// Returns what it holds.
+    pub fn content(&self) -> &Content {
+        &self.content
+    }
+
+    /// Creates an error at its location.
+    pub fn mistake(&self, message: impl Into<String>) -> Mistake {
+        Mistake { line: self.line, column: self.column, message: message.into() }
+    }
+
+    /// Its bytes, with aliases expanded.
+    pub fn weight(&self) -> usize {
+        self.weight
+    }
+
+    /// Returns a scalar. Null is an empty text.
+    pub fn text(&self) -> Result<&str, Mistake> {
+        match &*self.content {
+            _ if self.is_null() => Ok(""),
+            Content::Scalar { text, .. } => Ok(text),
+            _ => Err(self.mistake("expected a text; put it in quotes if it begins with { or [")),
+        }
+    }
+
+    /// Returns the items of a list. Null is an empty list.
+    pub fn list(&self) -> Result<&[Node], Mistake> {
+        match &*self.content {
+            _ if self.is_null() => Ok(&[]),
+            Content::List(nodes) => Ok(nodes),
+            _ => Err(self.mistake("expected a list")),
+        }
+    }
+
+    /// Returns the keys and values of a mapping. Null is an empty mapping.
+    pub fn entries(&self) -> Result<&[(Node, Node)], Mistake> {
+        match &*self.content {
+            _ if self.is_null() => Ok(&[]),
+            Content::Map(entries) => Ok(entries),
+            _ => Err(self.mistake("expected a mapping of keys to values")),
+        }
+    }
+
+    /// The value of a key, unless it is missing or null.
+    pub fn get(&self, key: &str) -> Option<&Node> {
+        let found = self.entries().ok()?.iter().find(|(name, _)| name.text().is_ok_and(|name| name == key));
+        found.map(|(_, value)| value).filter(|value| !value.is_null())
+    }
+
+    /// The text under a key; empty if it is missing.
+    pub fn text_of(&self, key: &str) -> Result<&str, Mistake> {
+        self.get(key).map_or(Ok(""), Node::text)
+    }
+
+    /// The list under a key; empty if it is missing.
+    pub fn list_of(&self, key: &str) -> Result<&[Node], Mistake> {
+        self.get(key).map_or(Ok(&[]), Node::list)
+    }
+
+    /// The mapping under a key, by name; empty if it is missing.
+    pub fn map_of(&self, key: &str) -> Result<BTreeMap<&str, &Node>, Mistake> {
+        self.get(key).map_or(Ok(BTreeMap::new()), Node::by_name)
+    }
+
+    fn is_null(&self) -> bool {
+        let Content::Scalar { text, is_plain: true } = self.content() else { return false };
+        matches!(&**text, "" | "~" | "null" | "Null" | "NULL")
+    }
+
+    fn by_name(&self) -> Result<BTreeMap<&str, &Node>, Mistake> {
+        let mut map = BTreeMap::new();
+        for (key, value) in self.entries()? {
+            if map.insert(key.text()?, value).is_some() {
+                return Err(key.mistake(format!("the key {:?} appears twice", key.text()?)));
+            }
+        }
+        Ok(map)
+    }
+
+    /// Checks that it is a mapping with no other keys, and with each at most once.
+    pub fn allow_keys(&self, allowed: &[&str]) -> Result<(), Mistake> {
+        self.by_name()?;
+        for (key, _) in self.entries()? {
+            if !allowed.contains(&key.text()?) {
+                return Err(key.mistake(format!("unknown key {:?}; allowed: {}", key.text()?, allowed.join(", "))));
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests;
