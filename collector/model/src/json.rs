@@ -233,6 +233,12 @@ impl<'t> Walk<'t> {
     }
 }
 
+/// Reads the string that `text` begins with. Returns its value, and the text after it.
+pub(crate) fn leading_string(text: &str) -> Option<(Cow<'_, str>, &str)> {
+    let mut walk = Walk { text, at: 0 };
+    Some((unescaped(walk.string()?), &text[walk.at..]))
+}
+
 /// The length of the escape that `bytes` begin with.
 fn escape_length(bytes: &[u8]) -> Option<usize> {
     match bytes {
@@ -275,9 +281,9 @@ pub fn unescaped(written: &str) -> Cow<'_, str> {
 /// Like [`unescaped`], for a caller that has a buffer. The text never grows.
 pub fn push_unescaped(written: &str, out: &mut String) {
     let mut rest = written;
-    while let Some((plain, escape)) = rest.split_once('\\') {
-        out.push_str(plain);
-        let mut characters = escape.chars();
+    while let Some(backslash) = memchr::memchr(b'\\', rest.as_bytes()) {
+        out.push_str(&rest[..backslash]);
+        let mut characters = rest[backslash + 1..].chars();
         match characters.next() {
             Some('b') => out.push('\u{8}'),
             Some('f') => out.push('\u{c}'),

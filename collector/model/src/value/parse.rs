@@ -1,7 +1,7 @@
 //! Reads a value back from its text form.
 //!
-//! Accepts what [`Value::write_text_form`] writes and nothing else: no white space, no other escapes. That keeps the
-//! two inverse to each other, which a property test checks.
+//! Accepts what [`Value::write_text_form`] writes, with any of JSON's escapes but without white space. A property
+//! test checks that every value reads back unchanged.
 
 use crate::limits::VALUE_DEPTH_MAX;
 use crate::value::{BASE64, Value};
@@ -104,31 +104,9 @@ impl<'a> TextFormReader<'a> {
     }
 
     fn quoted(&mut self) -> Option<String> {
-        self.expect("\"")?;
-        let mut out = String::new();
-        loop {
-            let length = self.rest.bytes().position(|byte| byte == b'"' || byte == b'\\')?;
-            let (plain, rest) = self.rest.split_at(length);
-            out.push_str(plain);
-            self.rest = rest;
-            if self.take("\"") {
-                return Some(out);
-            }
-            out.push(self.escaped()?);
-        }
-    }
-
-    fn escaped(&mut self) -> Option<char> {
-        for (escape, character) in [("\\\"", '"'), ("\\\\", '\\'), ("\\n", '\n'), ("\\r", '\r'), ("\\t", '\t')] {
-            if self.take(escape) {
-                return Some(character);
-            }
-        }
-        self.expect("\\u")?;
-        let digits = self.rest.get(..4).filter(|digits| digits.bytes().all(|digit| digit.is_ascii_hexdigit()))?;
-        self.rest = self.rest.get(4..)?;
-        let code = u32::from_str_radix(digits, 16).ok()?;
-        char::from_u32(code).filter(|character| *character < ' ')
+        let (text, rest) = crate::json::leading_string(self.rest)?;
+        self.rest = rest;
+        Some(text.into_owned())
     }
 
     fn take(&mut self, text: &str) -> bool {

@@ -5,12 +5,13 @@
 //! finds the strings at any depth, without recursion and without building the value.
 
 use memchr::{memchr, memchr2};
-use std::borrow::Cow;
+use model::json::push_unescaped;
 
 /// True when `test` accepts any string of the value. Map keys do not count. Malformed text is safe.
 pub(crate) fn any_string(text_form: &str, mut test: impl FnMut(&str) -> bool) -> bool {
     let mut rest = text_form;
     let mut is_inside_word = false;
+    let mut buffer = String::new();
     while let Some((quoted, behind)) = next_quoted(rest) {
         rest = behind;
         if behind.starts_with(':') {
@@ -18,7 +19,7 @@ pub(crate) fn any_string(text_form: &str, mut test: impl FnMut(&str) -> bool) ->
             is_inside_word = matches!(quoted, "$bytes" | "$double");
         } else if std::mem::take(&mut is_inside_word) {
             continue;
-        } else if test(&unescaped(quoted)) {
+        } else if test(unescaped(quoted, &mut buffer)) {
             return true;
         }
     }
@@ -38,36 +39,14 @@ fn next_quoted(text: &str) -> Option<(&str, &str)> {
     }
 }
 
-/// A string as it was sent.
-fn unescaped(quoted: &str) -> Cow<'_, str> {
-    let Some(first) = memchr(b'\\', quoted.as_bytes()) else { return Cow::Borrowed(quoted) };
-    let (plain, mut rest) = quoted.split_at(first);
-    let mut out = String::with_capacity(quoted.len());
-    out.push_str(plain);
-    while let Some(escape) = rest.strip_prefix('\\') {
-        let (character, behind) = escaped(escape);
-        out.push(character);
-        let (plain, next) = behind.split_at(memchr(b'\\', behind.as_bytes()).unwrap_or(behind.len()));
-        out.push_str(plain);
-        rest = next;
+/// A string as it was sent. Most strings have no escape, and need no copy in `buffer`.
+fn unescaped<'a>(quoted: &'a str, buffer: &'a mut String) -> &'a str {
+    if memchr(b'\\', quoted.as_bytes()).is_none() {
+        return quoted;
     }
-    Cow::Owned(out)
-}
-
-/// The character of an escape, and the text after it. An invalid escape yields a backslash.
-fn escaped(escape: &str) -> (char, &str) {
-    let simple = [('"', '"'), ('\\', '\\'), ('n', '\n'), ('r', '\r'), ('t', '\t')];
-    for (written, meant) in simple {
-        if let Some(behind) = escape.strip_prefix(written) {
-            return (meant, behind);
-        }
-    }
-    let code = escape.strip_prefix('u').and_then(|escape| escape.split_at_checked(4));
-    let meant = code.and_then(|(digits, behind)| {
-        let code = u32::from_str_radix(digits, 16).ok()?;
-        Some((char::from_u32(code)?, behind))
-    });
-    meant.unwrap_or(('\\', escape))
+    buffer.clear();
+    push_unescaped(quoted, buffer);
+    buffer
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! Splits a query into names, strings, numbers and symbols.
 
 use crate::error::LogqlError;
-use std::str::Chars;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Kind {
@@ -88,45 +87,7 @@ fn first_token(rest: &str, first: char) -> Result<(Kind, usize), String> {
 /// Reads the string that `rest` begins with, in quotes with the escapes of Go or raw in backquotes. Returns its value and
 /// its length as written.
 pub(crate) fn string(rest: &str) -> Result<(String, usize), String> {
-    const OPEN: &str = "this string is not closed";
-    let mut characters = rest.chars();
-    let quote = characters.next().ok_or(OPEN)?;
-    let mut bytes = Vec::new();
-    loop {
-        match characters.next().ok_or(OPEN)? {
-            next if next == quote => break,
-            '\\' if quote == '"' => escape(&mut characters, &mut bytes)
-                .ok_or("this string has an invalid escape; write a backslash as \\\\, or use backquotes")?,
-            next => bytes.extend(next.encode_utf8(&mut [0; 4]).bytes()),
-        }
-    }
+    let (bytes, after) = basics::go_string::parse(rest).map_err(|error| error.to_string())?;
     let text = String::from_utf8(bytes).map_err(|_| "the escapes of this string are not UTF-8")?;
-    Ok((text, rest.len() - characters.as_str().len()))
-}
-
-fn escape(characters: &mut Chars<'_>, bytes: &mut Vec<u8>) -> Option<()> {
-    let kind = characters.next()?;
-    let mut number = |first: u32, digits: usize, radix: u32| {
-        (0..digits).try_fold(first, |sum, _| Some(sum * radix + characters.next()?.to_digit(radix)?))
-    };
-    let byte = match kind {
-        'a' => 7,
-        'b' => 8,
-        't' => 9,
-        'n' => 10,
-        'v' => 11,
-        'f' => 12,
-        'r' => 13,
-        '\\' | '"' | '\'' => u32::from(kind),
-        'x' => number(0, 2, 16)?,
-        '0'..='7' => number(kind.to_digit(8)?, 2, 8)?,
-        'u' | 'U' => {
-            let character = char::from_u32(number(0, if kind == 'u' { 4 } else { 8 }, 16)?)?;
-            bytes.extend(character.encode_utf8(&mut [0; 4]).bytes());
-            return Some(());
-        }
-        _ => return None,
-    };
-    bytes.push(u8::try_from(byte).ok()?);
-    Some(())
+    Ok((text, rest.len() - after.len()))
 }

@@ -94,26 +94,21 @@ fn behind_word(mut rest: &str) -> Option<&str> {
     }
 }
 
-/// Reads a text that begins with a double quote, and returns what follows it. An unknown escape keeps its backslash, as
-/// regular expressions need it.
+/// Reads a text that begins with a double quote, and returns what follows it. Only the most common of Go's escapes are
+/// resolved. Others, such as `\b`, keep their backslash for regular expressions.
 pub(super) fn quoted(text: &str) -> Option<(String, &str)> {
-    let (mut read, mut characters) = (String::new(), text.strip_prefix('"')?.chars());
+    let (mut bytes, mut rest) = (Vec::new(), text.strip_prefix('"')?);
     loop {
-        match characters.next()? {
-            '"' => return Some((read, characters.as_str())),
-            '\\' => match characters.next()? {
-                'n' => read.push('\n'),
-                'r' => read.push('\r'),
-                't' => read.push('\t'),
-                plain @ ('"' | '\\') => read.push(plain),
-                'u' => {
-                    let (digits, behind) = characters.as_str().split_at_checked(4)?;
-                    read.push(char::from_u32(u32::from_str_radix(digits, 16).ok()?)?);
-                    characters = behind.chars();
-                }
-                other => read.extend(['\\', other]),
-            },
-            other => read.push(other),
+        let (plain, special) = rest.split_at(rest.find(['"', '\\'])?);
+        bytes.extend(plain.bytes());
+        rest = &special[1..];
+        if special.starts_with('"') {
+            return Some((String::from_utf8(bytes).ok()?, rest));
+        }
+        if rest.starts_with(['n', 'r', 't', 'u', '"', '\\']) {
+            rest = basics::go_string::push_escape(rest, &mut bytes)?;
+        } else {
+            bytes.push(b'\\');
         }
     }
 }
