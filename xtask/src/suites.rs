@@ -168,7 +168,7 @@ pub(crate) const SUITES: &[Suite] = &[
         name: "prometheus",
         summary: "Prometheus, promtool, Alertmanager, and Grafana's dashboards",
         folders: &[
-            "collector/alerting/",
+            "base/go-template/", "collector/alerting/",
             "collector/storage/live-series/",
             "collector/web/grafana-apis/src/prometheus",
             "dashboards/",

@@ -1,4 +1,4 @@
-//! What every crate of every service needs: time, disk, sizes, error classes, the memory budget, tenants.
+//! What every crate of every service needs: time, disk, units, error classes, the memory budget, tenants.
 //!
 //! Always true:
 //! - nothing here starts a thread, reads a clock or the environment, or opens a socket;
@@ -12,7 +12,9 @@ mod byte_reader;
 mod contain;
 mod disk;
 mod error_class;
+pub mod go_string;
 mod os_disk;
+pub mod quantity;
 mod size;
 mod state_file;
 mod tenant;

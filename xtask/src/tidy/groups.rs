@@ -74,6 +74,8 @@ const fn with_io(name: &'static str, group: Group) -> Placement {
 /// All crates. Each may use only those before it.
 pub(super) const CRATES: &[Placement] = &[
     no_io("basics", Base),
+    no_io("go-template", Base),
+    no_io("yaml", Base),
     no_io("wal", Base),
     with_io("service", Base),
     no_io("model", Model),

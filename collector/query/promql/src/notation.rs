@@ -1,16 +1,16 @@
-//! The notations of Prometheus outside of queries: durations, quoted strings, and the series of its tests.
+//! The notations of Prometheus outside of queries: durations, and the series of its tests.
 //!
 //! A series is written `metric{a="b"} 1 2+1x5 _ stale {{count:2 sum:3}}`. Start at [`labels`] and [`items`].
 
 use crate::histograms::joined_hint;
-use crate::parse::literals;
+use basics::go_string;
 use model::{Bucket, BucketLayout, LabelSet, NAME_LABEL, NativeHistogram, ResetHint, STALE};
 use std::sync::Arc;
 
 /// Most items of one series; a histogram counts once for each bucket.
 const ITEMS_MAX: usize = 2_000_000;
 /// Longest duration: 290 years, as in Prometheus.
-const DURATION_MS_MAX: f64 = 9.2e12;
+const DURATION_MS_MAX: i64 = 9_200_000_000_000;
 
 /// What a series has at one step.
 #[derive(Debug, Clone, PartialEq)]
@@ -24,24 +24,9 @@ pub enum Item {
 }
 
 /// Reads `1h30m`, `1w` or `0`.
-#[allow(clippy::cast_possible_truncation)]
 pub fn duration_ms(text: &str) -> Option<i64> {
-    let millis = if text == "0" { 0.0 } else { literals::duration_ms(text).filter(|_| !text.is_empty())? };
-    (millis <= DURATION_MS_MAX).then_some(millis as i64)
-}
-
-/// Reads the string in Go's syntax that `text` begins with, and returns it with the text after it.
-pub fn quoted(text: &str) -> Option<(String, &str)> {
-    let quote = text.chars().next().filter(|quote| matches!(quote, '"' | '\'' | '`'))?;
-    let mut is_escaped = false;
-    for (offset, next) in text.char_indices().skip(1) {
-        if next == quote && !is_escaped {
-            let (literal, after) = text.split_at(offset + 1);
-            return Some((String::from_utf8_lossy(&literals::unquote(literal)?).into_owned(), after));
-        }
-        is_escaped = next == '\\' && !is_escaped && quote != '`';
-    }
-    None
+    let duration = basics::quantity::parse_strict_duration(text).ok()?;
+    i64::try_from(duration.as_millis()).ok().filter(|millis| *millis <= DURATION_MS_MAX)
 }
 
 /// Reads the `metric{a="b"}` that `text` begins with, and returns it with the text after it.
@@ -57,9 +42,9 @@ pub fn labels(text: &str) -> Option<(LabelSet, &str)> {
             return Some((LabelSet::new(pairs), after));
         }
         let plain = || rest.find(['=', ' ']).map(|end| (rest[..end].to_owned(), &rest[end..]));
-        let (name, after) = quoted(rest).or_else(plain)?;
+        let (name, after) = go_string::parse_lossy(rest).or_else(plain)?;
         let (name, (value, after)) = match after.trim_start().strip_prefix('=') {
-            Some(value) => (name, quoted(value.trim_start())?),
+            Some(value) => (name, go_string::parse_lossy(value.trim_start())?),
             None => (NAME_LABEL.to_owned(), (name, after)),
         };
         pairs.push((name.into(), value.into()));
