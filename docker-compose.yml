@@ -28,6 +28,13 @@ x-logging: &logging
   driver: json-file
   options: { max-size: 10m, max-file: "5" }
 
+# See docs/operations/proxy.md.
+x-proxy: &proxy
+  HTTPS_PROXY: ${HTTPS_PROXY:-}
+  HTTP_PROXY: ${HTTP_PROXY:-}
+  ALL_PROXY: ${ALL_PROXY:-}
+  NO_PROXY: collector,cache-proxy,queue-bridge,bucket,${NO_PROXY:-}
+
 x-outrigger: &outrigger
   image: outrigger
   # The image is built or loaded here. An image of that name in a public registry is not ours.
@@ -47,7 +54,7 @@ services:
     <<: *outrigger
     build: .
     command: [collector]
-    environment: { OUTRIGGER_CONFIG: /etc/outrigger/collector.yaml }
+    environment: { <<: *proxy, OUTRIGGER_CONFIG: /etc/outrigger/collector.yaml }
     mem_limit: 4g
     ports:
       - "127.0.0.1:4317:4317"
@@ -111,7 +118,7 @@ services:
     <<: *outrigger
     depends_on: [collector, rabbitmq]
     command: [queue-bridge]
-    environment: { OUTRIGGER_CONFIG: /etc/outrigger/queue-bridge.yaml }
+    environment: { <<: *proxy, OUTRIGGER_CONFIG: /etc/outrigger/queue-bridge.yaml }
     mem_limit: 1g
     ports:
       - "127.0.0.1:7072:7072"

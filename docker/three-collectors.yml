@@ -20,6 +20,10 @@ x-in-bucket: &in-bucket
     AWS_ENDPOINT_URL: http://bucket:9000
     AWS_ACCESS_KEY_ID: outrigger
     AWS_SECRET_ACCESS_KEY: ${BUCKET_SECRET_KEY:?see the first lines of docker/three-collectors.yml}
+    HTTPS_PROXY: ${HTTPS_PROXY:-}
+    HTTP_PROXY: ${HTTP_PROXY:-}
+    ALL_PROXY: ${ALL_PROXY:-}
+    NO_PROXY: collector,cache-proxy,queue-bridge,bucket,${NO_PROXY:-}
   # A first start needs the bucket. A collector that comes too early exits, and is restarted.
   depends_on: [bucket]
 

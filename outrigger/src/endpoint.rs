@@ -11,10 +11,9 @@ use crate::failure::Failure;
 use bytes::Bytes;
 use http::{HeaderValue, Request, Response, StatusCode, Uri, header};
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::Incoming;
 use serde_json::Value;
 use service::escape::escaped;
-use service::http_client::{HttpClient, HttpClientError};
+use service::http_client::{HttpClient, HttpClientError, Incoming};
 use service::secret::shown;
 use std::error::Error;
 use std::path::{Path, PathBuf};
@@ -181,6 +180,12 @@ impl Endpoint {
         let is_not_http = causes(error).any(|cause| cause.downcast_ref().is_some_and(hyper::Error::is_parse));
         let advice = match tls_advice::of(error) {
             Some(advice) => advice.to_owned(),
+            None if matches!(error, HttpClientError::AmbiguousPath | HttpClientError::InvalidProxy(_)) => {
+                return Failure::usage(error.to_string());
+            }
+            None if matches!(error, HttpClientError::Proxied(..)) => {
+                format!("{error}; to connect directly, add the host to NO_PROXY")
+            }
             None if error.is_connect() && !is_broken_off(cause) => {
                 return Failure::unavailable(format!(
                     "no {name} answers at {host}: {cause}\n  start one with `outrigger`, or name another with {url_option}"

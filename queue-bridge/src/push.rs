@@ -20,13 +20,13 @@ use crate::trace_headers::{TRACE_PARENT, TRACE_STATE, trace_name};
 use crate::traces::{DeliveryStep, Work};
 use crate::webhook::{Webhook, WebhookFormat, may_lead_to};
 use crate::webhook_address::GuardedResolver;
-use crate::webhook_clients::WebhookClients;
+use crate::webhook_clients::{WebhookClients, WebhookError};
 use basics::{Reservation, error_chain};
 use bytes::Bytes;
 use http::{HeaderName, HeaderValue, Request, Response, StatusCode, Uri, header};
 use http_body_util::{BodyExt, Full};
-use hyper::body::Incoming;
 use queue_engine::{Action, DeadReason, Delivery, HeaderValue as StoredValue, NotedSubscription, PullRequest};
+use service::http_client::Incoming;
 use service::telemetry::TraceContext;
 use service::{BodyLimits, Shutdown};
 use std::collections::HashMap;
@@ -336,8 +336,10 @@ impl Push {
         let end = Instant::now() + self.webhook.timeout();
         match tokio::time::timeout_at(end, self.client.request(request)).await {
             Ok(Ok(response)) => judge(response, end).await,
-            Ok(Err(error)) if error.is_connect() => Outcome::Unreachable { error: error_chain(&error) },
-            Ok(Err(error)) => Outcome::Failed { error: error_chain(&error), delay: None },
+            Ok(Err(WebhookError::Request(error))) if !error.is_connect() => {
+                Outcome::Failed { error: error_chain(&error), delay: None }
+            }
+            Ok(Err(error)) => Outcome::Unreachable { error: error_chain(&error) },
             Err(_) => Outcome::Failed { error: format!("no answer in {} ms", self.webhook.timeout_ms), delay: None },
         }
     }

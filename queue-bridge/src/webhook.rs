@@ -5,6 +5,7 @@ use crate::webhook_address::{REFUSED, is_allowed};
 use http::{HeaderValue, Uri};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::http_client::{check_path, normalised};
 use std::net::IpAddr;
 use std::time::Duration;
 
@@ -57,8 +58,9 @@ impl Webhook {
     /// Fails unless a valid request can be built from these settings.
     pub(crate) fn check(&self, allow_private: bool) -> Result<(), ApiError> {
         let uri: Option<Uri> = self.url.parse().ok();
-        let is_http = |uri: &Uri| matches!(uri.scheme_str(), Some("http" | "https")) && uri.host().is_some();
+        let is_http = |uri: &Uri| matches!(uri.scheme_str(), Some("http" | "https")) && normalised(uri).is_some();
         let uri = uri.filter(is_http).ok_or_else(|| ApiError::invalid("push.url begins with http:// or https://"))?;
+        check_path(&uri).map_err(|error| ApiError::invalid(format!("push.url: {error}")))?;
         if !may_lead_to(&uri, allow_private) {
             return Err(ApiError::invalid(REFUSED));
         }
@@ -106,7 +108,8 @@ impl Webhook {
 /// Tells whether a URL is allowed, judging by its text. Host names are checked when resolved; IP addresses are never
 /// resolved, so they are checked here.
 pub(crate) fn may_lead_to(uri: &Uri, allow_private: bool) -> bool {
-    let host = uri.host().unwrap_or_default();
+    let Some(url) = normalised(uri) else { return false };
+    let host = url.host_str().unwrap_or_default();
     let host = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
     host.parse::<IpAddr>().map_or(true, |ip| is_allowed(ip, allow_private))
 }

@@ -3,16 +3,17 @@
 //! Any caller that can set a subscription can make this process send requests. So names are resolved here, and
 //! connections go only to allowed addresses. A name's addresses are checked at each connection, not when the
 //! subscription is set.
+//!
+//! A proxy resolves a name again, and may get other addresses. So a plain request names the checked address instead. An HTTPS request
+//! keeps the name, because it is sent only to a server that has a certificate for that name.
 
 use crate::limits::LOOKUPS_AT_ONCE;
-use hyper_util::client::legacy::connect::dns::Name;
-use std::future::Future;
+use http::{HeaderValue, Request, header};
+use service::http_client::dns::{Addrs, Name, Resolve, Resolving};
+use service::http_client::{Url, normalised};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::pin::Pin;
-use std::task::{Context, Poll};
 use tokio::sync::Semaphore;
-use tower_service::Service;
 
 /// The error message for a refused address.
 pub(crate) const REFUSED: &str =
@@ -89,28 +90,52 @@ pub(crate) struct GuardedResolver {
     pub(crate) allow_private: bool,
 }
 
-impl Service<Name> for GuardedResolver {
-    type Response = std::vec::IntoIter<SocketAddr>;
-    type Error = io::Error;
-    type Future = Pin<Box<dyn Future<Output = io::Result<Self::Response>> + Send>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn call(&mut self, name: Name) -> Self::Future {
+impl Resolve for GuardedResolver {
+    fn resolve(&self, name: Name) -> Resolving {
         let allow_private = self.allow_private;
         Box::pin(async move {
-            let turn = LOOKUPS.acquire().await.map_err(io::Error::other)?;
-            let found = tokio::net::lookup_host((name.as_str(), 0)).await?;
-            drop(turn);
-            let allowed: Vec<SocketAddr> = found.filter(|address| is_allowed(address.ip(), allow_private)).collect();
-            if allowed.is_empty() {
-                return Err(io::Error::new(io::ErrorKind::PermissionDenied, REFUSED));
+            let mut addresses = look_up(name.as_str()).await?;
+            addresses.retain(|address| is_allowed(address.ip(), allow_private));
+            if addresses.is_empty() {
+                return Err(refused().into());
             }
-            Ok(allowed.into_iter())
+            Ok(Box::new(addresses.into_iter()) as Addrs)
         })
     }
+}
+
+impl GuardedResolver {
+    /// Checks the host name of a request that goes through a proxy, and pins a plain request to a checked address.
+    pub(crate) async fn guard_proxied<B>(self, request: &mut Request<B>) -> io::Result<()> {
+        let url = normalised(request.uri()).ok_or_else(refused)?;
+        // `may_lead_to` has checked an IP address.
+        let Some(name) = url.domain() else { return Ok(()) };
+        let target = self.proxy_target(&url, &look_up(name).await?).ok_or_else(refused)?;
+        let host = url.port().map_or_else(|| name.to_owned(), |port| format!("{name}:{port}"));
+        request.headers_mut().insert(header::HOST, HeaderValue::try_from(host).map_err(io::Error::other)?);
+        *request.uri_mut() = target.as_str().parse().map_err(io::Error::other)?;
+        Ok(())
+    }
+
+    /// The URL to request from a proxy. All addresses of its host must be allowed, because the proxy may choose any.
+    fn proxy_target(self, url: &Url, addresses: &[SocketAddr]) -> Option<Url> {
+        // IPv4 is preferred, because the proxy may lack IPv6.
+        let pinned = addresses.iter().min_by_key(|address| address.is_ipv6())?;
+        let mut target = url.clone();
+        if url.scheme() == "http" {
+            target.set_ip_host(pinned.ip()).ok()?;
+        }
+        addresses.iter().all(|address| is_allowed(address.ip(), self.allow_private)).then_some(target)
+    }
+}
+
+async fn look_up(name: &str) -> io::Result<Vec<SocketAddr>> {
+    let _permit = LOOKUPS.acquire().await.map_err(io::Error::other)?;
+    Ok(tokio::net::lookup_host((name, 0)).await?.collect())
+}
+
+fn refused() -> io::Error {
+    io::Error::new(io::ErrorKind::PermissionDenied, REFUSED)
 }
 
 #[cfg(test)]

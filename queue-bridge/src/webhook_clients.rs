@@ -8,26 +8,29 @@ use basics::error_chain;
 use bytes::Bytes;
 use http::{Request, Response, Uri};
 use http_body_util::Full;
-use hyper::body::Incoming;
-use hyper_rustls::HttpsConnector;
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::client::legacy::{Client, Error};
-use hyper_util::rt::{TokioExecutor, TokioTimer};
+use rustls::ClientConfig;
+use service::http_client::{HttpClient, HttpClientError, Incoming, is_proxied};
 use service::tls::{ClientTlsFiles, client_config};
 use std::collections::VecDeque;
+use std::io;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-/// An idle connection is closed after this time.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-type Connector = HttpsConnector<HttpConnector<GuardedResolver>>;
-type HttpClient = Client<Connector, Full<Bytes>>;
+/// Why a webhook request got no response.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum WebhookError {
+    #[error("cannot pass the webhook's address to the proxy")]
+    Address(#[from] io::Error),
+    #[error(transparent)]
+    Request(#[from] HttpClientError),
+}
 
 /// Sends the requests of all subscriptions.
 pub(crate) struct WebhookClients {
-    connector: Connector,
+    resolver: GuardedResolver,
+    tls: Option<ClientConfig>,
     /// The most recently used first.
     idle: Mutex<VecDeque<(Uri, HttpClient)>>,
     idle_max: usize,
@@ -39,18 +42,19 @@ impl WebhookClients {
             // There may be no webhooks at all; one that uses https reports this on each attempt.
             tracing::debug!(error = error_chain(error).as_str(), "webhooks by https will fail");
         });
-        let connector =
-            service::http_client::connector(HttpConnector::new_with_resolver(resolver), tls.ok(), CONNECT_TIMEOUT);
-        WebhookClients { connector, idle: Mutex::default(), idle_max }
+        WebhookClients { resolver, tls: tls.ok(), idle: Mutex::default(), idle_max }
     }
 
-    pub(crate) async fn request(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, Error> {
+    pub(crate) async fn request(&self, mut request: Request<Full<Bytes>>) -> Result<Response<Incoming>, WebhookError> {
         let uri = request.uri().clone();
-        let client = self.take_idle(&uri).unwrap_or_else(|| {
-            let mut builder = Client::builder(TokioExecutor::new());
-            builder.pool_max_idle_per_host(1).pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT);
-            builder.build(self.connector.clone())
-        });
+        let is_proxied = is_proxied(&uri);
+        if is_proxied {
+            self.resolver.guard_proxied(&mut request).await?;
+        }
+        // The proxy itself may be in a private network.
+        let resolver = (!is_proxied).then_some(self.resolver);
+        let client =
+            self.take_idle(&uri).unwrap_or_else(|| HttpClient::single(self.tls.clone(), CONNECT_TIMEOUT, resolver));
         let response = client.request(request).await?;
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         idle.push_front((uri, client));

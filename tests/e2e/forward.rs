@@ -24,7 +24,7 @@ fn edge(dir: &Path, otlp: SocketAddr) -> OutriggerProcess {
     OutriggerProcess::start_accepting(&ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir) }, DEADLINE).unwrap()
 }
 
-fn send(process: &OutriggerProcess, number: usize) {
+pub(crate) fn send(process: &OutriggerProcess, number: usize) {
     let record = json!({ "body": { "stringValue": format!("forwarded number {number}") } });
     let body = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();

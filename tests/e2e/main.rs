@@ -69,6 +69,11 @@ mod suite_power_cut {
 }
 
 #[path = "."]
+mod suite_proxy {
+    mod proxy;
+}
+
+#[path = "."]
 mod suite_sdks {
     mod encrypted;
     mod outside_readers;

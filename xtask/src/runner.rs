@@ -92,6 +92,7 @@ impl Runner {
         let mut command = self.command(selection);
         command.args(["--locked", "--no-fail-fast"]).args(selection.programs).arg("--").args(filter);
         ready::add_unpacked_programs(&mut command);
+        remove_proxy_variables(&mut command)?;
         if let Some(profile) = selection.binary {
             let is_built = profile == Profile::Release && self.early_build.wait_for_binary();
             command.env("OUTRIGGER_BIN", if is_built { profile.binary() } else { profile.build_binary()? });
@@ -146,4 +147,17 @@ impl Runner {
         self.tally.read_junit(&fs::read_to_string(&results).unwrap_or_default());
         ran
     }
+}
+
+/// Keeps tests, and the programs that they start, from using the caller's proxy.
+fn remove_proxy_variables(command: &mut Command) -> Result<(), Failure> {
+    let variables = ["HTTPS_PROXY", "https_proxy", "HTTP_PROXY", "http_proxy", "ALL_PROXY", "all_proxy"];
+    if variables.iter().any(|name| std::env::var_os(name).is_some()) {
+        // The command also builds the tests, and could not download their dependencies.
+        stage::run(&mut stage::cargo(&["fetch", "--locked"]))?;
+    }
+    for name in variables.into_iter().chain(["NO_PROXY", "no_proxy"]) {
+        command.env_remove(name);
+    }
+    Ok(())
 }

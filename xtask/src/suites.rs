@@ -202,6 +202,13 @@ pub(crate) const SUITES: &[Suite] = &[
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {
+        name: "proxy",
+        summary: "outgoing requests through tinyproxy",
+        folders: &["base/service/src/http_client", "queue-bridge/src/webhook", "tests/e2e/proxy"],
+        needs: &[LINUX, OPENSSL, TINYPROXY, NSS_WRAPPER],
+        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+    },
+    Suite {
         name: "faults",
         summary: "system calls that fail, and data of earlier versions",
         folders: &["base/wal/", "base/basics/", "tests/formats/", "tests/e2e/syscall_faults"],

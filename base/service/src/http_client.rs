@@ -1,43 +1,86 @@
-//! The HTTP/1.1 client for all outgoing requests: forwarding, alerts, bridges, webhooks and the command line.
+//! The HTTP/1.1 client for all outgoing requests: `reqwest`, with our TLS settings and the proxy of the environment.
 //!
-//! It keeps connections for reuse and follows no redirects, so a credential reaches only the host that it was meant for.
-//! Callers set their own deadline for the answer and limit the size of its body.
+//! Always true:
+//! - redirects are not followed, so a credential reaches only the host that it was meant for;
+//! - an error shows no URL, because the URLs of chats and proxies contain secrets.
+//!
+//! Callers retry, set their own timeout for the response, and limit the size of its body.
+
+mod proxy;
 
 use crate::tls::{ClientTlsFiles, TlsError, client_config};
 use bytes::Bytes;
-use http::Request;
+use http::{Request, Response, Uri};
 use http_body_util::Full;
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
-use hyper_util::client::legacy::connect::HttpConnector;
-use hyper_util::client::legacy::{Client, ResponseFuture};
-use hyper_util::rt::TokioExecutor;
+use proxy::PROXIES;
+use reqwest::{Client, ClientBuilder};
 use rustls::{ClientConfig, RootCertStore};
 use std::path::PathBuf;
 use std::time::Duration;
 
-pub use hyper_util::client::legacy::Error as HttpClientError;
+pub use reqwest::{Body as Incoming, Url, dns};
 
 /// Idle connections that are kept for each host.
 const IDLE_MAX: usize = 4;
+/// The client of [`HttpClient::single`] closes its idle connection after this time.
+const SINGLE_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A pool of connections. Clones share it.
 #[derive(Debug, Clone)]
-pub struct HttpClient(Client<HttpsConnector<HttpConnector>, Full<Bytes>>);
+pub struct HttpClient(Client);
+
+/// Why a request got no response.
+#[derive(Debug, thiserror::Error)]
+pub enum HttpClientError {
+    /// `reqwest` would normalise the path, and so request another resource.
+    #[error("the path of a URL may not contain a backslash or the segments `.` and `..`")]
+    AmbiguousPath,
+    /// The named variable applies to the request, and its value is invalid.
+    #[error("{0} must have the form http://[USER:PASSWORD@]HOST:PORT, with a percent-encoded user and password")]
+    InvalidProxy(&'static str),
+    /// A request through the proxy of the named variable failed.
+    #[error("cannot send the request through the proxy in {0}")]
+    Proxied(&'static str, #[source] reqwest::Error),
+    /// Any other request failed.
+    #[error(transparent)]
+    Direct(reqwest::Error),
+}
+
+impl HttpClientError {
+    /// Tells whether connecting failed, so that the server has seen nothing of the request.
+    pub fn is_connect(&self) -> bool {
+        match self {
+            HttpClientError::AmbiguousPath => false,
+            HttpClientError::InvalidProxy(_) => true,
+            HttpClientError::Proxied(_, error) | HttpClientError::Direct(error) => error.is_connect(),
+        }
+    }
+}
 
 impl HttpClient {
     /// Without `tls`, requests to `https://` URLs fail because no authority is trusted.
     pub fn new(tls: Option<ClientConfig>, connect_timeout: Duration) -> HttpClient {
-        let connector = connector(HttpConnector::new(), tls, connect_timeout);
-        HttpClient(Client::builder(TokioExecutor::new()).pool_max_idle_per_host(IDLE_MAX).build(connector))
+        HttpClient::parallel(tls, connect_timeout, IDLE_MAX)
     }
 
-    /// Like [`HttpClient::new`], for many short requests at once: it keeps `idle_max` connections for each host, and sends
-    /// the end of a body without waiting for an acknowledgement.
+    /// Like [`HttpClient::new`], for many requests at once: it keeps `idle_max` connections for each host.
     pub fn parallel(tls: Option<ClientConfig>, connect_timeout: Duration, idle_max: usize) -> HttpClient {
-        let mut http = HttpConnector::new();
-        http.set_nodelay(true);
-        let connector = connector(http, tls, connect_timeout);
-        HttpClient(Client::builder(TokioExecutor::new()).pool_max_idle_per_host(idle_max).build(connector))
+        HttpClient::build(Client::builder().pool_max_idle_per_host(idle_max), tls, connect_timeout)
+    }
+
+    /// Like [`HttpClient::new`], for one request at a time.
+    ///
+    /// `resolver` replaces the system's. It never sees an IP address, and sees only the proxy's name if a URL [`is_proxied`].
+    pub fn single(
+        tls: Option<ClientConfig>,
+        connect_timeout: Duration,
+        resolver: Option<impl dns::Resolve + 'static>,
+    ) -> HttpClient {
+        let mut builder = Client::builder().pool_max_idle_per_host(1).pool_idle_timeout(SINGLE_IDLE_TIMEOUT);
+        if let Some(resolver) = resolver {
+            builder = builder.dns_resolver(resolver);
+        }
+        HttpClient::build(builder, tls, connect_timeout)
     }
 
     /// A client for one server. For an `https://` URL it trusts the authorities in `ca_file`, or else those of the system.
@@ -49,21 +92,58 @@ impl HttpClient {
         Ok(HttpClient::new(files.as_ref().map(client_config).transpose()?, connect_timeout))
     }
 
-    /// Sends a request, and resolves when the head of the response has arrived.
-    pub fn request(&self, request: Request<Full<Bytes>>) -> ResponseFuture {
-        self.0.request(request)
+    /// Sends a request, and returns when the head of the response has arrived.
+    pub async fn request(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, HttpClientError> {
+        check_path(request.uri())?;
+        let request = reqwest::Request::try_from(request.map(reqwest::Body::wrap));
+        let mut request = request.map_err(|error| HttpClientError::Direct(error.without_url()))?;
+        // Credentials in a URL are not used, and a proxy would log them.
+        let url = request.url_mut();
+        url.set_password(None).and(url.set_username("")).unwrap_or_default();
+        let proxy = PROXIES.for_url(url);
+        if let Some(invalid) = proxy.filter(|proxy| proxy.url.is_none()) {
+            return Err(HttpClientError::InvalidProxy(invalid.variable));
+        }
+        self.0.execute(request).await.map(Response::from).map_err(|error| match proxy {
+            Some(proxy) => HttpClientError::Proxied(proxy.variable, error.without_url()),
+            None => HttpClientError::Direct(error.without_url()),
+        })
+    }
+
+    fn build(builder: ClientBuilder, tls: Option<ClientConfig>, connect_timeout: Duration) -> HttpClient {
+        let trusting_none =
+            || ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth();
+        let mut builder = builder
+            .tls_backend_preconfigured(tls.unwrap_or_else(trusting_none))
+            .connect_timeout(connect_timeout)
+            .redirect(reqwest::redirect::Policy::none())
+            .retry(reqwest::retry::never())
+            .no_proxy();
+        if !PROXIES.is_empty() {
+            builder = builder.proxy(reqwest::Proxy::custom(|url| PROXIES.for_url(url)?.url.clone()));
+        }
+        HttpClient(builder.build().expect("reqwest uses the same version of rustls"))
     }
 }
 
-/// Adds TLS to a connector, for callers that resolve names themselves.
-pub fn connector<R>(
-    mut http: HttpConnector<R>,
-    tls: Option<ClientConfig>,
-    connect_timeout: Duration,
-) -> HttpsConnector<HttpConnector<R>> {
-    http.enforce_http(false);
-    http.set_connect_timeout(Some(connect_timeout));
-    let trusting_none = || ClientConfig::builder().with_root_certificates(RootCertStore::empty()).with_no_client_auth();
-    let builder = HttpsConnectorBuilder::new().with_tls_config(tls.unwrap_or_else(trusting_none));
-    builder.https_or_http().enable_http1().wrap_connector(http)
+/// Tells whether requests to a URL go through a proxy.
+pub fn is_proxied(uri: &Uri) -> bool {
+    !PROXIES.is_empty() && normalised(uri).is_some_and(|url| PROXIES.for_url(&url).is_some())
 }
+
+/// Parses a URL as the client does. For example, the host `0x7f.1` becomes `127.0.0.1`.
+pub fn normalised(uri: &Uri) -> Option<Url> {
+    Url::parse(&uri.to_string()).ok()
+}
+
+/// Refuses a path such as `/topics/orders/subscriptions/..`, which the client cannot send as it is written.
+pub fn check_path(uri: &Uri) -> Result<(), HttpClientError> {
+    let path = uri.path().to_ascii_lowercase().replace("%2e", ".");
+    if path.contains('\\') || path.split('/').any(|segment| matches!(segment, "." | "..")) {
+        return Err(HttpClientError::AmbiguousPath);
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -159,6 +159,9 @@ impl OutriggerProcess {
         let mut command = Command::new(words.next().unwrap_or("outrigger"));
         command.args(words).arg("--config").arg(&config_path);
         command.current_dir(&plan.work_dir).stdin(Stdio::null()).stdout(log).stderr(log_too);
+        for name in ["HTTPS_PROXY", "HTTP_PROXY", "ALL_PROXY", "NO_PROXY"] {
+            command.env_remove(name).env_remove(name.to_lowercase());
+        }
         let started = Instant::now();
         let child = command.spawn().map_err(failed("start the process"))?;
         let [otlp_http, otlp_grpc, web] = [NOT_LISTENING; 3];

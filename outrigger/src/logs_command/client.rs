@@ -6,8 +6,8 @@ use crate::endpoint::{Endpoint, ServiceKind};
 use crate::failure::Failure;
 use bytes::Bytes;
 use http::{Response, StatusCode};
-use hyper::body::Incoming;
 use serde_json::{Value, json};
+use service::http_client::Incoming;
 
 pub(crate) const COLLECTOR: ServiceKind = ServiceKind {
     name: "collector",

@@ -55,3 +55,22 @@ fn credentials_of_a_cloud_are_out_of_reach_however_their_address_is_written() {
         check(private, false, true);
     }
 }
+
+#[test]
+fn an_address_in_a_url_is_checked_as_the_client_reads_it() {
+    for host in ["2130706433", "0x7f.1", "0177.0.0.1", "127.0.0.1.", "0xa9fea9fe"] {
+        assert!(!crate::webhook::may_lead_to(&format!("http://{host}/").parse().unwrap(), false), "{host}");
+    }
+}
+
+#[test]
+fn a_proxy_gets_a_checked_address_or_a_name_that_tls_verifies() {
+    let target = |url: &str, addresses: [&str; 2]| {
+        let addresses = addresses.map(|address| SocketAddr::new(address.parse().unwrap(), 0));
+        GuardedResolver { allow_private: false }.proxy_target(&url.parse().unwrap(), &addresses).map(String::from)
+    };
+    let public = ["2606:4700::1111", "1.1.1.1"];
+    assert_eq!(target("http://hook.test:81/a?b", public).unwrap(), "http://1.1.1.1:81/a?b");
+    assert_eq!(target("https://hook.test/a", public).unwrap(), "https://hook.test/a");
+    assert_eq!(target("https://hook.test/a", ["1.1.1.1", "10.0.0.1"]), None);
+}

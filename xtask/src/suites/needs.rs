@@ -35,6 +35,11 @@ pub(super) const RABBITMQ: Need =
     Unpacked("rabbitmq-server", "test -d /usr/lib/rabbitmq/bin || test -d \"$UNPACKED/usr/lib/rabbitmq/bin\"");
 pub(super) const FAKETIME: Need =
     Unpacked("libfaketime", "test -d /usr/lib/*/faketime || test -d \"$UNPACKED\"/usr/lib/*/faketime");
+pub(super) const TINYPROXY: Need = Unpacked("tinyproxy-bin", "command -v tinyproxy");
+pub(super) const NSS_WRAPPER: Need = Unpacked(
+    "libnss-wrapper",
+    "test -e /usr/lib/*/libnss_wrapper.so || test -e \"$UNPACKED\"/usr/lib/*/libnss_wrapper.so",
+);
 pub(super) const STRACE: Need = Unpacked("strace", "command -v strace");
 pub(super) const IP: Need = Unpacked("iproute2", "command -v ip");
 pub(super) const XFS: Need = Unpacked("xfsprogs", "command -v mkfs.xfs");

@@ -3,17 +3,17 @@
 use crate::limits::{ANSWER_BYTES_MAX, CONNECT_TIMEOUT, DEADLINE, REASON_CHARACTERS_MAX};
 use basics::{TenantId, error_chain};
 use bytes::Bytes;
+use codecs::inflate::Coding;
+use codecs::otlp::response::PartialSuccess;
 use http::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
 use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full, Limited};
 use pipeline::{Format, SentRequest, Telemetry};
-use service::http_client::HttpClient;
+use service::http_client::{HttpClient, is_proxied};
 use service::tls::TlsError;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use codecs::inflate::Coding;
-use codecs::otlp::response::PartialSuccess;
 
 /// A remote OTLP endpoint.
 pub struct Destination {
@@ -87,6 +87,7 @@ impl Destination {
         let Ok(asked) = asked.body(Full::new(request.body.clone())) else {
             return Outcome::Later("its address is invalid".to_owned(), None);
         };
+        let proxy_may_respond = asked.uri().scheme_str() == Some("http") && is_proxied(asked.uri());
         match tokio::time::timeout(DEADLINE, self.client.request(asked)).await {
             Ok(Ok(answer)) => {
                 let (parts, body) = answer.into_parts();
@@ -96,7 +97,13 @@ impl Destination {
                     Ok(Ok(body)) => body.to_bytes(),
                     Ok(Err(_)) | Err(_) => Bytes::new(),
                 };
-                outcome(request.format, parts.status, &parts.headers, &body)
+                match outcome(request.format, parts.status, &parts.headers, &body) {
+                    // Some proxies, such as tinyproxy, respond with 500 while the destination is down.
+                    Outcome::Refused(reason) if proxy_may_respond && parts.status.is_server_error() => {
+                        Outcome::Failed(reason)
+                    }
+                    outcome => outcome,
+                }
             }
             Ok(Err(error)) => {
                 let error = error_chain(&error);

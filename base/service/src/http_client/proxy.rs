@@ -1,0 +1,70 @@
+//! Chooses the proxy for a URL from `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and `NO_PROXY`.
+//!
+//! `reqwest` can read these variables itself. But it would send loopback requests to the proxy, connect directly when a value is
+//! invalid, and not report its choice, which the check of webhook addresses needs.
+
+use hyper_util::client::proxy::matcher::Matcher;
+use reqwest::Url;
+use std::sync::LazyLock;
+
+/// This machine, and the endpoints where clouds serve its credentials. A proxy would reach its own instead.
+const ALWAYS_DIRECT: &str = "localhost,127.0.0.0/8,::1,::ffff:127.0.0.0/104,0.0.0.0,::,169.254.0.0/16,fd00:ec2::/32";
+
+/// The proxies of this process.
+pub(super) static PROXIES: LazyLock<Proxies> = LazyLock::new(|| Proxies::read(&|name| std::env::var(name).ok()));
+
+pub(super) struct Proxies {
+    http: Option<Proxy>,
+    https: Option<Proxy>,
+    /// Intercepts every host that is not reached directly. Its own proxy address is a placeholder.
+    hosts: Matcher,
+}
+
+pub(super) struct Proxy {
+    pub(super) variable: &'static str,
+    /// Includes the credentials. `None` if the variable's value is invalid.
+    pub(super) url: Option<Url>,
+}
+
+impl Proxies {
+    fn read(value_of: &dyn Fn(&str) -> Option<String>) -> Proxies {
+        let first_of = |variables: [&'static str; 2]| {
+            variables.into_iter().chain(["ALL_PROXY", "all_proxy"]).find_map(|variable| {
+                let value = value_of(variable).filter(|value| !value.trim().is_empty())?;
+                Some(Proxy { variable, url: parse(value.trim()) })
+            })
+        };
+        let mut direct = ["NO_PROXY", "no_proxy"].map(|name| value_of(name).unwrap_or_default()).join(",");
+        // The matcher applies `*` to names only.
+        if direct.split(',').any(|entry| entry.trim() == "*") {
+            direct.push_str(",0.0.0.0/0,::/0");
+        }
+        Proxies {
+            http: first_of(["HTTP_PROXY", "http_proxy"]),
+            https: first_of(["HTTPS_PROXY", "https_proxy"]),
+            hosts: Matcher::builder().all("proxy.invalid").no(format!("{ALWAYS_DIRECT},{direct}")).build(),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.http.is_none() && self.https.is_none()
+    }
+
+    /// Returns `None` for a direct connection. Only the scheme and the host count.
+    pub(super) fn for_url(&self, url: &Url) -> Option<&Proxy> {
+        let proxy = if url.scheme() == "https" { self.https.as_ref() } else { self.http.as_ref() }?;
+        self.hosts.intercept(&url.origin().ascii_serialization().parse().ok()?).map(|_| proxy)
+    }
+}
+
+fn parse(value: &str) -> Option<Url> {
+    let scheme = if value.contains("://") { "" } else { "http://" };
+    let url = Url::parse(&format!("{scheme}{value}")).ok()?;
+    // Anything after the port is probably the rest of a password that was not encoded.
+    let ends_at_port = url.path() == "/" && url.query().is_none() && url.fragment().is_none();
+    // `reqwest` ignores a proxy that is not also a valid `Uri`.
+    (url.scheme() == "http" && ends_at_port && url.as_str().parse::<http::Uri>().is_ok()).then_some(url)
+}
+
+#[cfg(test)]
+mod tests;
