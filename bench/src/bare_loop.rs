@@ -9,13 +9,14 @@
 
 use basics::MIB;
 use bytes::Bytes;
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::fs::File;
 use std::io::{self, IoSlice, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::sync_channel;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
 /// What is told to a waiter, on the loop's thread, after the sync.
@@ -60,7 +61,7 @@ impl std::fmt::Debug for Queue {
 
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, Queue> {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queue.lock()
     }
 }
 
@@ -145,7 +146,7 @@ impl Worker {
         let mut queue = self.shared.lock();
         while queue.waiting.is_empty() && !queue.is_closed {
             queue.loop_waits = true;
-            queue = self.shared.wake.wait(queue).unwrap_or_else(PoisonError::into_inner);
+            self.shared.wake.wait(&mut queue);
         }
         let mut bytes = 0;
         let fitting = queue.waiting.iter().take_while(|(body, _)| {

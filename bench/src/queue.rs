@@ -29,11 +29,12 @@ use basics::MIB;
 use bytes::Bytes;
 use engine_side::EngineSide;
 use http_side::HttpSide;
+use parking_lot::Mutex;
 use rabbit_side::RabbitSide;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -200,7 +201,7 @@ fn keep_outstanding(mut begin: impl FnMut(Done) -> io::Result<()>) -> io::Result
             let (heard, publisher) = (heard.clone(), publisher.clone());
             begin(Box::new(move |outcome: io::Result<()>| {
                 if let Err(error) = outcome {
-                    *heard.failure.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
+                    *heard.failure.lock() = Some(error);
                 }
                 heard.done.fetch_add(1, Ordering::Release);
                 publisher.unpark();
@@ -209,7 +210,7 @@ fn keep_outstanding(mut begin: impl FnMut(Done) -> io::Result<()>) -> io::Result
         } else if started > done {
             thread::park();
         } else {
-            let failure = heard.failure.lock().unwrap_or_else(PoisonError::into_inner).take();
+            let failure = heard.failure.lock().take();
             let cpu = cpu_of(std::process::id())?.saturating_sub(cpu);
             return failure.map_or(Ok(Speed::of(done, begun, cpu)), Err);
         }

@@ -29,6 +29,7 @@ use calls::{Pool, command_of};
 use client::RedisClient;
 use error::BackendError;
 use near_cache::NearCache;
+use parking_lot::Mutex;
 use reads::Reads;
 use redis::{RedisConnectionInfo, Value};
 use resp::ReplyScanner;
@@ -37,8 +38,8 @@ use service::Secret;
 use service::tls::{ClientTlsFiles, TlsError, client_config};
 use std::fmt::{self, Display};
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{Notify, watch};
@@ -284,7 +285,7 @@ impl Backend {
     /// Asks the Sentinels for the primary, and notes a change. Also returns the current [`Backend::failovers`].
     async fn find_primary(&self) -> Option<(String, u64)> {
         let address = sentinels::primary(&self.sentinels, &self.url.host).await?;
-        let mut primary = self.primary.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut primary = self.primary.lock();
         if primary.replace(address.clone()).is_some_and(|old| old != address) {
             self.note_failover();
         }

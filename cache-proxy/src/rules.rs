@@ -15,13 +15,14 @@ pub(crate) mod prefix;
 use crate::command::{Outcome, is_for_scripts};
 use crate::config::{CacheProxyConfig, ServiceConfig};
 use crate::metrics;
+use parking_lot::Mutex;
 use prefix::Prefix;
 use resp::{Command, Group, Request};
 use service::Registry;
 use service::metrics::Histogram;
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -35,7 +36,7 @@ struct Quota {
 impl Quota {
     fn take(&self, now: Instant) -> bool {
         let most = f64::from(self.per_second);
-        let mut left = self.left.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut left = self.left.lock();
         let (mut count, since) = *left;
         let gained = since.map_or(most, |since| now.saturating_duration_since(since).as_secs_f64() * most);
         count = (count + gained).min(most);

@@ -23,6 +23,7 @@ use clients::Clients;
 use counters::{Counters, Tally};
 use durable_keys::DurableKeys;
 use freed::FreedBytes;
+use parking_lot::Mutex;
 use service::clock::random_u64;
 use service::metrics::Histogram;
 use service::{BackgroundThreads, ExitCode, Registry};
@@ -31,7 +32,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering, fence};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError, Weak};
+use std::sync::{Arc, MutexGuard, TryLockError, Weak};
 use tokio::sync::{Notify, Semaphore};
 
 /// Spins on a held lock before its task waits: about ten microseconds, in which most turns end.
@@ -103,7 +104,8 @@ pub(crate) struct Tenant {
     pub(crate) scripts: Scripts,
     itself: Weak<Tenant>,
     shared: Arc<Shared>,
-    state: Mutex<State>,
+    /// The standard lock is poisoned by a panic, which is how an interrupted command is noticed.
+    state: std::sync::Mutex<State>,
     /// Tasks that wait for the lock.
     waiting: AtomicUsize,
     freed: Notify,
@@ -165,8 +167,8 @@ impl Tenants {
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, TenantTable> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, TenantTable> {
+        self.known.lock()
     }
 }
 
@@ -185,7 +187,7 @@ impl Tenant {
             itself: Weak::clone(itself),
             number,
             counters: Mutex::new(Counters::new(&shared.settings.namespaces)),
-            state: Mutex::new(state),
+            state: std::sync::Mutex::new(state),
             shared,
             waiting: AtomicUsize::new(0),
             freed: Notify::new(),
@@ -303,7 +305,7 @@ impl Tenant {
         if !self.has_left.load(Ordering::Acquire) {
             return false;
         }
-        let left = self.left.lock().unwrap_or_else(PoisonError::into_inner);
+        let left = self.left.lock();
         left.iter().map(|client| engine.forget_effort(*client)).sum::<usize>() > LONG_EFFORT
     }
 
@@ -336,7 +338,7 @@ impl Tenant {
     }
 
     fn note_left(&self, client: ClientId) {
-        self.left.lock().unwrap_or_else(PoisonError::into_inner).push(client);
+        self.left.lock().push(client);
         self.has_left.store(true, Ordering::Release);
     }
 
@@ -348,7 +350,7 @@ impl Tenant {
     /// Its key counters. While the engine is busy, these are the last ones read.
     pub(crate) fn counters(&self) -> Counters {
         let fresh = self.try_turn().map(|turn| Counters::of(&turn.engine, turn.tally));
-        let mut known = self.counters.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.counters.lock();
         if let Some(fresh) = fresh {
             *known = fresh;
         }
@@ -391,7 +393,7 @@ impl<'t> Turn<'t> {
         }
         if tenant.has_left.load(Ordering::Acquire) {
             let left = {
-                let mut left = tenant.left.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut left = tenant.left.lock();
                 tenant.has_left.store(false, Ordering::Release);
                 std::mem::take(&mut *left)
             };

@@ -12,6 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::HeaderMap;
+use percent_encoding::{AsciiSet, CONTROLS, percent_decode, utf8_percent_encode};
 use queue_engine::Message;
 use queue_engine::limits::HEADERS_MAX;
 use serde::ser::{Serialize, SerializeMap, Serializer};
@@ -69,29 +70,13 @@ pub(crate) fn attributes_of(headers: &HeaderMap) -> Result<BTreeMap<String, Stri
 /// Undoes the percent-encoding of the HTTP binding, and the quotes that some senders put around a value.
 fn decoded(value: &[u8]) -> Option<String> {
     let inner = value.strip_prefix(b"\"").and_then(|rest| rest.strip_suffix(b"\"")).unwrap_or(value);
-    let mut bytes = Vec::with_capacity(inner.len());
-    let mut rest = inner;
-    while let Some((&byte, behind)) = rest.split_first() {
-        let hex = behind.get(..2).and_then(|digits| std::str::from_utf8(digits).ok());
-        let escaped = hex.filter(|_| byte == b'%').and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(escaped.unwrap_or(byte));
-        rest = if escaped.is_some() { behind.get(2..).unwrap_or_default() } else { behind };
-    }
-    String::from_utf8(bytes).ok()
+    String::from_utf8(percent_decode(inner).collect()).ok()
 }
 
 /// Percent-encodes a header value, exactly as far as the HTTP binding requires.
 pub(crate) fn encoded(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for character in text.chars() {
-        if matches!(character, '!'..='~') && !matches!(character, '"' | '%') {
-            out.push(character);
-        } else {
-            let mut bytes = [0; 4];
-            character.encode_utf8(&mut bytes).bytes().for_each(|byte| out.push_str(&format!("%{byte:02X}")));
-        }
-    }
-    out
+    const ESCAPED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'%');
+    utf8_percent_encode(text, ESCAPED).to_string()
 }
 
 fn check(attributes: &BTreeMap<String, String>) -> Result<(), ApiError> {

@@ -25,12 +25,13 @@ use basics::{Reservation, error_chain};
 use bytes::Bytes;
 use http::{HeaderName, HeaderValue, Request, Response, StatusCode, Uri, header};
 use http_body_util::{BodyExt, Full};
+use parking_lot::{Mutex, MutexGuard};
 use queue_engine::{Action, DeadReason, Delivery, HeaderValue as StoredValue, NotedSubscription, PullRequest};
 use service::http_client::Incoming;
 use service::telemetry::TraceContext;
 use service::{BodyLimits, Shutdown};
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinSet;
@@ -163,7 +164,7 @@ impl Push {
             // Waits for a free slot.
             drop(slots.acquire().await);
             while sending.try_join_next().is_some() {}
-            let until = self.pause.lock().unwrap_or_else(PoisonError::into_inner).until;
+            let until = self.pause.lock().until;
             tokio::select! {
                 () = tokio::time::sleep_until(until) => {}
                 () = stop.requested() => continue,
@@ -232,7 +233,7 @@ impl Push {
         });
         let action = match outcome {
             Outcome::Taken => {
-                self.pause.lock().unwrap_or_else(PoisonError::into_inner).next = PAUSE_MIN;
+                self.pause.lock().next = PAUSE_MIN;
                 self.outage().succeeded(sequence, Instant::now());
                 Action::Ack
             }
@@ -279,7 +280,7 @@ impl Push {
     }
 
     fn outage(&self) -> MutexGuard<'_, OutageDetector> {
-        self.outage.lock().unwrap_or_else(PoisonError::into_inner)
+        self.outage.lock()
     }
 
     /// Notes a failed request, and slows down if the endpoint fails every message.
@@ -289,7 +290,7 @@ impl Push {
             tracing::warn!(topic, subscription, why, "a webhook fails every message; no attempts are counted");
         }
         if self.outage().is_throttled() {
-            let mut pause = self.pause.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut pause = self.pause.lock();
             pause.until = pause.until.max(Instant::now() + THROTTLE_PAUSE);
         }
     }
@@ -307,7 +308,7 @@ impl Push {
 
     /// Sends nothing for a while.
     fn hold(&self, pause: Option<Duration>, why: &str) {
-        let mut held = self.pause.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.pause.lock();
         let now = Instant::now();
         // Other in-flight requests fail from the same outage.
         if held.until > now {

@@ -6,8 +6,9 @@
 
 use crate::limits::{PAGES_AT_ONCE, PAGES_PER_TENANT};
 use basics::{MemoryBudget, TenantName};
+use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 /// Number of tenant shares above which idle ones are removed.
@@ -44,7 +45,7 @@ impl TenantShares {
     }
 
     pub(crate) fn of(&self, tenant: &TenantName) -> Arc<TenantShare> {
-        let mut shares = self.by_tenant.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut shares = self.by_tenant.lock();
         if let Some(share) = shares.get(tenant) {
             return share.clone();
         }

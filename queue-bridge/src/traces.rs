@@ -8,10 +8,11 @@
 use crate::limits::TRACED_WORK_MAX;
 use crate::trace_headers::{TRACE_PARENT, TRACE_STATE};
 use basics::{Clock, TenantName, Timestamp};
+use parking_lot::Mutex;
 use queue_engine::{Action, Delivery, HeaderValue, Name, NewMessage, Receipt, SubscriptionRef, Verdicts};
 use service::telemetry::{SpanKind, SpanReport, TraceContext};
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 /// Reports spans, and remembers the messages of sampled traces that consumers have.
 pub(crate) struct Traces {
@@ -135,7 +136,7 @@ impl Traces {
             if let Some(request) = TraceContext::current() {
                 work.span = work.span.linked_to(&request);
             }
-            let mut pulled = self.pulled.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut pulled = self.pulled.lock();
             // Beyond it, messages have no span of their consumer.
             if pulled.len() < TRACED_WORK_MAX {
                 pulled.insert(delivery.receipt, Pulled { work, lease_until: delivery.lease_until });
@@ -145,12 +146,12 @@ impl Traces {
 
     /// Tells whether no consumer has a message of a sampled trace.
     pub(crate) fn are_idle(&self) -> bool {
-        self.pulled.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
+        self.pulled.lock().is_empty()
     }
 
     /// Records how a consumer settled its messages.
     pub(crate) fn settled<'a>(&self, actions: impl Iterator<Item = (Receipt, &'a Action)>) {
-        let mut pulled = self.pulled.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pulled = self.pulled.lock();
         let (now, request) = (self.clock.now(), TraceContext::current());
         for (receipt, action) in actions {
             if let Action::Extend(lease) = action {
@@ -170,7 +171,7 @@ impl Traces {
     /// Reports the work of consumers that never settled their messages.
     pub(crate) fn end_leases(&self) {
         let now = self.clock.now();
-        let mut pulled = self.pulled.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pulled = self.pulled.lock();
         for (_, Pulled { work, lease_until }) in pulled.extract_if(|_, known| known.lease_until <= now) {
             let error = "its lease ended before it was settled".to_owned();
             work.end(&Action::Nack { delay: None, error }, lease_until);

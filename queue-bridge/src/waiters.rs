@@ -4,9 +4,10 @@
 //! consumers cost a publish no more than one does.
 
 use crate::limits::WAITING_PULLS_MAX;
+use parking_lot::Mutex;
 use service::Shutdown;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use tokio::sync::{Notify, Semaphore};
 
 /// Entries beyond which those without a waiting pull are cleared away.
@@ -28,7 +29,7 @@ impl Waiters {
 
     /// What wakes the pulls of a subscription.
     pub(crate) fn of(&self, subscription: u32) -> Arc<Notify> {
-        let mut all = self.by_subscription.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.by_subscription.lock();
         if all.len() >= IDLE_ENTRIES_MAX && !all.contains_key(&subscription) {
             all.retain(|_, notify| Arc::strong_count(notify) > 1);
         }
@@ -37,7 +38,7 @@ impl Waiters {
 
     /// Wakes a pull of the subscription, when one waits.
     pub(crate) fn wake(&self, subscription: u32) {
-        let all = self.by_subscription.lock().unwrap_or_else(PoisonError::into_inner);
+        let all = self.by_subscription.lock();
         if let Some(notify) = all.get(&subscription) {
             notify.notify_one();
         }

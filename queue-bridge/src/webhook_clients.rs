@@ -8,12 +8,12 @@ use basics::error_chain;
 use bytes::Bytes;
 use http::{Request, Response, Uri};
 use http_body_util::Full;
+use parking_lot::Mutex;
 use rustls::ClientConfig;
 use service::http_client::{HttpClient, HttpClientError, Incoming, is_proxied};
 use service::tls::{ClientTlsFiles, client_config};
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -56,14 +56,14 @@ impl WebhookClients {
         let client =
             self.take_idle(&uri).unwrap_or_else(|| HttpClient::single(self.tls.clone(), CONNECT_TIMEOUT, resolver));
         let response = client.request(request).await?;
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut idle = self.idle.lock();
         idle.push_front((uri, client));
         idle.truncate(self.idle_max);
         Ok(response)
     }
 
     fn take_idle(&self, uri: &Uri) -> Option<HttpClient> {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut idle = self.idle.lock();
         let index = idle.iter().position(|(other, _)| other == uri)?;
         idle.remove(index).map(|(_, client)| client)
     }

@@ -10,12 +10,12 @@ use crate::certificates::Authority;
 use crate::environment::{is_soak, real_input_dir, require_program};
 use crate::network::{HUB, Network};
 use crate::real_input::Guest;
+use parking_lot::Mutex;
 use serde_json::json;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::{Mutex, PoisonError};
 use std::{env, fs, thread};
 use tempfile::TempDir;
 use testkit::http_client::percent_encoded;
@@ -248,7 +248,7 @@ fn free_port() -> u16 {
     static USED: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
     loop {
         let port = reserve_address().expect("a port is free").port();
-        if USED.lock().unwrap_or_else(PoisonError::into_inner).insert(port) {
+        if USED.lock().insert(port) {
             return port;
         }
     }

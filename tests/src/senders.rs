@@ -10,9 +10,10 @@ pub mod exporters;
 use crate::sample_load::SampleLoad;
 use crate::span_load::SpanLoad;
 use basics::Timestamp;
+use parking_lot::{Mutex, MutexGuard};
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use testkit::http_client::HttpConnection;
@@ -56,12 +57,12 @@ pub struct History {
 impl History {
     /// The requests and outcomes as of this moment.
     pub fn so_far(&self) -> Vec<SentRequest> {
-        self.lock().clone()
+        self.requests.lock().clone()
     }
 
     /// How many requests were acknowledged.
     pub fn acknowledged_count(&self) -> usize {
-        self.lock().iter().filter(|request| request.outcome == Outcome::Acknowledged).count()
+        self.requests.lock().iter().filter(|request| request.outcome == Outcome::Acknowledged).count()
     }
 
     /// Waits until `count` more requests are acknowledged, so that a load proves something on a slow machine too.
@@ -77,19 +78,15 @@ impl History {
     }
 
     fn begin(&self, request: SentRequest) -> usize {
-        let mut requests = self.lock();
+        let mut requests = self.requests.lock();
         requests.push(request);
         requests.len() - 1
     }
 
     fn end(&self, index: usize, outcome: Outcome) {
-        if let Some(request) = self.lock().get_mut(index) {
+        if let Some(request) = self.requests.lock().get_mut(index) {
             request.outcome = outcome;
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<SentRequest>> {
-        self.requests.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

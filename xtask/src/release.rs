@@ -78,6 +78,17 @@ pub(crate) fn install_nextest() -> Result<PathBuf, Failure> {
     Tools::new()?.nextest()
 }
 
+/// Installs the pinned cargo-deny.
+pub(crate) fn install_deny() -> Result<(), Failure> {
+    Tools::new()?.deny().map(drop)
+}
+
+/// Checks the dependencies against deny.toml. Advisories need the network, so a workflow checks those.
+pub(crate) fn check_dependencies() -> Result<(), Failure> {
+    let arguments = ["--locked", "--workspace", "check", "bans", "licenses", "sources"];
+    stage::run(&mut stage::program(&Tools::new()?.deny()?.to_string_lossy(), &arguments))
+}
+
 /// Checks that the program and its tests compile for macOS, without warnings. Zig compiles the C code. Nothing is linked
 /// or run: that needs Apple's SDK.
 pub(crate) fn check_macos() -> Result<(), Failure> {

@@ -99,6 +99,13 @@ pub(crate) const SUITES: &[Suite] = &[
         steps: &[Step::Check("clippy", clippy)],
     },
     Suite {
+        name: "dependencies",
+        summary: "banned crates, licences and sources, with cargo-deny",
+        folders: &["Cargo.lock", "deny.toml"],
+        needs: &[MICROMAMBA, Need::Tools(release::install_deny, "cargo-deny")],
+        steps: &[Step::Check("cargo-deny", release::check_dependencies)],
+    },
+    Suite {
         name: "macos",
         summary: "code and tests compile for macOS; nothing is linked or run",
         folders: &["base/service/src/platform", "base/basics/src/os_disk"],
@@ -168,7 +175,8 @@ pub(crate) const SUITES: &[Suite] = &[
         name: "prometheus",
         summary: "Prometheus, promtool, Alertmanager, and Grafana's dashboards",
         folders: &[
-            "base/go-template/", "collector/alerting/",
+            "base/go-template/",
+            "collector/alerting/",
             "collector/storage/live-series/",
             "collector/web/grafana-apis/src/prometheus",
             "dashboards/",

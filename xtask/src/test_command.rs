@@ -16,12 +16,13 @@ use crate::suites::{self, SUITES, Step, Suite};
 use crate::{ready, stage};
 
 const USAGE: &str = "\
-usage: cargo xtask test [SUITE ...] [--all | --changed COMMIT] [--list] [-- FILTER ...]
+usage: cargo xtask test [SUITE ...] [--all | --changed COMMIT] [--minutes N] [--list] [-- FILTER ...]
 
 Without a suite, runs `default`, which needs only Rust and a C compiler.
 
   --all             every suite that this machine can run
   --changed COMMIT  also the suites whose files have changed since COMMIT
+  --minutes N       after N minutes, starts only the suites that are named; the others are listed as not run
   --list            lists the suites, or the chosen ones, and runs nothing
   -- FILTER         only the tests whose path contains FILTER, with the programs and the build of the suite
 ";
@@ -36,6 +37,7 @@ struct Request {
     named: Vec<&'static str>,
     is_all: bool,
     changed_since: Option<String>,
+    time_limit: Option<Duration>,
     is_list: bool,
     filter: Vec<String>,
 }
@@ -61,7 +63,7 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
         print!("{USAGE}");
         return Ok(());
     }
-    let request = Request::parse(arguments)?;
+    let (request, started) = (Request::parse(arguments)?, Instant::now());
     let mut chosen = request.chosen()?;
     if request.is_list {
         list(&chosen);
@@ -83,6 +85,10 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
     let mut runner = Runner::new(selections.collect());
     let installed: Vec<_> = chosen.iter().map(|suite| ready::install(suite.needs)).collect();
     for (suite, installed) in chosen.into_iter().zip(installed) {
+        if !request.may_start(suite.name, started.elapsed()) {
+            report.unavailable.push((suite.name, "more time than --minutes allows".to_string()));
+            continue;
+        }
         println!("\n== {}: {}", suite.name, suite.summary);
         let begun = Instant::now();
         let is_ok = run_suite(suite, installed, &request.filter, &mut runner);
@@ -146,6 +152,12 @@ impl Request {
                     let commit = words.next().ok_or_else(|| Failure::Usage("--changed needs a commit".to_string()))?;
                     request.changed_since = Some(commit.clone());
                 }
+                "--minutes" => {
+                    let minutes = words.next().and_then(|text| text.parse::<u32>().ok());
+                    let minutes =
+                        minutes.ok_or_else(|| Failure::Usage("--minutes needs a whole number".to_string()))?;
+                    request.time_limit = Some(Duration::from_mins(minutes.into()));
+                }
                 "--" => request.filter.extend(words.by_ref().cloned()),
                 option if option.starts_with('-') => {
                     return Err(Failure::Usage(format!("unknown option `{option}`\n\n{USAGE}")));
@@ -154,6 +166,10 @@ impl Request {
             }
         }
         Ok(request)
+    }
+
+    fn may_start(&self, suite: &str, elapsed: Duration) -> bool {
+        suite == suites::DEFAULT || self.named.contains(&suite) || self.time_limit.is_none_or(|limit| elapsed < limit)
     }
 
     /// The suites to run, in the order of the table.

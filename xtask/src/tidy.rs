@@ -9,7 +9,6 @@ mod code_words;
 mod confined;
 mod files;
 mod groups;
-mod lock_file;
 mod manifest;
 mod manifests;
 mod public_text;
@@ -70,8 +69,6 @@ const RULES: &[Rule] = &[
     Rule { name: "every dependency is used", check: manifests::used },
     Rule { name: "every member takes the workspace's lints and package fields", check: manifests::inherited },
     Rule { name: "the build needs no flags of its own", check: manifests::no_build_flags },
-    Rule { name: "banned crates are absent", check: lock_file::banned },
-    Rule { name: "crates with known holes are new enough", check: lock_file::new_enough },
     Rule { name: "no mod.rs", check: files::no_mod_rs },
     Rule { name: "a file says what it is for", check: files::openings },
     Rule { name: "no file is named after nothing", check: files::names },

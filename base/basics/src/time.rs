@@ -1,5 +1,6 @@
 //! Times: nanoseconds since 1970 in UTC, provided by a [`Clock`].
 
+use chrono::{DateTime, NaiveDate, SecondsFormat};
 use std::fmt;
 use std::time::Duration;
 
@@ -60,30 +61,11 @@ impl Timestamp {
 /// RFC 3339 in UTC with as many fraction digits as are needed in threes: none, milli, micro or nano.
 impl fmt::Display for Timestamp {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let seconds = self.0.div_euclid(NANOS_PER_SECOND);
-        let nanos = self.0.rem_euclid(NANOS_PER_SECOND);
-        let (year, month, day) = civil_from_days(seconds.div_euclid(SECONDS_PER_DAY));
-        let second_of_day = seconds.rem_euclid(SECONDS_PER_DAY);
-        write!(
-            out,
-            "{year:04}-{month:02}-{day:02}T{:02}:{:02}:{:02}",
-            second_of_day / 3600,
-            second_of_day / 60 % 60,
-            second_of_day % 60
-        )?;
-        if nanos == 0 {
-            write!(out, "Z")
-        } else if nanos % 1_000_000 == 0 {
-            write!(out, ".{:03}Z", nanos / 1_000_000)
-        } else if nanos % 1_000 == 0 {
-            write!(out, ".{:06}Z", nanos / 1_000)
-        } else {
-            write!(out, ".{nanos:09}Z")
-        }
+        out.write_str(&DateTime::from_timestamp_nanos(self.0).to_rfc3339_opts(SecondsFormat::AutoSi, true))
     }
 }
 
-/// Where time comes from: the process kit's clock, or one that a test moves by hand.
+/// Where time comes from: the system's clock, or one that a test moves by hand.
 pub trait Clock: Send + Sync + 'static {
     /// The wall time. May jump in both directions.
     fn now(&self) -> Timestamp;
@@ -91,41 +73,13 @@ pub trait Clock: Send + Sync + 'static {
     fn monotonic(&self) -> Duration;
 }
 
-/// Year, month (1-12) and day (1-31) of a day counted from 1970-01-01, in the proleptic Gregorian calendar.
-///
-/// Counts years from March, so that the leap day is the last day of its year; 400 years are 146,097 days.
-fn civil_from_days(days: i64) -> (i64, i64, i64) {
-    let shifted = days + 719_468;
-    let era = shifted.div_euclid(146_097);
-    let day_of_era = shifted.rem_euclid(146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 };
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    (year, month, day)
-}
-
-/// The inverse of [`civil_from_days`].
-fn days_from_civil(year: i64, month: i64, day: i64) -> i64 {
-    let year = if month <= 2 { year - 1 } else { year };
-    let era = year.div_euclid(400);
-    let year_of_era = year.rem_euclid(400);
-    let month_from_march = if month > 2 { month - 3 } else { month + 9 };
-    let day_of_year = (153 * month_from_march + 2) / 5 + day - 1;
-    let day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    era * 146_097 + day_of_era - 719_468
-}
-
+/// chrono's parser refuses a date without a time, which queries and log lines have.
 fn parse_rfc3339(text: &[u8]) -> Option<Timestamp> {
     let year = digits(text.get(0..4)?)?;
     let month = digits(after(text, 4, b"-")?.get(0..2)?)?;
     let day = digits(after(text, 7, b"-")?.get(0..2)?)?;
-    let days = days_from_civil(year, month, day);
-    if !(1..=12).contains(&month) || civil_from_days(days) != (year, month, day) {
-        return None;
-    }
+    let date = NaiveDate::from_ymd_opt(year.try_into().ok()?, month.try_into().ok()?, day.try_into().ok()?)?;
+    let days = i64::from(date.to_epoch_days());
     if text.len() == 10 {
         return days.checked_mul(SECONDS_PER_DAY)?.checked_mul(NANOS_PER_SECOND).map(Timestamp);
     }

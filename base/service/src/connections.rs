@@ -11,10 +11,11 @@
 //! A listener of any protocol calls [`Connections::take_soon`] for each accepted socket and [`ConnectionSlot::note`] whenever
 //! the connection's activity changes, and awaits [`ConnectionSlot::evicted`] alongside its reads. Dropping the slot releases it.
 
+use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use basics::TenantName;
@@ -179,8 +180,8 @@ impl Connections {
         Some(())
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Open> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, Open> {
+        self.open.lock()
     }
 }
 
@@ -271,8 +272,8 @@ impl SlotState {
         }
     }
 
-    fn tenant(&self) -> std::sync::MutexGuard<'_, Option<TenantName>> {
-        self.tenant.lock().unwrap_or_else(PoisonError::into_inner)
+    fn tenant(&self) -> parking_lot::MutexGuard<'_, Option<TenantName>> {
+        self.tenant.lock()
     }
 
     fn is_unused(&self) -> bool {

@@ -1,7 +1,8 @@
 //! Liveness (`/healthz`) and readiness (`/readyz`) of the process, with the reasons.
 
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use http::{HeaderValue, Response, StatusCode, header};
 
@@ -24,7 +25,7 @@ impl Health {
 
     /// Notes that `part` is not ready.
     pub fn wait_for(&self, part: &'static str, reason: impl Into<String>) {
-        let mut waiting = self.lock();
+        let mut waiting = self.waiting.lock();
         if waiting.len() < HEALTH_REASONS_MAX || waiting.contains_key(part) {
             waiting.insert(part, reason.into());
         }
@@ -32,17 +33,17 @@ impl Health {
 
     /// Notes that `part` is ready.
     pub fn ready(&self, part: &'static str) {
-        self.lock().remove(part);
+        self.waiting.lock().remove(part);
     }
 
     /// Tells whether every part is ready.
     pub fn is_ready(&self) -> bool {
-        self.lock().is_empty()
+        self.waiting.lock().is_empty()
     }
 
     /// The parts that are not ready, with their reasons.
     pub fn reasons(&self) -> Vec<(&'static str, String)> {
-        self.lock().iter().map(|(part, reason)| (*part, reason.clone())).collect()
+        self.waiting.lock().iter().map(|(part, reason)| (*part, reason.clone())).collect()
     }
 
     /// The answer to `/healthz` and `/readyz`; `None` for other paths.
@@ -64,10 +65,6 @@ impl Health {
         let mut response = json(StatusCode::SERVICE_UNAVAILABLE, &body);
         response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
         response
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<&'static str, String>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -9,10 +9,11 @@
 
 mod exposition;
 
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use http::{HeaderValue, Response, header};
 
@@ -239,14 +240,14 @@ impl Registry {
 
     /// Adds a callback that supplies values whenever the metrics are read.
     pub fn source(&self, read: impl Fn(&mut Samples) + Send + Sync + 'static) {
-        self.shared.sources.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(read));
+        self.shared.sources.lock().push(Box::new(read));
     }
 
     /// Every value at the moment.
     pub(crate) fn samples(&self) -> Samples {
         let mut samples = Samples::default();
         {
-            let families = self.shared.families.lock().unwrap_or_else(PoisonError::into_inner);
+            let families = self.shared.families.lock();
             for family in families.values() {
                 for (labels, instrument) in &family.series {
                     let value = match instrument {
@@ -260,7 +261,7 @@ impl Registry {
                 }
             }
         }
-        for source in self.shared.sources.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+        for source in self.shared.sources.lock().iter() {
             source(&mut samples);
         }
         samples
@@ -281,7 +282,7 @@ impl Registry {
 
     fn instrument(&self, def: &MetricDef, labels: &[&str]) -> Instrument {
         assert_eq!(def.labels.len(), labels.len(), "labels of {}", def.name);
-        let mut families = self.shared.families.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut families = self.shared.families.lock();
         let family = families.entry(def.name).or_insert_with(|| Family { def: *def, series: BTreeMap::new() });
         assert_eq!(family.def, *def, "two metrics share a name");
         let labels = bounded_labels(labels, family.series.len(), |labels| family.series.contains_key(labels));

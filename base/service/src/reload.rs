@@ -6,9 +6,9 @@
 //!
 //! Start at [`Reload::look`].
 
+use parking_lot::{Mutex, MutexGuard};
 use std::fmt;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::SystemTime;
 
 /// Identifies the version of each file; `None` for a file whose metadata cannot be read.
@@ -54,17 +54,17 @@ impl Reload {
         read: impl FnOnce() -> Result<T, E>,
     ) -> Result<Option<T>, E> {
         let found = stamps(paths);
-        if self.lock().in_use == found {
+        if self.state.lock().in_use == found {
             return Ok(None);
         }
         match read() {
             Ok(fresh) => {
-                *self.lock() = ReloadState { in_use: found, told: None };
+                *self.state.lock() = ReloadState { in_use: found, told: None };
                 Ok(Some(fresh))
             }
             Err(error) => {
                 let told = Some((found, error.to_string()));
-                let mut state = self.lock();
+                let mut state = self.state.lock();
                 if state.told == told {
                     return Ok(None);
                 }
@@ -72,10 +72,6 @@ impl Reload {
                 Err(error)
             }
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, ReloadState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

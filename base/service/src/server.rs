@@ -20,10 +20,11 @@ mod wake_filter;
 mod watch;
 mod websocket;
 
+use parking_lot::Mutex;
 use std::convert::Infallible;
 use std::future::{Future, poll_fn};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 use basics::MemoryBudget;
 use bytes::Bytes;
@@ -111,7 +112,7 @@ impl Server {
     #[must_use]
     pub fn for_port(&self) -> Arc<Server> {
         let connections = Connections::new(self.settings.connections_max, self.settings.connections_per_peer_max);
-        self.ports.lock().unwrap_or_else(PoisonError::into_inner).push(Arc::clone(&connections));
+        self.ports.lock().push(Arc::clone(&connections));
         Arc::new(Server { connections, ..self.clone() })
     }
 
@@ -123,7 +124,7 @@ impl Server {
 
     /// Connections to all ports, and how many were evicted so far.
     fn connection_counts(&self) -> (usize, u64) {
-        let ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
+        let ports = self.ports.lock();
         ports.iter().fold((0, 0), |(open, evicted), port| (open + port.count(), evicted + port.evicted_count()))
     }
 }

@@ -1,7 +1,8 @@
 //! Tells background threads to stop, and wakes them from their pauses.
 
+use parking_lot::{Condvar, Mutex};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
 /// A flag that is set once and that threads can wait for.
@@ -16,7 +17,7 @@ pub struct StopFlag {
 impl StopFlag {
     /// Sets the flag, and wakes all waiting threads.
     pub fn set(&self) {
-        let _guard = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
+        let _guard = self.lock.lock();
         self.is_set.store(true, Ordering::Release);
         self.changed.notify_all();
     }
@@ -33,8 +34,7 @@ impl StopFlag {
 
     /// Waits until the flag is set or `timeout` has passed; true when it is set.
     pub fn wait(&self, timeout: Duration) -> bool {
-        let guard = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
-        drop(self.changed.wait_timeout_while(guard, timeout, |()| !self.is_set()));
+        self.changed.wait_while_for(&mut self.lock.lock(), |()| !self.is_set(), timeout);
         self.is_set()
     }
 }

@@ -7,11 +7,12 @@
 //!
 //! Start at [`Tasks::spawn`]; the order of stopping is [`drain_in_order`].
 
+use parking_lot::Mutex;
 use std::cell::Cell;
 use std::future::Future;
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
@@ -178,8 +179,8 @@ impl Tasks {
         all.push(running);
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<Running>> {
-        self.running.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> parking_lot::MutexGuard<'_, Vec<Running>> {
+        self.running.lock()
     }
 }
 

@@ -35,8 +35,9 @@ mod span_export;
 mod span_report;
 mod trace_context;
 
+use parking_lot::Mutex;
 use std::io::{self, IsTerminal};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant, SystemTime};
 
@@ -213,7 +214,7 @@ impl Telemetry {
     /// loopback and our token for it ([`Auth::own_token`](crate::auth::Auth::own_token)). Earlier records are sent too.
     /// Does nothing if `self_logs` and `self_traces` are off.
     pub fn export_home(&self, endpoint: &str, token: &Secret<String>) {
-        let held = self.own_inboxes.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let held = self.own_inboxes.lock().take();
         let Some(OwnInboxes { logs, spans }) = held else { return };
         let is_this_process =
             |other: &Endpoint| other.address().trim_end_matches('/') == endpoint.trim_end_matches('/');
@@ -248,7 +249,7 @@ impl Telemetry {
         let Some(endpoint) = &self.endpoint else { return };
         let health = health("metrics", endpoint, &self.counts.metrics);
         let sender = Arc::new(MetricSender::new(registry.clone(), endpoint.clone(), &self.resource, health));
-        *self.metrics.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::clone(&sender));
+        *self.metrics.lock() = Some(Arc::clone(&sender));
         let interval = self.config.otlp.metrics_interval.0;
         let _entered = self.thread.runtime.enter();
         self.thread.tasks.spawn("metric export", async move { sender.send_every(interval).await });
@@ -274,7 +275,7 @@ impl Telemetry {
     pub fn shutdown(self, deadline: Duration) {
         let end = Instant::now() + deadline;
         let queues = self.queues();
-        let metrics = self.metrics.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let metrics = self.metrics.lock().take();
         let (done, is_done) = std::sync::mpsc::sync_channel(1);
         {
             let _entered = self.thread.runtime.enter();
@@ -294,7 +295,7 @@ impl Telemetry {
 
     fn queues(&self) -> Queues {
         // The queues for our own collector may not be drained yet; waiting for them would then never end.
-        let is_held = self.own_inboxes.lock().unwrap_or_else(PoisonError::into_inner).is_some();
+        let is_held = self.own_inboxes.lock().is_some();
         let (own_logs, own_spans) =
             if is_held { (None, None) } else { (self.own_logs.clone(), self.spans.own.clone()) };
         Queues {

@@ -9,9 +9,10 @@
 
 use crate::api_error::ApiError;
 use basics::{ByteReader, Disk, ErrorClass, StateError, StateFormat, TenantName, error_chain};
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use tokio::sync::watch;
 
 /// The views, silences or saved rules of all tenants, as the bytes of their file.
@@ -90,7 +91,7 @@ impl<T: Entry> TenantFile<T> {
 
     /// Returns the entries of all tenants. Fails if the file is damaged.
     pub fn all(&self) -> Result<Arc<Entries<T>>, ApiError> {
-        self.lock().clone().map_err(|reason| {
+        self.entries.lock().clone().map_err(|reason| {
             let advice = "Restore it from a backup, or remove it, and start the collector again";
             let message = format!("the file `{}` in the data directory cannot be read: {reason}. {advice}", T::FILE);
             ApiError::new(ErrorClass::Corrupt, message)
@@ -109,7 +110,7 @@ impl<T: Entry> TenantFile<T> {
         tenant: &TenantName,
         alter: impl Fn(&mut Vec<T>) -> Result<(), ApiError>,
     ) -> Result<(), ApiError> {
-        let _writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let _writing = self.writing.lock();
         if let Some(shared) = self.shared.get() {
             let mut outcome = Ok(());
             let saved = shared.change(self, &mut |bytes| {
@@ -135,12 +136,8 @@ impl<T: Entry> TenantFile<T> {
     }
 
     fn set(&self, all: Entries<T>) {
-        *self.lock() = Ok(Arc::new(all));
+        *self.entries.lock() = Ok(Arc::new(all));
         self.changed.send_replace(());
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Result<Arc<Entries<T>>, String>> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -20,9 +20,10 @@ mod files;
 mod names;
 
 use basics::{Disk, DiskEntry, DiskFile, OpenMode};
+use parking_lot::{Mutex, MutexGuard};
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 pub use chance::Chance;
 use files::FileState;
@@ -190,7 +191,7 @@ impl FaultyDisk {
     }
 
     fn world(&self) -> MutexGuard<'_, World> {
-        self.world.lock().unwrap_or_else(PoisonError::into_inner)
+        self.world.lock()
     }
 
     /// Another disk with the same bytes, and the same future as long as it is treated alike.

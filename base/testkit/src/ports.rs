@@ -7,9 +7,9 @@
 //! - no other test gets it until this process ends, even while no server listens on it. The lock is the UDP port of the
 //!   same number, which works across processes and users and leaves no file behind.
 
+use parking_lot::Mutex;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
-use std::sync::{Mutex, PoisonError};
 
 const FIRST_PORT: u16 = 20_000;
 const PORT_COUNT: u16 = 12_000;
@@ -28,7 +28,7 @@ pub fn reserve_address() -> io::Result<SocketAddr> {
         if let Ok(lock) = UdpSocket::bind(address)
             && TcpListener::bind(address).is_ok()
         {
-            LOCKS.lock().unwrap_or_else(PoisonError::into_inner).push(lock);
+            LOCKS.lock().push(lock);
             return Ok(address);
         }
     }

@@ -8,10 +8,11 @@
 mod store;
 mod wire;
 
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::io::{BufReader, Write};
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use store::Store;
@@ -254,7 +255,7 @@ impl Drop for LyingBucket {
 
 impl Shared {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn accept(self: Arc<Self>, listener: &TcpListener) {
@@ -288,7 +289,7 @@ impl Shared {
             if is(Lie::Silent) {
                 let is_silent =
                     |state: &mut State| !state.is_stopped && state.lies.iter().any(|(lie, ..)| *lie == Lie::Silent);
-                drop(self.lies_changed.wait_while(self.state(), is_silent));
+                self.lies_changed.wait_while(&mut self.state(), is_silent);
             }
             if is(Lie::Silent) || is(Lie::Down) {
                 return None;

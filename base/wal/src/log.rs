@@ -20,10 +20,11 @@ use crate::{Position, WalSettings};
 use basics::{Disk, carry_on};
 use bytes::Bytes;
 use crc32c::crc32c_append;
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::VecDeque;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
 /// An entry to write; its body is the concatenation of the slices.
 #[derive(Debug, Clone)]
@@ -186,7 +187,7 @@ pub(crate) struct SharedLog {
 
 impl SharedLog {
     pub(crate) fn lock(&self) -> MutexGuard<'_, LogState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub(crate) fn path_of_file(&self, number: u64) -> PathBuf {
@@ -204,7 +205,7 @@ impl SharedLog {
 
     /// Alters what is remembered beside the segments, durably.
     pub(crate) fn remember(&self, alter: impl FnOnce(Remembered) -> Remembered) -> Result<(), WalError> {
-        let mut file = self.position.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = self.position.lock();
         let (before, after) = (file.remembered(), alter(file.remembered()));
         if before == after { Ok(()) } else { file.write(after) }
     }
@@ -289,7 +290,7 @@ impl Wal {
     ///
     /// A position beyond the last durable entry counts as just after it; one below an earlier trim changes nothing.
     pub fn trim(&self, before: Position) -> Result<(), WalError> {
-        let mut file = self.shared.position.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut file = self.shared.position.lock();
         let before = before.0.min(self.shared.lock().next);
         let mut remembered = file.remembered();
         if is_off(Protection::PositionFirst) {

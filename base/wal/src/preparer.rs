@@ -15,7 +15,7 @@ use crate::writer::Step;
 use basics::{OpenMode, carry_on};
 use std::io::IoSlice;
 use std::path::Path;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 /// Fills spare segments with zeroes.
 pub struct SegmentPreparer {
@@ -42,23 +42,17 @@ impl SegmentPreparer {
                 Step::Worked => {}
                 Step::Closed => return,
                 Step::Idle => {
-                    let state = self.shared.lock();
                     let wake = &self.shared.wake_preparer;
                     let is_idle = |state: &mut LogState| !state.is_closed && state.spares.len() >= SPARES_PREPARED;
-                    let woken = wake.wait_timeout_while(state, SURPLUS_SPARES_KEPT_FOR, is_idle);
-                    let has_timed_out = woken.unwrap_or_else(PoisonError::into_inner).1.timed_out();
-                    if has_timed_out {
+                    let wait = wake.wait_while_for(&mut self.shared.lock(), is_idle, SURPLUS_SPARES_KEPT_FOR);
+                    if wait.timed_out() {
                         self.delete_surplus();
                     }
                 }
                 Step::Failed => {
-                    let state = self.shared.lock();
                     let pause = self.shared.settings.probe_interval;
                     let wake = &self.shared.wake_preparer;
-                    drop(
-                        wake.wait_timeout_while(state, pause, |state| !state.is_closed)
-                            .unwrap_or_else(PoisonError::into_inner),
-                    );
+                    wake.wait_while_for(&mut self.shared.lock(), |state| !state.is_closed, pause);
                 }
             }
         }
@@ -139,12 +133,11 @@ impl SegmentPreparer {
     /// Leaves processor and disk to the commits for a while, unless the active segment is half full and no spare is ready.
     fn pause(&self) {
         if self.pauses {
-            let state = self.shared.lock();
             let wake = &self.shared.wake_preparer;
             let half = self.shared.settings.segment_bytes / 2;
             let has_time =
                 |state: &mut LogState| !state.is_closed && (state.active_bytes < half || !state.spares.is_empty());
-            drop(wake.wait_timeout_while(state, FILL_PAUSE, has_time).unwrap_or_else(PoisonError::into_inner));
+            wake.wait_while_for(&mut self.shared.lock(), has_time, FILL_PAUSE);
         }
     }
 }

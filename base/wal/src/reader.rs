@@ -15,8 +15,8 @@ use basics::{OpenMode, carry_on};
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 
 /// One entry as it was appended.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -70,7 +70,7 @@ struct Batch {
 
 impl WalReader {
     pub(crate) fn new(shared: Arc<SharedLog>, from: Position, is_guarded: bool) -> WalReader {
-        let guard = is_guarded.then(|| shared.position.lock().unwrap_or_else(PoisonError::into_inner).remembered());
+        let guard = is_guarded.then(|| shared.position.lock().remembered());
         let state = shared.lock();
         let expected = from.0.max(state.kept_from);
         let mut segments = VecDeque::new();

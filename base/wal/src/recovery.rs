@@ -28,13 +28,14 @@ use crate::scan::{ScanItem, ScanStart, SegmentScan};
 use crate::writer::{Start, WalWriter};
 use crate::{Position, WalSettings};
 use basics::{ByteSize, Disk, OpenMode};
+use parking_lot::{Condvar, Mutex};
 use std::collections::VecDeque;
 use std::fmt;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Condvar, Mutex};
 
 /// The log and its workers.
 pub struct Opened {

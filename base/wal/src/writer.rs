@@ -26,8 +26,8 @@ use crate::protection::{Protection, is_off};
 use basics::{DiskFile, OpenMode, carry_on};
 use std::io::IoSlice;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError};
 
 /// The result of one step of a worker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -116,7 +116,7 @@ impl WalWriter {
         let mut state = self.shared.lock();
         while state.pending.is_empty() && !state.is_closed {
             state.writer_wants = Some(1);
-            state = self.shared.wake_writer.wait(state).unwrap_or_else(PoisonError::into_inner);
+            self.shared.wake_writer.wait(&mut state);
         }
         state.writer_wants = None;
     }
@@ -128,20 +128,19 @@ impl WalWriter {
         let before = state.pending.len();
         state.writer_wants = Some(wanted);
         let wake = &self.shared.wake_writer;
-        let woken = wake.wait_timeout_while(state, GATHER_TIME_MAX, |state| !state.has_gathered(wanted));
-        let (mut state, wait) = woken.unwrap_or_else(PoisonError::into_inner);
+        wake.wait_while_for(&mut state, |state| !state.has_gathered(wanted), GATHER_TIME_MAX);
         state.writer_wants = None;
-        if wait.timed_out() {
+        if !state.has_gathered(wanted) {
             self.gathering.note_timeout([before, state.pending.len()]);
         }
     }
 
     /// Waits before the next probe; `false` when the log was closed meanwhile.
     fn pause(&self) -> bool {
-        let state = self.shared.lock();
+        let mut state = self.shared.lock();
         let pause = self.shared.settings.probe_interval;
-        let woken = self.shared.wake_writer.wait_timeout_while(state, pause, |state| !state.is_closed);
-        !woken.unwrap_or_else(PoisonError::into_inner).0.is_closed
+        self.shared.wake_writer.wait_while_for(&mut state, |state| !state.is_closed, pause);
+        !state.is_closed
     }
 
     /// Writes one batch, when something waits. Deterministic: tests call it instead of [`WalWriter::run`].

@@ -9,11 +9,11 @@ use crate::fleet::protobuf::{put_fixed64, put_message, put_number, text};
 use crate::fleet::{Fleet, FleetSettings};
 use basics::Timestamp;
 use model::{Signal, TimeRange};
+use parking_lot::Mutex;
 use serde_json::Value;
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::io;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use text_index::{PLACEHOLDER, Splitter};
 
@@ -52,7 +52,7 @@ impl FleetLogs {
 
     /// Compares the patterns of an answer, with their counts and trends, to the most frequent ones that were sent.
     pub(super) fn check_patterns(&self, answer: &Value) -> io::Result<()> {
-        let trends = self.trends.lock().unwrap_or_else(PoisonError::into_inner);
+        let trends = self.trends.lock();
         let mut known: Vec<(Reverse<u64>, &String)> =
             trends.iter().map(|(shape, trend)| (Reverse(trend.iter().sum()), shape)).collect();
         known.sort_unstable();
@@ -76,7 +76,7 @@ impl FleetLogs {
 
     fn count<'a>(&self, records: impl Iterator<Item = (Timestamp, &'a str)>) {
         let (mut splitter, first_minute) = (Splitter::new(), self.hour.start.0 / MINUTE_NANOS);
-        let mut trends = self.trends.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut trends = self.trends.lock();
         for (time, message) in records.filter(|(time, _)| self.hour.contains(*time)) {
             let shape = splitter.split(message).map_or(message, |split| split.shape);
             let minute = usize::try_from(time.0 / MINUTE_NANOS - first_minute).expect("the time is within the hour");

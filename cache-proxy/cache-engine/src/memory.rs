@@ -8,8 +8,9 @@
 //! Always true: together they hold at most [`SharedMemory::bytes_max`] plus the overdraft.
 
 use basics::{MemoryBudget, Reservation};
+use parking_lot::{Mutex, MutexGuard};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 /// The part of the ceiling that may be held beyond it while others pay their debts.
 const OVERDRAFT: u64 = 8;
@@ -86,7 +87,7 @@ impl SharedMemory {
     }
 
     fn accounts(&self) -> MutexGuard<'_, Vec<Weak<Account>>> {
-        self.members.accounts.lock().unwrap_or_else(PoisonError::into_inner)
+        self.members.accounts.lock()
     }
 
     /// What each holder is entitled to when all is taken.

@@ -15,10 +15,11 @@ use crate::meter::{Allowance, Stop};
 use crate::script::{Declared, Digest, Script, digest};
 use crate::store::Store;
 use basics::{Clock, MemoryBudget};
+use parking_lot::{Mutex, MutexGuard};
 use resp::{Command, Protocol, Reply, Request, parse_integer};
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// The ceilings of one script.
@@ -256,7 +257,7 @@ impl Scripts {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

@@ -7,6 +7,7 @@ use crate::error::ScriptError;
 use crate::limits::{EVALUATED_MAX, STORED_BYTES_MAX};
 use crate::script::{Digest, Script};
 use basics::{MemoryBudget, Reservation};
+use lru::LruCache;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -15,21 +16,19 @@ const ENTRY_BYTES: usize = 256;
 
 struct Stored {
     script: Arc<Script>,
-    used_at: u64,
     _memory: Reservation,
 }
 
 pub(crate) struct Store {
     budget: MemoryBudget,
     loaded: BTreeMap<Digest, Stored>,
-    evaluated: BTreeMap<Digest, Stored>,
-    uses: u64,
+    evaluated: LruCache<Digest, Stored>,
 }
 
 impl Store {
     pub(crate) fn new(budget: &MemoryBudget) -> Store {
         let budget = budget.share(STORED_BYTES_MAX.min(budget.limit_bytes() / 8));
-        Store { budget, loaded: BTreeMap::new(), evaluated: BTreeMap::new(), uses: 0 }
+        Store { budget, loaded: BTreeMap::new(), evaluated: LruCache::unbounded() }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -37,16 +36,14 @@ impl Store {
     }
 
     pub(crate) fn find(&mut self, digest: &Digest) -> Option<Arc<Script>> {
-        let stored = self.loaded.get_mut(digest).or_else(|| self.evaluated.get_mut(digest))?;
-        self.uses += 1;
-        stored.used_at = self.uses;
+        let stored = self.loaded.get(digest).or_else(|| self.evaluated.get(digest))?;
         Some(Arc::clone(&stored.script))
     }
 
     /// Keeps a script until the next flush.
     pub(crate) fn load(&mut self, script: &Arc<Script>) -> Result<(), ScriptError> {
         if !self.loaded.contains_key(&script.digest) {
-            let stored = self.evaluated.remove(&script.digest).or_else(|| self.make_room(script));
+            let stored = self.evaluated.pop(&script.digest).or_else(|| self.make_room(script));
             self.loaded.insert(script.digest, stored.ok_or(ScriptError::StoreFull)?);
         }
         Ok(())
@@ -58,7 +55,7 @@ impl Store {
             self.evict();
         }
         if let Some(stored) = self.make_room(script) {
-            self.evaluated.insert(script.digest, stored);
+            self.evaluated.put(script.digest, stored);
         }
     }
 
@@ -68,11 +65,10 @@ impl Store {
     }
 
     fn make_room(&mut self, script: &Arc<Script>) -> Option<Stored> {
-        self.uses += 1;
         loop {
             match self.budget.try_reserve((script.bytecode.capacity() + ENTRY_BYTES) as u64) {
                 Some(memory) => {
-                    return Some(Stored { script: Arc::clone(script), used_at: self.uses, _memory: memory });
+                    return Some(Stored { script: Arc::clone(script), _memory: memory });
                 }
                 None => self.evict()?,
             };
@@ -80,7 +76,6 @@ impl Store {
     }
 
     fn evict(&mut self) -> Option<Stored> {
-        let oldest = *self.evaluated.iter().min_by_key(|(_, stored)| stored.used_at)?.0;
-        self.evaluated.remove(&oldest)
+        self.evaluated.pop_lru().map(|(_, stored)| stored)
     }
 }

@@ -1,7 +1,7 @@
 //! The circuit breaker of one node. After a failure, callers fail at once for a short pause; then one caller probes the node.
 
 use crate::limits::{BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use parking_lot::{Mutex, MutexGuard};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -22,7 +22,7 @@ pub(crate) struct Breaker(Mutex<State>);
 impl Breaker {
     /// Tells whether a caller may try the node. That caller must report the result.
     pub(crate) fn admits(&self, now: Instant) -> bool {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         match *state {
             State::Closed => true,
             State::Open { until, pause } if now >= until => {
@@ -39,12 +39,12 @@ impl Breaker {
     }
 
     pub(crate) fn note_success(&self) {
-        *self.lock() = State::Closed;
+        *self.0.lock() = State::Closed;
     }
 
     /// Begins a pause, which doubles with each failed probe.
     pub(crate) fn note_failure(&self, now: Instant) {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         let pause = match *state {
             State::Closed => BACKEND_PAUSE,
             State::Open { pause, .. } => pause,
@@ -55,18 +55,14 @@ impl Breaker {
 
     /// Notes a timeout: the next caller probes the node at once, and the others fail until it has answered.
     pub(crate) fn doubt(&self, now: Instant) {
-        let mut state = self.lock();
+        let mut state = self.0.lock();
         if matches!(*state, State::Closed) {
             *state = State::Open { until: now, pause: BACKEND_PAUSE };
         }
     }
 
     pub(crate) fn is_closed(&self) -> bool {
-        matches!(*self.lock(), State::Closed)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        matches!(*self.0.lock(), State::Closed)
     }
 }
 

@@ -14,10 +14,11 @@ use super::error::BackendError;
 use super::{Backend, NO_SLOT, Node, Redirect, SEVERAL_SLOTS, TOO_MANY_REDIRECTS, Topology, outcome_unknown};
 use crate::limits::{POOLED_CONNECTIONS_MAX, REDIRECTS_MAX};
 use basics::{MemoryBudget, Reservation};
+use parking_lot::{Mutex, MutexGuard};
 use redis::{Cmd, FromRedisValue, Pipeline, ServerError, Value};
 use resp::slot_of;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout_at};
 
@@ -127,7 +128,7 @@ impl Pool {
     }
 
     fn idle(&self) -> MutexGuard<'_, Vec<(RedisClient, u64)>> {
-        self.idle.lock().unwrap_or_else(PoisonError::into_inner)
+        self.idle.lock()
     }
 }
 

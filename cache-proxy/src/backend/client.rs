@@ -7,12 +7,13 @@ use super::error::BackendError;
 use crate::limits::{CONTROL_REPLY_BYTES_MAX, POOLED_BUFFER_BYTES_MAX};
 use crate::stream::Stream;
 use basics::Reservation;
+use parking_lot::{Mutex, MutexGuard};
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, Pipeline, RedisConnectionInfo, Value};
 use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -55,7 +56,7 @@ impl RedisClient {
 
     /// Sends one command. An error reply is a [`Value::ServerError`].
     pub(super) async fn query(&mut self, command: Cmd) -> Result<Value, BackendError> {
-        *lock(&self.meter) = Meter::default();
+        *self.meter.lock() = Meter::default();
         let values = self.exchange(redis::pipe().add_command(command)).await?;
         Ok(values.into_iter().next().unwrap_or(Value::Nil))
     }
@@ -66,9 +67,9 @@ impl RedisClient {
         commands: &Pipeline,
         memory: Reservation,
     ) -> Result<(Vec<Value>, Reservation), BackendError> {
-        *lock(&self.meter) = Meter { memory: Some(memory), ..Meter::default() };
+        *self.meter.lock() = Meter { memory: Some(memory), ..Meter::default() };
         let values = self.exchange(commands).await;
-        let mut meter = lock(&self.meter);
+        let mut meter = self.meter.lock();
         let mut memory = meter.memory.take().filter(|_| !meter.is_exceeded).ok_or(BackendError::NoMemory)?;
         memory.shrink_to(meter.read_bytes as u64);
         Ok((values?, memory))
@@ -77,7 +78,7 @@ impl RedisClient {
     /// Tells whether the connection is open and its buffers are small. The crate never shrinks them.
     pub(super) fn is_reusable(&mut self) -> bool {
         drive(&mut self.driver, &mut Context::from_waker(Waker::noop()));
-        let meter = lock(&self.meter);
+        let meter = self.meter.lock();
         self.driver.is_some() && meter.read_bytes.max(meter.written_bytes) <= POOLED_BUFFER_BYTES_MAX
     }
 
@@ -96,10 +97,6 @@ fn drive(driver: &mut Driver, context: &mut Context<'_>) {
     driver.take_if(|driver| driver.as_mut().poll(context).is_ready());
 }
 
-fn lock(meter: &Mutex<Meter>) -> MutexGuard<'_, Meter> {
-    meter.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// A stream that fails when the replies of a call exceed their memory.
 struct MeteredStream {
     wire: Stream,
@@ -110,7 +107,7 @@ impl AsyncRead for MeteredStream {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, out: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let before = out.filled().len();
         ready!(Pin::new(&mut self.wire).poll_read(context, out))?;
-        let mut meter = lock(&self.meter);
+        let mut meter = self.meter.lock();
         meter.read_bytes += out.filled().len() - before;
         let bytes = meter.read_bytes;
         meter.is_exceeded = match &mut meter.memory {
@@ -129,7 +126,7 @@ impl AsyncRead for MeteredStream {
 impl AsyncWrite for MeteredStream {
     fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let written = ready!(Pin::new(&mut self.wire).poll_write(context, bytes))?;
-        lock(&self.meter).written_bytes += written;
+        self.meter.lock().written_bytes += written;
         Poll::Ready(Ok(written))
     }
 

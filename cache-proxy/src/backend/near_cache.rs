@@ -17,11 +17,12 @@ use super::reply_queue::ReplyQueue;
 use crate::config::NamespaceConfig;
 use crate::limits::{NEAR_REPLIES_MAX, NEAR_SHARDS, NEAR_VALUE_BYTES_MAX};
 use basics::{MemoryBudget, Reservation};
+use parking_lot::{Mutex, MutexGuard};
 use redis::{PushKind, Value, parse_redis_value};
 use resp::{Command, Protocol, Request, SLOTS, lowered, parse_integer, slot_of};
 use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64;
@@ -381,7 +382,7 @@ impl NearCache {
     /// Forgets everything.
     pub(crate) fn forget_all(&self) {
         for shard in &self.shards {
-            let mut shard = shard.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut shard = shard.lock();
             for entry in shard.entries.values_mut() {
                 entry.kept.clear();
                 entry.bytes = 0;
@@ -408,12 +409,12 @@ impl NearCache {
     /// A connection that carried invalidations was lost, so cached values may be stale from now on.
     pub(crate) fn note_lost(&self, now: Instant) {
         self.generation.fetch_add(1, Ordering::AcqRel);
-        self.lost.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(now);
+        self.lost.lock().get_or_insert(now);
     }
 
     /// The backend answers: old values are of no use any more.
     fn note_answered(&self) {
-        let was_lost = self.lost.lock().unwrap_or_else(PoisonError::into_inner).take().is_some();
+        let was_lost = self.lost.lock().take().is_some();
         if was_lost {
             self.forget_all();
         }
@@ -426,7 +427,7 @@ impl NearCache {
         let Some(place) = entry.flights.iter().position(|flight| flight.id == fetch.id) else { return };
         let flight = entry.flights.swap_remove(place);
         let allowed = self.namespace(&fetch.key).map_or(Duration::ZERO, |namespace| namespace.old_values);
-        let lost = *self.lost.lock().unwrap_or_else(PoisonError::into_inner);
+        let lost = *self.lost.lock();
         let is_allowed = lost.is_some_and(|lost| now.saturating_duration_since(lost) < allowed);
         let is_usable =
             |kept: &&CachedReply| kept.request == flight.request && kept.until.is_none_or(|until| now < until);
@@ -446,13 +447,13 @@ impl NearCache {
 
     /// Keys and bytes that are kept.
     pub(crate) fn size(&self) -> (usize, usize) {
-        let shards = self.shards.iter().map(|shard| shard.lock().unwrap_or_else(PoisonError::into_inner));
+        let shards = self.shards.iter().map(|shard| shard.lock());
         shards.fold((0, 0), |(keys, bytes), shard| (keys + shard.entries.len(), bytes + shard.bytes))
     }
 
     fn shard(&self, key: &[u8]) -> MutexGuard<'_, Shard> {
         let place = usize::try_from(xxh3_64(key) % u64::try_from(NEAR_SHARDS).unwrap_or(1)).unwrap_or_default();
-        self.shards[place].lock().unwrap_or_else(PoisonError::into_inner)
+        self.shards[place].lock()
     }
 }
 

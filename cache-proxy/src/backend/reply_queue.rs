@@ -12,9 +12,9 @@ use crate::command::{Outcome, RequestSummary};
 use crate::limits::UNCHARGED_BYTES;
 use crate::telemetry::Sampler;
 use basics::MemoryBudget;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use tokio::time::Instant;
 
@@ -120,7 +120,7 @@ impl ReplyQueue {
     /// Adds a slot for the reply to the next request, and returns its number.
     #[inline]
     pub(crate) fn expect(&self, expected: Expected, summary: Option<&RequestSummary>) -> u64 {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.waiting_bytes += expected.rewrite.as_ref().map_or(0, |rewrite| rewrite.held_bytes());
         inner.slots.push_back(Slot { expected, summary: summary.copied(), reply: Vec::new(), is_done: false });
         inner.first + inner.slots.len() as u64 - 1
@@ -152,7 +152,7 @@ impl ReplyQueue {
 
     /// Puts a reply, or its next piece, into its slot.
     pub(crate) fn deliver(&self, number: u64, piece: &[u8], is_complete: bool, now: Instant) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let Some(index) = inner.index_of(number) else { return };
         inner.measure(piece.len(), is_complete);
         let Inner { out, slots, is_inside, waiting_bytes, .. } = &mut *inner;
@@ -193,7 +193,7 @@ impl ReplyQueue {
 
     /// Takes the whole reply to one part of a split request.
     pub(crate) fn deliver_part(&self, number: u64, part: u32, reply: &[u8], now: Instant) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let Some(index) = inner.index_of(number) else { return };
         let Some(Rewrite::Split(split)) = inner.slots[index].expected.rewrite.as_deref_mut() else { return };
         let held_before = split.held_bytes();
@@ -209,7 +209,7 @@ impl ReplyQueue {
     /// Adds a whole message from one of several connections. It waits for the end of a reply that has begun: it must not land
     /// inside one, nor overtake the value that it invalidates.
     pub(crate) fn push_between(&self, message: &[u8]) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.waiting_bytes += message.len();
         inner.messages.extend_from_slice(message);
         self.release(inner);
@@ -217,7 +217,7 @@ impl ReplyQueue {
 
     /// Adds a push message, or its next piece, between two replies of a dedicated connection.
     pub(crate) fn push_message(&self, piece: &[u8], is_complete: bool) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.out.extend_from_slice(piece);
         inner.is_inside = !is_complete;
         self.release(inner);
@@ -225,7 +225,7 @@ impl ReplyQueue {
 
     /// Answers a request whose reply will not come with an error.
     pub(crate) fn fail(&self, number: u64, error: &str) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if let Some(index) = inner.index_of(number) {
             self.fail_slot(&mut inner, index, error);
             self.release(inner);
@@ -234,7 +234,7 @@ impl ReplyQueue {
 
     /// Fails the requests that were made up to some time, and returns how many.
     pub(crate) fn expire(&self, before: Instant, error: &str) -> usize {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let is_late = |slot: &Slot| slot.expected.since <= before && !slot.is_done;
         let late: Vec<usize> = (0..inner.slots.len()).filter(|index| is_late(&inner.slots[*index])).collect();
         late.iter().for_each(|index| self.fail_slot(&mut inner, *index, error));
@@ -244,7 +244,7 @@ impl ReplyQueue {
 
     /// Ready with replies appended to `out`, or with the reason why there will be no more.
     pub(crate) fn poll(&self, context: &mut Context<'_>, out: &mut Vec<u8>) -> Poll<Result<(), ReplyError>> {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if let Some(spoiled) = inner.spoiled {
             return Poll::Ready(Err(spoiled));
         }
@@ -269,7 +269,7 @@ impl ReplyQueue {
 
     #[inline]
     pub(crate) fn status(&self) -> QueueStatus {
-        let inner = self.lock();
+        let inner = self.inner.lock();
         let (answered, pending, has_long_replies) = (inner.first, inner.slots.len(), inner.has_long_replies);
         QueueStatus {
             answered,
@@ -282,16 +282,16 @@ impl ReplyQueue {
 
     /// Returns when the oldest request without a reply was made.
     pub(crate) fn oldest(&self) -> Option<Instant> {
-        self.lock().slots.front().map(|slot| slot.expected.since)
+        self.inner.lock().slots.front().map(|slot| slot.expected.since)
     }
 
     /// Long replies on a dedicated connection have held up no other client.
     pub(crate) fn forget_long_replies(&self) {
-        self.lock().has_long_replies = false;
+        self.inner.lock().has_long_replies = false;
     }
 
     fn append(&self, since: Instant, reply: &[u8]) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if !inner.slots.is_empty() {
             inner.waiting_bytes += reply.len();
             inner.slots.push_back(Slot {
@@ -365,10 +365,6 @@ impl ReplyQueue {
         if let Some(waker) = waker {
             waker.wake();
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The retry budget: a tenth of the answered requests, so that a recovering server does not get twice its load.
 
 use crate::limits::{RETRIES_ALWAYS, RETRY_WINDOW};
-use std::sync::{Mutex, PoisonError};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 #[derive(Debug, Clone, Copy)]
@@ -18,7 +18,7 @@ pub(crate) struct RetryBudget(Mutex<Option<Window>>);
 impl RetryBudget {
     /// Takes one retry out of the budget, if there is one; `answered` is how many requests were answered ever.
     pub(crate) fn take(&self, answered: u64, now: Instant) -> bool {
-        let mut window = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut window = self.0.lock();
         let current = match *window {
             Some(current) if now < current.since + RETRY_WINDOW => current,
             _ => Window { since: now, answered, retried: 0 },

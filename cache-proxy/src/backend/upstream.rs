@@ -15,9 +15,10 @@ use crate::limits::CONNECTIONS_STARTING_MAX;
 use basics::MemoryBudget;
 pub(crate) use connection::{BackendConnection, Closed, ConnectionUser, InFlight, Message, Recipient, Reply};
 pub(crate) use multiplexed::MultiplexedConnection;
+use parking_lot::Mutex;
 use resp::{Command, Group};
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinSet;
 
@@ -78,7 +79,7 @@ impl Multiplexer {
         settings: &ConnectionSettings,
         class: Class,
     ) -> Option<Arc<MultiplexedConnection>> {
-        let mut connections = self.connections.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connections = self.connections.lock();
         // Only a dedicated connection has the name of its client.
         let key = (node.address.clone(), ConnectionSettings { name: None, ..settings.clone() }, class);
         if let Some(connection) = connections.get(&key) {

@@ -10,9 +10,10 @@ use super::entry;
 use crate::limits::DURABLE_ENTRY_BYTES;
 use basics::TenantName;
 use bytes::Bytes;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::ThreadId;
 use tokio::sync::{Notify, OnceCell};
 use wal::{NewEntry, Position, Wal, WalError};
@@ -85,20 +86,16 @@ impl Log {
         Arc::new(Log { wal, state: Mutex::new(state), progressed: Notify::new(), is_stalled })
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Adds records to the open entry, and returns its number.
     pub(super) fn add(&self, tenant: &TenantName, records: &[u8]) -> u64 {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         entry::append(&mut state.open, tenant, records);
         state.open_number
     }
 
     /// What to await for an entry; `None` if it is durable.
     pub(super) fn syncing(self: &Arc<Log>, number: u64) -> Option<Syncing> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         if state.is_synced(number) {
             return None;
         }
@@ -119,7 +116,7 @@ impl Log {
         loop {
             let progressed = self.progressed.notified();
             {
-                let mut state = self.lock();
+                let mut state = self.state.lock();
                 if number == state.open_number && !state.is_failing {
                     state.is_wanted = true;
                     self.write_next(&mut state);
@@ -134,7 +131,7 @@ impl Log {
 
     /// Writes what no client waits for, and tries a refused entry again.
     pub(super) fn flush(self: &Arc<Log>) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.is_wanted = !state.open.is_empty();
         self.write_next(&mut state);
     }
@@ -162,7 +159,7 @@ impl Log {
 
     /// Runs on the log's thread.
     fn end_piece(self: &Arc<Log>, outcome: Result<Position, WalError>) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         state.is_writing = false;
         match outcome {
             Ok(position) => {
@@ -194,17 +191,17 @@ impl Log {
 
     /// Sets whether the log has reached its ceiling, and tells whether that is news.
     pub(super) fn set_full(&self, is_full: bool) -> bool {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         self.is_stalled.store(is_full || state.is_failing, Ordering::Relaxed);
         std::mem::replace(&mut state.is_full, is_full) != is_full
     }
 
     pub(super) fn is_failing(&self) -> bool {
-        self.is_stalled.load(Ordering::Relaxed) && self.lock().is_failing
+        self.is_stalled.load(Ordering::Relaxed) && self.state.lock().is_failing
     }
 
     /// A position between two entries. All changes from now on come after it.
     pub(super) fn end(&self) -> Position {
-        self.lock().end
+        self.state.lock().end
     }
 }

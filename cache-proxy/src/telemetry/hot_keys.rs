@@ -4,8 +4,8 @@
 //! removed (Misra and Gries, 1982), so a key with more than its share of all requests is never lost. Old counts decay.
 
 use crate::limits::{HOT_KEY_BYTES_MAX, HOT_KEYS_FADE, HOT_KEYS_MAX, HOT_KEYS_SAMPLED};
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::time::Instant;
 
 #[derive(Debug, Default)]
@@ -52,7 +52,7 @@ impl HotKeys {
     }
 
     fn lock(&self) -> MutexGuard<'_, Counts> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -8,8 +8,9 @@ use super::CompletedCommand;
 use crate::command::Outcome;
 use crate::limits::NOTABLE_SPANS_PER_SECOND;
 use basics::Clock;
+use parking_lot::Mutex;
 use service::telemetry::{SpanKind, SpanReport, TraceContext};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -27,7 +28,7 @@ impl Spans {
 
     /// Whether one more failed or slow command may get a span. When a backend is down, all commands fail.
     pub(super) fn has_room(&self, now: Instant) -> bool {
-        let mut notable = self.notable.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut notable = self.notable.lock();
         if notable.0.is_none_or(|since| now.saturating_duration_since(since) >= Duration::from_secs(1)) {
             *notable = (Some(now), 0);
         }

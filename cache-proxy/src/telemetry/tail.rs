@@ -10,12 +10,13 @@ use crate::limits::{TAIL_LINES_PER_SECOND, TAIL_LINES_WAITING, TAILS_MAX};
 use basics::Clock;
 use bytes::Bytes;
 use http_body::{Body, Frame};
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
 use service::{Caller, Scope};
 use std::convert::Infallible;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::Instant;
@@ -69,7 +70,7 @@ impl Tail {
 
     /// Starts showing commands to a caller; `None` if there are too many viewers.
     pub(crate) fn begin(&self, caller: &Caller, filter: Filter) -> Option<Lines> {
-        let mut viewers = self.lock();
+        let mut viewers = self.viewers.lock();
         viewers.retain(|viewer| !viewer.lines.is_closed());
         if viewers.len() >= TAILS_MAX {
             return None;
@@ -87,7 +88,7 @@ impl Tail {
             return;
         }
         let now = Instant::now();
-        let mut viewers = self.lock();
+        let mut viewers = self.viewers.lock();
         let wanting = viewers.iter_mut().filter(|viewer| viewer.caller.tenant == *completed.tenant);
         for viewer in wanting.filter(|viewer| viewer.filter.admits(completed)) {
             if !viewer.takes_one(now) {
@@ -105,14 +106,14 @@ impl Tail {
 
     /// Removes viewers that have disconnected or lost their permission.
     pub(crate) fn close_revoked(&self) {
-        let mut viewers = self.lock();
+        let mut viewers = self.viewers.lock();
         viewers.retain(|viewer| viewer.caller.may_still(Scope::Cache));
         self.settle(viewers);
     }
 
     /// Ends the tail for all viewers.
     pub(crate) fn end(&self) {
-        let mut viewers = self.lock();
+        let mut viewers = self.viewers.lock();
         viewers.clear();
         self.settle(viewers);
     }
@@ -138,10 +139,6 @@ impl Tail {
             line["left_out"] = json!(left_out);
         }
         Bytes::from(line.to_string() + "\n")
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Vec<Viewer>> {
-        self.viewers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

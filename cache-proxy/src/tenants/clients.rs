@@ -8,13 +8,14 @@ use crate::rules::{ConnectionPermit, Rules};
 use basics::{MemoryBudget, Timestamp};
 use cache_engine::{ClientId, PushMessage};
 pub(crate) use mailbox::{Mail, Mailbox};
+use parking_lot::{Mutex, MutexGuard};
 use resp::{Command, Protocol};
 use service::metrics::Histogram;
 use service::{Activity, Caller, ConnectionInfo, ConnectionSlot, Scope};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU16, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// What is known about a client besides its connection, as shown by `CLIENT LIST`.
@@ -69,7 +70,7 @@ pub(crate) struct Client {
 
 impl Client {
     pub(crate) fn info(&self) -> MutexGuard<'_, ClientInfo> {
-        self.info.lock().unwrap_or_else(PoisonError::into_inner)
+        self.info.lock()
     }
 
     /// Notes that it has closed the connection during a long turn.
@@ -279,7 +280,7 @@ impl Clients {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<ClientId, Arc<Client>>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
+        self.open.lock()
     }
 }
 

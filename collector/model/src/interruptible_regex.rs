@@ -11,6 +11,7 @@
 //! Start at [`InterruptibleRegex::is_match`].
 
 use crate::limits::REGEX_STEPS_MAX;
+use parking_lot::Mutex;
 use regex::Regex;
 use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::nfa::thompson::{NFA, State};
@@ -18,7 +19,7 @@ use regex_automata::util::primitives::StateID;
 use regex_automata::util::start;
 use regex_syntax::ast::{self, Ast, RepetitionKind, RepetitionRange};
 use std::rc::Rc;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 
 /// Steps that are reported as one unit of work. Callers count a unit for each byte anyway, which covers narrower expressions.
 const STEPS_PER_WORK: usize = 64;
@@ -146,7 +147,7 @@ impl Automata {
     /// `None` if the DFA cannot tell, as for word boundaries beyond ASCII.
     fn is_match<E>(&self, text: &str, width: usize, spend: Spend<'_, E>) -> Result<Option<bool>, E> {
         let Some(dfa) = &self.dfa else { return Ok(None) };
-        let caches = || self.caches.lock().unwrap_or_else(PoisonError::into_inner);
+        let caches = || self.caches.lock();
         let mut cache = caches().pop().unwrap_or_else(|| dfa.create_cache());
         let is_match = walk(dfa, &mut cache, text, width, spend);
         caches().push(cache);

@@ -15,13 +15,14 @@ use crate::threads::Threads;
 use api::{AdoptedCollector, Adopter, AdoptionOutcome};
 use basics::{Disk, ErrorClass, OpenMode, carry_on, error_chain};
 use bucket::Bucket;
+use parking_lot::{Mutex, MutexGuard};
 use pipeline::Telemetry;
 use record_store::PartId;
 use replication::{Adopted, Adoption, Fetched, Folder, PublishError, PublisherSettings};
 use service::{Environment, Shutdown, SystemClock, Tasks, ThreadKind};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
 
@@ -322,7 +323,7 @@ impl AdoptedCollectors {
     }
 
     fn hosted(&self) -> MutexGuard<'_, BTreeSet<Folder>> {
-        self.hosted.lock().unwrap_or_else(PoisonError::into_inner)
+        self.hosted.lock()
     }
 }
 

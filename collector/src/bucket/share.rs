@@ -10,10 +10,11 @@ use alerts::{Duty, DutyResources, RuleSource};
 use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, carry_on, error_chain};
 use bucket::Bucket;
 use bytes::Bytes;
+use parking_lot::Mutex;
 use replication::shared::{Document, Lease, LeaseKeeper, Proof, SharedError};
 use service::tenant_file::{AlterEntries, SharedEntries, TenantEntries};
 use service::{Environment, Shutdown};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 const TOKEN_FILE: &str = "bucket-token";
@@ -143,7 +144,7 @@ impl SharedFile {
         alter: &mut AlterEntries<'_>,
         end: impl Future<Output = ()>,
     ) -> Option<Result<(), ShareError>> {
-        let (document, followed) = &mut *self.document.lock().unwrap_or_else(PoisonError::into_inner);
+        let (document, followed) = &mut *self.document.lock();
         let work = async {
             let entries = self.exchange(document, local, alter).await?;
             if let Some(entries) = entries.filter(|_| *followed != document.number()) {

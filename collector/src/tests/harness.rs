@@ -586,7 +586,7 @@ pub(super) fn encoded(text: &str) -> String {
         .collect()
 }
 
-/// Unused by the faces here; names the body that the process kit hands them.
+/// Unused by the faces here; names the body that the server hands them.
 #[expect(dead_code, reason = "keeps the harness honest about the type that production uses")]
 fn accepts_the_body_of_the_kit(receiver: &receivers::OtlpReceiver, request: Request<Body>) -> impl Future {
     receiver.handle(request)

@@ -30,11 +30,12 @@ use crate::snapshot;
 use crate::state::{QueueState, Remains};
 use crate::state_file::{self, Positions};
 use basics::carry_on;
+use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, sync_channel};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use wal::{NewEntry, Position, WalError};
 
@@ -107,7 +108,7 @@ impl Engine {
     /// # Errors
     /// When the disk fails. Nothing is lost; the next call retries.
     pub fn maintain(&self) -> Result<bool, QueueError> {
-        let mut maintenance = self.shared.maintenance.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut maintenance = self.shared.maintenance.lock();
         // Two statements, so that the lock is released first.
         let remains = std::mem::take(&mut self.shared.lock().remains);
         drop(remains);
@@ -171,7 +172,7 @@ impl Engine {
     /// # Errors
     /// As [`Engine::maintain`].
     pub fn checkpoint(&self) -> Result<(), QueueError> {
-        self.checkpoint_with(&mut self.shared.maintenance.lock().unwrap_or_else(PoisonError::into_inner))
+        self.checkpoint_with(&mut self.shared.maintenance.lock())
     }
 
     fn checkpoint_with(&self, maintenance: &mut Maintenance) -> Result<(), QueueError> {
@@ -369,7 +370,7 @@ impl EngineShared {
     /// Notes what is stored, for publishes and for the memory budget.
     pub(crate) fn note_sizes(&self, state: &QueueState) {
         self.stored_bytes.store(state.stored_bytes(), Ordering::Relaxed);
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner).shrink_to(state.recent_bytes);
+        self.memory.lock().shrink_to(state.recent_bytes);
     }
 }
 

@@ -27,10 +27,11 @@ use crate::state::{Next, QueueState};
 use crate::subscription::{Subscription, SubscriptionCounts};
 use basics::{Disk, Reservation, TenantName};
 use bytes::Bytes;
+use parking_lot::{Mutex, MutexGuard};
 use std::io::ErrorKind::NotFound;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use wal::{Done, NewEntry, Wal, WalStats};
 
@@ -73,7 +74,7 @@ pub(crate) struct EngineShared {
 
 impl EngineShared {
     pub(crate) fn lock(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     pub(crate) fn now(&self) -> Now {

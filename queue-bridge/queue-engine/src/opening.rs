@@ -14,10 +14,11 @@ use crate::state::QueueState;
 use crate::state_file::{self, Positions};
 use basics::{Clock, Disk, MemoryBudget, carry_on};
 use bytes::Bytes;
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 use wal::{Position, ReadEntry, Recovery, SegmentPreparer, WalError, WalWriter};
 
 /// The engine's dependencies.

@@ -234,7 +234,7 @@ impl EngineShared {
 
     /// Reserves memory for recent messages of this length in all.
     pub(crate) fn reserve(&self, bytes: u64) -> bool {
-        self.memory.lock().unwrap_or_else(std::sync::PoisonError::into_inner).try_grow_to(bytes)
+        self.memory.lock().try_grow_to(bytes)
     }
 
     fn store(

@@ -5,10 +5,11 @@
 use crate::config::{ConsumeConfig, PublishConfig, RabbitMqConfig};
 use crate::metrics::BrokerCounts;
 use basics::TenantName;
+use parking_lot::RwLock;
 use queue_engine::Name;
 use schemars::JsonSchema;
 use serde::Serialize;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 
 /// All routes, in the order of the configuration.
 pub(crate) struct BrokerRoutes {
@@ -108,13 +109,13 @@ impl BrokerRoutes {
     /// Tells whether messages of a topic wait for the broker.
     pub(crate) fn is_spooling(&self, tenant: &TenantName, topic: &Name) -> bool {
         let is_meant = |route: &RouteStatus| route.topic == topic.as_str() && route.tenant == tenant.as_str();
-        let routes = self.routes.read().unwrap_or_else(PoisonError::into_inner);
+        let routes = self.routes.read();
         routes.iter().any(|route| route.subscription.is_some() && !route.open && is_meant(route))
     }
 
     /// The routes of a tenant.
     pub(crate) fn of(&self, tenant: &TenantName) -> Vec<RouteStatus> {
-        let routes = self.routes.read().unwrap_or_else(PoisonError::into_inner);
+        let routes = self.routes.read();
         routes.iter().filter(|route| route.tenant == tenant.as_str()).cloned().collect()
     }
 
@@ -125,14 +126,14 @@ impl BrokerRoutes {
 
     /// A parked message went back to its queue.
     pub(super) fn retaken(&self, queue: &str) {
-        let mut routes = self.routes.write().unwrap_or_else(PoisonError::into_inner);
+        let mut routes = self.routes.write();
         for route in routes.iter_mut().filter(|route| route.queue.as_deref() == Some(queue)) {
             route.parked = route.parked.saturating_sub(1);
         }
     }
 
     fn change(&self, index: usize, change: impl FnOnce(&mut RouteStatus)) {
-        let mut routes = self.routes.write().unwrap_or_else(PoisonError::into_inner);
+        let mut routes = self.routes.write();
         if let Some(route) = routes.get_mut(index) {
             change(route);
         }

@@ -64,6 +64,11 @@ impl Tools {
         Ok(self.conda(&checkers_folder(), &["kubernetes-helm", "actionlint"])?.join("bin"))
     }
 
+    /// Returns the program cargo-deny.
+    pub(super) fn deny(&self) -> Result<PathBuf, Failure> {
+        Ok(self.conda(&ready::real_input_folder().join("deny"), &["cargo-deny"])?.join("bin/cargo-deny"))
+    }
+
     /// Returns the program cargo-nextest.
     pub(super) fn nextest(&self) -> Result<PathBuf, Failure> {
         Ok(self.conda(&ready::real_input_folder().join("nextest"), &["cargo-nextest"])?.join("bin/cargo-nextest"))

@@ -46,3 +46,10 @@ fn a_failed_check_or_installation_counts_as_a_failure() {
     assert_eq!(runner.tally.failures, ["sample: first: planted", "sample: installation: planted"]);
     assert_eq!((runner.tally.passed, runner.tally.failed), (1, 2));
 }
+
+#[test]
+fn after_the_time_limit_only_named_suites_start() {
+    let request = Request::parse(&["redis", "--all", "--minutes", "5"].map(String::from)).unwrap();
+    let may_start = |suite, minutes| request.may_start(suite, Duration::from_mins(minutes));
+    assert!(may_start("browser", 4) && may_start("redis", 5) && !may_start("browser", 5));
+}

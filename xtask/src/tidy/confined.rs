@@ -18,6 +18,7 @@ enum AllowedIn {
 /// Outside crates by the prefix of their name, and where each is allowed.
 const CONFINED: &[(&str, AllowedIn)] = &[
     ("tantivy", AllowedIn::Crates(&["text-index"])),
+    ("reqwest", AllowedIn::Crates(&["service"])),
     ("rmcp", AllowedIn::Crates(&["mcp"])),
     ("parquet", AllowedIn::Crates(&["engine"])),
     ("arrow", AllowedIn::Crates(&["engine", "record-store", "filter", "executor", "insights"])),

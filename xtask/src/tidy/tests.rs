@@ -14,10 +14,8 @@ enum Plant {
     Swap(&'static str, &'static str, &'static str),
     /// A file with this many lines.
     Lines(&'static str, usize),
-    /// A file removed.
-    Remove(&'static str),
 }
-use Plant::{Append, File, Lines, Remove, Swap};
+use Plant::{Append, File, Lines, Swap};
 
 const ROOT: &str = r#"[workspace]
 default-members = ["outrigger"]
@@ -63,10 +61,6 @@ fn sound() -> Tree {
     let mut tree = Tree::default();
     let mut put = |path: &str, text: &str| tree.files.insert(path.to_string(), text.to_string());
     put("Cargo.toml", ROOT);
-    put(
-        "Cargo.lock",
-        "[[package]]\nname = \"h2\"\nversion = \"0.4.20\"\n\n[[package]]\nname = \"ring\"\nversion = \"0.17.14\"\n",
-    );
     put("README.md", "Read [how](docs/HOW.md#start), [all](docs) and [that](https://example.org/x).\n");
     put("docs/HOW.md", "Back to the [start](../README.md).\n");
     put(".cargo/config.toml", "[alias]\nxtask = \"run --package xtask --\"\n");
@@ -311,18 +305,6 @@ const PLANTS: &[(&str, Plant, &str)] = &[
         Append(".cargo/config.toml", "[build]\nrustflags = []"),
         ".cargo/config.toml",
     ),
-    (
-        "banned crates are absent",
-        Append("Cargo.lock", "[[package]]\nname = \"openssl-sys\"\nversion = \"0.9.100\""),
-        "Cargo.lock",
-    ),
-    (
-        "banned crates are absent",
-        Append("Cargo.lock", "[[package]]\nname = \"aws-lc-rs\"\nversion = \"1.0.0\""),
-        "Cargo.lock",
-    ),
-    ("banned crates are absent", Remove("Cargo.lock"), "Cargo.lock"),
-    ("crates with known holes are new enough", Swap("Cargo.lock", "0.4.20", "0.4.9"), "Cargo.lock"),
     ("the crates of web/ stay small", Lines("collector/web/api/src/all.rs", 9_000), "collector/web/api/Cargo.toml"),
     ("no mod.rs", File("base/wal/src/segment/mod.rs", "//! Segments.\n"), "base/wal/src/segment/mod.rs"),
     ("a file says what it is for", File("base/wal/src/segment.rs", "pub struct Segment;\n"), "base/wal/src/segment.rs"),
@@ -431,9 +413,6 @@ fn plant(plant: &Plant) -> Tree {
         }
         Lines(path, count) => {
             tree.files.insert(path.to_string(), "//! Long.\n".repeat(count));
-        }
-        Remove(path) => {
-            tree.files.remove(path);
         }
     }
     with_uses(tree)

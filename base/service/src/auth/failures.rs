@@ -1,9 +1,9 @@
 //! Slows down guessing: after ten wrong credentials in a minute, the answer to each further one is delayed.
 
+use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -40,7 +40,7 @@ impl Failures {
 
     /// Notes a failure; tells whether it has to wait.
     fn note(&self, peer: IpAddr, now: Instant) -> bool {
-        let mut by_peer = self.by_peer.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut by_peer = self.by_peer.lock();
         if by_peer.len() >= FAILING_PEERS_MAX && !by_peer.contains_key(&peer) {
             make_room(&mut by_peer, now);
         }

@@ -269,23 +269,11 @@ pub fn parse_tenants(written: &[String]) -> Tenants {
 }
 
 fn parse_hash(text: &str) -> Option<Digest> {
-    let hex = text.strip_prefix(HASH_PREFIX)?;
-    if hex.len() != 64 || !hex.is_ascii() {
-        return None;
-    }
-    let mut digest = [0u8; 32];
-    for (byte, pair) in digest.iter_mut().zip(hex.as_bytes().chunks(2)) {
-        *byte = u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok()?;
-    }
-    Some(digest)
+    hex::FromHex::from_hex(text.strip_prefix(HASH_PREFIX)?).ok()
 }
 
 fn write_hash(digest: &Digest) -> String {
-    let mut out = HASH_PREFIX.to_owned();
-    for byte in digest {
-        out.push_str(&format!("{byte:02x}"));
-    }
-    out
+    format!("{HASH_PREFIX}{}", hex::encode(digest))
 }
 
 pub(crate) fn digest(token: &str) -> Digest {

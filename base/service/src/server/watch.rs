@@ -3,8 +3,8 @@
 //! The connection's stream, its requests and its answers note what happens in [`Watch`]; [`verdict`] examines the notes
 //! once per tick. It only decides; the connection's task acts.
 
+use parking_lot::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -200,8 +200,8 @@ impl Watch {
         });
     }
 
-    fn unsent(&self) -> std::sync::MutexGuard<'_, Vec<(u64, u64)>> {
-        self.unsent.lock().unwrap_or_else(PoisonError::into_inner)
+    fn unsent(&self) -> parking_lot::MutexGuard<'_, Vec<(u64, u64)>> {
+        self.unsent.lock()
     }
 
     /// Notes that the answer to request `number` waits for the peer to take it.

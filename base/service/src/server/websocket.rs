@@ -9,8 +9,9 @@
 //!
 //! Start at [`accept_websocket`].
 
+use parking_lot::Mutex;
 use std::io;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -68,13 +69,13 @@ impl PendingUpgrade {
     /// Takes the messages out of a response that accepts a WebSocket.
     pub(crate) fn note(&self, upgrade: OnUpgrade, response: &mut Response<ResponseBody>) {
         let Some(Messages(messages)) = response.extensions_mut().remove() else { return };
-        let messages = messages.lock().unwrap_or_else(PoisonError::into_inner).take();
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = messages.map(|messages| (upgrade, messages));
+        let messages = messages.lock().take();
+        *self.0.lock() = messages.map(|messages| (upgrade, messages));
     }
 
     /// Returns the work of serving the connection's WebSocket, if it has one.
     pub(crate) fn take(&self, settings: &ServerSettings) -> Option<impl Future<Output = ()>> {
-        let (upgrade, messages) = self.0.lock().unwrap_or_else(PoisonError::into_inner).take()?;
+        let (upgrade, messages) = self.0.lock().take()?;
         Some(async move {
             let Ok(stream) = upgrade.await else { return };
             let served = serve(TokioIo::new(stream), messages, settings).await;

@@ -106,7 +106,7 @@ async fn stages_stop_one_behind_the_other_and_a_late_one_is_left_behind() {
     let stage = |name: &'static str, within: Duration, is_stuck: bool| {
         let order = Arc::clone(&order);
         let stop = async move {
-            order.lock().unwrap().push(name);
+            order.lock().push(name);
             if is_stuck {
                 std::future::pending::<()>().await;
             }
@@ -118,7 +118,7 @@ async fn stages_stop_one_behind_the_other_and_a_late_one_is_left_behind() {
     let started = std::time::Instant::now();
     assert_eq!(drain_in_order(stages).await, ["admission"]);
     assert!(started.elapsed() >= SHORT && started.elapsed() < DEADLINE);
-    assert_eq!(*order.lock().unwrap(), ["listeners", "admission", "log"]);
+    assert_eq!(*order.lock(), ["listeners", "admission", "log"]);
 }
 
 /// Tells a test process that it is a child, and what to do as one.

@@ -11,8 +11,9 @@ mod fields;
 mod json;
 mod text;
 
+use parking_lot::Mutex;
 use std::io::Write;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use basics::{Clock, Timestamp};
 use tracing::{Event, Level, Subscriber};
@@ -58,7 +59,7 @@ impl<S: Subscriber> Layer<S> for Console {
             LogFormat::Text => text::line(&record, self.has_colour),
             LogFormat::Json => json::line(&record),
         };
-        let mut sink = self.sink.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sink = self.sink.lock();
         basics::carry_on(
             sink.write_all(line.as_bytes()),
             "the console cannot be written, and there is nowhere else to report that",

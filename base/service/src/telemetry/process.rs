@@ -1,6 +1,7 @@
 //! The resources that this process uses.
 
-use std::sync::{LazyLock, Mutex, PoisonError};
+use parking_lot::Mutex;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use nix::sys::resource::{UsageWho, getrusage};
@@ -14,7 +15,7 @@ static SYSTEM: LazyLock<Option<Mutex<System>>> = LazyLock::new(|| System::new().
 
 /// Memory in RAM.
 pub fn resident_bytes() -> Option<u64> {
-    let mut system = SYSTEM.as_ref()?.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut system = SYSTEM.as_ref()?.lock();
     read_process(&mut system, std::process::id()).map(Process::memory)
 }
 

@@ -3,8 +3,8 @@
 //! A broken disk or a faulty client can make one call site log ten thousand times a second. The first few of each
 //! window pass; the number of the others is logged when the window ends.
 
+use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::limits::{REPEAT_SITES_MAX, REPEAT_WINDOW, REPEATS_PER_WINDOW};
@@ -43,7 +43,7 @@ pub(crate) struct Repeats {
 impl Repeats {
     /// Tells whether a record of `site` is written, and counts it when it is not.
     pub(crate) fn passes(&self, site: Site, now: Duration) -> bool {
-        let mut windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut windows = self.windows.lock();
         // Sites are lines of code, so the ceiling is out of reach; beyond it nothing is suppressed.
         if windows.len() >= REPEAT_SITES_MAX && !windows.contains_key(&site) {
             return true;
@@ -64,7 +64,7 @@ impl Repeats {
     /// Returns the suppressed counts of finished windows, each once, and forgets sites that have been silent since.
     pub(crate) fn summaries(&self, now: Duration) -> Vec<Summary> {
         let mut summaries = Vec::new();
-        let mut windows = self.windows.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut windows = self.windows.lock();
         windows.retain(|site, window| {
             let is_over = is_over(window, now);
             let suppressed = std::mem::take(&mut window.owed) + if is_over { window.suppressed } else { 0 };

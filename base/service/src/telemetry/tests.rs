@@ -68,7 +68,7 @@ impl Service<Request<Body>> for Collector {
             let caller = request.extensions().get::<Caller>().cloned().unwrap();
             tracing::info!(path = path.as_str(), "request taken");
             let frame = request.into_body().collect().await.unwrap().to_bytes();
-            taken.lock().unwrap().push(Taken { path, caller, message: frame.slice(5..) });
+            taken.lock().push(Taken { path, caller, message: frame.slice(5..) });
             Ok(grpc_ok())
         })
     }
@@ -105,7 +105,7 @@ struct Running {
 
 impl Running {
     fn messages<M: Message + Default>(&self, path: &str) -> Vec<M> {
-        let taken = self.collector.taken.lock().unwrap();
+        let taken = self.collector.taken.lock();
         taken.iter().filter(|taken| taken.path == path).map(|taken| M::decode(taken.message.clone()).unwrap()).collect()
     }
 
@@ -149,13 +149,13 @@ struct Screen(Arc<Mutex<Vec<u8>>>);
 
 impl Screen {
     fn text(&self) -> String {
-        String::from_utf8(self.0.lock().unwrap().clone()).unwrap()
+        String::from_utf8(self.0.lock().clone()).unwrap()
     }
 }
 
 impl std::io::Write for Screen {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        self.0.lock().unwrap().extend_from_slice(bytes);
+        self.0.lock().extend_from_slice(bytes);
         Ok(bytes.len())
     }
 
@@ -199,7 +199,7 @@ async fn own_log_records_arrive_as_tenant_self_and_their_arrival_says_nothing() 
     assert_eq!(records[1].severity_text, "WARN");
     let keys: Vec<&str> = records[1].attributes.iter().map(|pair| pair.key.as_str()).collect();
     assert_eq!(keys, ["count", "path"]);
-    let callers: Vec<_> = running.collector.taken.lock().unwrap().iter().map(|taken| taken.caller.clone()).collect();
+    let callers: Vec<_> = running.collector.taken.lock().iter().map(|taken| taken.caller.clone()).collect();
     assert!(
         callers.iter().all(|caller| caller.tenant.as_str() == "_self" && caller.proof == Proof::Own),
         "{callers:?}"
@@ -249,7 +249,7 @@ async fn spans_in_traces_of_callers_come_home_each_to_its_tenant_and_others_are_
     telemetry.flush(DEADLINE).await;
 
     let mut of_tenants: Vec<(String, Vec<String>)> = Vec::new();
-    for taken in running.collector.taken.lock().unwrap().iter() {
+    for taken in running.collector.taken.lock().iter() {
         assert_eq!(taken.caller.proof, Proof::Own);
         let message = ExportTraceServiceRequest::decode(taken.message.clone()).unwrap();
         let spans = message.resource_spans.into_iter().flat_map(|one| one.scope_spans).flat_map(|one| one.spans);
@@ -403,7 +403,7 @@ async fn an_endpoint_with_tls_is_held_against_its_authority_and_given_the_token(
     tracing::dispatcher::with_default(&dispatch, || tracing::info!("secretly said"));
     telemetry.shutdown(DEADLINE);
     assert_eq!(running.records().iter().map(body).collect::<Vec<_>>(), ["secretly said"], "{}", screen.text());
-    assert_eq!(running.collector.taken.lock().unwrap()[0].caller.proof, Proof::Own, "the token came along");
+    assert_eq!(running.collector.taken.lock()[0].caller.proof, Proof::Own, "the token came along");
 
     let stranger = folder.path().join("other.pem");
     std::fs::write(&stranger, crate::tls::tests::Authority::new("other").pem()).unwrap();

@@ -8,10 +8,11 @@ use super::connection::Unanswered;
 use super::{BackendConnection, Class, Closed, ConnectionUser, InFlight, Message, Multiplexer, Recipient, Reply};
 use crate::backend::{ConnectionSettings, Node, TOO_MANY_REDIRECTS, is_primary_role, not_carried_out, outcome_unknown};
 use crate::limits::{BACKLOG_BYTES, REDIRECTS_MAX};
+use parking_lot::{Mutex, MutexGuard};
 use resp::{Command, Group, Parsed, Parser, Trust};
 use std::collections::{HashSet, VecDeque};
 use std::future::poll_fn;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 use tokio::time::Instant;
@@ -50,7 +51,7 @@ impl MultiplexedConnection {
     /// All callers run on the worker's one thread, so requests that are queued without an `await` between them stay adjacent.
     #[inline]
     pub(crate) fn send(&self, in_flight: InFlight, request: &[u8]) -> bool {
-        let mut inbox = self.lock();
+        let mut inbox = self.inbox.lock();
         inbox.bytes.extend_from_slice(request);
         inbox.in_flight.push_back(in_flight);
         let (waker, is_congested) = (inbox.waker.take(), inbox.bytes.len() + inbox.backlog_bytes > BACKLOG_BYTES);
@@ -63,7 +64,7 @@ impl MultiplexedConnection {
 
     /// Counts the requests that wait for a reply.
     pub(crate) fn waiting(&self) -> usize {
-        let inbox = self.lock();
+        let inbox = self.inbox.lock();
         inbox.unanswered + inbox.in_flight.len()
     }
 
@@ -82,7 +83,7 @@ impl MultiplexedConnection {
     }
 
     fn empty_inbox_into(&self, connection: &mut BackendConnection, context: &mut Context<'_>) {
-        let inbox = &mut *self.lock();
+        let inbox = &mut *self.inbox.lock();
         inbox.backlog_bytes = connection.unsent_bytes();
         if !inbox.in_flight.is_empty() {
             connection.append(&mut inbox.in_flight, &mut inbox.bytes);
@@ -92,10 +93,6 @@ impl MultiplexedConnection {
         if inbox.waker.is_none() {
             inbox.waker = Some(context.waker().clone());
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Inbox> {
-        self.inbox.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -6,7 +6,7 @@
 use crate::limits::{MAIL_BYTES_MAX, UNCHARGED_BYTES};
 use basics::{MemoryBudget, Reservation};
 use cache_engine::PushMessage;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use parking_lot::{Mutex, MutexGuard};
 use std::task::{Context, Poll, Waker};
 
 /// What was in a mailbox.
@@ -48,14 +48,10 @@ pub(crate) struct Mailbox {
 }
 
 impl Mailbox {
-    fn lock(&self) -> MutexGuard<'_, Inner> {
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Adds a message. If the client has too many unread ones, or there is no memory for them, its connection is
     /// closed.
     pub(crate) fn put(&self, message: &PushMessage, budget: &MemoryBudget) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if inner.is_closed {
             return;
         }
@@ -74,14 +70,14 @@ impl Mailbox {
 
     /// Closes the connection when it next polls the mailbox.
     pub(crate) fn close(&self) {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         inner.is_closed = true;
         wake(inner);
     }
 
     /// Moves all that came to the end of `out`.
     pub(crate) fn empty_into(&self, out: &mut Vec<u8>) -> Mail {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         let has_reply = std::mem::take(&mut inner.has_reply);
         let mail = Mail { has_reply, is_closed: inner.is_closed, held: inner.held.take() };
         if !inner.bytes.is_empty() {
@@ -96,7 +92,7 @@ impl Mailbox {
 
     /// Ready when the connection is to end.
     pub(crate) fn poll_closed(&self, context: &mut Context<'_>) -> Poll<()> {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if inner.is_closed {
             return Poll::Ready(());
         }
@@ -106,7 +102,7 @@ impl Mailbox {
 
     /// Ready when something has come.
     pub(crate) fn poll(&self, context: &mut Context<'_>) -> Poll<()> {
-        let mut inner = self.lock();
+        let mut inner = self.inner.lock();
         if inner.is_closed || !inner.bytes.is_empty() {
             return Poll::Ready(());
         }

@@ -27,13 +27,14 @@ use http::header::RETRY_AFTER;
 use http::{HeaderMap, Request, StatusCode};
 use http_body_util::{BodyExt, Full};
 use model::LabelSet;
+use parking_lot::{Mutex, MutexGuard};
 use refused::Refused;
 use rules::{Alert, AlertState};
 use serde_json::Value;
 use service::Shutdown;
 use service::http_client::HttpClient;
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, mpsc};
 use tokio::task::JoinSet;
@@ -325,7 +326,7 @@ impl AlertSender {
 
 impl Receiver {
     fn unsent(&self) -> MutexGuard<'_, UnsentAlerts> {
-        self.unsent.lock().unwrap_or_else(PoisonError::into_inner)
+        self.unsent.lock()
     }
 
     fn chat(&self) -> Option<&Chat> {

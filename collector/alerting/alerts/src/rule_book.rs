@@ -8,13 +8,14 @@ use crate::silences::{Silence, Silences};
 use crate::tenant_label::{TENANT_LABEL, tenant_label};
 use basics::{Clock, Disk, TenantName};
 use model::{CollectorId, LabelSet};
+use parking_lot::Mutex;
 use rules::GroupView;
 use service::tenant_file;
 use service::tenant_file::{Entry, TenantEntries};
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 /// Takes the value of a label that a rule or its data named like [`TENANT_LABEL`].
 const EXPORTED_LABEL: &str = "exported_outrigger_tenant";
@@ -81,7 +82,7 @@ impl RuleBook {
 
     /// Says which collector evaluates a kind of rules. One that evaluates neither copies no silences to Alertmanagers.
     pub fn set_evaluated_by(&self, source: RuleSource, collector: EvaluatedBy) {
-        let mut both = self.evaluated_by.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut both = self.evaluated_by.lock();
         both[source as usize] = collector;
         self.silences.is_copied_elsewhere.store(!both.contains(&EvaluatedBy::Own), Ordering::Relaxed);
     }
@@ -89,7 +90,7 @@ impl RuleBook {
     /// Returns the collector that evaluates a group.
     pub fn evaluated_by(&self, group: &GroupView) -> EvaluatedBy {
         let source = if group.file == SAVED_RULES_FILE { RuleSource::Saved } else { RuleSource::Files };
-        self.evaluated_by.lock().unwrap_or_else(PoisonError::into_inner)[source as usize]
+        self.evaluated_by.lock()[source as usize]
     }
 
     /// Says whether the own rule files differ from those in effect. The start of that is logged.
@@ -115,28 +116,28 @@ impl RuleBook {
     /// Replaces the state of the rule files with the latest evaluation, which covered this tenant.
     pub fn set(&self, tenant: &TenantName, groups: Vec<GroupView>) {
         let new = (tenant.clone(), groups.into_iter().map(Arc::new).collect());
-        *self.of_files.lock().unwrap_or_else(PoisonError::into_inner) = new;
+        *self.of_files.lock() = new;
     }
 
     /// Like [`RuleBook::set`], for the saved rules of a tenant.
     pub fn set_saved(&self, tenant: &TenantName, groups: Vec<GroupView>) {
         let groups = groups.into_iter().map(Arc::new).collect();
-        self.of_saved.lock().unwrap_or_else(PoisonError::into_inner).insert(tenant.clone(), groups);
+        self.of_saved.lock().insert(tenant.clone(), groups);
     }
 
     /// Whether the rule files are this tenant's.
     pub fn has_files(&self, tenant: &TenantName) -> bool {
-        *tenant == self.of_files.lock().unwrap_or_else(PoisonError::into_inner).0
+        *tenant == self.of_files.lock().0
     }
 
     /// The groups of the rule files, if they are this tenant's.
     pub fn file_groups(&self, tenant: &TenantName) -> Groups {
-        let (owner, groups) = &*self.of_files.lock().unwrap_or_else(PoisonError::into_inner);
+        let (owner, groups) = &*self.of_files.lock();
         if owner == tenant { groups.clone() } else { Groups::new() }
     }
 
     pub(crate) fn saved_groups(&self, tenant: &TenantName) -> Groups {
-        self.of_saved.lock().unwrap_or_else(PoisonError::into_inner).get(tenant).cloned().unwrap_or_default()
+        self.of_saved.lock().get(tenant).cloned().unwrap_or_default()
     }
 
     /// All groups that a tenant may see.

@@ -20,6 +20,7 @@ use crate::tenant_label::{TENANT_LABEL, tenant_of};
 use basics::{ByteReader, Clock, Disk, ErrorClass, StateFormat, StateLayout, TenantName};
 use model::limits::REGEX_COST_MAX;
 use model::{LabelMatcher, LabelSet, LabelTest, regex_cost};
+use parking_lot::Mutex;
 use regex::RegexBuilder;
 use rules::{Alert, AlertState};
 use schemars::JsonSchema;
@@ -28,8 +29,8 @@ use service::ApiError;
 use service::tenant_file::{Entries, Entry, TenantFile, put_text};
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::watch;
 
@@ -246,7 +247,7 @@ impl Silences {
     pub(crate) fn set_foreign(&self, alertmanager: &str, silences: Vec<Silence>) {
         let ends: BTreeMap<&str, i64> = silences.iter().map(|silence| (&*silence.id, silence.ends_ms)).collect();
         let end_of = |old: &Silence| ends.get(&*old.id).map_or(old.ends_ms, |ends_ms| old.ends_ms.min(*ends_ms));
-        let mut foreign = self.foreign.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut foreign = self.foreign.lock();
         // The last list of a cluster's member that is down must not keep a silence that was ended on another.
         for list in foreign.values_mut().filter(|list| list.iter().any(|old| end_of(old) < old.ends_ms)) {
             Arc::make_mut(list).iter_mut().for_each(|old| old.ends_ms = end_of(old));
@@ -260,7 +261,7 @@ impl Silences {
     }
 
     pub fn in_effect(&self) -> InEffect {
-        let foreign = self.foreign.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let foreign = self.foreign.lock().clone();
         InEffect { own: self.file.all().unwrap_or_default(), foreign, now_ms: self.now_ms() }
     }
 }

@@ -25,13 +25,14 @@ use basics::{Clock, Disk, TenantName, error_chain};
 use cursor::PositionFile;
 use destination::Outcome;
 use limits::{ATTEMPTS_BEFORE_PROBE, PAUSE, POLL_INTERVAL, SAVE_INTERVAL, STEP_BYTES, STEP_REQUESTS};
+use parking_lot::{Mutex, MutexGuard};
 use pipeline::{Ingest, LogReader, ReadRequests, SentRequest, Telemetry};
 use refused::{KeptMetadata, RefusedStore};
 use service::Shutdown;
 use std::collections::VecDeque;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 const NOT_KEPT: &str = "the log was trimmed before they were sent, or is damaged";
@@ -81,11 +82,11 @@ impl ForwardRoute {
     }
 
     fn waiting_for(&self) -> MutexGuard<'_, Option<String>> {
-        self.waiting_for.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting_for.lock()
     }
 
     fn kept(&self) -> Arc<[KeptMetadata]> {
-        self.kept.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.kept.lock().clone()
     }
 }
 
@@ -391,7 +392,7 @@ impl Forwarder {
         let kept: Arc<[KeptMetadata]> = self.refused.kept().iter().cloned().collect();
         self.route.stats.kept.store(kept.len() as u64, Ordering::Relaxed);
         self.route.stats.expired.store(self.refused.expired(), Ordering::Relaxed);
-        *self.route.kept.lock().unwrap_or_else(PoisonError::into_inner) = kept;
+        *self.route.kept.lock() = kept;
     }
 
     fn save(&mut self) {

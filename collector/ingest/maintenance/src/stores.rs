@@ -5,9 +5,10 @@ use engine::Lifecycle;
 use live_series::limits::RECORD_EVERY;
 use live_series::{FamilyView, FleetMetrics, LateService, LimitReached, Overflow, TwoWriters};
 use metric_store::{MetricDescription, MetricStore};
+use parking_lot::Mutex;
 use pipeline::{LogConsumer, Telemetry};
 use record_store::RecordStore;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The memory of a packed sample.
@@ -138,7 +139,7 @@ impl MaintainedStore for MaintainedMetrics {
 
     fn seal_overhead_bytes(&self) -> u64 {
         let head = self.history.active_stats();
-        let newest_series = self.tasks.lock().unwrap_or_else(PoisonError::into_inner).newest_series;
+        let newest_series = self.tasks.lock().newest_series;
         head.tenants * PART_COST_BYTES + head.series.max(newest_series) * SERIES_COST_BYTES
     }
 
@@ -156,7 +157,7 @@ impl MaintainedStore for MaintainedMetrics {
     }
 
     fn run_own_tasks(&self) {
-        let (mut tasks, now) = (self.tasks.lock().unwrap_or_else(PoisonError::into_inner), self.clock.monotonic());
+        let (mut tasks, now) = (self.tasks.lock(), self.clock.monotonic());
         // A replay continues series that look idle until it gets to them.
         if now >= tasks.evict_at && !self.is_replaying() {
             tasks.evict_at = now + EVICT_INTERVAL;

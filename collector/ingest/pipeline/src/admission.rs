@@ -483,7 +483,7 @@ impl Ingest {
         let quotas = self.quotas.clone();
         // The answer can be given in two ways, which share it: later by the log, or immediately when the log refuses
         // the entry (it then drops its callback without calling it).
-        let answer = Arc::new(std::sync::Mutex::new(Some((in_flight, done))));
+        let answer = Arc::new(parking_lot::Mutex::new(Some((in_flight, done))));
         let later = answer.clone();
         let new_entry = NewEntry { kind: entry_kind(self.signal), slices };
         let for_bucket = self.log.outbox.get().map(|outbox| (outbox.clone(), new_entry.clone()));
@@ -633,8 +633,8 @@ fn answer_of(receipt: &Receipt, is_safe: bool) -> Result<Receipt, IngestError> {
     if is_safe { Ok(receipt.clone()) } else { Err(IngestError::Unpublished) }
 }
 
-fn take<T>(shared: &std::sync::Mutex<Option<T>>) -> Option<T> {
-    shared.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take()
+fn take<T>(shared: &parking_lot::Mutex<Option<T>>) -> Option<T> {
+    shared.lock().take()
 }
 
 fn refused(ledger: &Ledger, account: (TenantId, Telemetry), bytes: u64, error: IngestError) -> IngestError {

@@ -18,10 +18,11 @@ use basics::{Disk, ErrorClass, OpenMode, carry_on};
 use engine::SealReport;
 use live_series::FleetMetrics;
 use metric_store::{MetricStore, MetricStoreError};
+use parking_lot::Mutex;
 use record_store::{RecordStore, StoreError};
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, TryLockError};
+use std::sync::Arc;
 use wal::{Position, WalError};
 
 /// Backups are made inside the data directory, because hard links need the same file system.
@@ -159,11 +160,7 @@ impl DataBackup {
     /// Writes the backup `backups/NAME` in the data directory, with everything before `target`, which must be in the
     /// stores. Blocks while it seals and links the files. After an error there is no backup.
     pub fn write(&self, name: &str, target: &BackupTarget) -> Result<BackedUp, BackupError> {
-        let _turn = match self.turn.try_lock() {
-            Ok(turn) => turn,
-            Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
-            Err(TryLockError::WouldBlock) => return Err(BackupError::Busy),
-        };
+        let _turn = self.turn.try_lock().ok_or(BackupError::Busy)?;
         if self.log.is_replaying() {
             return Err(BackupError::Replaying);
         }

@@ -7,8 +7,9 @@
 use crate::refused_requests::RefusedRequests;
 use basics::TenantId;
 use model::Telemetry;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// Why a record that was acknowledged is not in the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -259,7 +260,7 @@ impl Ledger {
 
     /// The counters are still worth showing if another thread panicked while it held the lock.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<(TenantId, Telemetry), AccountView>> {
-        self.accounts.lock().unwrap_or_else(PoisonError::into_inner)
+        self.accounts.lock()
     }
 }
 

@@ -13,9 +13,10 @@ use crate::telemetry_log::TelemetryLog;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp, carry_on};
 use bytes::Bytes;
 use model::Telemetry;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use wal::{NewEntry, Position, WalError};
 
@@ -259,7 +260,7 @@ impl OutboxState {
     }
 
     fn lock(&self) -> MutexGuard<'_, Queues> {
-        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
+        self.queues.lock()
     }
 }
 

@@ -12,8 +12,8 @@
 //! Decides only; the caller waits. Start at [`Pacer::wait`].
 
 use basics::TenantId;
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 /// The assumed write rate of records, until the first head has been written.
@@ -87,7 +87,7 @@ impl Pacer {
     /// True if a request of `bytes` may bypass the waiting ones; it is then counted.
     pub(crate) fn exempts(&self, (tenant, bytes): (TenantId, u64), head_bytes_max: u64, now: Duration) -> bool {
         let small = head_bytes_max / SMALL_REQUESTS_PER_HEAD;
-        let exempt = &mut self.state.lock().unwrap_or_else(PoisonError::into_inner).exempt;
+        let exempt = &mut self.state.lock().exempt;
         if exempt.second < now.as_secs() {
             *exempt = ExemptBytes { second: now.as_secs(), ..ExemptBytes::default() };
         }
@@ -102,7 +102,7 @@ impl Pacer {
 
     /// How long a request of `bytes` must wait.
     pub(crate) fn wait(&self, bytes: u64, store: StoreState, now: Duration) -> Duration {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state.lock();
         state.observe(store, now);
         let bytes = f64::from(u32::try_from(bytes).unwrap_or(u32::MAX));
         state.taken_bytes += bytes;

@@ -16,9 +16,10 @@ mod bucket;
 use crate::tenant_directory::TenantDirectory;
 use basics::{TenantId, TenantName};
 use bucket::Bucket;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// A sustained rate and a burst size.
@@ -120,7 +121,7 @@ impl Quotas {
 
     /// The buckets stay valid even if another thread panicked while it held the lock.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TenantId, Buckets>> {
-        self.buckets.lock().unwrap_or_else(PoisonError::into_inner)
+        self.buckets.lock()
     }
 }
 

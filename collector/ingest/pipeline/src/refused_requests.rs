@@ -10,8 +10,8 @@
 
 use crate::admission::Ingest;
 use basics::{TenantName, Timestamp};
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Most lines per tenant; the least recently seen is evicted.
 const PER_TENANT_MAX: usize = 50;
@@ -89,7 +89,7 @@ impl RefusedRequests {
 
     /// The lines stay valid even if another thread panicked while it held the lock.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TenantName, Vec<RefusedLine>>> {
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner)
+        self.lines.lock()
     }
 }
 

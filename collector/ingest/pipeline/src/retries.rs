@@ -30,10 +30,10 @@ use crate::error::IngestError;
 use crate::limits::{RETRIES_MAX, RETRY_MESSAGE_BYTES_MAX, RETRY_WAITERS_MAX, RETRY_WINDOW};
 use basics::{TenantId, Timestamp};
 use model::Telemetry;
+use parking_lot::{Mutex, MutexGuard};
 use peers::PeerRequests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use xxhash_rust::xxh3::{Xxh3, xxh3_128_with_seed};
 
 /// Requests forgotten per call: few enough to keep the call short, and more than arrive between calls.
@@ -245,7 +245,7 @@ impl Retries {
     }
 
     fn lock(&self) -> MutexGuard<'_, RetryState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 }
 

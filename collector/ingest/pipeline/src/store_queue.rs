@@ -12,9 +12,9 @@ use crate::series_limit::{SeriesClaim, SeriesVerdict};
 use basics::{Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use model::Telemetry;
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// One acknowledged request.
@@ -82,11 +82,11 @@ impl Pending {
 impl StoreQueue {
     /// The memory that the waiting requests hold.
     pub(crate) fn reserved_bytes(&self) -> u64 {
-        self.lock().reserved_bytes
+        self.state.lock().reserved_bytes
     }
 
     pub(crate) fn push(&self, pending: Pending) {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         let bytes = pending.message.len() as u64;
         self.bytes[index_of(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
         self.unstored_bytes[index_of(pending.signal)].fetch_add(bytes, Ordering::Relaxed);
@@ -100,7 +100,7 @@ impl StoreQueue {
 
     /// Waits for requests and takes a step's worth of them; `None` when the queue is closed and empty.
     pub(crate) fn take(&self) -> Option<Vec<Pending>> {
-        let mut state = self.lock();
+        let mut state = self.state.lock();
         loop {
             if !state.pending.is_empty() {
                 let step = take_step(&mut state.pending);
@@ -113,13 +113,13 @@ impl StoreQueue {
             if state.is_closed {
                 return None;
             }
-            state = self.changed.wait(state).unwrap_or_else(PoisonError::into_inner);
+            self.changed.wait(&mut state);
         }
     }
 
     /// Says that the step which was taken last is stored. Only the writer calls this and [`StoreQueue::take`].
     pub(crate) fn note_stored(&self) {
-        let _state = self.lock();
+        let _state = self.state.lock();
         for (unstored, waiting) in self.unstored_bytes.iter().zip(&self.bytes) {
             unstored.store(waiting.load(Ordering::Relaxed), Ordering::Relaxed);
         }
@@ -134,30 +134,26 @@ impl StoreQueue {
 
     /// Sleeps until something changes or `at_most` has passed. True when the queue is closed.
     pub(crate) fn pause(&self, at_most: Duration) -> bool {
-        let state = self.lock();
+        let mut state = self.state.lock();
         if state.is_closed {
             return true;
         }
-        let (state, _) = self.changed.wait_timeout(state, at_most).unwrap_or_else(PoisonError::into_inner);
+        self.changed.wait_for(&mut state, at_most);
         state.is_closed
     }
 
     pub(crate) fn close(&self) {
-        self.lock().is_closed = true;
+        self.state.lock().is_closed = true;
         self.changed.notify_all();
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.lock().pending.len()
+        self.state.lock().pending.len()
     }
 
     /// Bytes of the bodies of a signal that wait.
     pub(crate) fn bytes(&self, signal: Telemetry) -> u64 {
         self.bytes[index_of(signal)].load(Ordering::Relaxed)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

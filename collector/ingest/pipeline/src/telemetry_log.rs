@@ -20,10 +20,11 @@ use crate::retries::{Retries, RetriesFile};
 use crate::store_queue::StoreQueue;
 use basics::{Clock, Disk, error_chain};
 use model::Telemetry;
+use parking_lot::{Mutex, MutexGuard};
 use std::ops::Range;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use wal::limits::PAGE_BYTES;
 use wal::{Position, Wal, WalError};
@@ -234,7 +235,7 @@ impl TelemetryLog {
 
     /// Frees what no consumer needs. Readers that are too far behind lose their oldest entries.
     pub(crate) fn trim(&self) -> Result<(), WalError> {
-        let mut retries_saved = self.retries_saved.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut retries_saved = self.retries_saved.lock();
         let (released, slowest_reader) = {
             let positions = self.positions();
             (positions.released(), positions.readers.iter().copied().min())
@@ -262,7 +263,7 @@ impl TelemetryLog {
     }
 
     pub(crate) fn positions(&self) -> MutexGuard<'_, Positions> {
-        self.positions.lock().unwrap_or_else(PoisonError::into_inner)
+        self.positions.lock()
     }
 }
 

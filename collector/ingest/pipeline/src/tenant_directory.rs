@@ -6,9 +6,10 @@
 
 use crate::limits::TENANTS_MAX;
 use basics::{ByteReader, Disk, ErrorClass, StateError, StateFormat, StateLayout, TenantId, TenantName};
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// The id, the length, and the longest name.
 const ENTRY_BYTES_MAX: usize = 4 + 1 + 64;
@@ -123,7 +124,7 @@ impl TenantDirectory {
         if let Some(id) = self.find(name) {
             return Ok(id);
         }
-        let writing = self.writing.lock().unwrap_or_else(PoisonError::into_inner);
+        let writing = self.writing.lock();
         let names = self.lock().clone();
         if let Some(id) = names.by_name.get(name) {
             return Ok(*id);
@@ -145,7 +146,7 @@ impl TenantDirectory {
     }
 
     fn lock(&self) -> MutexGuard<'_, Arc<Names>> {
-        self.names.lock().unwrap_or_else(PoisonError::into_inner)
+        self.names.lock()
     }
 }
 

@@ -6,9 +6,10 @@ use crate::store_queue::Pending;
 use codecs::otlp::records::RecordLimits;
 use codecs::remote_write::{WrittenCounts, WrittenMetadata, WrittenSample, WrittenSeries};
 use model::{Exemplar, LabelSet, SeriesNumber, SeriesSink};
+use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_128_with_seed;
 
 /// The cache is cleared at this many series. Each costs 24 bytes, and is parsed again when it is next needed.
@@ -34,7 +35,7 @@ pub(crate) struct DroppedPoints {
 impl WrittenSeriesCache {
     /// Frees the memory of the cache, once the history has evicted all series.
     pub(crate) fn clear(&self) {
-        *self.places.lock().unwrap_or_else(PoisonError::into_inner) = HashMap::new();
+        *self.places.lock() = HashMap::new();
     }
 
     /// Passes all accepted samples and exemplars of a request to `sink`. Returns its metadata, and what `sink` refused.
@@ -44,7 +45,7 @@ impl WrittenSeriesCache {
         limits: &RecordLimits,
         sink: &mut dyn SeriesSink,
     ) -> (Vec<WrittenMetadata<'a>>, DroppedPoints) {
-        let mut places = self.places.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut places = self.places.lock();
         if places.len() > CACHED_SERIES_MAX {
             places.clear();
         }

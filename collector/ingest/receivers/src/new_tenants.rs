@@ -7,10 +7,11 @@
 use crate::limits::{NEW_TENANT_WAIT, NEW_TENANTS_PER_HOUR_MAX};
 use crate::otlp_receiver::ReceiveError;
 use basics::{TenantId, error_chain};
+use parking_lot::Mutex;
 use pipeline::TenantDirectory;
 use service::Caller;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
@@ -51,7 +52,7 @@ impl NewTenants {
 
     /// The counters stay valid even if another thread panicked while it held the lock.
     fn with_assigned<T>(&self, work: impl FnOnce(&mut AssignedIds) -> T) -> T {
-        work(&mut self.assigned.lock().unwrap_or_else(PoisonError::into_inner))
+        work(&mut self.assigned.lock())
     }
 }
 

@@ -16,6 +16,7 @@ use http::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
 use http_body::Body;
 use http_body_util::{BodyExt, Empty, Full};
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use pipeline::{Format, Receipt, RefuseReason, Telemetry};
 use service::Caller;
 use std::fmt::{Display, Write};
@@ -213,15 +214,8 @@ fn plain_status(code: StatusCode) -> Response<ReplyBody> {
 
 /// gRPC's own percent-encoding: everything outside printable ASCII, and the percent sign.
 fn percent_encoded(message: &str) -> String {
-    let mut out = String::with_capacity(message.len());
-    for byte in message.bytes() {
-        if (0x20..=0x7E).contains(&byte) && byte != b'%' {
-            out.push(char::from(byte));
-        } else {
-            write!(out, "%{byte:02X}").expect("writing to a String does not fail");
-        }
-    }
-    out
+    const ESCAPED: &AsciiSet = &CONTROLS.add(b'%');
+    utf8_percent_encode(message, ESCAPED).to_string()
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use http::{HeaderMap, Request, Response};
 use http_body::Body;
 use http_body_util::BodyExt;
 use http_body_util::combinators::UnsyncBoxBody;
+use parking_lot::Mutex;
 use pipeline::{
     Format, Ingest, IngestError, IngestRequest, Receipt, RefuseReason, RefusedRequest, Telemetry, TenantDirectoryError,
 };
@@ -23,7 +24,7 @@ use service::{Caller, Scope};
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::fmt::Display;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The body of every reply: entirely in memory, with trailers where gRPC needs them.
@@ -185,7 +186,7 @@ impl ReceiverState {
     /// The resources for one tenant's bodies, limited so that its unfinished bodies leave memory for other tenants.
     pub(crate) fn allowance(&self, tenant: TenantId) -> BodyAllowance {
         let new = || BodyAllowance::new(self.logs.budget().fair_share(), self.logs.request_bytes_max());
-        self.allowances.lock().unwrap_or_else(PoisonError::into_inner).entry(tenant).or_insert_with(new).clone()
+        self.allowances.lock().entry(tenant).or_insert_with(new).clone()
     }
 
     /// The admission of a signal.

@@ -4,9 +4,10 @@ use crate::limits::WORK_PER_LOOK;
 use crate::worker_pool::{Job, WorkerPool, Workers};
 use basics::{Clock, MemoryBudget, Reservation};
 use model::{QuestionWatch, SeriesError};
+use parking_lot::Mutex;
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 /// Ends a query about series in time, and lends it threads. All threads of a query share one guard.
@@ -72,7 +73,7 @@ impl QuestionWatch for SeriesGuard {
     }
 
     fn holds(&self, bytes: isize) -> Result<(), SeriesError> {
-        let mut held = self.memory.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.memory.lock();
         let delta = bytes.unsigned_abs() as u64;
         held.bytes = if bytes < 0 { held.bytes.saturating_sub(delta) } else { held.bytes.saturating_add(delta) };
         let wanted = held.bytes.next_multiple_of(RESERVE_STEP_BYTES);

@@ -28,7 +28,6 @@ mod ranges;
 
 #[doc(hidden)]
 pub mod fuzz;
-mod hash;
 mod histograms;
 mod limits;
 mod moments;

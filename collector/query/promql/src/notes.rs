@@ -6,7 +6,7 @@ use crate::Location;
 use crate::functions::dates::{DatePart, part};
 use crate::limits::NOTES_MAX;
 use crate::number;
-use std::sync::{Mutex, PoisonError};
+use parking_lot::Mutex;
 
 /// Gathered from all threads that work on a query.
 #[derive(Debug, Default)]
@@ -57,7 +57,7 @@ impl Notes {
     }
 
     fn add(&self, note: Note) {
-        let mut notes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut notes = self.0.lock();
         let same = notes.iter_mut().find(|known| known.is_warning == note.is_warning && known.text == note.text);
         if let Some(known) = same {
             if let (Some(known), Some(more)) = (&mut known.mended, &note.mended) {
@@ -72,7 +72,7 @@ impl Notes {
 
     /// Warnings, and infos, with their places in the text of the query.
     pub(crate) fn texts(self, query: &str) -> (Vec<String>, Vec<String>) {
-        let mut notes = self.0.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let mut notes = self.0.into_inner();
         // Threads find them in any order.
         notes.sort_by(|one, other| (one.place, &one.text).cmp(&(other.place, &other.text)));
         let (warnings, infos): (Vec<_>, Vec<_>) = notes.into_iter().partition(|note| note.is_warning);

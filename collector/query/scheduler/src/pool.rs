@@ -16,11 +16,12 @@ use crate::shares::Shares;
 use crate::turns::{Helpers, Question, Turns, without_turn};
 use basics::{Clock, ErrorClass, MemoryBudget, SharedBytes, TenantName};
 use executor::QueryGuard;
+use parking_lot::{Mutex, MutexGuard};
 use service::ApiError;
 use service::BackgroundThreads;
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 
@@ -194,7 +195,7 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
         let mut is_answered = together.is_answered.clone();
         let wait = async {
             let is_answered = is_answered.wait_for(|is_answered| *is_answered).await.is_ok();
-            let answer = if is_answered { lock(&together.answer).clone() } else { None };
+            let answer = if is_answered { together.answer.lock().clone() } else { None };
             answer.unwrap_or_else(|| Err(panicked()))
         };
         tokio::pin!(wait);
@@ -216,7 +217,7 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
         work: impl Fn(&QueryGuard) -> Result<R, ApiError> + Send + 'static,
     ) -> Result<Arc<SharedQuery<R>>, ApiError> {
         let (now, key) = (self.clock.monotonic(), (tenant.clone(), question));
-        let mut unbegun = lock(&self.unbegun);
+        let mut unbegun = self.unbegun.lock();
         if let Some(known) = unbegun.get(&key).filter(|known| now.saturating_sub(known.asked) < JOIN_WITHIN) {
             known.callers.fetch_add(1, Ordering::AcqRel);
             return Ok(known.clone());
@@ -228,14 +229,14 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
         let (all, begins, own_key) = (self.unbegun.clone(), has_begun.clone(), key.clone());
         let text_bytes = key.1.len() as u64 * WAITING_TEXT_COPIES;
         let work = Box::new(move |begun: &Begun| {
-            let mut unbegun = lock(&all);
+            let mut unbegun = all.lock();
             begins.store(true, Ordering::Release);
             if unbegun.get(&own_key).is_some_and(|known| Arc::ptr_eq(&known.has_begun, &begins)) {
                 unbegun.remove(&own_key);
             }
             drop(unbegun);
             let made = begun.retrying(work);
-            *lock(&place) = Some(made);
+            *place.lock() = Some(made);
             sender.send_replace(true);
         });
         // It cannot start before it is registered, because the registry's lock is held.
@@ -291,7 +292,7 @@ struct SharedQueryCaller<'a, R> {
 
 impl<R> Drop for SharedQueryCaller<'_, R> {
     fn drop(&mut self) {
-        let mut unbegun = lock(&self.pool.unbegun);
+        let mut unbegun = self.pool.unbegun.lock();
         if self.together.callers.fetch_sub(1, Ordering::AcqRel) > 1 {
             return;
         }
@@ -300,7 +301,7 @@ impl<R> Drop for SharedQueryCaller<'_, R> {
         }
         drop(unbegun);
         self.together.is_cancelled.store(true, Ordering::Release);
-        drop(lock(&self.together.answer).take());
+        drop(self.together.answer.lock().take());
         if !*self.together.is_answered.borrow() {
             self.pool.turns.leave(self.together.number);
         }
@@ -314,10 +315,6 @@ fn no_turn() -> ApiError {
 fn panicked() -> ApiError {
     tracing::error!("a query panicked");
     ApiError::new(ErrorClass::Internal, "the query failed; this is a bug, and the process log has the details")
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! Memory that tenants share: the largest holders leave room for the others.
 
 use basics::{MemoryBudget, TenantName};
+use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::sync::{Mutex, PoisonError};
 
 /// A memory budget with a fair share for each tenant.
 pub struct Shares {
@@ -22,7 +22,7 @@ impl Shares {
 
     /// Returns the share of a tenant.
     pub fn of(&self, tenant: &TenantName) -> MemoryBudget {
-        let mut of_tenants = self.of_tenants.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut of_tenants = self.of_tenants.lock();
         if let Some(share) = of_tenants.get(tenant) {
             return share.clone();
         }

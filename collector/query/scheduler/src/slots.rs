@@ -1,8 +1,9 @@
 //! Limits the requests that wait for a reader, a disk or another process, in total and per tenant.
 
 use basics::TenantName;
+use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 /// A limit on concurrent requests, in total and for each tenant.
 #[derive(Debug)]
@@ -28,7 +29,7 @@ impl Slots {
 
     /// `None` when the tenant has its share, or all are taken.
     pub fn take(self: &Arc<Slots>, tenant: &TenantName) -> Option<Slot> {
-        let mut taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut taken = self.taken.lock();
         let own = taken.get(tenant).copied().unwrap_or(0);
         if taken.values().sum::<usize>() >= self.all_max || own >= self.per_tenant_max {
             return None;
@@ -40,7 +41,7 @@ impl Slots {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        let mut taken = self.slots.taken.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut taken = self.slots.taken.lock();
         if let Some(own) = taken.get_mut(&self.tenant) {
             *own -= 1;
             if *own == 0 {

@@ -14,11 +14,12 @@ use crate::limits::QUESTIONS_BEGUN_MAX;
 use crate::run_queue::{LONG, SLICE, Scheduler, Waiting};
 use basics::{Clock, TenantName};
 use executor::{Job, WorkerPool};
+use parking_lot::Mutex;
 use service::BackgroundThreads;
 use std::cell::RefCell;
 use std::fmt;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, Thread};
 use std::time::Duration;
 
@@ -113,7 +114,7 @@ impl Turns {
 
     /// Changes the scheduler, and assigns free turns.
     fn change<T>(&self, change: impl FnOnce(&mut Scheduler<Wake>) -> T) -> T {
-        let mut scheduler = self.scheduler.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut scheduler = self.scheduler.lock();
         let result = change(&mut scheduler);
         let next: Vec<Wake> = std::iter::from_fn(|| scheduler.next()).map(|next| next.wake).collect();
         self.waiting.store(scheduler.len(), Ordering::Relaxed);
@@ -209,7 +210,7 @@ pub(crate) struct Helpers(pub(crate) Arc<Question>);
 
 impl WorkerPool for Helpers {
     fn free(&self, most: usize) -> usize {
-        let scheduler = self.0.turns.scheduler.lock().unwrap_or_else(PoisonError::into_inner);
+        let scheduler = self.0.turns.scheduler.lock();
         most.min(1 + scheduler.free())
     }
 
@@ -256,7 +257,7 @@ impl WorkerPool for Helpers {
 }
 
 fn do_once(piece: &Mutex<Option<Job<'_>>>) {
-    let piece = piece.lock().unwrap_or_else(PoisonError::into_inner).take();
+    let piece = piece.lock().take();
     if let Some(piece) = piece {
         piece();
     }

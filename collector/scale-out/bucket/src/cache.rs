@@ -25,11 +25,12 @@ use basics::{Disk, DiskFile, OpenMode, carry_on, error_chain};
 use blocks::{BlockId, Blocks, OnDisk};
 use bytes::Bytes;
 use file::CachedFile;
+use parking_lot::{Condvar, Mutex, MutexGuard};
 use std::collections::HashMap;
 use std::io::{self, IoSlice};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{Notify, Semaphore};
 
@@ -180,7 +181,7 @@ impl Object {
 
 impl Cache {
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn object(&self, key: &Key, bytes: u64) -> Object {
@@ -247,10 +248,9 @@ impl Cache {
 
     fn wait_for(&self, pending: &Pending) -> io::Result<Bytes> {
         let begun = Instant::now();
-        let mut outcome = pending.outcome.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut outcome = pending.outcome.lock();
         loop {
-            let waited = pending.is_done.wait_timeout_while(outcome, AWAY_RETRY_INTERVAL, |outcome| outcome.is_none());
-            outcome = waited.unwrap_or_else(PoisonError::into_inner).0;
+            pending.is_done.wait_while_for(&mut outcome, |outcome| outcome.is_none(), AWAY_RETRY_INTERVAL);
             match &*outcome {
                 Some(outcome) => return outcome.clone().map_err(io::Error::other),
                 None if self.bucket.is_away() || begun.elapsed() > BLOCK_WAIT_MAX => return Err(self.away()),
@@ -293,7 +293,7 @@ impl Cache {
             }
         }
         let fetched = fetched.map_err(|error| error_chain(&error));
-        *pending.outcome.lock().unwrap_or_else(PoisonError::into_inner) = Some(fetched.clone());
+        *pending.outcome.lock() = Some(fetched.clone());
         pending.is_done.notify_all();
         if let Ok(bytes) = fetched {
             // The turn is held meanwhile, so a slow disk cannot fill the memory.

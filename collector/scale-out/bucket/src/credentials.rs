@@ -11,10 +11,11 @@ use crate::transport::Connector;
 use async_trait::async_trait;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as ConfigKey, AwsCredential, AwsCredentialProvider};
 use object_store::{CredentialProvider, StaticCredentialProvider};
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 /// Settings of a profile that need other programs or a browser.
@@ -191,7 +192,7 @@ impl CredentialProvider for ProfileKeys {
     type Credential = AwsCredential;
 
     async fn get_credential(&self) -> object_store::Result<Arc<AwsCredential>> {
-        let lock = || self.newest.lock().unwrap_or_else(PoisonError::into_inner);
+        let lock = || self.newest.lock();
         let (read_at, known) = lock().clone();
         if read_at.elapsed() < CREDENTIALS_FILE_AGE_MAX {
             return Ok(known);

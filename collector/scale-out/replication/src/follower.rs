@@ -23,14 +23,15 @@ use bucket::{Bucket, FileCache};
 use engine::{Missing, MissingData};
 use limits::{LIST_AGE_MAX, LIST_INTERVAL, PEERS_MAX, REPLICAS_SHARE_OF_BUDGET, RETRY_INTERVAL, WATCH_INTERVAL};
 use metric_store::MetricStore;
+use parking_lot::{Mutex, MutexGuard};
 use pipeline::Ingest;
 use progress::Progress;
 use reader::PeerReader;
 use record_store::RecordStore;
 use service::{Shutdown, Tasks};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::sync::Semaphore;
 
@@ -237,7 +238,7 @@ impl Follower {
     }
 
     fn known(&self) -> MutexGuard<'_, KnownPeers> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock()
     }
 }
 

@@ -20,10 +20,11 @@ use engine::{DeletedSeries, Peer};
 use futures_util::future::{BoxFuture, join_all};
 use metric_store::MetricReplica;
 use model::CollectorId;
+use parking_lot::{Mutex, MutexGuard};
 use pipeline::TenantDirectory;
 use record_store::{RecordStore, first_sequence_of};
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::Notify;
 
@@ -325,7 +326,7 @@ impl Inboxes {
     }
 
     fn known(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Inbox>> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+        self.known.lock()
     }
 }
 

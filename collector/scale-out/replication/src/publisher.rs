@@ -32,11 +32,12 @@ use bucket::{Bucket, FileCache};
 use engine::Lifecycle;
 use metric_store::MetricStore;
 use model::{CollectorId, Telemetry};
+use parking_lot::{Mutex, MutexGuard};
 use pipeline::{Ingest, Outbox};
 use record_store::RecordStore;
 use service::Shutdown;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::Notify;
 
@@ -303,7 +304,7 @@ impl PublishedData {
 
 impl Shared {
     fn progress(&self) -> MutexGuard<'_, Progress> {
-        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+        self.progress.lock()
     }
 
     fn name(&self) -> String {

@@ -7,9 +7,10 @@ use crate::batch::Batch;
 use crate::layout::Layout;
 use crate::merge::{from_sequence, merge, merge_count};
 use basics::{Reservation, TenantId};
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 /// The recent records of one signal.
 #[derive(Debug)]
@@ -90,7 +91,7 @@ impl Head {
     /// reservations of a tenant come from one budget.
     pub fn append(&self, tenant: TenantId, batch: Batch, reservation: Option<Reservation>) {
         let tenant = self.tenant(tenant);
-        let mut charges = lock(&tenant.charges);
+        let mut charges = tenant.charges.lock();
         let batches = tenant.snapshot();
         let added = batch.len() as u64;
         let kept_count = batches.len() - merge_count(&batches, &batch);
@@ -116,7 +117,7 @@ impl Head {
     pub(crate) fn split_off(&self, first: u64) -> Head {
         let rest = Head::new(self.layout.clone());
         for (id, snapshot) in self.snapshots() {
-            let charges = std::mem::take(&mut *lock(&self.tenant(id).charges));
+            let charges = std::mem::take(&mut *self.tenant(id).charges.lock());
             for (batch, mut charge) in snapshot.batches().iter().zip(charges) {
                 let (mut batch, sequences) = (batch.clone(), batch.sequence_range());
                 if sequences.end <= first {
@@ -129,7 +130,7 @@ impl Head {
                 }
                 let tenant = rest.tenant(id);
                 rest.counters.count(batch.len() as u64, &charge);
-                lock(&tenant.charges).push(charge);
+                tenant.charges.lock().push(charge);
                 tenant.publish(usize::MAX, batch);
             }
         }
@@ -138,13 +139,13 @@ impl Head {
 
     /// What a tenant has at this moment.
     pub fn snapshot(&self, tenant: TenantId) -> HeadSnapshot {
-        let tenants = self.tenants.read().unwrap_or_else(PoisonError::into_inner);
+        let tenants = self.tenants.read();
         tenants.get(&tenant).map(|tenant| HeadSnapshot { batches: tenant.snapshot() }).unwrap_or_default()
     }
 
     /// What each tenant has at this moment, sorted by tenant.
     pub fn snapshots(&self) -> Vec<(TenantId, HeadSnapshot)> {
-        let tenants = self.tenants.read().unwrap_or_else(PoisonError::into_inner);
+        let tenants = self.tenants.read();
         let mut snapshots: Vec<(TenantId, HeadSnapshot)> =
             tenants.iter().map(|(tenant, head)| (*tenant, HeadSnapshot { batches: head.snapshot() })).collect();
         snapshots.sort_unstable_by_key(|(tenant, _)| *tenant);
@@ -162,9 +163,9 @@ impl Head {
     }
 
     fn tenant(&self, tenant: TenantId) -> Arc<TenantHead> {
-        let known = self.tenants.read().unwrap_or_else(PoisonError::into_inner).get(&tenant).cloned();
+        let known = self.tenants.read().get(&tenant).cloned();
         known.unwrap_or_else(|| {
-            let mut tenants = self.tenants.write().unwrap_or_else(PoisonError::into_inner);
+            let mut tenants = self.tenants.write();
             tenants.entry(tenant).or_default().clone()
         })
     }
@@ -172,12 +173,12 @@ impl Head {
 
 impl TenantHead {
     fn snapshot(&self) -> Arc<Vec<Arc<Batch>>> {
-        lock(&self.published).clone()
+        self.published.lock().clone()
     }
 
     /// Replaces all batches after the first `kept_count` with `batch`. The list is copied only when a reader holds it.
     fn publish(&self, kept_count: usize, batch: Arc<Batch>) {
-        let mut published = lock(&self.published);
+        let mut published = self.published.lock();
         let batches = Arc::make_mut(&mut published);
         batches.truncate(kept_count);
         batches.push(batch);
@@ -228,10 +229,6 @@ impl Counters {
         self.memory_bytes.fetch_sub(charges.iter().map(|charge| charge.memory_bytes).sum(), Ordering::Relaxed);
         self.uncharged_bytes.fetch_sub(charges.iter().map(Charge::uncharged_bytes).sum(), Ordering::Relaxed);
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

@@ -4,8 +4,9 @@
 
 use basics::{TenantId, Timestamp};
 use model::{CollectorId, TimeRange};
+use parking_lot::RwLock;
 use std::collections::BTreeMap;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// Records arrive this long after their own time, as a rule. A query that ends earlier than this before a collector went
@@ -51,12 +52,12 @@ impl Peer {
 
     /// The peer's number for a tenant of this process; `None` when it has no such tenant.
     pub fn tenant(&self, own: TenantId) -> Option<TenantId> {
-        self.tenants.read().unwrap_or_else(PoisonError::into_inner).get(&own).copied()
+        self.tenants.read().get(&own).copied()
     }
 
     /// Replaces the peer's numbers, which are listed by those of this process.
     pub fn set_tenants(&self, tenants: BTreeMap<TenantId, TenantId>) {
-        *self.tenants.write().unwrap_or_else(PoisonError::into_inner) = tenants;
+        *self.tenants.write() = tenants;
     }
 }
 
@@ -69,7 +70,7 @@ impl<S> Default for Replicas<S> {
 impl<S> Replicas<S> {
     /// The replicas at this moment, sorted by the names of their peers.
     pub fn all(&self) -> ReplicaList<S> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.read().clone()
     }
 
     /// Adds the replica of a peer, in place of any that a peer of this name had.
@@ -83,7 +84,7 @@ impl<S> Replicas<S> {
     }
 
     fn replace(&self, name: &str, new: Option<(Arc<Peer>, Arc<S>)>) {
-        let mut all = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.write();
         let mut list: Vec<_> = all.iter().filter(|(peer, _)| *peer.name != *name).cloned().chain(new).collect();
         list.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
         *all = list.into();
@@ -100,13 +101,13 @@ impl Missing {
 impl MissingData {
     /// What an answer about this range may lack.
     pub fn within(&self, range: TimeRange) -> Vec<Missing> {
-        let all = self.0.read().unwrap_or_else(PoisonError::into_inner);
+        let all = self.0.read();
         all.iter().filter(|missing| missing.meets(range)).cloned().collect()
     }
 
     /// Notes what is missing of one collector, or with `None` for the collector, that the collectors are unknown.
     pub fn set(&self, missing: Missing) {
-        let mut all = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.write();
         all.retain(|other| other.collector != missing.collector);
         all.push(missing);
         all.sort_by(|one, other| one.collector.cmp(&other.collector));
@@ -114,7 +115,7 @@ impl MissingData {
 
     /// Notes that nothing is missing of a collector, or with `None`, that the collectors are known.
     pub fn clear(&self, collector: Option<&str>) {
-        let mut all = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.write();
         all.retain(|missing| missing.collector.as_deref() != collector);
     }
 }

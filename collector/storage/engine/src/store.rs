@@ -54,12 +54,13 @@ use crate::hidden::HiddenSequences;
 use crate::manifest::{Edit, Manifest, ManifestState, PartEntry, PartId};
 use crate::retention::{DaysLeft, RetentionRules, RetentionSettings, days_left};
 use basics::{Disk, DiskEntry, MemoryBudget, TenantId, Timestamp, carry_on};
+use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use remote::RemoteSlot;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, OnceLock};
 
 pub(crate) const PARTS_DIR: &str = "parts";
 
@@ -162,7 +163,7 @@ impl<K: PartKind> Store<K> {
         K::prepare_side_files(&*dir.disk, path, &state)?;
         dir.sync(path)?;
         let mut store = Store::without_disk(kind, head);
-        let view = store.view.get_mut().unwrap_or_else(PoisonError::into_inner);
+        let view = store.view.get_mut();
         for entry in state.parts().filter(|entry| state.quarantine_of(entry.id).is_none()) {
             view.add(LivePart::open(&store.kind, &dir, entry.clone()));
         }
@@ -346,16 +347,16 @@ impl<K: PartKind> Store<K> {
 
     /// Waits for other writers. `None` without a disk.
     fn durable(&self) -> Option<MutexGuard<'_, Durable>> {
-        self.on_disk.as_ref().map(|(_, durable)| durable.lock().unwrap_or_else(PoisonError::into_inner))
+        self.on_disk.as_ref().map(|(_, durable)| durable.lock())
     }
 
     fn view(&self) -> RwLockReadGuard<'_, View<K>> {
-        self.view.read().unwrap_or_else(PoisonError::into_inner)
+        self.view.read()
     }
 
     /// Callers that change parts hold [`Durable`], so that readers see changes in the order of commits.
     fn view_mut(&self) -> RwLockWriteGuard<'_, View<K>> {
-        self.view.write().unwrap_or_else(PoisonError::into_inner)
+        self.view.write()
     }
 }
 

@@ -19,8 +19,9 @@ use crate::table::{Family, FamilyKind, Source, Table};
 use basics::Timestamp;
 use classic::ClassicView;
 use model::PointExemplar;
+use parking_lot::{Mutex, MutexGuard};
 use protobuf::ProtobufWriter;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use text::TextWriter;
 
 const TARGET_HELP: &str = "Attributes of the resource.";
@@ -114,7 +115,7 @@ struct ShownSeries<'a> {
 impl Scrape {
     pub(crate) fn new(table: Arc<Mutex<Table>>, format: Format, now: Timestamp, before: Option<Timestamp>) -> Scrape {
         let families = {
-            let mut table = lock(&table);
+            let mut table = table.lock();
             table.scrapes += 1;
             table.scraped = table.scraped.max(now);
             let mut named: Vec<(&str, u32)> =
@@ -147,7 +148,7 @@ impl Scrape {
 
     fn write_step(&mut self, writer: &mut dyn FamilyWriter) {
         let table = self.table.clone();
-        let table = &mut *lock(&table);
+        let table = &mut *table.lock();
         let mut left = SERIES_PER_STEP;
         while left > 0 {
             let Some(number) = self.families.last().copied() else {
@@ -256,7 +257,7 @@ impl Scrape {
 
 impl Drop for Scrape {
     fn drop(&mut self) {
-        lock(&self.table).scrapes -= 1;
+        self.table.lock().scrapes -= 1;
     }
 }
 
@@ -275,10 +276,6 @@ fn cumulative(histogram: &Histogram) -> impl Iterator<Item = (u64, Option<&Point
         let exemplar = histogram.exemplars.iter().find(|(of, _)| *of as usize == bucket);
         Some((shown, exemplar.map(|(_, exemplar)| exemplar)))
     })
-}
-
-pub(crate) fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

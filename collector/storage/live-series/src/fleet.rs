@@ -5,7 +5,7 @@ mod replay;
 
 use crate::collector_label::with_label;
 use crate::counted::{LateService, Overflow, WithHistory};
-use crate::exposition::{Format, Scrape, lock};
+use crate::exposition::{Format, Scrape};
 use crate::limits::{GROWTH_SHARE, RESERVE_BYTES, SERIES_MAX, SHARE_OF_BUDGET};
 use crate::snapshot::{self, SnapshotContent};
 use crate::table::{Culprit, Family, Table};
@@ -13,9 +13,10 @@ use crate::writers::TwoWriters;
 use basics::{MemoryBudget, Reservation, SharedBytes, TenantId, Timestamp, contain_panic};
 use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{DecodedMetrics, DecodedRecords, SeriesSink};
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, OnceLock};
 
 /// What an operator may set.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -192,7 +193,7 @@ impl FleetMetrics {
 
     /// Runs `work` for the request at `position`. A freeze sees all of it or nothing.
     pub fn advance<T>(&self, position: u64, work: impl FnOnce() -> T) -> T {
-        let mut next = lock(&self.next);
+        let mut next = self.next.lock();
         let result = work();
         *next = (*next).max(position + 1);
         result
@@ -247,13 +248,13 @@ impl FleetMetrics {
 
     /// The services of a tenant that had data counted as [`OTHER`](crate::OTHER) within the last hour, the largest count first.
     pub fn overflows(&self, tenant: TenantId) -> Vec<Overflow> {
-        lock(&self.table(tenant)).counting.shares.overflows()
+        self.table(tenant).lock().counting.shares.overflows()
     }
 
     /// The overflows that began since the last call.
     pub fn find_overflows(&self, now: Timestamp) -> Vec<(TenantId, Overflow)> {
         let find = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
-            let new = lock(&table).counting.shares.new_overflows(now);
+            let new = table.lock().counting.shares.new_overflows(now);
             new.into_iter().map(move |overflow| (tenant, overflow))
         };
         self.tables().into_iter().flat_map(find).collect()
@@ -262,7 +263,7 @@ impl FleetMetrics {
     /// The services that were found to stay late since the last call.
     pub fn new_late_services(&self) -> Vec<(TenantId, LateService)> {
         let news = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
-            let new = std::mem::take(&mut lock(&table).counting.lags.late_services);
+            let new = std::mem::take(&mut table.lock().counting.lags.late_services);
             new.into_iter().map(move |late| (tenant, late))
         };
         self.tables().into_iter().flat_map(news).collect()
@@ -272,7 +273,7 @@ impl FleetMetrics {
     /// its previous scrape.
     pub fn scrape(&self, tenant: TenantId, format: Format, scraper: Option<&str>, now: Timestamp) -> Scrape {
         let table = self.table(tenant);
-        let before = scraper.and_then(|scraper| lock(&table).note_scrape(scraper, now));
+        let before = scraper.and_then(|scraper| table.lock().note_scrape(scraper, now));
         Scrape::new(table, format, now, before)
     }
 
@@ -297,7 +298,7 @@ impl FleetMetrics {
     /// Those of OTLP come first, so that they win where remote write has the same name.
     fn own_families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
         let table = self.table(tenant);
-        let table = lock(&table);
+        let table = table.lock();
         let view = |family: &Family| FamilyView {
             name: family.name.clone(),
             kind: family.kind.name(),
@@ -319,7 +320,7 @@ impl FleetMetrics {
     /// Evicts idle series, and returns the tenants that have reached the ceiling since the last call.
     pub fn tend(&self, now: Timestamp) -> Vec<LimitReached> {
         let mut reached = Vec::new();
-        let most_series = self.tables().iter().map(|(_, table)| lock(table).series.len()).max();
+        let most_series = self.tables().iter().map(|(_, table)| table.lock().series.len()).max();
         self.most_series.store(most_series.unwrap_or(0) as u64, Ordering::Relaxed);
         for (tenant, table) in self.tables() {
             self.change(&table, |table| {
@@ -338,20 +339,20 @@ impl FleetMetrics {
 
     /// The jobs of a tenant whose replicas write the same series.
     pub fn two_writers(&self, tenant: TenantId) -> Vec<TwoWriters> {
-        lock(&self.table(tenant)).writers.jobs().cloned().collect()
+        self.table(tenant).lock().writers.jobs().cloned().collect()
     }
 
     /// Those of all tenants that no earlier call has returned.
     pub fn new_two_writers(&self) -> Vec<(TenantId, TwoWriters)> {
         let news = |(tenant, table): (TenantId, Arc<Mutex<Table>>)| {
-            lock(&table).writers.news().into_iter().map(move |found| (tenant, found))
+            table.lock().writers.news().into_iter().map(move |found| (tenant, found))
         };
         self.tables().into_iter().flat_map(news).collect()
     }
 
     /// The largest metric of a tenant, while its new series are being left out.
     pub fn limit_reached(&self, tenant: TenantId) -> Option<LimitReached> {
-        let Culprit { metric, label, values } = lock(&self.table(tenant)).culprit.clone()?;
+        let Culprit { metric, label, values } = self.table(tenant).lock().culprit.clone()?;
         Some(LimitReached { tenant, metric, label, values })
     }
 
@@ -359,7 +360,7 @@ impl FleetMetrics {
     pub fn stats(&self) -> FleetStats {
         let mut stats = FleetStats::default();
         for (_, table) in self.tables() {
-            let table = lock(&table);
+            let table = table.lock();
             stats.series += table.series.len() as u64;
             stats.memory_bytes += table.bytes;
             stats.over_limit += table.left_out.over_limit;
@@ -372,20 +373,20 @@ impl FleetMetrics {
 
     /// The position of the write-ahead log after the last request that was added.
     pub fn next(&self) -> u64 {
-        *lock(&self.next)
+        *self.next.lock()
     }
 
     /// Runs `work`, which writes samples that belong to no request, and blocks freezes meanwhile.
     pub fn still<T>(&self, work: impl FnOnce() -> T) -> T {
-        let _next = lock(&self.next);
+        let _next = self.next.lock();
         work()
     }
 
     /// Calls `freeze` with the current position of the write-ahead log, and a function that serialises all that senders
     /// sent up to there.
     pub fn freeze<T>(&self, freeze: impl FnOnce(u64, &dyn Fn() -> Vec<u8>) -> T) -> T {
-        let next = lock(&self.next);
-        let newest = || snapshot::write(*next, self.tables().iter().map(|(tenant, table)| (*tenant, lock(table))));
+        let next = self.next.lock();
+        let newest = || snapshot::write(*next, self.tables().iter().map(|(tenant, table)| (*tenant, table.lock())));
         freeze(*next, &newest)
     }
 
@@ -395,10 +396,10 @@ impl FleetMetrics {
     /// What is wrong with the bytes; nothing is restored then.
     pub fn restore(&self, bytes: &[u8]) -> Result<u64, &'static str> {
         let SnapshotContent { position, tables } = snapshot::read(bytes, self.seed, self.settings.series_max)?;
-        let mut next = lock(&self.next);
+        let mut next = self.next.lock();
         let tables = tables.into_iter().map(|(tenant, table)| (tenant, Arc::new(Mutex::new(table))));
-        *lock(&self.tables) = tables.collect();
-        let bytes = self.tables().iter().map(|(_, table)| lock(table).bytes).sum();
+        *self.tables.lock() = tables.collect();
+        let bytes = self.tables().iter().map(|(_, table)| table.lock().bytes).sum();
         self.bytes.store(bytes, Ordering::Relaxed);
         *next = position;
         Ok(position)
@@ -406,11 +407,11 @@ impl FleetMetrics {
 
     fn table(&self, tenant: TenantId) -> Arc<Mutex<Table>> {
         let new = || Arc::new(Mutex::new(Table::new(self.seed, self.settings.series_max)));
-        lock(&self.tables).entry(tenant).or_insert_with(new).clone()
+        self.tables.lock().entry(tenant).or_insert_with(new).clone()
     }
 
     fn tables(&self) -> Vec<(TenantId, Arc<Mutex<Table>>)> {
-        lock(&self.tables).iter().map(|(tenant, table)| (*tenant, table.clone())).collect()
+        self.tables.lock().iter().map(|(tenant, table)| (*tenant, table.clone())).collect()
     }
 
     /// Like [`FleetMetrics::change`], for counts. A panic costs the rest of them, never the process or the records that were counted.
@@ -431,7 +432,7 @@ impl FleetMetrics {
     fn change<T>(&self, table: &Mutex<Table>, change: impl FnOnce(&mut Table) -> T) -> T {
         let share = self.share_bytes();
         let limit = if self.may_grow() { share } else { 0 };
-        let mut table = lock(table);
+        let mut table = table.lock();
         let before = table.bytes;
         let used = self.bytes.load(Ordering::Relaxed);
         table.bytes_max = before + SharedBytes { limit, used }.room_for(before);
@@ -464,7 +465,7 @@ impl FleetMetrics {
         // Totals from a run with more memory stay uncharged beyond this, or they would leave nothing for requests.
         let charged_max = self.share_bytes() + self.share_bytes() / GROWTH_SHARE;
         let wanted = self.bytes.load(Ordering::Relaxed).min(charged_max) + RESERVE_BYTES;
-        let mut memory = lock(&self.memory);
+        let mut memory = self.memory.lock();
         match &mut *memory {
             Some(held) if held.bytes() >= wanted => {
                 if held.bytes() > wanted + 4 * RESERVE_BYTES {

@@ -16,8 +16,8 @@ pub(crate) use layout::{Change, Frame, read_change, read_frame};
 
 use crate::limits::{CHANGES_BYTES_MAX, CHANGES_FRAME_BYTES, CHARGE_BYTES};
 use basics::{MemoryBudget, Reservation, TenantId};
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// What was written to the head since the previous call of [`MetricStore::take_changes`](crate::MetricStore::take_changes).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -150,7 +150,7 @@ impl Recorder {
     }
 
     fn lock(&self) -> MutexGuard<'_, Waiting> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

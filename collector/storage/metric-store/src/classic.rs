@@ -20,8 +20,9 @@ use bounds::{Bound, bounds_of};
 use model::{
     FoundSeries, LabelMatcher, LabelSet, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource,
 };
+use parking_lot::RwLock;
 use std::collections::{BTreeSet, HashMap};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use values::{Figure, Histograms, joined};
 
 /// The label of a bucket's upper bound.
@@ -190,7 +191,7 @@ impl<'a> ClassicView<'a> {
             }
         }
         found.retain(|series| !replaced.contains(&series.place));
-        let mut all = self.computed.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.computed.write();
         for (labels, computed) in added {
             found.push(FoundSeries { labels, place: COMPUTED | all.len() as u64 });
             all.push(computed);
@@ -207,7 +208,7 @@ impl<'a> ClassicView<'a> {
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         let computed: Vec<Computed> = {
-            let all = self.computed.read().unwrap_or_else(PoisonError::into_inner);
+            let all = self.computed.read();
             let of = |series: &FoundSeries| all.get(usize::try_from(series.place & !COMPUTED).ok()?).cloned();
             series.iter().map(|series| of(series).expect("series are read from the view that found them")).collect()
         };

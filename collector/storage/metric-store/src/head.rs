@@ -21,9 +21,10 @@ use model::limits::{EXEMPLAR_LABEL_BYTES_MAX, HISTOGRAM_BUCKETS_MAX};
 use model::{
     BucketLayout, Exemplar, LabelSet, NAME_LABEL, NativeHistogram, Sample, SampleValue, SeriesNumber, SeriesSink,
 };
+use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::Arc;
 
 /// How far a head had come when a snapshot was taken.
 #[derive(Debug, Clone, Copy)]
@@ -142,11 +143,11 @@ impl Head {
     }
 
     fn read(&self) -> RwLockReadGuard<'_, Table> {
-        self.table.read().unwrap_or_else(PoisonError::into_inner)
+        self.table.read()
     }
 
     fn write(&self) -> RwLockWriteGuard<'_, Table> {
-        self.table.write().unwrap_or_else(PoisonError::into_inner)
+        self.table.write()
     }
 
     pub(crate) fn stats(&self) -> HeadStats {

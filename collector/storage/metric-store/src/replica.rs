@@ -17,8 +17,9 @@ use engine::manifest::ManifestState;
 use engine::series::{LabelHash, PartDeletes};
 use engine::{DeletedSeries, RemoteParts, SideFiles, Store};
 use model::{QuestionWatch, Sample, SampleValue, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 /// The series of another collector. One thread follows and applies; any thread takes snapshots.
 pub struct MetricReplica {
@@ -65,7 +66,7 @@ impl MetricReplica {
     /// # Errors
     /// When a tombstone is missing or damaged, or a part needs a newer program. Nothing has changed then.
     pub fn follow(&self, state: ManifestState, side_files: &SideFiles) -> Result<(), MetricStoreError> {
-        let (sealed, mut unsealed) = (state.sealed(), lock(&self.unsealed));
+        let (sealed, mut unsealed) = (state.sealed(), self.unsealed.lock());
         self.store.follow_series(state, side_files)?;
         unsealed.heads.retain(|base, _| *base >= sealed);
         Ok(())
@@ -79,7 +80,7 @@ impl MetricReplica {
         let mut input = ByteReader(changes);
         while !input.0.is_empty() {
             if read_frame(&mut input).and_then(|frame| self.apply_frame(frame)).is_none() {
-                lock(&self.unsealed).gap_end = u64::MAX;
+                self.unsealed.lock().gap_end = u64::MAX;
                 return Err(MetricStoreError::Changes);
             }
         }
@@ -88,25 +89,25 @@ impl MetricReplica {
 
     /// Notes that changes were lost. They may have given the owner's slots to other series, so those are forgotten.
     pub fn skip_changes(&self) {
-        let heads: Vec<Arc<CopiedHead>> = lock(&self.unsealed).heads.values().cloned().collect();
-        heads.iter().for_each(|copied| lock(&copied.numbers).clear());
+        let heads: Vec<Arc<CopiedHead>> = self.unsealed.lock().heads.values().cloned().collect();
+        heads.iter().for_each(|copied| copied.numbers.lock().clear());
     }
 
     /// Hides these samples from later snapshots, in place of those of the previous call. Tenants have the owner's numbers.
     pub fn hide_requested(&self, deletes: impl IntoIterator<Item = DeletedSeries>) {
         let mut requested = BTreeMap::<TenantId, PartDeletes>::new();
         deletes.into_iter().for_each(|deleted| requested.entry(deleted.tenant).or_default().add_requested(deleted));
-        lock(&self.unsealed).requested = requested;
+        self.unsealed.lock().requested = requested;
     }
 
     /// False while it lacks samples that the owner has not published as parts yet.
     pub fn is_complete(&self) -> bool {
-        lock(&self.unsealed).gap_end <= self.store.sealed()
+        self.unsealed.lock().gap_end <= self.store.sealed()
     }
 
     /// True while it lacks samples, of any age, that the owner is reading back after a crash.
     pub fn awaits_replay(&self) -> bool {
-        lock(&self.unsealed).replay_end > self.store.sealed()
+        self.unsealed.lock().replay_end > self.store.sealed()
     }
 
     /// See [`Store::refetch_damaged`].
@@ -128,7 +129,7 @@ impl MetricReplica {
 
     /// Adds the data of a tenant, by the owner's number, to a snapshot.
     pub(crate) fn add_to(&self, snapshot: &mut SeriesSnapshot, tenant: TenantId) {
-        let unsealed = lock(&self.unsealed);
+        let unsealed = self.unsealed.lock();
         let view = self.store.tenant_view(tenant, |_| ());
         let heads: Vec<Arc<Head>> = unsealed.heads.values().map(|copied| copied.head.clone()).collect();
         let requested = unsealed.requested.get(&tenant).cloned().unwrap_or_default();
@@ -137,12 +138,12 @@ impl MetricReplica {
     }
 
     pub(crate) fn descriptions(&self, tenant: TenantId) -> Arc<[MetricDescription]> {
-        lock(&self.unsealed).descriptions.get(&tenant).cloned().unwrap_or_default()
+        self.unsealed.lock().descriptions.get(&tenant).cloned().unwrap_or_default()
     }
 
     /// `None` when its changes cannot be read.
     fn apply_frame(&self, frame: Frame<'_>) -> Option<()> {
-        let (mut unsealed, sealed) = (lock(&self.unsealed), self.store.sealed());
+        let (mut unsealed, sealed) = (self.unsealed.lock(), self.store.sealed());
         match frame {
             Frame::Begin { base, follows_gap } => {
                 unsealed.gap_end = if follows_gap { base } else { unsealed.gap_end.min(base) };
@@ -170,7 +171,7 @@ impl MetricReplica {
                     None => false,
                 };
                 if !is_whole {
-                    let gap_end = &mut lock(&self.unsealed).gap_end;
+                    let gap_end = &mut self.unsealed.lock().gap_end;
                     *gap_end = base.saturating_add(1).max(*gap_end);
                 }
             }
@@ -180,7 +181,7 @@ impl MetricReplica {
 
     /// Returns whether all changes were kept.
     fn write(&self, copied: &CopiedHead, tenant: TenantId, changes: &[u8]) -> Option<bool> {
-        let (mut numbers, mut input) = (lock(&copied.numbers), ByteReader(changes));
+        let (mut numbers, mut input) = (copied.numbers.lock(), ByteReader(changes));
         let (mut writer, mut is_whole) = (HeadWriter::new(&copied.head, tenant, &self.hash, None), true);
         while !input.0.is_empty() {
             is_whole &= match &read_change(&mut input)? {
@@ -237,8 +238,4 @@ pub fn fuzz_changes(bytes: &[u8]) {
     let found = snapshot.find(&all, &Nothing).expect("a head can be searched");
     snapshot.read(&all, &found, &Nothing, &mut |_, _| Ok(())).expect("a head can be read");
     snapshot.exemplars(&all, &Nothing).expect("a head can be read");
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -19,9 +19,10 @@ use engine::{
     SealWriter, SeriesTombstones, Store, StoreCheck, StoreError, orphan_tombstones, prepare_tombstones,
     tombstone_files,
 };
+use parking_lot::Mutex;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 /// The memory for sorting one series of a head and numbering the texts of its labels.
 const SORT_BYTES_PER_SERIES: u64 = 64;
@@ -92,7 +93,7 @@ impl PartKind for SeriesKind {
         // A delete also seals when the log has not advanced. Those samples were never logged, and share its last position.
         let end = frozen.next.max(1);
         let (kind, positions) = (store.kind(), store.sealed().min(end - 1)..end);
-        let mut order = kind.order.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut order = kind.order.lock();
         frozen.head.with_slots(|slots| write_slots(slots, &mut order, &positions, kind.settings, out))?;
         let (disk, dir) = out.store_dir();
         newest_file::write(disk, dir, frozen.next, &frozen.checkpoint)

@@ -22,10 +22,11 @@ use model::{
     FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
     SeriesSource,
 };
+use parking_lot::{Mutex, MutexGuard, RwLock};
 use series_table::SeriesTable;
 use std::cmp::Ordering;
 use std::collections::hash_map::{Entry, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
+use std::sync::Arc;
 
 /// The series of one tenant at one moment.
 #[derive(Default)]
@@ -123,13 +124,13 @@ impl SeriesSnapshot {
 
     /// Describes what was skipped so far.
     pub fn damage(&self) -> Vec<String> {
-        self.damage.as_ref().map(|damage| lock(damage).clone()).unwrap_or_default()
+        self.damage.as_ref().map(|damage| damage.lock().clone()).unwrap_or_default()
     }
 
     /// Fails the query, or notes what is missing.
     fn miss(&self, what: String) -> Result<(), SeriesError> {
         let Some(damage) = &self.damage else { return Err(SeriesError::Damaged(what)) };
-        let mut damage = lock(damage);
+        let mut damage = damage.lock();
         if !damage.contains(&what) {
             damage.push(what);
         }
@@ -298,7 +299,7 @@ impl SeriesSnapshot {
                 None if may_add => hold(watch, 1).map(|()| table.add(slot.hash, slot.labels.clone()))?,
                 None => return Ok(()),
             };
-            let taken = match lock(&self.taken).entry((head, place)) {
+            let taken = match self.taken.lock().entry((head, place)) {
                 Entry::Occupied(taken) => taken.get().clone(),
                 Entry::Vacant(free) => {
                     watch.holds(signed(size_of::<OpenSamples>() + open.heap_bytes()))?;
@@ -314,7 +315,7 @@ impl SeriesSnapshot {
 
     /// Keeps the sources of the series for [`SeriesSource::read`].
     fn keep(&self, table: SeriesTable) -> Vec<FoundSeries> {
-        let mut all = self.found.write().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.found.write();
         let first = all.len() as u64;
         all.extend(table.sources.into_iter().map(Arc::new));
         drop(all);
@@ -397,8 +398,4 @@ fn without_paths(error: &PartError) -> String {
 
 fn millis(nanos: i64) -> i64 {
     nanos.div_euclid(1_000_000)
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -8,8 +8,9 @@ use basics::Timestamp;
 use engine::manifest::PartEntry;
 use engine::{Batch, HiddenSequences, LivePart, Peer};
 use model::{CollectorId, Signal};
+use parking_lot::Mutex;
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The resolution of an [`ArrivalLog`].
@@ -101,7 +102,7 @@ impl CollectorView {
     /// Returns the lowest of them, and whether the process also saw an earlier request. If it did not, parts may hold
     /// lower ones.
     pub fn first_received_since(&self, time: Timestamp) -> (Option<u64>, bool) {
-        let notes = self.arrivals.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let notes = self.arrivals.0.lock();
         let first = notes.partition_point(|(received, _)| received.saturating_add(ARRIVAL_STEP) <= time);
         (notes.get(first).map(|(_, position)| first_sequence_of(*position)), first > 0)
     }
@@ -110,7 +111,7 @@ impl CollectorView {
 impl ArrivalLog {
     /// Notes a request, unless the previous note covers it.
     pub(crate) fn note(&self, received: Timestamp, position: u64) {
-        let mut notes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut notes = self.0.lock();
         if notes.back().is_none_or(|(time, last)| position > *last && received >= time.saturating_add(ARRIVAL_STEP)) {
             if notes.len() == ARRIVAL_NOTES_MAX {
                 notes.pop_front();

@@ -13,10 +13,11 @@ use engine::{
     SealReport, StoreBackup, StoreCheck, StoreError,
 };
 use model::{CollectorId, Signal};
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Most records of one delete.
 pub const DELETE_RECORDS_MAX: usize = engine::limits::HIDDEN_PER_DELETE_MAX;
@@ -280,11 +281,11 @@ impl RecordStore {
     }
 
     fn requested(&self) -> MutexGuard<'_, HashMap<TenantId, RequestedDeletes>> {
-        self.requested.lock().unwrap_or_else(PoisonError::into_inner)
+        self.requested.lock()
     }
 
     fn writing(&self) -> MutexGuard<'_, Writing> {
-        self.writing.lock().unwrap_or_else(PoisonError::into_inner)
+        self.writing.lock()
     }
 
     /// Sets whether records of the previous run are still being replayed.

@@ -13,7 +13,7 @@ use crate::holder::{Holder, Person};
 use crate::limits::{PROVIDER_DEADLINE, RECHECK_RETRY, RECHECK_WAIT, RECHECKS_MAX};
 use crate::provider::{Provider, ProviderError};
 use crate::rights::Rights;
-use crate::store::{Ending, Session, SessionStore, lock};
+use crate::store::{Ending, Session, SessionStore};
 use crate::turns::Turns;
 use basics::{Clock, TenantName, Timestamp};
 use http::request::Parts;
@@ -224,7 +224,7 @@ impl OpenSession {
             return Ok(current);
         }
         if timeout(RECHECK_WAIT, self.session.recheck_turn.acquire()).await.is_err() {
-            *lock(&self.session.failed_at) = Some(self.sign_in.0.clock.now());
+            *self.session.failed_at.lock() = Some(self.sign_in.0.clock.now());
         }
         self.now()
     }
@@ -255,7 +255,7 @@ impl OpenSession {
         rights.first_tenant().ok_or(Ending::RoleLost)?;
         let age = apart(now, person.confirmed);
         let (is_due, is_overdue) = (age >= config.recheck.0, age >= config.recheck.0 + config.grace.0);
-        let failed_at = *lock(&self.session.failed_at);
+        let failed_at = *self.session.failed_at.lock();
         if is_due && failed_at.is_none_or(|at| apart(now, at) >= RECHECK_RETRY.min(config.recheck.0)) {
             self.start_recheck(person.confirmed);
         }
@@ -284,7 +284,7 @@ impl OpenSession {
         }
         let outcome = provider.confirm(&mut person).await;
         drop(slot);
-        *lock(&self.session.failed_at) = outcome.is_err().then(|| clock.now());
+        *self.session.failed_at.lock() = outcome.is_err().then(|| clock.now());
         if let Err(error) = &outcome {
             let (caller, error) = (person.identity.name.as_str(), error.to_string());
             tracing::warn!(caller, error = error.as_str(), "a session was not confirmed");

@@ -9,12 +9,13 @@ use crate::cookie::BrowserKey;
 use crate::holder::Holder;
 use crate::limits::{FILE_BYTES_MAX, SESSIONS_MAX};
 use basics::{ByteReader, Disk, StateError, StateFormat, StateLayout, Timestamp, error_chain};
+use parking_lot::{Mutex, MutexGuard};
 use ring::digest::{SHA256, digest};
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use tokio::sync::Semaphore;
 
 const FILE: &str = "sessions";
@@ -74,21 +75,21 @@ impl Session {
     }
 
     pub(crate) fn holder(&self, key: &BrowserKey) -> Result<Holder, Ending> {
-        let contents = lock(&self.contents).clone()?;
+        let contents = self.contents.lock().clone()?;
         key.decrypt(&contents).and_then(|bytes| Holder::decode(&bytes)).ok_or(Ending::Unknown)
     }
 
     /// Replaces the holder, unless the session has ended meanwhile.
     pub(crate) fn update(&self, key: &BrowserKey, holder: &Holder) {
         let encrypted = key.encrypt(holder.encode());
-        if let Ok(contents) = &mut *lock(&self.contents) {
+        if let Ok(contents) = &mut *self.contents.lock() {
             *contents = encrypted.into();
         }
     }
 
     /// Ends the session; false if it had ended before.
     pub(crate) fn end(&self, ending: Ending) -> bool {
-        let mut contents = lock(&self.contents);
+        let mut contents = self.contents.lock();
         let was_open = contents.is_ok();
         if was_open {
             *contents = Err(ending);
@@ -124,7 +125,7 @@ impl SessionStore {
 
     pub(crate) fn find(&self, key: &BrowserKey) -> Option<Arc<Session>> {
         let id = key.derive("id");
-        lock(&self.table).get(&id).cloned()
+        self.table.lock().get(&id).cloned()
     }
 
     /// Adds a session and returns its key. All sessions of one `owner` compete for the same share of the table.
@@ -132,7 +133,7 @@ impl SessionStore {
         let key = BrowserKey::random();
         let owner = ByteReader(digest(&SHA256, owner.as_bytes()).as_ref()).u64().unwrap_or_default();
         let session = Session::new(owner, now, key.encrypt(holder.encode()).into());
-        let mut table = lock(&self.table);
+        let mut table = self.table.lock();
         if table.len() >= SESSIONS_MAX {
             evict_one(&mut table);
         }
@@ -142,7 +143,7 @@ impl SessionStore {
 
     /// Ends the sessions that began at or before `oldest`.
     pub(crate) fn expire(&self, oldest: Timestamp) {
-        for session in lock(&self.table).values().filter(|session| session.started <= oldest) {
+        for session in self.table.lock().values().filter(|session| session.started <= oldest) {
             session.end(Ending::Expired);
         }
     }
@@ -150,10 +151,10 @@ impl SessionStore {
     /// Writes the open sessions; one call at a time. If that fails, the old file is removed, so that a restart cannot
     /// bring back a session that has ended. Fails only if that fails too.
     pub(crate) fn save(&self) -> Result<(), StateError> {
-        let sessions: Vec<_> = lock(&self.table).iter().map(|(id, session)| (*id, session.clone())).collect();
+        let sessions: Vec<_> = self.table.lock().iter().map(|(id, session)| (*id, session.clone())).collect();
         let mut bytes = Vec::new();
         for (id, session) in sessions {
-            let Ok(contents) = lock(&session.contents).clone() else { continue };
+            let Ok(contents) = session.contents.lock().clone() else { continue };
             bytes.extend(id);
             bytes.extend(session.owner.to_le_bytes());
             bytes.extend(session.started.0.to_le_bytes());
@@ -178,7 +179,7 @@ fn evict_one(table: &mut Table) {
     for session in table.values() {
         *counts.entry(session.owner).or_default() += 1;
     }
-    let rank = |session: &Session| (lock(&session.contents).is_err(), counts[&session.owner], Reverse(session.started));
+    let rank = |session: &Session| (session.contents.lock().is_err(), counts[&session.owner], Reverse(session.started));
     let chosen = table.iter().max_by_key(|(_, session)| rank(session)).map(|(id, _)| *id);
     if let Some(session) = chosen.and_then(|id| table.remove(&id)) {
         session.end(Ending::Unknown);
@@ -193,10 +194,6 @@ fn parse(bytes: &[u8]) -> Option<Table> {
         table.insert(id, Session::new(owner, Timestamp(started), contents.into()));
     }
     Some(table)
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]

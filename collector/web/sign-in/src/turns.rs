@@ -4,10 +4,10 @@
 //! queue, so a flood waits behind itself. Callers behind one proxy share their places.
 
 use crate::limits::{CODES_MAX, CODES_PER_ADDRESS_MAX};
-use crate::store::lock;
+use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 
 pub(crate) struct Turns {
@@ -33,7 +33,7 @@ impl Turns {
             IpAddr::V6(ip) => IpAddr::V6(Ipv6Addr::from_bits(ip.to_bits() >> 64 << 64)),
             ip @ IpAddr::V4(_) => ip,
         };
-        let mut queues = lock(&self.by_address);
+        let mut queues = self.by_address.lock();
         if let Some(queue) = queues.get(&network).and_then(Weak::upgrade) {
             return queue;
         }

@@ -31,11 +31,11 @@ fn a_million_peers_take_bounded_memory_and_push_out_the_oldest() {
     for number in 1..20_000 {
         failures.note(peer(number), later);
     }
-    assert_eq!(failures.by_peer.lock().unwrap().len(), FAILING_PEERS_MAX);
+    assert_eq!(failures.by_peer.lock().len(), FAILING_PEERS_MAX);
     assert!(!failures.note(peer(0), later), "the oldest was forgotten");
     let after = later + WINDOW;
     failures.note(peer(50_000), after);
-    assert_eq!(failures.by_peer.lock().unwrap().len(), 1, "windows that are over make room first");
+    assert_eq!(failures.by_peer.lock().len(), 1, "windows that are over make room first");
 }
 
 #[tokio::test]

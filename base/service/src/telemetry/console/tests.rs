@@ -27,7 +27,7 @@ struct Screen(Arc<Mutex<Vec<u8>>>);
 
 impl Write for Screen {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        self.0.lock().unwrap().extend_from_slice(bytes);
+        self.0.lock().extend_from_slice(bytes);
         Ok(bytes.len())
     }
 
@@ -43,7 +43,7 @@ fn printed(format: LogFormat, has_colour: bool, work: impl FnOnce()) -> String {
     let clock = Arc::new(TestClock(AtomicI64::new(start.0)));
     let console = Console::new(format, has_colour, clock, Box::new(screen.clone()));
     tracing::subscriber::with_default(tracing_subscriber::registry().with(console), work);
-    let bytes = screen.0.lock().unwrap().clone();
+    let bytes = screen.0.lock().clone();
     String::from_utf8(bytes).unwrap()
 }
 

@@ -46,5 +46,5 @@ fn places_that_fell_silent_are_forgotten() {
     let repeats = Repeats::default();
     passed(&repeats, DISK, 1, at(0));
     assert!(repeats.summaries(at(10)).is_empty());
-    assert!(repeats.windows.lock().unwrap().is_empty());
+    assert!(repeats.windows.lock().is_empty());
 }

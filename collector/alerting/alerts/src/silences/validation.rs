@@ -34,7 +34,9 @@ impl NewSilence {
     /// Validates the silence, and gives it an id. `caller` is the name of the credential, if any. An error names the invalid field.
     pub fn checked(self, caller: Option<String>, now_ms: i64) -> Result<Silence, ApiError> {
         let ends_ms = match (&self.duration, &self.until) {
-            (Some(duration), None) => basics::quantity::parse_duration_ms::<i64>(duration).ok().map(|ms| now_ms.saturating_add(ms)),
+            (Some(duration), None) => {
+                basics::quantity::parse_duration_ms::<i64>(duration).ok().map(|ms| now_ms.saturating_add(ms))
+            }
             (None, Some(until)) => Timestamp::parse_rfc3339(until).map(|time| time.0.div_euclid(1_000_000)),
             (None, None) | (Some(_), Some(_)) => None,
         };

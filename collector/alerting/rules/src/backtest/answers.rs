@@ -12,9 +12,10 @@ use crate::rule::{RuleKind, RuleQuery};
 use crate::search::{Search, Table};
 use model::{FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Samples, SeriesError};
 use model::{SeriesSelection, SeriesSource};
+use parking_lot::{Mutex, MutexGuard};
 use promql::{Alone, Engine, LEVELS_MAX, Series, Steps, Value};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The memory of a sample in a list that grows by doubling.
@@ -51,7 +52,7 @@ impl<'a> Answers<'a> {
 
     /// The selectors of the query, and whether each matched a series.
     pub(super) fn into_selectors(self) -> BTreeMap<String, bool> {
-        self.selectors.into_inner().unwrap_or_else(PoisonError::into_inner)
+        self.selectors.into_inner()
     }
 
     /// The series of a query, each with its samples at these steps.
@@ -147,7 +148,7 @@ impl<'a> Answers<'a> {
     }
 
     fn computed(&self) -> MutexGuard<'_, Vec<Arc<Samples>>> {
-        self.computed.lock().unwrap_or_else(PoisonError::into_inner)
+        self.computed.lock()
     }
 }
 
@@ -203,7 +204,7 @@ impl Answers<'_> {
 impl SeriesSource for Answers<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let found = self.find_any(selection, watch)?;
-        let mut selectors = self.selectors.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut selectors = self.selectors.lock();
         *selectors.entry(text_of(selection)).or_default() |= !found.is_empty();
         Ok(found)
     }

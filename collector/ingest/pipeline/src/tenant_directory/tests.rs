@@ -67,7 +67,7 @@ impl Disk for SlowDisk {
 
     fn sync_dir(&self, dir: &Path) -> io::Result<()> {
         self.begun.send(()).unwrap();
-        self.gate.lock().unwrap().recv().unwrap();
+        self.gate.lock().recv().unwrap();
         OsDisk.sync_dir(dir)
     }
 

@@ -11,9 +11,10 @@ use crate::scan::Held;
 use basics::{Reservation, try_sort_unstable_by};
 use filter::{Mask, QueryGuard, Stop};
 use model::{Field, RecordField, SortKey};
+use parking_lot::Mutex;
 use record_store::RecordColumns;
 use std::cmp::{Ordering, Reverse};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 /// The first records so far, and some that have since been overtaken.
 #[derive(Debug)]
@@ -105,7 +106,7 @@ impl First {
 
     /// Discards the overtaken candidates of all workers when there are many, and then hands its own over.
     pub(crate) fn exchange(&mut self, guard: &QueryGuard, held: &mut Held<'_>) -> Result<(), Stop> {
-        let pooled_count = self.pool.lock().unwrap_or_else(PoisonError::into_inner).found.len();
+        let pooled_count = self.pool.lock().found.len();
         if pooled_count + self.found.len() >= self.found_max() {
             self.take_pooled(held);
             self.settle(guard, held)?;
@@ -117,7 +118,7 @@ impl First {
     /// Moves this worker's candidates to the pool, and learns from it which records are ruled out.
     pub(crate) fn hand_over(&mut self, held: &mut Held<'_>) {
         let pool = self.pool.clone();
-        let mut pool = pool.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pool = pool.lock();
         self.last =
             self.last.take().into_iter().chain(pool.last.take()).min_by(|left, right| compare(&self.keys, left, right));
         pool.last.clone_from(&self.last);
@@ -138,7 +139,7 @@ impl First {
 
     /// Takes the candidates out of the pool. They are sorted without its lock, because a sort can pause for other queries.
     fn take_pooled(&mut self, held: &mut Held<'_>) {
-        let mut pool = self.pool.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut pool = self.pool.lock();
         self.found.append(&mut pool.found);
         if let Some(memory) = pool.memory.take() {
             held.absorb(memory);

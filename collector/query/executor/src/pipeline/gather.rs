@@ -18,9 +18,10 @@ use crate::newest::{FoundRecord, Newest};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, Sources};
 use filter::{Mask, QueryError, QueryGuard, Stop};
 use model::{Pipe, RecordPosition, TimeRange};
+use parking_lot::Mutex;
 use record_store::RecordColumns;
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 /// The state of the pipe that the records go into.
 #[derive(Debug)]

@@ -18,8 +18,9 @@ use crate::scan::Held;
 use arrow_array::StringArray;
 use basics::Reservation;
 use filter::{Mask, QueryGuard, Stop};
+use parking_lot::{Mutex, MutexGuard};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use table::{Hash, Hashed, Table};
 pub(super) use table::{Stored, TextBuffer};
 use waiting::Waiting;
@@ -82,11 +83,6 @@ impl Tables {
     }
 }
 
-/// A worker that panicked ends the query, whatever it left behind.
-fn locked(table: &Mutex<Table>) -> MutexGuard<'_, Table> {
-    table.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl Tally {
     /// An empty tally that counts together with all others that have these tables.
     pub(crate) fn in_tables(tables: Tables) -> Tally {
@@ -102,14 +98,14 @@ impl Tally {
             least = show(stored, count)?;
         }
         let bins = self.tables.bins().iter();
-        let mut bins: Vec<(u64, &Mutex<Table>)> = bins.map(|bin| (locked(bin).most(), bin)).collect();
+        let mut bins: Vec<(u64, &Mutex<Table>)> = bins.map(|bin| (bin.lock().most(), bin)).collect();
         bins.sort_unstable_by_key(|(most, _)| std::cmp::Reverse(*most));
         for (most, bin) in bins {
             // That holds for all following tables too.
             if most < least {
                 break;
             }
-            for (stored, count) in locked(bin).iter() {
+            for (stored, count) in bin.lock().iter() {
                 least = show(stored, count)?;
             }
         }
@@ -193,14 +189,14 @@ impl Tally {
         held: &mut Held<'_>,
     ) -> Result<(), Stop> {
         let (number, hash) = (hashed.bin(), &self.tables.0.hash);
-        let mut table = locked(&self.tables.bins()[number]);
+        let mut table = self.tables.bins()[number].lock();
         let put = self.waiting[number].count_and_put(hashed, count, &mut table, hash, held);
         drop(table);
         match put {
             // Release the memory of the queues.
             Err(Stop::OUT_OF_MEMORY) => {
                 self.settle(guard, held)?;
-                locked(&self.tables.bins()[number]).add(hashed, count, &self.tables.0.hash, held)
+                self.tables.bins()[number].lock().add(hashed, count, &self.tables.0.hash, held)
             }
             put => put,
         }
@@ -225,7 +221,7 @@ impl Tally {
                 let number = first.wrapping_add(turn) % BINS;
                 let waiting = &mut self.waiting[number];
                 guard.spend(waiting.len() * WORK_PER_TEXT)?;
-                match waiting.count(&mut locked(&self.tables.bins()[number]), &self.tables.0.hash, held) {
+                match waiting.count(&mut self.tables.bins()[number].lock(), &self.tables.0.hash, held) {
                     Ok(()) => waiting.release(held),
                     stopped => settled = stopped,
                 }
@@ -248,7 +244,7 @@ impl Tally {
             guard.spend(WORK_PER_TEXT + stored.len())?;
             let mut buffer = TextBuffer::default();
             let hashed = hash.of(stored.text(&mut buffer)).ok_or(Stop::OUT_OF_MEMORY)?;
-            locked(&bins[hashed.bin()]).add(hashed, count, hash, held)?;
+            bins[hashed.bin()].lock().add(hashed, count, hash, held)?;
         }
         Ok(())
     }
@@ -278,7 +274,7 @@ impl Tally {
     /// Its memory, including the shared tables.
     #[cfg(test)]
     pub(crate) fn bytes(&self) -> u64 {
-        let tables: usize = self.tables.bins().iter().map(|bin| size_of::<Mutex<Table>>() + locked(bin).bytes()).sum();
+        let tables: usize = self.tables.bins().iter().map(|bin| size_of::<Mutex<Table>>() + bin.lock().bytes()).sum();
         let waiting: usize = self.waiting.iter().map(|waiting| size_of::<Waiting>() + waiting.bytes()).sum();
         (self.table.bytes() + tables + waiting) as u64
     }

@@ -4,8 +4,9 @@ use super::Known;
 use crate::limits::OPEN_GROUPS_MAX;
 use crate::mask::Mask;
 use basics::Reservation;
+use parking_lot::{Mutex, MutexGuard};
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use text_index::{EscapedWords, NEEDLES_MAX, NeedleSet, ShapeAnswer};
 
 /// The verdicts that the workers of one scan share, term by term. It must not outlive the scan's row groups, whose
@@ -40,7 +41,7 @@ const _: () = assert!(NEEDLES_MAX <= 6);
 
 impl SharedVerdicts {
     pub(super) fn of_test(&self, number: usize) -> Arc<VerdictCache> {
-        let mut caches = locked(&self.0);
+        let mut caches = self.0.lock();
         let count = caches.len().max(number + 1);
         caches.resize_with(count, Arc::default);
         caches[number].clone()
@@ -56,25 +57,20 @@ impl VerdictCache {
         judge: impl FnOnce() -> Option<Verdicts>,
     ) -> Option<(Arc<Verdicts>, usize)> {
         let slot = {
-            let mut slots = locked(&self.0);
+            let mut slots = self.0.lock();
             // Keep as many parts as can have open row groups; earlier ones are finished, or are judged again.
             if slots.len() >= 2 * OPEN_GROUPS_MAX && !slots.contains_key(&(part, escaped)) {
                 slots.clear();
             }
             slots.entry((part, escaped)).or_default().clone()
         };
-        let mut slot = locked(&slot);
+        let mut slot = slot.lock();
         if let Some(known) = &*slot {
             return Some((known.clone(), 0));
         }
         let verdicts = slot.insert(Arc::new(judge()?));
         Some((verdicts.clone(), verdicts.by_shape.len()))
     }
-}
-
-/// A worker that panicked ends the query, whatever it left behind.
-fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Verdicts {

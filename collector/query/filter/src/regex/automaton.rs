@@ -12,6 +12,7 @@
 
 use crate::limits::{AUTOMATON_BYTES_MAX, AUTOMATON_STATES_MAX, AUTOMATON_STEPS_MAX};
 use model::limits::REGEX_PROGRAM_BYTES_MAX;
+use parking_lot::Mutex;
 use regex_automata::hybrid::LazyStateID;
 use regex_automata::hybrid::dfa::{Cache, DFA};
 use regex_automata::nfa::thompson;
@@ -19,7 +20,7 @@ use regex_automata::util::start;
 use regex_automata::{Anchored, MatchKind};
 use std::collections::HashMap;
 use std::fmt;
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use text_index::{CharacterSet, ShapePiece, ShapeText, VariableForm};
 
 /// An expression as an automaton that reads shapes. It is built on first use.
@@ -63,7 +64,7 @@ impl Automaton {
     /// Resets the budget of steps: shapes are judged one part at a time.
     pub(crate) fn begin_part(&self) {
         if let Some(Some(built)) = self.built.get() {
-            built.memory.lock().unwrap_or_else(PoisonError::into_inner).steps_left = AUTOMATON_STEPS_MAX;
+            built.memory.lock().steps_left = AUTOMATON_STEPS_MAX;
         }
     }
 
@@ -93,7 +94,7 @@ impl Built {
     }
 
     fn judge(&self, shape: ShapeText<'_>) -> Option<bool> {
-        let memory = &mut *self.memory.lock().unwrap_or_else(PoisonError::into_inner);
+        let memory = &mut *self.memory.lock();
         if memory.steps_left == 0 || memory.is_full {
             return None;
         }

@@ -4,11 +4,11 @@ use super::{counts, grouped, parameter, whole};
 use crate::PromqlError;
 use crate::evaluate::Evaluator;
 use crate::evaluate::meter::Size;
-use crate::hash::xxh64;
 use crate::number;
 use crate::plan::Aggregate;
 use crate::rows::{GAP, Grid, Row, is_gap};
 use model::LabelSet;
+use xxhash_rust::xxh64::xxh64;
 
 /// The first series that have a value.
 pub(super) fn first_rows(
@@ -89,6 +89,6 @@ fn position(labels: &LabelSet) -> f64 {
         bytes.extend_from_slice(text.as_bytes());
     }
     #[expect(clippy::cast_precision_loss, reason = "a share needs no more digits")]
-    let hash = xxh64(&bytes) as f64;
+    let hash = xxh64(&bytes, 0) as f64;
     hash / 2f64.powi(64)
 }

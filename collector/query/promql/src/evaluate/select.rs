@@ -7,9 +7,10 @@ use crate::limits::{PIECES_MAX, SERIES_PER_PIECE, SHARED_SAMPLES_MAX, SLICE_BYTE
 use crate::plan::{Kind, Node, Selector};
 use crate::rows::Stretch;
 use model::{FoundSeries, LabelSet, Samples, SeriesSelection};
+use parking_lot::Mutex;
 use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 /// What is done with each series.
 pub(crate) type EachSeries<'e, T> = &'e (dyn Fn(&mut T, &LabelSet, Stretch<'_>) -> Result<(), PromqlError> + Sync);
@@ -160,7 +161,7 @@ impl Evaluator<'_> {
                 let Some(piece) = pieces.get(index) else { return };
                 let result = work(piece);
                 has_failed.fetch_or(result.is_err(), Ordering::Relaxed);
-                let mut joined = joined.lock().unwrap_or_else(PoisonError::into_inner);
+                let mut joined = joined.lock();
                 joined.add(index, result);
                 has_failed.fetch_or(joined.whole.is_err(), Ordering::Relaxed);
             }
@@ -170,13 +171,13 @@ impl Evaluator<'_> {
         }
         take_pieces();
         // Every piece before a failed one was begun, so the failure is reached.
-        joined.into_inner().unwrap_or_else(PoisonError::into_inner).whole
+        joined.into_inner().whole
     }
 
     /// The series of a selector that the query has more than once: read by its first use, with what the others need around it.
     fn kept_series(&self, selector: &Selector, first_ms: i64, last_ms: i64) -> Result<Option<Kept>, PromqlError> {
         let Some(shared) = self.shared.0.get(&selector.key) else { return Ok(None) };
-        let mut shared = shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut shared = shared.lock();
         shared.uses_left = shared.uses_left.saturating_sub(1);
         if let Some(kept) = &shared.kept {
             let kept = Some(kept.clone()).filter(|kept| kept.first_ms <= first_ms && kept.last_ms >= last_ms);
@@ -245,7 +246,7 @@ impl Evaluator<'_> {
     /// The last use releases the cached series.
     fn give_back(&self, selector: &Selector) -> Result<(), PromqlError> {
         let Some(shared) = self.shared.0.get(&selector.key) else { return Ok(()) };
-        let mut shared = shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut shared = shared.lock();
         if shared.uses_left > 0 {
             return Ok(());
         }

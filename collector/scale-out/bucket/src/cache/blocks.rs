@@ -1,5 +1,6 @@
 //! The cached blocks, in the order of their last use.
 
+use lru::LruCache;
 use std::collections::BTreeMap;
 
 /// A file takes a whole number of these on the disk.
@@ -23,16 +24,15 @@ pub(super) struct OnDisk {
 
 /// Blocks with their total size.
 pub(super) struct Blocks<T> {
+    /// Sorted, so that the blocks of one object are a range.
     entries: BTreeMap<BlockId, Entry<T>>,
-    by_use: BTreeMap<u64, BlockId>,
-    uses: u64,
+    by_use: LruCache<BlockId, ()>,
     bytes: u64,
 }
 
 struct Entry<T> {
     value: T,
     bytes: u64,
-    last_use: u64,
 }
 
 impl BlockId {
@@ -52,7 +52,7 @@ impl BlockId {
 
 impl<T> Default for Blocks<T> {
     fn default() -> Blocks<T> {
-        Blocks { entries: BTreeMap::new(), by_use: BTreeMap::new(), uses: 0, bytes: 0 }
+        Blocks { entries: BTreeMap::new(), by_use: LruCache::unbounded(), bytes: 0 }
     }
 }
 
@@ -71,20 +71,17 @@ impl<T: Clone> Blocks<T> {
 
     /// Returns a block, and makes it the last to be evicted.
     pub(super) fn get(&mut self, id: BlockId) -> Option<T> {
-        let entry = self.entries.get_mut(&id)?;
-        self.uses += 1;
-        self.by_use.remove(&std::mem::replace(&mut entry.last_use, self.uses));
-        self.by_use.insert(self.uses, id);
+        let entry = self.entries.get(&id)?;
+        self.by_use.promote(&id);
         Some(entry.value.clone())
     }
 
     /// Adds a block, and returns the one that it replaces.
     pub(super) fn insert(&mut self, id: BlockId, bytes: u64, value: T) -> Option<T> {
         let (replaced, bytes) = (self.remove(id), bytes.next_multiple_of(PAGE_BYTES));
-        self.uses += 1;
         self.bytes += bytes;
-        self.by_use.insert(self.uses, id);
-        self.entries.insert(id, Entry { value, bytes, last_use: self.uses });
+        self.by_use.put(id, ());
+        self.entries.insert(id, Entry { value, bytes });
         replaced
     }
 
@@ -97,7 +94,7 @@ impl<T: Clone> Blocks<T> {
 
     pub(super) fn remove(&mut self, id: BlockId) -> Option<T> {
         let entry = self.entries.remove(&id)?;
-        self.by_use.remove(&entry.last_use);
+        self.by_use.pop(&id);
         self.bytes -= entry.bytes;
         Some(entry.value)
     }
@@ -106,7 +103,7 @@ impl<T: Clone> Blocks<T> {
     pub(super) fn shrink_to(&mut self, bytes_max: u64) -> Vec<(BlockId, T)> {
         let mut evicted = Vec::new();
         while self.bytes > bytes_max
-            && let Some((_, id)) = self.by_use.pop_first()
+            && let Some((id, ())) = self.by_use.pop_lru()
         {
             evicted.extend(self.remove(id).map(|value| (id, value)));
         }

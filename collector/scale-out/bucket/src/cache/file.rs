@@ -3,9 +3,10 @@
 use super::{Block, Cache, Object};
 use crate::limits::{BLOCK_BYTES, READ_AHEAD_BLOCKS_MAX};
 use basics::DiskFile;
+use parking_lot::Mutex;
 use std::io::{self, IoSlice};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 
 pub(super) struct CachedFile {
     cache: Arc<Cache>,
@@ -24,7 +25,7 @@ impl CachedFile {
     /// Fills `buffer` from one block. `last_number` is the last block of the whole read.
     fn read_block(&self, buffer: &mut [u8], offset: u64, last_number: u64) -> io::Result<()> {
         let number = offset / BLOCK_BYTES;
-        let last = || self.last.lock().unwrap_or_else(PoisonError::into_inner);
+        let last = || self.last.lock();
         let known = last().clone().filter(|(known, _)| *known == number);
         let find = || self.cache.block(&self.object, number, &|| self.read_ahead(number, last_number));
         let mut block = known.map_or_else(find, |(_, block)| Ok(block))?;

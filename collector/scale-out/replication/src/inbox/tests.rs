@@ -21,7 +21,7 @@ async fn calls_for(selectors: &[&str], failure: fn(&str, usize) -> Option<ErrorC
     let delete_series: Box<DeleteSeries> = Box::new(move |_, selectors, range_ms, hashes| {
         assert_eq!(range_ms, (0, 5), "later samples stay");
         let call = selectors.concat() + &hashes.map(|hashes| format!(" {hashes:?}")).unwrap_or_default();
-        let mut calls = noted.lock().unwrap();
+        let mut calls = noted.lock();
         let class = failure(&call, calls.iter().filter(|earlier| **earlier == call).count());
         calls.push(call);
         Box::pin(async move { class.map_or(Ok(()), |class| Err((class, String::new()))) })
@@ -33,7 +33,7 @@ async fn calls_for(selectors: &[&str], failure: fn(&str, usize) -> Option<ErrorC
         () = inboxes.until(|| inboxes.is_applied("b", selectors.len() as u64).then_some(())) => {}
         () = tokio::time::sleep(testkit::DEADLINE) => {}
     }
-    calls.lock().unwrap().clone()
+    calls.lock().clone()
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -6,8 +6,9 @@ use crate::limits::{BLANK_ENTRIES_MAX, LOG_OBJECTS_AT_ONCE};
 use crate::published::{LogEnd, ReadError, read_log};
 use crate::publisher::PublishError;
 use futures_util::{Stream, StreamExt, stream};
+use parking_lot::Mutex;
 use pipeline::{WAL_DIR, blank_entry};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use wal::{NewEntry, Position, Step, Wal, WalError, WalSettings, WalWriter};
 
 /// A log that this thread alone writes.
@@ -97,7 +98,7 @@ impl NewLog {
         let failure = self.failure.clone();
         let done = move |written: Result<Position, WalError>| {
             if let Err(error) = written {
-                *failure.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
+                *failure.lock() = Some(error);
             }
         };
         match self.wal.append(entry.clone(), Box::new(done.clone())) {
@@ -111,7 +112,7 @@ impl NewLog {
     /// Writes what waits. An entry that fails would shift all later ones, so it ends the restore.
     fn flush(&mut self) -> Result<(), WalError> {
         let step = std::iter::repeat_with(|| self.writer.step()).find(|step| *step != Step::Worked);
-        match self.failure.lock().unwrap_or_else(PoisonError::into_inner).take() {
+        match self.failure.lock().take() {
             Some(error) => Err(error),
             None if step == Some(Step::Failed) => Err(WalError::ReadOnly),
             None => Ok(()),

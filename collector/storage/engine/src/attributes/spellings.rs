@@ -8,8 +8,9 @@
 //! depends on it: at worst an unreadable part leads to two columns, as in older stores.
 
 use super::TypedKey;
+use parking_lot::Mutex;
 use std::collections::HashMap;
-use std::sync::{Mutex, Once, PoisonError};
+use std::sync::Once;
 
 /// Most keys that are remembered. Later keys get columns only if they have no capitals, because those cannot collide.
 const KEYS_MAX: usize = 65_536;
@@ -38,7 +39,7 @@ impl Spellings {
 
     /// Returns the first `count_max` of these keys that may have columns, and registers their spelling.
     pub(crate) fn keep(&self, typed: Vec<TypedKey>, count_max: usize) -> Vec<TypedKey> {
-        let mut kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.kept.lock();
         let mut may_have_column = |typed: &TypedKey| {
             let small: Box<str> = typed.key.to_lowercase().into();
             match kept.get(&small) {

@@ -6,10 +6,11 @@
 //! When the cache is full, unreachable entries are evicted first: those of deleted parts, and duplicates that two
 //! threads read at once. Next are the entries that were not used since the last eviction pass, oldest first.
 
+use parking_lot::Mutex;
 use std::any::Any;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 /// Holds the values that were read most recently.
 #[derive(Debug)]
@@ -58,7 +59,7 @@ impl IndexCache {
 
     /// Inserts an entry, and evicts others when the cache is full.
     fn insert(&self, entry: Entry) {
-        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.held.lock();
         held.bytes += entry.bytes;
         held.entries.push_back(entry);
         held.new += 1;
@@ -109,7 +110,7 @@ impl<T: Send + Sync + 'static> Cached<T> {
     /// Two concurrent callers may both read it; no lock is held while the disk is read.
     pub(crate) fn get<E>(&self, cache: &IndexCache, read: impl FnOnce() -> Result<(T, u64), E>) -> Result<Arc<T>, E> {
         let known = {
-            let last = self.last.lock().unwrap_or_else(PoisonError::into_inner);
+            let last = self.last.lock();
             last.0.upgrade().inspect(|_| last.1.store(true, Ordering::Relaxed))
         };
         if let Some(entry) = known {
@@ -119,7 +120,7 @@ impl<T: Send + Sync + 'static> Cached<T> {
         let entry = Arc::new(entry);
         // Marked from the start, or the marked entries would push it out at once.
         let was_used = Arc::new(AtomicBool::new(true));
-        *self.last.lock().unwrap_or_else(PoisonError::into_inner) = (Arc::downgrade(&entry), was_used.clone());
+        *self.last.lock() = (Arc::downgrade(&entry), was_used.clone());
         cache.insert(Entry { _value: entry.clone(), bytes, was_used });
         Ok(entry)
     }

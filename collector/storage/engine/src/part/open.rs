@@ -24,6 +24,7 @@ use crate::part::{INDEX_FILE, RECORDS_FILE};
 use basics::{Disk, DiskFile, ErrorClass, OpenMode, error_chain};
 use bytes::{Buf, Bytes};
 use model::Stream;
+use parking_lot::Mutex;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions};
 use parquet::errors::ParquetError;
 use parquet::file::metadata::RowGroupMetaData;
@@ -31,7 +32,7 @@ use parquet::file::reader::{ChunkReader, Length};
 use std::collections::HashMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use text_index::{LetterTrigrams, ShapeForms, ShapeIndex, ShapeList, WordSet};
 
 /// A part on disk. It is read on demand, and its footer and index are cached.
@@ -501,7 +502,7 @@ impl Contents {
 
     /// Where the values of a key are stored. The result is cached, since each row group asks.
     pub(crate) fn key_place(&self, key: &str) -> Result<KeyPlace, PartError> {
-        if let Some(known) = self.key_places.lock().unwrap_or_else(PoisonError::into_inner).get(key) {
+        if let Some(known) = self.key_places.lock().get(key) {
             return Ok(*known);
         }
         let other_keys = self.other_keys()?;
@@ -515,7 +516,7 @@ impl Contents {
             (Some(number), None) if !self.streams.iter().any(has_it) => KeyPlace::Column(number),
             (Some(_), _) => KeyPlace::Anywhere,
         };
-        let mut known = self.key_places.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.key_places.lock();
         if known.len() >= KEY_PLACES_MAX {
             known.clear();
         }

@@ -12,8 +12,8 @@ use basics::{Disk, ErrorClass, OpenMode, error_chain};
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, PoisonError};
 
 /// A store at one moment. The files of its parts stay until it is dropped.
 pub struct HeldStore {
@@ -85,7 +85,7 @@ impl<K: PartKind> Store<K> {
 
     /// The parts whose damaged local files have given way to their copy since the last call, each with its damage.
     pub fn take_replaced(&self) -> Vec<(PartId, String)> {
-        std::mem::take(&mut self.replaced.lock().unwrap_or_else(PoisonError::into_inner))
+        std::mem::take(&mut self.replaced.lock())
     }
 
     /// Evicts a damaged part if the bucket has a copy that was not the one read. The caller holds [`super::Durable`].
@@ -104,7 +104,7 @@ impl<K: PartKind> Store<K> {
         }
         view.add(fresh);
         drop(view);
-        self.replaced.lock().unwrap_or_else(PoisonError::into_inner).push((id, reason.to_owned()));
+        self.replaced.lock().push((id, reason.to_owned()));
         true
     }
 

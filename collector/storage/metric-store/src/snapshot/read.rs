@@ -4,7 +4,7 @@
 //! released once the caller has seen them, so a caller that keeps some charges them itself.
 
 use super::corrections::{corrected, correction, first_correction, is_of_counter};
-use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, lock, signed};
+use super::{SeriesSnapshot, Sources, SourcesByLabels, compare, signed};
 use crate::limits::{CORRECTIONS_AHEAD_MS, SAMPLES_AT_ONCE};
 use crate::open_samples::exemplar_bytes;
 use engine::PartError;
@@ -13,7 +13,7 @@ use model::{
     BucketLayout, Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples,
     SeriesError, SeriesSelection,
 };
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 /// The memory of a sample in the lists of [`Samples`], which may be half empty and are copied to be sorted.
 const LISTED_BYTES: usize = 96;
@@ -44,9 +44,7 @@ impl SeriesSnapshot {
         let mut reading = Reading::new(self, selection, watch);
         let (mut samples, mut worked) = (Samples::default(), 0);
         for (number, found) in series.iter().enumerate() {
-            let sources = usize::try_from(found.place)
-                .ok()
-                .and_then(|place| self.found.read().unwrap_or_else(PoisonError::into_inner).get(place).cloned());
+            let sources = usize::try_from(found.place).ok().and_then(|place| self.found.read().get(place).cloned());
             reading.samples(&sources.expect("series are read from the snapshot that found them"), &mut samples)?;
             reading.correct(&found.labels, &mut samples)?;
             worked += samples.times_ms.len();
@@ -71,14 +69,14 @@ impl SeriesSnapshot {
         watch: &dyn QuestionWatch,
     ) -> Result<Arc<SourcesByLabels>, SeriesError> {
         let key = (Box::from(metric), first_ms);
-        if let Some(known) = lock(&self.later).get(&key) {
+        if let Some(known) = self.later.lock().get(&key) {
             return Ok(known.clone());
         }
         let name = LabelMatcher { name: NAME_LABEL.into(), test: LabelTest::Equal(metric.into()), is_negated: false };
         let selection = SeriesSelection { matchers: vec![name], first_ms, last_ms };
         let table = self.collect(&selection, RowKinds::HISTOGRAMS, None, watch)?;
         let found: Arc<SourcesByLabels> = Arc::new(table.labels.into_iter().zip(table.sources).collect());
-        lock(&self.later).insert(key, found.clone());
+        self.later.lock().insert(key, found.clone());
         Ok(found)
     }
 

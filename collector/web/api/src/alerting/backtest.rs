@@ -15,6 +15,7 @@ use axum::extract::{Request, State};
 use basics::ErrorClass;
 use grafana_apis::with_series;
 use model::{QuestionWatch, TimeRange};
+use parking_lot::Mutex;
 use promql::{Engine, PromqlError, Query, Settings};
 use rules::{Archive, Asker, Backtest, PastAlert, Records, RuleFile, RuleOutcome, SearchRequest, Table};
 use schemars::JsonSchema;
@@ -23,7 +24,6 @@ use service::ApiError;
 use service::Scope;
 use service::json::{Labels, Time, labels_of};
 use service::openapi::Operation;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -149,7 +149,7 @@ fn answer(question: &Question<'_>, params: RulesCheckParams, tenant: &str) -> Re
     }
 
     let (state, guard) = (&question.state, Mutex::new(question.guard.later(Duration::ZERO)));
-    let guard = || guard.lock().unwrap_or_else(PoisonError::into_inner).later(Duration::ZERO);
+    let guard = || guard.lock().later(Duration::ZERO);
     let (logs, spans) = (&*state.logs.store, &*state.spans.store);
     let stored = Stored { state, records: StoredRecords { logs, spans, tenant: question.tenant, guard: &guard } };
     let backtest = Backtest { files: &files, start_ms, end_ms, step_min };

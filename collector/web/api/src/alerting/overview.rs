@@ -408,8 +408,8 @@ fn curves(question: &Question<'_>, params: CurveParams) -> Result<Answer, ApiErr
     let range = parse_range(None, params.start.as_deref(), params.end.as_deref(), present)?;
     let [start_ms, end_ms] = [range.start, range.end].map(|time| time.min(present.now).0.max(0) / 1_000_000);
     let (logs, spans) = (&*question.state.logs.store, &*question.state.spans.store);
-    let guard = std::sync::Mutex::new(question.guard.later(Duration::ZERO));
-    let guard = || guard.lock().unwrap_or_else(std::sync::PoisonError::into_inner).later(Duration::ZERO);
+    let guard = parking_lot::Mutex::new(question.guard.later(Duration::ZERO));
+    let guard = || guard.lock().later(Duration::ZERO);
     let records = StoredRecords { logs, spans, tenant: question.tenant, guard: &guard };
     let is_wanted = |of: &LabelSet| {
         labels

@@ -12,10 +12,11 @@ use axum::http::{Extensions, Request};
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use insights::{NameKind, TenantNames};
+use parking_lot::{Mutex, MutexGuard};
 use serde::Deserialize;
 use service::{Body, Caller, ShownCredential, Shutdown, Tasks};
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
@@ -88,7 +89,7 @@ impl BridgeListings {
         for done in started {
             basics::carry_on(tokio::time::timeout_at(until, done).await, "a late answer serves the next search");
         }
-        let listings = lock(&self.0);
+        let listings = self.0.lock();
         let missing = wanted.iter().filter(|key| !listings.get(key).is_some_and(|listing| listing.is_known));
         let service = |kind: NameKind| if kind == NameKind::Topic { "queue-bridge" } else { "cache-proxy" };
         missing.map(|key| format!("{} {}", service(key.kind), key.bridge)).collect()
@@ -102,7 +103,7 @@ impl BridgeListings {
         extensions: &Extensions,
         background: &Background,
     ) -> Option<oneshot::Receiver<()>> {
-        let mut listings = lock(&self.0);
+        let mut listings = self.0.lock();
         let listing = listings.entry(key.clone()).or_default();
         if listing.is_in_flight || listing.answered.is_some_and(|answered| answered.elapsed() < FRESH_FOR) {
             return None;
@@ -125,7 +126,7 @@ impl BridgeListings {
                 is_known: answer.is_some(),
                 answer: Some(answer.unwrap_or_default()),
             };
-            lock(&listings).insert(key, listing);
+            listings.lock().insert(key, listing);
             drop(done);
         });
         (!was_slow).then_some(is_done)
@@ -141,11 +142,11 @@ impl BridgeListings {
             };
             Some((key.clone(), answer?))
         };
-        let answers: Vec<_> = lock(&self.0).iter_mut().filter_map(answer_of).collect();
+        let answers: Vec<_> = self.0.lock().iter_mut().filter_map(answer_of).collect();
         for (key, answer) in answers {
             let listed = serde_json::from_slice::<Listed>(&answer);
             if listed.is_err() {
-                lock(&self.0).entry(key.clone()).or_default().is_known = false;
+                self.0.lock().entry(key.clone()).or_default().is_known = false;
             }
             let names: Vec<String> = listed.unwrap_or_default().topics.into_iter().map(|named| named.name).collect();
             index.set_bridge_names(key.kind, &key.bridge, &names);
@@ -170,8 +171,4 @@ async fn ask(
     }
     let response = Some(bridges.answer(request).await).filter(|response| response.status().is_success())?;
     Some(response.into_body().collect().await.ok()?.to_bytes())
-}
-
-fn lock(listings: &Mutex<Listings>) -> MutexGuard<'_, Listings> {
-    listings.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -3,10 +3,11 @@
 use super::bridge_listings::{Background, BridgeListings};
 use basics::{MemoryBudget, TenantName};
 use insights::TenantNames;
+use lru::LruCache;
+use parking_lot::Mutex;
 use scheduler::Shares;
 use service::{Shutdown, Tasks};
-use std::collections::HashMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// All indexes together may take one part in this many of the memory budget.
@@ -19,7 +20,7 @@ const IDLE_MAX: Duration = Duration::from_secs(300);
 /// The indexes of names of all tenants, within one memory limit.
 pub struct NameIndexes {
     /// Each with the time of its last search.
-    tenants: Mutex<HashMap<TenantName, (Arc<TenantEntry>, Duration)>>,
+    tenants: Mutex<LruCache<TenantName, (Arc<TenantEntry>, Duration)>>,
     memory: Shares,
     pub(super) background: Background,
 }
@@ -35,7 +36,7 @@ impl NameIndexes {
     /// Requests to bridges end when `stop` is requested.
     pub fn new(budget: &MemoryBudget, stop: Shutdown) -> NameIndexes {
         NameIndexes {
-            tenants: Mutex::default(),
+            tenants: Mutex::new(LruCache::unbounded()),
             memory: Shares::new(budget.share(budget.limit_bytes() / BUDGET_SHARE)),
             background: Background { tasks: Tasks::new(), stop },
         }
@@ -47,21 +48,20 @@ impl NameIndexes {
 
     /// Drops a tenant's index, so that the next search has no deleted name.
     pub(crate) fn forget(&self, tenant: &TenantName) {
-        let entry = self.tenants.lock().unwrap_or_else(PoisonError::into_inner).remove(tenant);
+        let entry = self.tenants.lock().pop(tenant);
         drop(tokio::task::spawn_blocking(move || drop(entry)));
     }
 
     /// Returns a tenant's entry, and evicts those of others as needed.
     pub(super) fn of(&self, tenant: &TenantName, now: Duration) -> Arc<TenantEntry> {
-        let mut tenants = self.tenants.lock().unwrap_or_else(PoisonError::into_inner);
-        let (entry, used) = tenants.entry(tenant.clone()).or_default();
+        let mut tenants = self.tenants.lock();
+        let (entry, used) = tenants.get_or_insert_mut(tenant.clone(), Default::default);
         *used = now;
         let entry = entry.clone();
         let is_memory_short = self.memory.whole.used_bytes() > self.memory.whole.limit_bytes() / 2;
-        let oldest = tenants.iter().min_by_key(|(_, (_, used))| *used);
         let is_evicted = |used: Duration| tenants.len() > INDEXES_MAX || (is_memory_short && now > used + IDLE_MAX);
-        let evicted = oldest.filter(|(_, (_, used))| is_evicted(*used)).map(|(tenant, _)| tenant.clone());
-        if let Some(evicted) = evicted.and_then(|tenant| tenants.remove(&tenant)) {
+        if tenants.peek_lru().is_some_and(|(_, (_, used))| is_evicted(*used)) {
+            let evicted = tenants.pop_lru();
             // Freeing a large index takes milliseconds, which the event loop does not have.
             drop(tokio::task::spawn_blocking(move || drop(evicted)));
         }

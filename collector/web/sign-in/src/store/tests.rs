@@ -21,7 +21,7 @@ fn a_holder_who_signs_in_without_end_evicts_only_their_own_sessions() {
     let store = open(&FaultyDisk::new(1));
     let quiet = add(&store, "kim", 1);
     let flood: Vec<_> = (2..).take(SESSIONS_MAX + 10).map(|second| add(&store, "lee", second)).collect();
-    assert_eq!(lock(&store.table).len(), SESSIONS_MAX);
+    assert_eq!(store.table.lock().len(), SESSIONS_MAX);
     assert_eq!([&quiet, &flood[10], &flood[11]].map(|key| is_open(&store, key)), [true, false, true]);
 }
 
