@@ -3,11 +3,13 @@
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::findings_command::quoted;
+use crate::logs_command::client::decode;
 use crate::logs_command::note;
 use crate::logs_command::view::escaped;
-use crate::query_command::shown;
-use crate::traces_command::{TimesArgs, columns, duration, get, list, print};
-use serde_json::{Value, json};
+use crate::query_command;
+use crate::traces_command::{TimesArgs, columns, duration, get, print};
+use api_types::compare::{Compared, FieldCondition, SideCounts};
+use serde_json::Value;
 
 /// Show what a selection has in common: outrigger compare traces status:error --among service=checkout
 #[derive(Debug, clap::Args)]
@@ -68,65 +70,65 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
     parameters.extend(given.into_iter().filter_map(|(name, value)| Some((name, value?))));
     // A mistake is underlined only where it is clear which query has it.
     let query = args.among.xor(args.selected).unwrap_or_default();
-    let answer = get(&args.connection.resolve(), path, &parameters, &query).await?;
-    print(&answer, args.json, |answer| report(answer, noun))?;
-    if let Some(operation) = answer["main_operation"]["q"].as_str() {
-        note(&format!("to compare like with like, use --among {}", quoted(&escaped(operation))));
+    let json = get(&args.connection.resolve(), path, &parameters, &query).await?;
+    let response: Compared = decode(&json)?;
+    print(&json, args.json, |_| report(&response, noun))?;
+    if let Some(operation) = &response.main_operation {
+        note(&format!("to compare like with like, use --among {}", quoted(&escaped(&operation.q))));
     }
     Ok(())
 }
 
-fn report(answer: &Value, noun: &str) -> String {
-    let (matched, compared, totals) = (&answer["matched"], &answer["compared"], &answer["totals"]);
+fn report(response: &Compared, noun: &str) -> String {
+    let (matched, compared, totals) = (&response.matched, &response.compared, &response.totals);
     let mut text = String::new();
-    if let Some(slow) = list(answer, "slow_operations").first() {
-        let [operation, selected] = ["q", "selected"].map(|key| escaped(slow[key].as_str().unwrap_or_default()));
+    if let Some(slow) = response.slow_operations.first() {
+        let [operation, selected] = [escaped(&slow.q), escaped(&slow.selected)];
         text += &format!("{selected} among {operation}\n");
     }
-    text += &format!("{} {noun} selected, {} others", matched["selected"], matched["others"]);
+    text += &format!("{} {noun} selected, {} others", matched.selected, matched.others);
     if matched != compared {
-        text += &format!("; counts are of an even sample of {} and {}", compared["selected"], compared["others"]);
+        text += &format!("; counts are of an even sample of {} and {}", compared.selected, compared.others);
     }
     text += "\n\n";
-    if answer["is_too_few"] == true || matched["selected"] == 0 {
-        let [selected, others] = ["selected", "others"].map(|side| &answer["independent"][side]);
+    if response.is_too_few || matched.selected == 0 {
+        let SideCounts { selected, others } = response.independent;
         text += &format!(
             "too few to tell a difference from chance: {selected} against {others}, counting each trace once\n"
         );
-        text += &table("all of them have", list(answer, "untested"), compared);
+        text += &table("all of them have", &response.untested, compared);
     } else {
-        text += &match list(answer, "differences") {
+        text += &match response.differences.as_slice() {
             [] => format!("no attribute of these {noun} sets them apart\n"),
             differences => table("what sets it apart", differences, compared),
         };
-        text +=
-            &format!("other fields: {} alike, {} with values that hardly repeat\n", totals["alike"], totals["unique"]);
+        text += &format!("other fields: {} alike, {} with values that hardly repeat\n", totals.alike, totals.unique);
     }
-    let traces = &answer["traces"];
-    if !list(traces, "differences").is_empty() {
-        text += &format!("\n{}", table("elsewhere in their traces", list(traces, "differences"), &traces["compared"]));
+    let Some(traces) = &response.traces else { return text };
+    if !traces.differences.is_empty() {
+        text += &format!("\n{}", table("elsewhere in their traces", &traces.differences, &traces.compared));
     }
-    let steps = list(traces, "steps").iter().map(|step| {
-        let name = ["name", "work"].map(|key| step[key].as_str().unwrap_or_default()).join(" ");
-        json!([name, duration(&step["own_nano"]["selected"]), duration(&step["own_nano"]["others"])])
+    let steps = traces.steps.iter().map(|step| {
+        let name = format!("{} {}", step.name, step.work);
+        [name, duration(step.own_nano.selected), duration(step.own_nano.others)].map(Value::from).to_vec()
     });
-    let steps: Vec<Value> = steps.collect();
+    let steps: Vec<Vec<Value>> = steps.collect();
     if !steps.is_empty() {
-        let table = json!({ "columns": ["median time in", "selected", "others"], "rows": steps });
-        text += &format!("\n{}", shown(&table, columns()));
+        let table = query_command::table(&["median time in", "selected", "others"], &steps, columns());
+        text += &format!("\n{table}");
     }
     text
 }
 
-fn table(title: &str, differences: &[Value], compared: &Value) -> String {
+fn table(title: &str, differences: &[FieldCondition], compared: &SideCounts) -> String {
     if differences.is_empty() {
         return String::new();
     }
     let rows = differences.iter().map(|one| {
-        let [selected, others] =
-            ["selected", "others"].map(|side| format!("{} of {}", one["counts"][side], compared[side]));
-        let remark = one["explained_by"].as_str().map(|reason| format!("comes with the {reason}"));
-        json!([one["q"], selected, others, remark.unwrap_or_default()])
+        let selected = format!("{} of {}", one.counts.selected, compared.selected);
+        let others = format!("{} of {}", one.counts.others, compared.others);
+        let remark = one.explained_by.as_ref().map(|reason| format!("comes with the {reason}"));
+        [one.q.clone(), selected, others, remark.unwrap_or_default()].map(Value::from).to_vec()
     });
-    shown(&json!({ "columns": [title, "selected", "others", ""], "rows": rows.collect::<Vec<_>>() }), columns())
+    query_command::table(&[title, "selected", "others", ""], &rows.collect::<Vec<_>>(), columns())
 }

@@ -5,8 +5,9 @@
 use crate::command_line::DeleteCommand;
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::ApiClient;
+use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::follow;
+use api_types::delete::{DeleteResponse, SeriesDeleteResponse};
 use serde_json::{Value, json};
 
 /// Delete the records that match a query.
@@ -49,18 +50,18 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
     let body = body_of(&args);
     let mut total = 0;
     loop {
-        let answer = client.ask(&body, &args.query).await?;
+        let response: DeleteResponse = decode(client.ask(&body, &args.query).await?)?;
         if args.dry_run {
-            return crate::print(&counted(&answer)?);
+            return crate::print(&counted(&response)?);
         }
-        let deleted = answer["deleted"].as_u64().unwrap_or(0);
+        let deleted = response.deleted;
         total += deleted;
-        note_pending(&answer, "has not removed its records yet; all collectors hide them meanwhile");
-        match is_whole(&answer) {
+        note_pending(&response.pending, "has not removed its records yet; all collectors hide them meanwhile");
+        match is_whole(&response) {
             true => return crate::print(&format!("{total} records deleted\n")),
             // Asking again would make no progress.
             false if deleted == 0 => {
-                let reason = follow::incomplete_text(&answer).unwrap_or_default();
+                let reason = follow::incomplete_text(&response.cut_short).unwrap_or_default();
                 return Err(Failure::unavailable(format!("{total} records deleted, but not all: {reason}")));
             }
             false => eprintln!("note: {total} records deleted so far"),
@@ -72,26 +73,25 @@ async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
     let client = ApiClient::of(&args.connection.resolve(), "/api/v1/metrics/delete")?;
     let body =
         json!({ "q": args.query, "dry_run": args.dry_run, "since": args.since, "start": args.start, "end": args.end });
-    let answer = client.ask(&body, &args.query).await?;
-    let list = |key: &str| answer[key].as_array().into_iter().flatten();
-    list("notes").filter_map(Value::as_str).for_each(|note| eprintln!("note: {note}"));
-    note_pending(&answer, "has not removed its samples yet; all collectors hide them meanwhile");
-    let matched = answer["matched"].as_u64().unwrap_or(0);
+    let response: SeriesDeleteResponse = decode(client.ask(&body, &args.query).await?)?;
+    response.notes.iter().for_each(|note| eprintln!("note: {note}"));
+    note_pending(&response.pending, "has not removed its samples yet; all collectors hide them meanwhile");
+    let matched = response.matched;
     if !args.dry_run {
         return crate::print(&format!("{matched} series deleted\n"));
     }
-    let examples: String = list("examples").map(|labels| format!("{labels}\n")).collect();
+    let examples: String = response.examples.iter().map(|labels| format!("{}\n", json!(labels))).collect();
     crate::print(&format!("{examples}{matched} series match; nothing was deleted\n"))
 }
 
-fn note_pending(answer: &Value, what: &str) {
-    for name in answer["pending"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+fn note_pending(pending: &[String], what: &str) {
+    for name in pending {
         eprintln!("note: collector {} {what}", name.escape_debug());
     }
 }
 
-fn is_whole(answer: &Value) -> bool {
-    answer["has_more"] != true && answer["cut_short"].is_null()
+fn is_whole(response: &DeleteResponse) -> bool {
+    !response.has_more && response.cut_short.reason().is_none()
 }
 
 fn body_of(args: &DeleteArgs) -> Value {
@@ -105,13 +105,13 @@ fn body_of(args: &DeleteArgs) -> Value {
 }
 
 /// The result of a dry run. An incomplete answer is a failure, because its count is too low.
-fn counted(answer: &Value) -> Result<String, Failure> {
-    let matched = answer["matched"].as_u64().unwrap_or(0);
-    if let Some(reason) = follow::incomplete_text(answer) {
+fn counted(response: &DeleteResponse) -> Result<String, Failure> {
+    let matched = response.matched;
+    if let Some(reason) = follow::incomplete_text(&response.cut_short) {
         let text = format!("at least {matched} records match: {reason}");
         return Err(Failure::unavailable(text));
     }
-    let span = match (answer["oldest"].as_str(), answer["newest"].as_str()) {
+    let span = match (response.oldest, response.newest) {
         (Some(oldest), Some(newest)) => format!(", from {oldest} to {newest}"),
         _ => String::new(),
     };

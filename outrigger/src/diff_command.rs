@@ -3,9 +3,11 @@
 use crate::connection::{Connection, ConnectionArgs};
 use crate::failure::Failure;
 use crate::gate_command::report::{Format, Report};
-use crate::logs_command::client::ApiClient;
+use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::escaped;
-use crate::traces_command::{TimesArgs, get, list, print};
+use crate::traces_command::{TimesArgs, get, print};
+use api_types::completeness::MISSING;
+use api_types::gate::{Diff, DiffSides, Side, SideFigures, SideResponse};
 use serde_json::{Value, json};
 use std::path::PathBuf;
 
@@ -61,20 +63,32 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
         Some((start, end)) => vec![("start", start), ("end", end)],
         None => args.times.parameters(),
     };
-    let mut new = side(&args, &here, args.version.as_ref(), args.times.parameters()).await?;
-    let mut old = side(&args, &there, versions.first().copied(), old_times).await?;
-    let figures = json!({ "new": new["figures"].take(), "old": old["figures"].take() });
-    let mut answer = ApiClient::of(&here, "/api/v1/diff")?.ask(&figures, "").await?;
-    let summary = match list(&answer, "changes").len() {
+    let new = side(&args, &here, args.version.as_ref(), args.times.parameters()).await?;
+    let old = side(&args, &there, versions.first().copied(), old_times).await?;
+    let figures = json!(DiffSides { new: new.figures, old: old.figures });
+    let mut json = ApiClient::of(&here, "/api/v1/diff")?.ask(&figures, "").await?;
+    let diff: Diff = decode(&json)?;
+    let summary = match diff.changes.len() {
         0 => "no change is both clear and large".to_owned(),
         1 => "1 change".to_owned(),
         count => format!("{count} changes"),
     };
-    let report = Report::of(&answer, format!("{}: {summary}", escaped(&args.service)), [(&new, &here), (&old, &there)]);
-    if let Some(fields) = answer.as_object_mut() {
-        fields.extend([("new".to_owned(), new), ("old".to_owned(), old)]);
+    let report = Report::of_diff(
+        &diff,
+        format!("{}: {summary}", escaped(&args.service)),
+        [(&new.side, &here), (&old.side, &there)],
+    );
+    if let Some(fields) = json.as_object_mut() {
+        fields.extend([("new".to_owned(), new.json), ("old".to_owned(), old.json)]);
     }
-    print(&answer, args.json, |_| report.shown(Format::Text))
+    print(&json, args.json, |_| report.shown(Format::Text))
+}
+
+struct FetchedSide {
+    side: Side,
+    figures: SideFigures,
+    /// The response as `--json` prints it.
+    json: Value,
 }
 
 /// The figures of one side. An empty or incomplete side is refused, since everything would seem to have changed.
@@ -83,24 +97,26 @@ async fn side(
     connection: &Connection,
     version: Option<&String>,
     mut parameters: Vec<(&'static str, String)>,
-) -> Result<Value, Failure> {
+) -> Result<FetchedSide, Failure> {
     let given = [("service", Some(&args.service)), ("version", version), ("field", args.field.as_ref())];
     parameters.extend(given.into_iter().filter_map(|(name, value)| Some((name, value?.clone()))));
-    let mut side = get(connection, "/api/v1/diff/side", &parameters, "").await?;
-    let query = escaped(side["figures"]["q"].as_str().unwrap_or_default());
+    let mut json = get(connection, "/api/v1/diff/side", &parameters, "").await?;
+    let SideResponse { range, observations, figures, effort } = decode(&json)?;
+    let (query, cut_short) = (escaped(&figures.q), effort.cut_short.reason());
     let url = service::secret::shown(&connection.url);
-    if let Some(reason) = crate::logs_command::follow::incomplete_text(&side).filter(|_| side["cut_short"] == "missing")
+    if let Some(reason) =
+        crate::logs_command::follow::incomplete_text(&effort.cut_short).filter(|_| cut_short == Some(MISSING))
     {
         return Err(Failure::unavailable(format!("{url} could not read all of {query}: {reason}")));
     }
-    if !side["cut_short"].is_null() {
+    if cut_short.is_some() {
         return Err(Failure::unavailable(format!("{url} could not read all of {query}; try a shorter time")));
     }
-    if side["observations"].as_u64().unwrap_or(0) == 0 {
+    if observations == 0 {
         return Err(Failure::usage(format!(
             "{url} has nothing of {query} in that time; check the names, or widen --since"
         )));
     }
-    side["q"] = query.into();
-    Ok(side)
+    (json["figures"], json["q"]) = (Value::Null, json!(query));
+    Ok(FetchedSide { side: Side { version: version.cloned(), range, observations, q: query }, figures, json })
 }

@@ -12,7 +12,9 @@ use bytes::Bytes;
 use http::{HeaderValue, Request, Response, StatusCode, Uri, header};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Incoming;
+use serde::Deserialize;
 use serde_json::Value;
+use service::api_error::ErrorBody;
 use service::escape::escaped;
 use service::http_client::{HttpClient, HttpClientError};
 use service::secret::shown;
@@ -161,7 +163,9 @@ impl Endpoint {
                  the {name}",
                 file.display()
             )),
-            (StatusCode::FORBIDDEN, _) if answer["error"]["code"] == "scope" => {
+            (StatusCode::FORBIDDEN, _)
+                if ErrorBody::deserialize(answer).is_ok_and(|body| body.error.code == "scope") =>
+            {
                 Failure::credential(format!("{text}\n  {how_to_get_one}"))
             }
             (StatusCode::FORBIDDEN, _) => Failure::credential(text),

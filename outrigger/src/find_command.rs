@@ -3,11 +3,13 @@
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::findings_command::quoted;
+use crate::logs_command::client::decode;
 use crate::logs_command::note;
 use crate::logs_command::view::{escaped, json_line};
 use crate::queue_command::view::table;
-use crate::traces_command::{get, list};
-use serde_json::Value;
+use crate::traces_command::get;
+use api_types::names::{NameHit, NameHitKind, Names, NamesCutShort};
+use serde_json::json;
 use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
@@ -41,78 +43,79 @@ pub(crate) async fn run(args: FindArgs) -> Result<(), Failure> {
     parameters.extend((!args.kind.is_empty()).then(|| ("kind", args.kind.join(","))));
     let (connection, started) = (args.connection.resolve(), Instant::now());
     // Each request indexes some more, so there is no pause between them.
-    let answer = loop {
-        let answer = get(&connection, "/api/v1/names", &parameters, &text).await?;
-        if answer["cut_short"] != "indexing" || started.elapsed() > INDEXING_WAIT {
-            break answer;
+    let (response, json) = loop {
+        let json = get(&connection, "/api/v1/names", &parameters, &text).await?;
+        let response: Names = decode(&json)?;
+        if response.cut_short != Some(NamesCutShort::Indexing) || started.elapsed() > INDEXING_WAIT {
+            break (response, json);
         }
     };
     let url = args.connection.url.as_deref().map_or_else(String::new, |url| format!(" --url {}", quoted(url)));
-    let names = list(&answer, "names");
-    crate::print(&if args.json { json_line(&answer, io::stdout().is_terminal()) } else { shown(names, &url) })?;
+    let names = &response.names;
+    crate::print(&if args.json { json_line(&json, io::stdout().is_terminal()) } else { shown(names, &url) })?;
     if names.is_empty() {
         note("no name matches; to search the text of records, use `outrigger logs`");
     }
-    if let Some(reason) = missing(&answer) {
+    if let Some(reason) = missing(&response) {
         note(&format!("names may be missing: {reason}"));
     }
     Ok(())
 }
 
 /// The table. `options` are added to each command that queries the collector.
-fn shown(names: &[Value], options: &str) -> String {
+fn shown(names: &[NameHit], options: &str) -> String {
     if names.is_empty() {
         return String::new();
     }
-    let row = |hit: &Value| [plain(&hit["kind"]), plain(&hit["name"]), about(hit), escaped(&command(hit, options))];
+    let kind = |hit: &NameHit| json!(hit.kind).as_str().unwrap_or_default().to_owned();
+    let row = |hit: &NameHit| [kind(hit), escaped(&hit.name), about(hit), escaped(&command(hit, options))];
     let header = ["kind", "name", "about", "open with"].map(str::to_owned);
     table(&std::iter::once(header).chain(names.iter().map(row)).collect::<Vec<_>>())
 }
 
-fn about(hit: &Value) -> String {
-    let help = plain(&hit["help"]);
+fn about(hit: &NameHit) -> String {
+    let help = escaped(hit.help.as_deref().unwrap_or_default());
     match help.char_indices().nth(HELP_CHARS_MAX) {
         Some((end, _)) => format!("{}…", &help[..end]),
         None if !help.is_empty() => help,
-        None if hit["parent"].is_string() => format!("of {}", plain(&hit["parent"])),
-        None if hit["kind"] == "metric" => plain(&hit["metric_type"]),
-        None => list(hit, "queries").iter().map(|query| plain(&query["signal"])).collect::<Vec<_>>().join(", "),
+        None if let Some(parent) = &hit.parent => format!("of {}", escaped(parent)),
+        None if hit.kind == NameHitKind::Metric => escaped(hit.metric_type.as_deref().unwrap_or_default()),
+        None => hit.queries.iter().map(|query| escaped(&query.signal)).collect::<Vec<_>>().join(", "),
     }
 }
 
-fn command(hit: &Value, options: &str) -> String {
-    let name = quoted(hit["name"].as_str().unwrap_or_default());
-    match (hit["kind"].as_str(), list(hit, "queries").first()) {
-        (Some("topic"), _) => format!("outrigger queue tail {name}"),
-        (Some("namespace"), _) => format!("outrigger cache tail --namespace {name}"),
+fn command(hit: &NameHit, options: &str) -> String {
+    let name = quoted(&hit.name);
+    match (hit.kind, hit.queries.first()) {
+        (NameHitKind::Topic, _) => format!("outrigger queue tail {name}"),
+        (NameHitKind::Namespace, _) => format!("outrigger cache tail --namespace {name}"),
         (_, Some(query)) => {
-            let command = match query["signal"].as_str() {
-                Some("spans") => "traces",
-                Some("metrics") => "metrics",
+            let command = match query.signal.as_str() {
+                "spans" => "traces",
+                "metrics" => "metrics",
                 _ => "logs",
             };
-            format!("outrigger {command}{options} {}", quoted(query["q"].as_str().unwrap_or_default()))
+            format!("outrigger {command}{options} {}", quoted(&query.q))
         }
         (_, None) => String::new(),
     }
 }
 
-fn missing(answer: &Value) -> Option<String> {
-    Some(match answer["cut_short"].as_str()? {
-        "indexing" | "replaying" => "the collector is still reading its data; ask again in a moment".to_owned(),
-        "bridge" => {
-            let bridges: Vec<String> = list(answer, "missing_bridges").iter().map(plain).collect();
+fn missing(response: &Names) -> Option<String> {
+    Some(match response.cut_short? {
+        NamesCutShort::Indexing | NamesCutShort::Replaying => {
+            "the collector is still reading its data; ask again in a moment".to_owned()
+        }
+        NamesCutShort::Bridge => {
+            let bridges: Vec<String> = response.missing_bridges.iter().map(|name| escaped(name)).collect();
             format!("no answer from {}", bridges.join(", "))
         }
-        "limit" => "there are more than the index holds, so those of the oldest data are left out".to_owned(),
-        "memory" => "the collector has too little memory to index all of its data".to_owned(),
-        "damaged" => "a part is damaged; `outrigger data check` names it".to_owned(),
-        "unreachable" => "a part could not be fetched from the bucket; ask again".to_owned(),
-        "missing" => "another collector is away or behind".to_owned(),
-        other => escaped(other),
+        NamesCutShort::Limit => {
+            "there are more than the index holds, so those of the oldest data are left out".to_owned()
+        }
+        NamesCutShort::Memory => "the collector has too little memory to index all of its data".to_owned(),
+        NamesCutShort::Damaged => "a part is damaged; `outrigger data check` names it".to_owned(),
+        NamesCutShort::Unreachable => "a part could not be fetched from the bucket; ask again".to_owned(),
+        NamesCutShort::Missing => "another collector is away or behind".to_owned(),
     })
-}
-
-fn plain(value: &Value) -> String {
-    escaped(value.as_str().unwrap_or_default())
 }

@@ -4,11 +4,12 @@
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
+use crate::logs_command::client::decode;
 use crate::logs_command::note;
 use crate::logs_command::view::{escaped, uncoloured};
-use crate::traces_command::{TimesArgs, duration, get, list, print};
-use basics::Timestamp;
-use serde_json::Value;
+use crate::traces_command::{TimesArgs, duration, get, print};
+use api_types::findings::{Fault, FaultFigures, Findings, NewPattern, SharedAttribute};
+use service::json::Time;
 use std::time::Duration;
 
 /// Show what is wrong: failures, slow work, new messages, and deployments.
@@ -30,45 +31,41 @@ pub(crate) struct FindingsArgs {
 pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
     let mut parameters = args.times.parameters();
     parameters.extend(args.limit.map(|limit| ("limit", limit.to_string())));
-    let answer = get(&args.connection.resolve(), "/api/v1/findings", &parameters, "").await?;
+    let json = get(&args.connection.resolve(), "/api/v1/findings", &parameters, "").await?;
     let typed = args.connection.url.as_deref().map_or_else(String::new, |url| format!(" --url {}", quoted(url)));
-    print(&answer, args.json, |answer| shown(answer, &typed))?;
-    let is_empty = ["faults", "patterns", "releases"].iter().all(|key| list(&answer, key).is_empty());
-    if is_empty && answer["cut_short"].is_null() {
-        note(match answer["scanned"].as_u64() {
-            Some(0) => "no data arrived in that time or before it; `outrigger demo` sends sample data",
+    let response: Findings = decode(&json)?;
+    print(&json, args.json, |_| shown(&response, &typed))?;
+    let is_empty = response.faults.is_empty() && response.patterns.is_empty() && response.releases.is_empty();
+    if is_empty && response.effort.cut_short.reason().is_none() {
+        note(match response.effort.scanned {
+            0 => "no data arrived in that time or before it; `outrigger demo` sends sample data",
             _ => "no findings: nothing got worse, or there is no earlier data to compare with",
         });
     }
-    if answer["has_more"] == true {
+    if response.has_more {
         note("there may be more findings; -n 50 shows up to 50 of each kind");
     }
     Ok(())
 }
 
 /// All findings as text. `options` are added to each command.
-fn shown(answer: &Value, options: &str) -> String {
+fn shown(response: &Findings, options: &str) -> String {
     let mut text = String::new();
-    let end = answer["range"]["end"].as_str().unwrap_or_default();
+    let end = response.range.end;
     let mut paragraph = |lines: Vec<String>| {
         if !text.is_empty() {
             text.push('\n');
         }
         lines.iter().for_each(|line| text.push_str(&format!("{line}\n")));
     };
-    for found in list(answer, "faults") {
+    for found in &response.faults {
         paragraph(fault(found, end, options));
     }
-    for found in list(answer, "patterns") {
+    for found in &response.patterns {
         paragraph(pattern(found, end, options));
     }
-    let releases = list(answer, "releases").iter().map(|release| {
-        format!(
-            "{} {} was deployed at {}",
-            plain(&release["service"]),
-            plain(&release["version"]),
-            second(&release["time"])
-        )
+    let releases = response.releases.iter().map(|release| {
+        format!("{} {} was deployed at {}", escaped(&release.service), escaped(&release.version), second(release.time))
     });
     let releases: Vec<String> = releases.collect();
     if !releases.is_empty() {
@@ -77,114 +74,108 @@ fn shown(answer: &Value, options: &str) -> String {
     text
 }
 
-fn fault(fault: &Value, end: &str, options: &str) -> Vec<String> {
-    let is_failure = fault["kind"] == "failure";
-    let service = plain(&fault["service"]);
-    let caller = fault["caller"]["name"].as_str().map(escaped);
-    let what = match fault["calls"]["name"].as_str().map(escaped) {
+fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
+    let is_failure = fault.kind == "failure";
+    let service = escaped(&fault.service);
+    let caller = fault.caller.as_ref().map(|caller| escaped(&caller.name));
+    let what = match fault.calls.as_ref().map(|callee| escaped(&callee.name)) {
         _ if let Some(caller) = &caller => format!("{service}: calls from {caller} fail"),
         Some(called) if is_failure => format!("{service}: calls to {called} fail"),
         Some(called) => format!("{service}: calls to {called} are slow"),
         None if is_failure => format!("{service} fails"),
         None => format!("{service} is slow"),
     };
-    let (during, before) = (&fault["during"], &fault["before"]);
-    let slow = duration(&fault["slow_from_nano"]);
-    let share = |of: &Value| match is_failure {
-        true => format!("{} of {} failed", of["errors"], of["spans"]),
-        false => format!("{} of {} took {slow} or more", of["slow"], of["spans"]),
+    let (during, before) = (&fault.during, &fault.before);
+    let slow = duration(fault.slow_from_nano);
+    let share = |of: &FaultFigures| match is_failure {
+        true => format!("{} of {} failed", of.errors, of.spans),
+        false => format!("{} of {} took {slow} or more", of.slow, of.spans),
     };
-    let only = &fault["only"];
-    let value = if only.is_null() { String::new() } else { format!(" for {}", attribute(only)) };
-    let bursts = fault["episodes"].as_u64().filter(|count| *count > 1);
+    let only = fault.only.as_ref();
+    let value = only.map_or_else(String::new, |only| format!(" for {}", attribute(&only.field, &only.value)));
+    let bursts = Some(fault.episodes).filter(|count| *count > 1);
     let bursts = bursts.map_or_else(String::new, |count| format!(", in {count} bursts"));
     let earlier =
-        if before["spans"] == 0 { "there were none before".to_owned() } else { format!("before, {}", share(before)) };
+        if before.spans == 0 { "there were none before".to_owned() } else { format!("before, {}", share(before)) };
     let mut lines = vec![
-        format!("{what}{value} {}{bursts}", times(fault)),
-        format!("  {}: {}; {earlier}", names(&fault["operations"]), share(during)),
+        format!("{what}{value} {}{bursts}", times(fault.since, fault.until)),
+        format!("  {}: {}; {earlier}", names(&fault.operations), share(during)),
     ];
-    if !only.is_null() {
-        lines.push(format!("  of the others, {}", share(&only["others"])));
+    if let Some(only) = only {
+        lines.push(format!("  of the others, {}", share(&only.others)));
     }
-    if let Some(refusal) = crate::traces_command::proxies::refusal(&fault["refusal"]) {
+    if let Some(refusal) = crate::traces_command::proxies::refusal(fault.refusal.as_deref()) {
         lines.push(format!("  {refusal}"));
-    } else if fault["caller"]["refused"] == true {
+    } else if fault.caller.as_ref().is_some_and(|caller| caller.refused) {
         lines
             .push("  refused with 503 on their way: a circuit breaker is open, or no instance is available".to_owned());
     }
-    if !fault["slow_from_nano"].is_null() {
-        let earlier = Some(&before["p95_nano"]).filter(|nanos| !nanos.is_null());
-        let earlier = earlier.map_or_else(String::new, |nanos| format!("; before, {}", duration(nanos)));
-        lines.push(format!("  95 % took up to {}{earlier}", duration(&during["p95_nano"])));
+    if fault.slow_from_nano.is_some() {
+        let earlier = before.p95_nano.map_or_else(String::new, |nanos| format!("; before, {}", duration(nanos)));
+        lines.push(format!("  95 % took up to {}{earlier}", duration(during.p95_nano)));
     }
-    if let Some(version) = fault["release"]["version"].as_str() {
-        let earlier = passed(&fault["release"]["time"], &fault["since"]);
-        lines.push(format!("  version {} was deployed {earlier} earlier", escaped(version)));
+    if let Some(release) = &fault.release {
+        let earlier = passed(release.time, fault.since);
+        lines.push(format!("  version {} was deployed {earlier} earlier", escaped(&release.version)));
     }
-    if !list(fault, "passed_on_by").is_empty() {
-        lines.push(format!("  affects {}", names(&fault["passed_on_by"])));
+    if !fault.passed_on_by.is_empty() {
+        lines.push(format!("  affects {}", names(&fault.passed_on_by)));
     }
-    lines.extend(in_common(fault));
-    lines.push(command("traces", fault, end, options));
+    lines.extend(in_common(&fault.shared));
+    lines.push(command("traces", &fault.q, (fault.since, fault.until), end, options));
     lines
 }
 
-fn pattern(pattern: &Value, end: &str, options: &str) -> Vec<String> {
+fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
     let mut lines = vec![
-        format!("{}: {}", plain(&pattern["service"]), escaped(&uncoloured(pattern["message"].as_str().unwrap_or("-")))),
-        format!("  logged {} times {}; {} times before", pattern["records"], times(pattern), pattern["before"]),
+        format!("{}: {}", escaped(&pattern.service), escaped(&uncoloured(&pattern.message))),
+        format!(
+            "  logged {} times {}; {} times before",
+            pattern.records,
+            times(pattern.since, pattern.until),
+            pattern.before
+        ),
     ];
-    lines.extend(in_common(pattern));
-    lines.push(command("logs", pattern, end, options));
+    lines.extend(in_common(&pattern.shared));
+    lines.push(command("logs", &pattern.q, (pattern.since, pattern.until), end, options));
     lines
 }
 
-fn in_common(finding: &Value) -> Option<String> {
-    let shared: Vec<String> = list(finding, "shared").iter().map(attribute).collect();
+fn in_common(shared: &[SharedAttribute]) -> Option<String> {
+    let shared: Vec<String> = shared.iter().map(|one| attribute(&one.field, &one.value)).collect();
     (!shared.is_empty()).then(|| format!("  in common: {}", shared.join(", ")))
 }
 
-fn attribute(one: &Value) -> String {
-    format!("{}={}", plain(&one["field"]), plain(&one["value"]))
+fn attribute(field: &str, value: &str) -> String {
+    format!("{}={}", escaped(field), escaped(value))
 }
 
 /// The command that shows the records of a finding.
-fn command(name: &str, finding: &Value, end: &str, options: &str) -> String {
-    let start = plain(&finding["since"]);
+fn command(name: &str, query: &str, (start, until): (Time, Option<Time>), end: Time, options: &str) -> String {
     // The end of a range is exclusive.
-    let end = match finding["until"].as_str().and_then(Timestamp::parse_rfc3339) {
-        Some(last) => last.saturating_add(Duration::from_nanos(1)).to_string(),
-        None => escaped(end),
-    };
-    format!("  outrigger {name} --start {start} --end {end}{options} {}", quoted(&plain(&finding["q"])))
+    let end = until.map_or(end.timestamp(), |last| last.timestamp().saturating_add(Duration::from_nanos(1)));
+    format!("  outrigger {name} --start {start} --end {end}{options} {}", quoted(&escaped(query)))
 }
 
-fn times(finding: &Value) -> String {
-    let since = format!("since {}", second(&finding["since"]));
-    if finding["until"].is_null() { since } else { format!("{since} until {}", second(&finding["until"])) }
+fn times(since: Time, until: Option<Time>) -> String {
+    let until = until.map(|until| format!(" until {}", second(until)));
+    format!("since {}{}", second(since), until.unwrap_or_default())
 }
 
-fn plain(value: &Value) -> String {
-    escaped(value.as_str().unwrap_or("-"))
-}
-
-fn names(values: &Value) -> String {
-    let names: Vec<String> = values.as_array().into_iter().flatten().map(plain).collect();
+fn names(values: &[Box<str>]) -> String {
+    let names: Vec<String> = values.iter().map(|name| escaped(name)).collect();
     names.join(", ")
 }
 
 /// A time to the second.
-pub(crate) fn second(time: &Value) -> String {
-    let time = plain(time);
+pub(crate) fn second(time: Time) -> String {
+    let time = time.to_string();
     time.split_once('.').map_or_else(|| time.clone(), |(whole, _)| format!("{whole}Z"))
 }
 
 /// The duration between two times.
-fn passed(from: &Value, to: &Value) -> String {
-    let time = |value: &Value| value.as_str().and_then(Timestamp::parse_rfc3339);
-    let Some((from, to)) = time(from).zip(time(to)) else { return "a little".to_owned() };
-    match to.since(from).as_secs() {
+fn passed(from: Time, to: Time) -> String {
+    match to.timestamp().since(from.timestamp()).as_secs() {
         seconds @ 0..120 => format!("{seconds} s"),
         seconds => format!("{} min", seconds / 60),
     }

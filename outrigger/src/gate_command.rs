@@ -6,9 +6,11 @@ pub(crate) mod report;
 
 use crate::connection::{Connection, ConnectionArgs};
 use crate::failure::Failure;
+use crate::logs_command::client::decode;
 use crate::logs_command::note;
 use crate::logs_command::view::escaped;
 use crate::traces_command::{get, print};
+use api_types::gate::Gate;
 use report::{Format, Report};
 use serde_json::Value;
 use service::config::ConfigDuration;
@@ -68,9 +70,9 @@ fn duration(text: &str) -> Result<ConfigDuration, String> {
 /// `outrigger gate`
 pub(crate) async fn run(args: GateArgs) -> Result<(), Failure> {
     let connection = args.connection.resolve();
-    let answer = watch(&args, &connection).await?;
-    let report = Report::of_gate(&answer, &connection);
-    print(&answer, false, |answer| if args.json { report::json(answer) } else { report.shown(args.format) })?;
+    let (response, json) = watch(&args, &connection).await?;
+    let report = Report::of_gate(&response, &connection);
+    print(&json, false, |json| if args.json { report::json(json) } else { report.shown(args.format) })?;
     if let Some(path) = &args.junit {
         warn_unless_written(std::fs::write(path, report.junit(&args.service)), "the JUnit file");
     }
@@ -81,12 +83,12 @@ pub(crate) async fn run(args: GateArgs) -> Result<(), Failure> {
             "the job's summary",
         );
     }
-    let summary = escaped(answer["summary"].as_str().unwrap_or_default());
-    match answer["verdict"].as_str() {
-        Some("no_worse") => Ok(()),
-        Some("worse") => Err(Failure::verdict(1, summary)),
-        Some("inconclusive") if answer["cut_short"].is_null() => Err(Failure::verdict(2, summary)),
-        Some(_) | None => Err(Failure::unavailable(summary)),
+    let summary = escaped(&response.summary);
+    match response.verdict.as_str() {
+        "no_worse" => Ok(()),
+        "worse" => Err(Failure::verdict(1, summary)),
+        "inconclusive" if response.effort.cut_short.reason().is_none() => Err(Failure::verdict(2, summary)),
+        _ => Err(Failure::unavailable(summary)),
     }
 }
 
@@ -98,7 +100,7 @@ fn warn_unless_written(result: std::io::Result<()>, what: &str) {
 }
 
 /// Asks until the answer is final, or patience is lost.
-async fn watch(args: &GateArgs, connection: &Connection) -> Result<Value, Failure> {
+async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value), Failure> {
     let length = args.length.or(args.at.is_none().then_some(LENGTH_DEFAULT));
     let pause = (length.unwrap_or(LENGTH_DEFAULT).0 / 20).clamp(PAUSES.0, PAUSES.1);
     let milliseconds = |duration: Option<ConfigDuration>| duration.map(|it| format!("{}ms", it.0.as_millis()));
@@ -125,24 +127,22 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<Value, Failur
             // A collector that has never answered is more likely a wrong address than a restart.
             Err(failure) if has_answered && !is_late && failure.is_unavailable() => failure.message,
             Err(failure) => return Err(failure),
-            Ok(answer) if answer["verdict"].is_null() => {
-                return Err(Failure::unavailable("the answer has no verdict; is this a collector?".to_owned()));
-            }
-            Ok(answer) => {
-                let is_watching = answer["reason"] == "too_early";
-                if !has_answered && answer["is_final"] == true && args.at.is_none() && since.is_none() {
+            Ok(json) => {
+                let response: Gate = decode(&json)?;
+                let is_watching = response.reason.as_deref() == Some("too_early");
+                if !has_answered && response.is_final && args.at.is_none() && since.is_none() {
                     note(
                         "this verdict is about earlier records; if the version is being deployed again, add --since now",
                     );
                 }
-                if args.at.is_some() || answer["is_final"] == true || (is_late && !is_watching) {
-                    return Ok(answer);
+                if args.at.is_some() || response.is_final || (is_late && !is_watching) {
+                    return Ok((response, json));
                 }
                 has_answered = true;
                 // A relative time must not move with each look.
-                since = answer["since"].as_str().map(str::to_owned).or(since);
+                since = response.since.map(|since| since.to_string()).or(since);
                 progress = if is_watching { Instant::now() } else { progress };
-                escaped(answer["summary"].as_str().unwrap_or_default())
+                escaped(&response.summary)
             }
         };
         if state != told {

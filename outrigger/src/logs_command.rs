@@ -169,7 +169,7 @@ async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page
         whole.records.extend(page.records);
         whole.cut_short =
             whole.cut_short.take().filter(|reason| reason != "missing" || page.cut_short.is_none()).or(page.cut_short);
-        if whole.missing.is_null() {
+        if whole.missing.is_empty() {
             whole.missing = page.missing;
         }
         whole.next = page.next.clone();

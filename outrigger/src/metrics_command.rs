@@ -7,9 +7,11 @@ mod histograms;
 
 use crate::connection::{Connection, ConnectionArgs};
 use crate::failure::Failure;
+use crate::logs_command::client::decode;
 use crate::logs_command::view::escaped;
 use crate::logs_command::{note, terminal_columns};
 use crate::traces_command::{TimesArgs, get, list, print};
+use api_types::names::Names;
 use chart::Line;
 use serde_json::Value;
 use std::io::{self, IsTerminal};
@@ -79,14 +81,14 @@ async fn mistyped(connection: &Connection, query: &str) -> Option<String> {
     let suffix = ["_bucket", "_sum", "_count"].into_iter().find(|suffix| typed.ends_with(suffix)).unwrap_or_default();
     let family = typed.strip_suffix(suffix)?;
     let parameters = [("q", family.to_owned()), ("kind", "metric".to_owned())];
-    let answer = get(connection, "/api/v1/names", &parameters, family).await.ok()?;
-    let hits = list(&answer, "names");
-    if !answer["cut_short"].is_null() || hits.iter().any(|hit| hit["name"] == typed) {
+    let Names { names: hits, cut_short, .. } =
+        get(connection, "/api/v1/names", &parameters, family).await.and_then(decode).ok()?;
+    if cut_short.is_some() || hits.iter().any(|hit| hit.name == typed) {
         return None;
     }
     let nearest = hits.first()?;
-    let has_suffixes = nearest["metric_type"] == "histogram" || nearest["metric_type"] == "summary";
-    let meant = format!("{}{}", nearest["name"].as_str()?, if has_suffixes { suffix } else { "" });
+    let has_suffixes = matches!(nearest.metric_type.as_deref(), Some("histogram" | "summary"));
+    let meant = format!("{}{}", nearest.name, if has_suffixes { suffix } else { "" });
     (meant != typed).then(|| format!("no series matches `{typed}`; did you mean `{}`?", escaped(&meant)))
 }
 

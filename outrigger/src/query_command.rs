@@ -5,10 +5,12 @@
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::ApiClient;
+use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::{Palette, View, columns_of, escaped, fitted, json_line, uncoloured};
 use crate::logs_command::{explain, follow, note, nothing, terminal_columns};
-use serde_json::{Map, Value, json};
+use api_types::no_results::Nothing;
+use api_types::search::{QueryRecords, QueryResponse, QueryTable, SearchResponse};
+use serde_json::{Value, json};
 use std::io::{self, IsTerminal, Write};
 
 /// A column is never narrowed below this to fit the terminal.
@@ -69,9 +71,9 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     if args.explain {
         body["explain"] = json!(true);
     }
-    let answer = client.ask(&body, &args.query).await?;
+    let response: QueryResponse = decode(client.ask(&body, &args.query).await?)?;
     let columns = io::stdout().is_terminal().then(terminal_columns);
-    let text = if args.json { json_lines(&answer, columns.is_some()) } else { shown(&answer, columns) };
+    let text = if args.json { json_lines(&response, columns.is_some()) } else { shown(&response, columns) };
     let mut stdout = io::stdout().lock();
     match stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
@@ -79,29 +81,35 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
         }
         Ok(()) | Err(_) => {}
     }
-    if let Some(text) = follow::incomplete_text(&answer) {
+    if let Some(text) = follow::incomplete_text(response.completeness()) {
         note(&text);
     }
-    if answer["nothing"].is_object() {
-        eprint!("{}", why_nothing(&answer["nothing"]));
-    } else if answer["cut_short"].is_null()
-        && [list(&answer, "rows"), list(&answer, "records")].iter().all(|rows| rows.is_empty())
-    {
+    let has_rows = matches!(&response, QueryResponse::Table(table) if !table.rows.is_empty());
+    if let Some(nothing) = response.nothing() {
+        eprint!("{}", why_nothing(nothing));
+    } else if response.completeness().reason().is_none() && !has_rows && response.records().is_empty() {
         note("there are no rows");
     }
-    if answer["explain"].is_object() {
-        let (scanned, took_ms) = (answer["scanned"].as_u64(), answer["took_ms"].as_f64());
-        eprint!("{}", explain::describe(&answer["explain"], scanned.unwrap_or(0), took_ms.unwrap_or(0.0)));
+    let (explained, scanned, took_ms, has_more) = match response {
+        QueryResponse::Table(QueryTable { summary, .. }) | QueryResponse::Records(QueryRecords { summary, .. }) => {
+            (summary.explain, summary.scanned, summary.took_ms, summary.has_more)
+        }
+        QueryResponse::WithoutPipes(SearchResponse { summary, .. }) => {
+            (summary.explain, summary.scanned, summary.took_ms, summary.next.is_some())
+        }
+    };
+    if let Some(explained) = &explained {
+        eprint!("{}", explain::describe(explained, scanned, took_ms));
     }
-    if answer["has_more"] == true || answer["next"].is_string() {
+    if has_more {
         note("there are more rows; ask for them with --limit");
     }
     Ok(())
 }
 
 /// Explains an empty result: the query matched nothing, or no record has a field that the pipes use.
-fn why_nothing(why: &Value) -> String {
-    let is_of_query = !list(why, "conditions").is_empty();
+fn why_nothing(why: &Nothing) -> String {
+    let is_of_query = !why.conditions.is_empty();
     match nothing::unknown_fields(why) {
         Some(text) if !is_of_query => format!("note: {text}\n"),
         Some(_) | None => nothing::describe(Some(why)),
@@ -109,28 +117,22 @@ fn why_nothing(why: &Value) -> String {
 }
 
 /// Rows of a table as objects, records as the API gives them.
-fn json_lines(answer: &Value, is_for_terminal: bool) -> String {
-    let names: Vec<&str> = list(answer, "columns").iter().filter_map(Value::as_str).collect();
-    let rows = list(answer, "rows").iter().filter_map(Value::as_array).map(|row| {
-        let entries = names.iter().zip(row).map(|(name, value)| ((*name).to_owned(), value.clone()));
-        Value::Object(entries.collect::<Map<String, Value>>())
-    });
-    let records = list(answer, "records").iter().cloned();
-    rows.chain(records).map(|row| json_line(&row, is_for_terminal)).collect()
-}
-
-fn list<'a>(answer: &'a Value, key: &str) -> &'a [Value] {
-    answer[key].as_array().map_or(&[], Vec::as_slice)
+fn json_lines(response: &QueryResponse, is_for_terminal: bool) -> String {
+    let QueryResponse::Table(table) = response else {
+        return response.records().iter().map(|record| json_line(record, is_for_terminal)).collect();
+    };
+    let rows = table.rows.iter().map(|row| table.columns.iter().cloned().zip(row.iter().cloned()).collect::<Value>());
+    rows.map(|row| json_line(&row, is_for_terminal)).collect()
 }
 
 /// The readable form: a table, or one record per line.
-pub(crate) fn shown(answer: &Value, columns: Option<usize>) -> String {
-    if answer["columns"].is_array() {
-        return table(answer, columns);
+pub(crate) fn shown(response: &QueryResponse, columns: Option<usize>) -> String {
+    if let QueryResponse::Table(result) = response {
+        return table(&result.columns, &result.rows, columns);
     }
     let view = View { palette: Palette::Plain, columns, shows_bodies: false };
     let mut out = String::new();
-    for record in list(answer, "records") {
+    for record in response.records() {
         let mut record = record.clone();
         // Fields made by pipes are shown with the attributes, and replace one of the same name.
         if let Some(Value::Object(fields)) = record.get_mut("fields").map(Value::take) {
@@ -144,9 +146,8 @@ pub(crate) fn shown(answer: &Value, columns: Option<usize>) -> String {
     out
 }
 
-fn table(answer: &Value, columns: Option<usize>) -> String {
-    let header: Vec<String> = list(answer, "columns").iter().map(cell_text).collect();
-    let rows: Vec<&Vec<Value>> = list(answer, "rows").iter().filter_map(Value::as_array).collect();
+pub(crate) fn table(names: &[impl AsRef<str>], rows: &[Vec<Value>], columns: Option<usize>) -> String {
+    let header: Vec<String> = names.iter().map(|name| cell_text(&name.as_ref().into())).collect();
     let texts: Vec<Vec<String>> = rows.iter().map(|row| row.iter().map(cell_text).collect()).collect();
     let mut widths: Vec<usize> = header.iter().map(|text| columns_of(text)).collect();
     for row in &texts {

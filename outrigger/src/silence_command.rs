@@ -2,7 +2,9 @@
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::ApiClient;
+use crate::logs_command::client::{ApiClient, decode};
+use api_types::silences::{AddedSilence, ShownSilence, SilenceList};
+use collector::Matcher;
 use serde_json::{Value, json};
 
 /// The subcommands of `outrigger silence`.
@@ -58,18 +60,19 @@ pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
             let matchers: Vec<Value> = matchers.iter().map(|text| matcher_of(text)).collect();
             let by = by.or_else(|| std::env::var("USER").ok());
             let body = json!({ "matchers": matchers, "for": duration, "until": until, "reason": reason, "by": by });
-            let added = client(&connection, "/api/v1/silences/add")?.ask(&body, "").await?;
-            eprintln!("silenced until {}; alerts that match now: {}", text(&added["until"]), added["alerts"]);
-            crate::print(&format!("{}\n", text(&added["id"])))
+            let added: AddedSilence =
+                client(&connection, "/api/v1/silences/add")?.ask(&body, "").await.and_then(decode)?;
+            eprintln!("silenced until {}; alerts that match now: {}", added.until, added.alerts);
+            crate::print(&format!("{}\n", text(&added.id)))
         }
         SilenceCommand::List { json, connection } => {
-            let answer = client(&connection, "/api/v1/silences")?.get("").await?;
-            let silences = answer["silences"].as_array().map_or(&[][..], Vec::as_slice);
+            let SilenceList::<Value> { silences } = decode(client(&connection, "/api/v1/silences")?.get("").await?)?;
             if silences.is_empty() {
                 eprintln!("there are no silences");
             }
-            let shown = |silence: &Value| if json { format!("{silence}\n") } else { described(silence) };
-            crate::print(&silences.iter().map(shown).collect::<String>())
+            let shown =
+                |silence: &Value| if json { Ok(format!("{silence}\n")) } else { decode(silence).map(described) };
+            crate::print(&silences.iter().map(shown).collect::<Result<String, _>>()?)
         }
         SilenceCommand::End { id, connection } => {
             client(&connection, "/api/v1/silences/end")?.ask(&json!({ "id": id }), "").await?;
@@ -93,22 +96,21 @@ fn matcher_of(text: &str) -> Value {
     json!({ "name": text[..place].trim(), "value": value, "isRegex": is_regex, "isEqual": is_equal })
 }
 
-fn described(silence: &Value) -> String {
-    let list = |key: &str| silence[key].as_array().into_iter().flatten();
-    let matcher = |one: &Value| {
+fn described(silence: ShownSilence<Matcher>) -> String {
+    let matcher = |one: &Matcher| {
         let sign =
-            OPERATORS.iter().find(|(_, is_regex, is_equal)| one["isRegex"] == *is_regex && one["isEqual"] == *is_equal);
-        format!(" {}{}{:?}", text(&one["name"]), sign.map_or("=", |operator| operator.0), text(&one["value"]))
+            OPERATORS.iter().find(|(_, is_regex, is_equal)| one.is_regex == *is_regex && one.is_equal == *is_equal);
+        format!(" {}{}{:?}", text(&one.name), sign.map_or("=", |operator| operator.0), text(&one.value))
     };
-    let [id, until, by, reason] = ["id", "until", "by", "reason"].map(|key| text(&silence[key]));
-    let matchers: String = list("matchers").map(matcher).collect();
-    let made_in = silence["made_in"].is_string().then(|| format!("  made in {}\n", text(&silence["made_in"])));
+    let (id, until, by, reason) = (text(&silence.id), silence.until, text(&silence.by), text(&silence.reason));
+    let matchers: String = silence.matchers.iter().map(matcher).collect();
+    let made_in = silence.made_in.map(|name| format!("  made in {}\n", text(&name)));
     let notes: String =
-        list("missing_in").map(|name| format!("  not yet in {}\n", text(name))).chain(made_in).collect();
-    format!("{id} {matchers}\n  until {until}, by {by}: {reason}\n  alerts that match: {}\n{notes}", silence["alerts"])
+        silence.missing_in.iter().map(|name| format!("  not yet in {}\n", text(name))).chain(made_in).collect();
+    format!("{id} {matchers}\n  until {until}, by {by}: {reason}\n  alerts that match: {}\n{notes}", silence.alerts)
 }
 
 /// Other people wrote these texts, so control characters do not reach the terminal.
-fn text(value: &Value) -> String {
-    value.as_str().unwrap_or_default().replace(char::is_control, " ")
+fn text(value: &str) -> String {
+    value.replace(char::is_control, " ")
 }

@@ -1,4 +1,5 @@
 //! Tests of the program as a whole, against its documentation and earlier releases.
 
 mod documented_commands;
+pub(crate) mod fixtures;
 mod promised_names;

@@ -9,10 +9,18 @@ mod waterfall;
 use crate::connection::{Connection, ConnectionArgs};
 use crate::failure::Failure;
 use crate::findings_command::quoted;
-use crate::logs_command::client::{ApiClient, encoded};
+use crate::logs_command::client::{ApiClient, decode, encoded};
 use crate::logs_command::view::{escaped, json_line};
 use crate::logs_command::{follow, note, nothing, terminal_columns};
-use crate::query_command::shown;
+use crate::query_command::{self, shown};
+use api_types::completeness::Completeness;
+use api_types::no_results::Nothing;
+use api_types::search::{QueryResponse, SearchResponse};
+use api_types::services::{
+    GraphEdge, OperationFigures, Operations, RequestFigures, ServiceFigures, ServiceGraph, Services,
+};
+use api_types::traces::{ClockSkew, TraceSummary, Traces};
+use serde::Deserialize;
 use serde_json::{Value, json};
 use std::io::{self, IsTerminal};
 
@@ -107,10 +115,11 @@ pub(crate) async fn traces(args: TracesArgs) -> Result<(), Failure> {
         if let Some(limit) = args.limit {
             body["limit"] = json!(limit.to_string());
         }
-        let answer = ApiClient::of(&connection, "/api/v1/spans/query")?.ask(&body, &args.query).await?;
+        let json = ApiClient::of(&connection, "/api/v1/spans/query")?.ask(&body, &args.query).await?;
+        let response: QueryResponse = decode(&json)?;
         // A `|` may also be inside quotes. Then the query has no pipe, and the user wants traces after all.
-        if answer.get("has_more").is_some() {
-            return print(&answer, args.json, |answer| shown(answer, columns()));
+        if !matches!(response, QueryResponse::WithoutPipes(_)) {
+            return print(&json, args.json, |_| shown(&response, columns()));
         }
     }
     let mut parameters = args.times.parameters();
@@ -119,13 +128,14 @@ pub(crate) async fn traces(args: TracesArgs) -> Result<(), Failure> {
     if args.slowest {
         parameters.push(("order", "slowest".to_owned()));
     }
-    let answer = get(&connection, "/api/v1/traces/search", &parameters, &args.query).await?;
-    print(&answer, args.json, |answer| table(&TRACES, list(answer, "traces")))?;
-    let shown = list(&answer, "traces").len();
-    if shown == 0 && answer["cut_short"].is_null() {
+    let json = get(&connection, "/api/v1/traces/search", &parameters, &args.query).await?;
+    let response: Traces<'_> = decode(&json)?;
+    print(&json, args.json, |_| table(&TRACES, response.traces.iter().map(trace_cells)))?;
+    let shown = response.traces.len();
+    if shown == 0 && response.effort.cut_short.reason().is_none() {
         // Ask why no span matched, since a trace is found by any of its spans.
         let found = why_nothing(&connection, &args.times, &args.query).await?;
-        let reasons = nothing::reasons(found.get("nothing"));
+        let reasons = nothing::reasons(found.as_ref());
         match reasons.as_slice() {
             [] => note("no trace matches; widen --since, or see what came in with `outrigger services`"),
             reasons => eprintln!("no trace matches\n{}", reasons.join("\n")),
@@ -142,28 +152,40 @@ pub(crate) async fn traces(args: TracesArgs) -> Result<(), Failure> {
 pub(crate) async fn trace(args: TraceArgs) -> Result<(), Failure> {
     let path = format!("/api/v1/traces/{}", encoded(&args.trace_id));
     if args.journey {
-        let answer = get(&args.connection.resolve(), &format!("{path}/journey"), &[], "").await?;
-        return print(&answer, args.json, journey::drawn);
+        let json = get(&args.connection.resolve(), &format!("{path}/journey"), &[], "").await?;
+        let response = decode(&json)?;
+        return print(&json, args.json, |_| journey::drawn(&response));
     }
-    let answer = get(&args.connection.resolve(), &path, &[], "").await?;
-    print(&answer, args.json, |answer| waterfall::drawn(answer, columns().unwrap_or(WIDTH_DEFAULT)))
+    let json = get(&args.connection.resolve(), &path, &[], "").await?;
+    let response = decode(&json)?;
+    print(&json, args.json, |_| waterfall::drawn(&response, columns().unwrap_or(WIDTH_DEFAULT)))
 }
 
 /// `outrigger services`
 pub(crate) async fn services(args: ServicesArgs) -> Result<(), Failure> {
-    let (path, key, columns): (String, &str, &[Column]) = match &args.service {
-        Some(service) => (format!("/api/v1/services/{}/operations", encoded(service)), "operations", &OPERATIONS),
-        None if args.calls => ("/api/v1/services/graph".to_owned(), "edges", &CALLS),
-        None => ("/api/v1/services".to_owned(), "services", &SERVICES),
+    let path = match &args.service {
+        Some(service) => format!("/api/v1/services/{}/operations", encoded(service)),
+        None if args.calls => "/api/v1/services/graph".to_owned(),
+        None => "/api/v1/services".to_owned(),
     };
     let connection = args.connection.resolve();
-    let answer = get(&connection, &path, &args.times.parameters(), "").await?;
-    print(&answer, args.json, |answer| table(columns, list(answer, key)) + &proxy_lines(list(answer, key)))?;
-    if list(&answer, key).is_empty() && answer["cut_short"].is_null() {
+    let json = get(&connection, &path, &args.times.parameters(), "").await?;
+    let (names, rows, effort): (&[&str], Vec<FiguresRow>, _) = if args.service.is_some() {
+        let Operations { operations, effort, .. } = decode(&json)?;
+        (&["name", "kind"], operations.into_iter().map(operation_row).collect(), effort)
+    } else if args.calls {
+        let ServiceGraph { edges, effort, .. } = decode(&json)?;
+        (&["from", "to"], edges.into_iter().map(call_row).collect(), effort)
+    } else {
+        let Services { services, effort, .. } = decode(&json)?;
+        (&["service"], services.into_iter().map(service_row).collect(), effort)
+    };
+    print(&json, args.json, |_| figures_table(names, &rows) + &proxy_lines(&rows))?;
+    if rows.is_empty() && effort.cut_short.reason().is_none() {
         if let Some(service) = &args.service {
             let query = format!("service=\"{}\"", service.replace('\\', r"\\").replace('"', r#"\""#));
             let found = why_nothing(&connection, &args.times, &query).await?;
-            if let Some(told) = near_services(&found["nothing"]) {
+            if let Some(told) = near_services(found.as_ref()) {
                 note(&told);
                 return Ok(());
             }
@@ -178,29 +200,25 @@ pub(crate) async fn services(args: ServicesArgs) -> Result<(), Failure> {
 }
 
 /// A line for each service or call that has a proxy.
-fn proxy_lines(rows: &[Value]) -> String {
-    let line = |row: &Value| {
-        let name = match row.get("from") {
-            Some(from) => format!("{} to {}", text(from), text(&row["to"])),
-            None => text(&row["service"]),
-        };
-        Some(format!("  {name}: {}\n", proxies::summary(&row["proxy"])?))
-    };
+fn proxy_lines(rows: &[FiguresRow]) -> String {
+    let line =
+        |row: &FiguresRow| Some(format!("  {}: {}\n", row.proxy_name, proxies::summary(row.figures.proxy.as_ref()?)));
     let lines: String = rows.iter().filter_map(line).collect();
     if lines.is_empty() { lines } else { format!("\nsidecars and gateways\n{lines}") }
 }
 
 /// Asks why no span matches.
-async fn why_nothing(connection: &Connection, times: &TimesArgs, query: &str) -> Result<Value, Failure> {
+async fn why_nothing(connection: &Connection, times: &TimesArgs, query: &str) -> Result<Option<Nothing>, Failure> {
     let why = [("limit", "1".to_owned()), ("why", "true".to_owned()), ("q", query.to_owned())];
     let asked: Vec<_> = times.parameters().into_iter().chain(why).collect();
-    get(connection, "/api/v1/spans/search", &asked, query).await
+    let response: SearchResponse = decode(get(connection, "/api/v1/spans/search", &asked, query).await?)?;
+    Ok(response.summary.nothing)
 }
 
 /// The services whose names are similar to one that sent nothing, if there are any.
-fn near_services(nothing: &Value) -> Option<String> {
+fn near_services(nothing: Option<&Nothing>) -> Option<String> {
     // A suggestion with a star is a pattern, not a service name.
-    let near = list(nothing, "near").iter().map(|near| text(&near["found"])).filter(|name| !name.starts_with('*'));
+    let near = nothing?.near.iter().map(|near| text(&near.found)).filter(|name| !name.starts_with('*'));
     let near: Vec<String> = near.collect();
     let first = near.first()?;
     Some(format!(
@@ -233,7 +251,7 @@ pub(crate) async fn get(
 pub(crate) fn print(answer: &Value, as_json: bool, render: impl FnOnce(&Value) -> String) -> Result<(), Failure> {
     let text = if as_json { json_line(answer, io::stdout().is_terminal()) } else { render(answer) };
     crate::print(&text)?;
-    if let Some(text) = follow::incomplete_text(answer) {
+    if let Some(text) = Completeness::deserialize(answer).ok().as_ref().and_then(follow::incomplete_text) {
         note(&text);
     }
     Ok(())
@@ -243,45 +261,57 @@ pub(crate) fn list<'a>(answer: &'a Value, key: &str) -> &'a [Value] {
     answer[key].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// A column of a table: its name, and the function that renders its cells.
-type Column = (&'static str, fn(&Value) -> String);
+const TRACES: [&str; 7] = ["trace", "begun", "took", "spans", "errors", "service", "name"];
+const FIGURES: [&str; 6] = ["requests", "a second", "errors", "p50", "p95", "p99"];
 
-const TRACES: [Column; 7] = [
-    ("trace", |trace| text(&trace["trace_id"])),
-    ("begun", |trace| text(&trace["time"])),
-    ("took", |trace| duration(&trace["duration_nano"])),
-    ("spans", |trace| trace["spans"].to_string()),
-    ("errors", |trace| trace["errors"].to_string()),
-    ("service", trace_service),
-    ("name", trace_name),
-];
-const FIGURES: [Column; 6] = [
-    ("requests", |row| row["requests"].to_string()),
-    ("a second", |row| format!("{:.2}", row["rate_per_s"].as_f64().unwrap_or(0.0))),
-    ("errors", errors),
-    ("p50", |row| duration(&row["p50_nano"])),
-    ("p95", |row| duration(&row["p95_nano"])),
-    ("p99", |row| duration(&row["p99_nano"])),
-];
-const SERVICES: [Column; 7] = with_figures([("service", |row| text(&row["service"]))]);
-const OPERATIONS: [Column; 8] = with_figures([("name", |row| text(&row["name"])), ("kind", |row| text(&row["kind"]))]);
-const CALLS: [Column; 8] = with_figures([("from", |row| text(&row["from"])), ("to", |row| text(&row["to"]))]);
+fn trace_cells(trace: &TraceSummary<'_>) -> Vec<String> {
+    vec![
+        text(&trace.trace_id),
+        trace.time.to_string(),
+        duration(trace.duration_nano),
+        trace.spans.to_string(),
+        trace.errors.to_string(),
+        trace_service(trace),
+        trace_name(trace),
+    ]
+}
+
+/// A service, an operation or a call.
+struct FiguresRow {
+    /// The cells before the figures.
+    names: Vec<String>,
+    /// Its name in the list of proxies.
+    proxy_name: String,
+    figures: RequestFigures,
+}
+
+fn service_row(service: ServiceFigures<'_>) -> FiguresRow {
+    let name = text(&service.service);
+    FiguresRow { names: vec![name.clone()], proxy_name: name, figures: service.requests }
+}
+
+fn operation_row(operation: OperationFigures<'_>) -> FiguresRow {
+    FiguresRow { names: vec![text(&operation.name), text(&operation.kind)], ..service_row(operation.figures) }
+}
+
+fn call_row(edge: GraphEdge<'_>) -> FiguresRow {
+    let names = vec![text(&edge.from), text(&edge.to)];
+    FiguresRow { proxy_name: names.join(" to "), names, figures: edge.requests }
+}
 
 /// The given columns, followed by the columns of figures.
-const fn with_figures<const NAMES: usize, const ALL: usize>(names: [Column; NAMES]) -> [Column; ALL] {
-    assert!(NAMES + FIGURES.len() == ALL);
-    let mut all = [FIGURES[0]; ALL];
-    let mut place = 0;
-    while place < ALL {
-        all[place] = if place < NAMES { names[place] } else { FIGURES[place - NAMES] };
-        place += 1;
-    }
-    all
+fn figures_table(names: &[&str], rows: &[FiguresRow]) -> String {
+    let cells = |FiguresRow { names, figures, .. }: &FiguresRow| {
+        let counts = [figures.requests.to_string(), format!("{:.2}", figures.rate_per_s), errors(figures)];
+        let percentiles = [figures.p50_nano, figures.p95_nano, figures.p99_nano].map(duration);
+        names.iter().cloned().chain(counts).chain(percentiles).collect()
+    };
+    table(&[names, &FIGURES].concat(), rows.iter().map(cells))
 }
 
 /// How many failed, and their share.
-fn errors(row: &Value) -> String {
-    let (errors, requests) = (row["errors"].as_u64().unwrap_or(0), row["requests"].as_u64().unwrap_or(0));
+fn errors(figures: &RequestFigures) -> String {
+    let RequestFigures { errors, requests, .. } = *figures;
     if errors == 0 || requests == 0 {
         return errors.to_string();
     }
@@ -290,28 +320,28 @@ fn errors(row: &Value) -> String {
 }
 
 /// A line for each wrong clock of a trace.
-fn clock_lines(trace: &Value) -> String {
-    list(trace, "clock_skews").iter().map(|skew| text(&skew["message"]) + "\n").collect()
+fn clock_lines(skews: Option<&[ClockSkew]>) -> String {
+    skews.into_iter().flatten().map(|skew| text(&skew.message) + "\n").collect()
 }
 
-fn trace_service(trace: &Value) -> String {
-    text(&trace[if trace["first"].is_object() { "first" } else { "root" }]["service"])
+fn trace_service(trace: &TraceSummary<'_>) -> String {
+    text(trace.first.as_ref().or(trace.root.as_ref()).map_or("", |span| &span.service))
 }
 
-fn trace_name(trace: &Value) -> String {
-    match trace.get("first") {
-        Some(first) => format!("{} (not the root)", text(&first["name"])),
-        None => text(&trace["root"]["name"]),
+fn trace_name(trace: &TraceSummary<'_>) -> String {
+    match &trace.first {
+        Some(first) => format!("{} (not the root)", text(&first.name)),
+        None => text(trace.root.as_ref().map_or("", |root| &root.name)),
     }
 }
 
-fn text(value: &Value) -> String {
-    value.as_str().filter(|text| !text.is_empty()).map_or_else(|| "-".to_owned(), escaped)
+fn text(text: &str) -> String {
+    if text.is_empty() { "-".to_owned() } else { escaped(text) }
 }
 
 /// A duration with three significant digits.
-pub(crate) fn duration(nanos: &Value) -> String {
-    let Some(nanos) = nanos.as_i64() else { return "-".to_owned() };
+pub(crate) fn duration(nanos: impl Into<Option<i64>>) -> String {
+    let Some(nanos) = nanos.into() else { return "-".to_owned() };
     let digits = nanos.unsigned_abs().checked_ilog10().unwrap_or(0);
     let step = 10i64.pow(digits.saturating_sub(2));
     let rounded = nanos.saturating_add(nanos.signum() * step / 2) / step * step;
@@ -321,13 +351,12 @@ pub(crate) fn duration(nanos: &Value) -> String {
     format!("{}{unit}", rounded as f64 / size as f64)
 }
 
-fn table(columns: &[Column], rows: &[Value]) -> String {
+fn table(names: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
+    let rows: Vec<Vec<Value>> = rows.map(|row| row.into_iter().map(Value::from).collect()).collect();
     if rows.is_empty() {
         return String::new();
     }
-    let names: Vec<Value> = columns.iter().map(|(name, _)| json!(name)).collect();
-    let rows = rows.iter().map(|row| columns.iter().map(|(_, cell)| json!(cell(row))).collect::<Vec<Value>>());
-    shown(&json!({ "columns": names, "rows": rows.collect::<Vec<_>>() }), self::columns())
+    query_command::table(names, &rows, columns())
 }
 
 #[cfg(test)]

@@ -2,10 +2,11 @@
 
 use basics::Timestamp;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::{Serialize, Serializer};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::fmt::Display;
+use std::fmt::{self, Display};
 
 /// A value written as a string. JSON readers round 64-bit numbers, so those are written this way too.
 #[derive(Debug, Clone, Copy)]
@@ -46,6 +47,24 @@ impl Time {
     /// Converts milliseconds since 1970.
     pub fn of_unix_ms(time_ms: i64) -> Time {
         Time::of(Timestamp(time_ms.saturating_mul(1_000_000)))
+    }
+
+    /// Returns the timestamp.
+    pub fn timestamp(self) -> Timestamp {
+        self.0.0
+    }
+}
+
+impl Display for Time {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.timestamp().fmt(formatter)
+    }
+}
+
+impl<'de> Deserialize<'de> for Time {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Time, D::Error> {
+        let text = String::deserialize(deserializer)?;
+        Timestamp::parse_rfc3339(&text).map(Time::of).ok_or_else(|| D::Error::custom("expected an RFC 3339 time"))
     }
 }
 

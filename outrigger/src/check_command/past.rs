@@ -3,11 +3,12 @@
 use super::Checked;
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::ApiClient;
+use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::escaped;
-use crate::traces_command::list;
+use api_types::backtest::{CheckedRule, RulesCheck};
 use serde_json::{Value, json};
 use service::config::ConfigDuration;
+use service::json::Time;
 use std::time::Duration;
 
 /// The options of a run over stored data.
@@ -59,30 +60,31 @@ impl PastArgs {
         let text_only = |text: &str| if self.json { Ok(()) } else { crate::print(text) };
         text_only(&checked.text)?;
         let (mut totals, mut took_ms) = ([0; 4], 0.0);
-        loop {
-            let answer = client.ask(&request, "").await?;
-            if let Some(live) = live_tenant.take().filter(|live| answer["tenant"] != **live) {
+        let range = loop {
+            let response: RulesCheck<Value> = decode(client.ask(&request, "").await?)?;
+            if let Some(live) = live_tenant.take().filter(|live| response.tenant != **live) {
                 crate::logs_command::note(&format!(
                     "warning: this check reads the tenant `{}`, but the running rules read `{live}`; set collector.rules.tenant, \
                      or check with --tenant {live}",
-                    text(&answer["tenant"])
+                    escaped(&response.tenant)
                 ));
             }
-            for rule in list(&answer, "rules") {
-                crate::print(&if self.json { format!("{rule}\n") } else { shown(rule) })?;
-                let own = [1, count(&rule["evaluations"]), count(&rule["fired"]), u64::from(rule["error"].is_string())];
+            for json in &response.rules {
+                let rule: CheckedRule<'_> = decode(json)?;
+                crate::print(&if self.json { format!("{json}\n") } else { shown(&rule) })?;
+                let own = [1, rule.evaluations, rule.fired as u64, u64::from(rule.error.is_some())];
                 totals.iter_mut().zip(own).for_each(|(total, own)| *total += own);
             }
-            took_ms += answer["took_ms"].as_f64().unwrap_or(0.0);
+            took_ms += response.took_ms;
             // All requests are about the range of the first.
-            (request["since"], request["first"]) = (Value::Null, answer["next"].clone());
-            (request["start"], request["end"]) = (answer["range"]["start"].clone(), answer["range"]["end"].clone());
-            if answer["next"].is_null() {
-                break;
+            (request["since"], request["first"]) = (Value::Null, json!(response.next));
+            (request["start"], request["end"]) = (json!(response.range.start), json!(response.range.end));
+            if response.next.is_none() {
+                break response.range;
             }
-        }
+        };
         let ([rules, evaluations, fired, failed], start, end) =
-            (totals, time(&request["start"]), time(&request["end"]));
+            (totals, time(Some(range.start)), time(Some(range.end)));
         text_only(&format!(
             "\nfrom {start} to {end} UTC: alerts fired: {fired}; alerting rules: {rules}; evaluations: {evaluations} in {took_ms:.0} ms\n"
         ))?;
@@ -95,49 +97,41 @@ impl PastArgs {
     }
 }
 
-fn count(value: &Value) -> u64 {
-    value.as_u64().unwrap_or(0)
-}
-
-fn text(value: &Value) -> String {
-    escaped(value.as_str().unwrap_or_default())
-}
-
 /// To the second; a dash for none.
-fn time(value: &Value) -> String {
-    value.as_str().and_then(|time| time.get(..19)).map_or("-".to_owned(), |time| escaped(time).replace('T', " "))
+fn time(time: Option<Time>) -> String {
+    time.map_or("-".to_owned(), |time| format!("{:.19}", time.to_string()).replace('T', " "))
 }
 
-fn duration(seconds: &Value) -> ConfigDuration {
-    ConfigDuration(seconds.as_f64().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok()).unwrap_or_default())
+fn duration(seconds: f64) -> ConfigDuration {
+    ConfigDuration(Duration::try_from_secs_f64(seconds).unwrap_or_default())
 }
 
 /// The alerts of one rule, as a table.
-pub(super) fn shown(rule: &Value) -> String {
-    let (fired, only_pending, alerts) = (count(&rule["fired"]), count(&rule["only_pending"]), list(rule, "alerts"));
-    let (name, group) = (text(&rule["name"]), text(&rule["group"]));
+pub(super) fn shown(rule: &CheckedRule<'_>) -> String {
+    let (fired, only_pending, alerts) = (rule.fired, rule.only_pending, &rule.alerts);
+    let (name, group) = (escaped(&rule.name), escaped(&rule.group));
     let mut out = format!("\n{name} (group {group}): {fired} fired, {only_pending} only pending\n");
-    let (step, interval) = (duration(&rule["step_seconds"]), duration(&rule["interval_seconds"]));
+    let (step, interval) = (duration(rule.step_seconds), duration(rule.interval_seconds));
     if step != interval {
         out += &format!("  note: evaluated every {step} instead of every {interval}, so short alerts may be missing\n");
     }
-    for selector in list(rule, "unmatched") {
-        out += &format!("  note: {} matched no series in this range\n", text(selector));
+    for selector in rule.unmatched.iter() {
+        out += &format!("  note: {} matched no series in this range\n", escaped(selector));
     }
-    if rule["error"].is_string() {
-        out += &format!("  incomplete: {}\n", text(&rule["error"]));
+    if let Some(error) = &rule.error {
+        out += &format!("  incomplete: {}\n", escaped(error));
     }
     if !alerts.is_empty() {
         out += &format!("  {:19}  {:19}  {:19}  alert\n", "pending", "fired", "ended");
     }
     for alert in alerts {
-        let labels = alert["labels"].as_object().into_iter().flatten().filter(|(name, _)| *name != "alertname");
-        let labels: Vec<_> = labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), text(value))).collect();
-        let summary = Some(text(&alert["summary"])).filter(|summary| !summary.is_empty());
-        let summary = summary.unwrap_or_else(|| format!("value {}", text(&alert["value"])));
-        let [pending, fired, ended] = ["pending_at", "fired_at", "ended_at"].map(|key| time(&alert[key]));
+        let labels = alert.labels.iter().filter(|(name, _)| *name != "alertname");
+        let labels: Vec<_> = labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), escaped(value))).collect();
+        let summary = Some(escaped(&alert.summary)).filter(|summary| !summary.is_empty());
+        let summary = summary.unwrap_or_else(|| format!("value {}", escaped(&alert.value)));
+        let [pending, fired, ended] = [Some(alert.pending_at), alert.fired_at, alert.ended_at].map(time);
         out += &format!("  {pending:19}  {fired:19}  {ended:19}  {{{}}} {summary}\n", labels.join(", "));
     }
-    let rest = (fired + only_pending).saturating_sub(alerts.len() as u64);
+    let rest = (fired + only_pending).saturating_sub(alerts.len());
     out + &if rest > 0 { format!("  and {rest} more\n") } else { String::new() }
 }

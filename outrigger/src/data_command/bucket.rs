@@ -5,8 +5,9 @@ use crate::command_line::ConfigArgs;
 use crate::config;
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::ApiClient;
+use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::escaped;
+use api_types::collectors::Adoption;
 use basics::{Disk, OsDisk};
 use clap::Args;
 use collector::{Adopted, BucketConfig, CollectorError, Fetched};
@@ -54,9 +55,10 @@ pub(crate) async fn adopt(args: AdoptArgs) -> Result<(), Failure> {
     if args.connection.url.is_some() {
         let connection = args.connection.resolve();
         let client = ApiClient::of(&connection, "/api/v1/collectors/adopt")?;
-        let answer = client.ask(&json!({ "name": name, "force": args.force }), "").await?;
-        let (url, parts, requests) = (&connection.url, &answer["parts"], &answer["requests"]);
-        warn_of_loss(name, answer["lost_since"].as_str().map(escaped), answer["lost_objects"].as_u64().unwrap_or(0));
+        let response = client.ask(&json!({ "name": name, "force": args.force }), "").await?;
+        let Adoption { parts, requests, lost_since, lost_objects } = decode(response)?;
+        let url = &connection.url;
+        warn_of_loss(name, lost_since.map(|since| since.to_string()), lost_objects);
         return crate::print(&format!(
             "{url} has adopted {name}: {parts} parts, and {requests} requests not yet in parts\n"
         ));

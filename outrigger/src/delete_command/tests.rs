@@ -1,4 +1,5 @@
 use super::*;
+use crate::tests::fixtures::{TIME, completed, response};
 use clap::Parser;
 
 fn args(words: &[&str]) -> DeleteArgs {
@@ -34,10 +35,14 @@ fn the_request_says_what_the_words_say() {
 
 #[test]
 fn a_count_that_is_too_low_is_no_answer() {
-    let whole = json!({ "matched": 3, "oldest": "a", "newest": "b", "has_more": false, "cut_short": null });
-    assert_eq!(counted(&whole).unwrap(), "3 records match, from a to b; nothing was deleted\n");
+    let dry_run = |fields| response(completed(json!({ "deleted": 0, "dry_run": true }), fields));
+    let whole = dry_run(json!({ "matched": 3, "oldest": TIME, "newest": "2026-12-22T11:00:00Z" }));
+    assert_eq!(
+        counted(&whole).unwrap(),
+        format!("3 records match, from {TIME} to 2026-12-22T11:00:00Z; nothing was deleted\n")
+    );
     assert!(is_whole(&whole));
-    let cut = json!({ "matched": 3, "cut_short": "deadline" });
+    let cut = dry_run(json!({ "matched": 3, "cut_short": "deadline" }));
     assert!(counted(&cut).unwrap_err().message.starts_with("at least 3 records match"));
-    assert!(!is_whole(&cut) && !is_whole(&json!({ "has_more": true, "cut_short": null })));
+    assert!(!is_whole(&cut) && !is_whole(&dry_run(json!({ "has_more": true, "cut_short": null }))));
 }

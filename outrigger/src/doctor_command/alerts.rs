@@ -4,8 +4,11 @@ use super::Finding;
 use crate::config::OutriggerConfig;
 use crate::connection::Connection;
 use crate::credentials::Credentials;
+use crate::logs_command::client::decode;
 use crate::logs_command::view::escaped;
 use crate::traces_command::{get, list};
+use api_types::alerting::AlertReceiverList;
+use collector::AlertReceiver;
 use serde_json::Value;
 
 /// Failing rules that are listed. The others are counted.
@@ -17,8 +20,10 @@ pub(super) async fn look(config: &OutriggerConfig, connection: &Connection) -> V
     let mut found: Vec<_> = warnings.unwrap_or_default().into_iter().map(|what| Finding::weak(what, "")).collect();
     let rules = get(connection, "/api/v1/rules", &[("exclude_alerts", "true".to_owned())], "").await;
     found.extend(of_rules(&rules.unwrap_or_default()["data"]));
-    let receivers = get(connection, "/api/v1/alerts/receivers", &[], "").await.unwrap_or_default();
-    found.extend(list(&receivers, "receivers").iter().map(of_receiver));
+    let receivers = get(connection, "/api/v1/alerts/receivers", &[], "").await;
+    if let Ok(AlertReceiverList { receivers }) = receivers.and_then(decode) {
+        found.extend(receivers.iter().map(of_receiver));
+    }
     found
 }
 
@@ -40,16 +45,17 @@ fn of_rules(data: &Value) -> Vec<Finding> {
     found
 }
 
-pub(super) fn of_receiver(receiver: &Value) -> Finding {
-    let [sent, waiting, kept] = ["sent", "waiting", "kept"].map(|key| receiver[key].as_u64().unwrap_or(0));
-    let name = text(&receiver["receiver"]);
-    if receiver["failing"] == true {
-        let reason = text(&receiver["last_failure"]["reason"]);
+pub(super) fn of_receiver(receiver: &AlertReceiver) -> Finding {
+    let AlertReceiver { sent, waiting, kept, .. } = *receiver;
+    let name = escaped(&receiver.receiver);
+    if receiver.failing {
+        let reason = escaped(receiver.last_failure.as_ref().map_or("", |failure| &failure.reason));
         let advice =
             "check its address in collector.rules, and that it is running; the alerts are sent once it accepts them";
         Finding::bad(format!("{name} takes no alerts: {reason}; waiting: {waiting}"), advice)
     } else if kept > 0 {
-        let what = format!("{name} refused alerts: {}; kept: {kept}", text(&receiver["kept_alerts"][0]["reason"]));
+        let reason = escaped(receiver.kept_alerts.first().map_or("", |alert| &alert.reason));
+        let what = format!("{name} refused alerts: {reason}; kept: {kept}");
         let advice = "/api/v1/alerts/receivers lists them, and POST /api/v1/alerts/retry sends them again";
         if sent == 0 { Finding::bad(what, advice) } else { Finding::weak(what, advice) }
     } else {

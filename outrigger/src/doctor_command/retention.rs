@@ -2,36 +2,32 @@
 
 use super::Finding;
 use crate::connection::Connection;
+use crate::logs_command::client::decode;
 use crate::logs_command::view::escaped;
-use crate::traces_command::{get, list};
-use serde_json::Value;
+use crate::traces_command::get;
+use api_types::ingestion::{IngestPage, Retention};
 
 /// One line for each rule, in the order in which they apply. None when no collector answers.
 pub(super) async fn look(connection: &Connection) -> Vec<Finding> {
-    let Ok(page) = get(connection, "/api/v1/ingest", &[], "").await else { return Vec::new() };
+    let Ok(IngestPage { retention, .. }) = get(connection, "/api/v1/ingest", &[], "").await.and_then(decode) else {
+        return Vec::new();
+    };
     let of_signal = |signal: &'static str| {
-        let rules = list(&page["retention"], signal);
+        let rules = retention.get(signal).map_or(&[][..], Vec::as_slice);
         rules.iter().map(move |rule| Finding::good(format!("{signal}: {}", describe(rule, rules.len() == 1))))
     };
     ["logs", "spans", "metrics"].into_iter().flat_map(of_signal).collect()
 }
 
-fn describe(rule: &Value, is_alone: bool) -> String {
-    let text = |value: &Value| escaped(value.as_str().unwrap_or_default());
-    let lists =
-        [("tenant", "tenants"), ("service", "services"), ("level", "levels")].into_iter().filter_map(|(name, key)| {
-            let values: Vec<String> = list(rule, key).iter().map(text).collect();
-            (!values.is_empty()).then(|| format!("{name} {}", values.join(" or ")))
-        });
-    let resource = rule["resource"]
-        .as_object()
-        .into_iter()
-        .flatten()
-        .map(|(key, value)| format!("{} {}", escaped(key), text(value)));
+fn describe(rule: &Retention, is_alone: bool) -> String {
+    let lists = [("tenant", &rule.tenants), ("service", &rule.services), ("level", &rule.levels)];
+    let lists = lists.into_iter().filter(|(_, values)| !values.is_empty());
+    let lists = lists.map(|(name, values)| format!("{name} {}", escaped(&values.join(" or "))));
+    let resource = rule.resource.iter().map(|(key, value)| format!("{} {}", escaped(key), escaped(value)));
     let conditions: Vec<String> = lists.chain(resource).collect();
     match (conditions.is_empty(), is_alone) {
-        (true, true) => text(&rule["retention"]),
-        (true, false) => format!("{} for all others", text(&rule["retention"])),
-        (false, _) => format!("{} for {}", text(&rule["retention"]), conditions.join(", ")),
+        (true, true) => escaped(&rule.retention),
+        (true, false) => format!("{} for all others", escaped(&rule.retention)),
+        (false, _) => format!("{} for {}", escaped(&rule.retention), conditions.join(", ")),
     }
 }

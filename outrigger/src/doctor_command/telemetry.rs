@@ -2,9 +2,12 @@
 
 use super::Finding;
 use crate::connection::Connection;
-use crate::logs_command::client::ApiClient;
+use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::escaped;
 use crate::traces_command::{get, list};
+use api_types::completeness::MISSING;
+use api_types::ingestion::{Advice, AdviceList, IngestPage};
+use api_types::search::QueryTable;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -46,26 +49,27 @@ pub(super) async fn look(connection: &Connection, since: &str) -> Vec<Finding> {
 async fn counts(connection: &Connection, path: &str, since: &str) -> Result<BTreeMap<String, u64>, String> {
     let query = "* | stats count() as records by service";
     let client = ApiClient::of(connection, path).map_err(|failure| failure.message)?;
-    let answer = client.ask(&json!({ "q": query, "since": since }), query).await.map_err(|failure| failure.message)?;
-    let row = |row: &Value| Some((row[0].as_str().unwrap_or("").to_owned(), row[1].as_u64()?));
-    Ok(list(&answer, "rows").iter().filter_map(row).collect())
+    let response = client.ask(&json!({ "q": query, "since": since }), query).await;
+    let table: QueryTable = response.and_then(decode).map_err(|failure| failure.message)?;
+    let row = |row: &Vec<Value>| Some((row.first()?.as_str().unwrap_or("").to_owned(), row.get(1)?.as_u64()?));
+    Ok(table.rows.iter().filter_map(row).collect())
 }
 
 /// What the collector has to say about its senders.
 async fn advice(connection: &Connection, since: &str) -> Vec<Finding> {
-    let answer = match get(connection, "/api/v1/ingest/advice", &[("since", since.to_owned())], "").await {
-        Ok(answer) => answer,
+    let response = get(connection, "/api/v1/ingest/advice", &[("since", since.to_owned())], "").await;
+    let AdviceList { advice, cut_short } = match response.and_then(decode) {
+        Ok(list) => list,
         Err(failure) => return vec![Finding::weak(failure.message, "the senders could not be checked; try again")],
     };
-    let text = |value: &Value| escaped(value.as_str().unwrap_or_default());
-    let finding = |one: &Value| Finding::weak(text(&one["message"]), text(&one["remedy"]));
-    let mut found: Vec<Finding> = list(&answer, "advice").iter().map(finding).collect();
-    if answer["cut_short"] == "missing" {
+    let finding = |one: &Advice| Finding::weak(escaped(&one.message), escaped(&one.remedy));
+    let mut found: Vec<Finding> = advice.iter().map(finding).collect();
+    if cut_short.reason() == Some(MISSING) {
         found.push(Finding::weak(
             "the senders of a collector that is away could not be checked",
             "start it, or adopt it",
         ));
-    } else if answer["cut_short"].is_string() {
+    } else if cut_short.reason().is_some() {
         found.push(Finding::weak("not all senders could be checked", "give a shorter --since"));
     }
     found
@@ -114,11 +118,13 @@ fn stall(series: &Value, since: &str) -> Finding {
 
 /// Reports what was rejected since the start.
 async fn ledger(connection: &Connection) -> Vec<Finding> {
-    let Ok(page) = get(connection, "/api/v1/ingest", &[], "").await else { return Vec::new() };
+    let Ok(IngestPage { accounts, .. }) = get(connection, "/api/v1/ingest", &[], "").await.and_then(decode) else {
+        return Vec::new();
+    };
     let mut found = Vec::new();
-    for account in list(&page, "accounts") {
-        let signal = account["signal"].as_str().unwrap_or("records");
-        for (reason, count) in account["rejected"].as_object().into_iter().flatten() {
+    for account in &accounts {
+        let signal = escaped(&account.signal);
+        for (reason, count) in &account.rejected {
             let advice = match reason.as_str() {
                 "clock_ahead" => "the clock of a sender is ahead; run an NTP client there",
                 "too_old" => "they are older than the retention: clocks that are behind, or a backlog",

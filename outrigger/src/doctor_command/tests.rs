@@ -1,5 +1,7 @@
 use super::*;
 use crate::config::OutriggerConfig;
+use crate::tests::fixtures::TIME;
+use serde_json::json;
 
 #[test]
 fn advice_stands_below_what_it_is_about() {
@@ -30,8 +32,12 @@ fn a_disk_is_timed_and_left_as_it_was() {
 #[test]
 fn a_receiver_that_refuses_every_alert_is_bad_and_one_that_refuses_some_is_weak() {
     for (sent, kept, health) in [(0, 2, Health::Bad), (5, 2, Health::Weak), (5, 0, Health::Good)] {
-        let receiver = serde_json::json!({ "sent": sent, "kept": kept, "kept_alerts": [{ "reason": "400 odd" }] });
-        let found = alerts::of_receiver(&receiver);
+        let alert = json!({ "labels": {}, "annotations": {}, "state": "firing", "time": TIME, "reason": "400 odd" });
+        let receiver = json!({
+            "receiver": "chat", "failing": false, "waiting": 0, "sent": sent, "refused": kept, "dropped": 0,
+            "expired": 0, "kept": kept, "kept_alerts": [alert],
+        });
+        let found = alerts::of_receiver(&serde_json::from_value(receiver).unwrap());
         assert_eq!((found.health, found.what.contains("400 odd")), (health, kept > 0), "{found:?}");
     }
 }

@@ -1,24 +1,28 @@
 use super::*;
-use serde_json::json;
+use crate::tests::fixtures::response;
+use serde_json::{Value, json};
 
 fn answer() -> Value {
     json!({
         "range": { "start": "2026-12-22T02:46:00Z", "end": "2026-12-22T03:16:00Z" },
+        "compared_with": { "start": "2026-12-22T01:46:00Z", "end": "2026-12-22T02:46:00Z" },
         "faults": [{
+            "id": "failure:payment", "episodes": 1,
             "kind": "failure", "service": "payment", "calls": null, "operations": ["POST /charges"],
-            "since": "2026-12-22T03:07:12.25Z", "until": null,
+            "since": "2026-12-22T03:07:12.250Z", "until": null,
             "during": { "spans": 400, "errors": 376, "slow": 0, "p95_nano": 1_730_000_000 },
             "before": { "spans": 2_000, "errors": 1, "slow": 0, "p95_nano": 142_000_000 },
             "slow_from_nano": null, "passed_on_by": ["checkout", "gateway"],
-            "release": { "service": "payment", "version": "2.14.0", "time": "2026-12-22T03:06:48Z" },
+            "release": { "service": "payment", "version": "2.14.0", "time": "2026-12-22T03:06:48Z", "q": "" },
             "shared": [{ "field": "host.name", "value": "payment-2", "records": 300, "of": 300 }],
             "q": "service=payment name=\"it's\" status:error",
         }],
         "patterns": [{
+            "pattern": "charge of <_> failed",
             "service": "payment", "message": "charge of … failed\u{1b}[31m", "since": "2026-12-22T03:07:12.251Z",
             "until": "2026-12-22T03:10:00Z", "records": 376, "before": 0, "shared": [], "q": "service=payment",
         }],
-        "releases": [{ "service": "payment", "version": "2.14.0", "time": "2026-12-22T03:06:48Z" }],
+        "releases": [{ "service": "payment", "version": "2.14.0", "time": "2026-12-22T03:06:48Z", "q": "" }],
     })
 }
 
@@ -30,16 +34,16 @@ payment fails since 2026-12-22T03:07:12Z
   version 2.14.0 was deployed 24 s earlier
   affects checkout, gateway
   in common: host.name=payment-2
-  outrigger traces --start 2026-12-22T03:07:12.25Z --end 2026-12-22T03:16:00Z 'service=payment name=\"it'\\''s\" status:error'
+  outrigger traces --start 2026-12-22T03:07:12.250Z --end 2026-12-22T03:16:00Z 'service=payment name=\"it'\\''s\" status:error'
 ";
-    let text = shown(&answer(), "");
+    let text = shown(&response(answer()), "");
     assert!(text.starts_with(wanted), "{text}");
     assert!(text.ends_with("\npayment 2.14.0 was deployed at 2026-12-22T03:06:48Z\n"), "{text}");
 }
 
 #[test]
 fn what_has_ended_is_asked_for_to_its_last_record() {
-    let text = shown(&answer(), " --url 'http://10.0.0.1:7070'");
+    let text = shown(&response(answer()), " --url 'http://10.0.0.1:7070'");
     let wanted = "--end 2026-12-22T03:10:00.000000001Z --url 'http://10.0.0.1:7070' 'service=payment'";
     assert!(text.contains(wanted), "{text}");
     assert!(!text.contains('\u{1b}'), "{text:?}");
@@ -51,7 +55,7 @@ fn slow_calls_name_what_is_called() {
     let fault = &mut found["faults"][0];
     (fault["kind"], fault["calls"]) = (json!("delay"), json!({ "name": "postgresql/stock", "kind": "database" }));
     (fault["slow_from_nano"], fault["during"]["slow"]) = (json!(64_000_000), json!(200));
-    let text = shown(&found, "");
+    let text = shown(&response(found.clone()), "");
     assert!(text.starts_with("payment: calls to postgresql/stock are slow since"), "{text}");
     assert!(text.contains("200 of 400 took 64ms or more; before, 0 of 2000"), "{text}");
     assert!(text.contains("95 % took up to 1.73s; before, 142ms"), "{text}");
@@ -61,14 +65,15 @@ fn slow_calls_name_what_is_called() {
 fn a_fault_of_one_value_names_it_and_says_how_the_others_did() {
     let mut found = answer();
     let fault = &mut found["faults"][0];
-    fault["only"] = json!({ "field": "tenant.id", "value": "coral", "others": { "spans": 9_000, "errors": 2 } });
+    fault["only"] =
+        json!({ "field": "tenant.id", "value": "coral", "others": { "spans": 9_000, "errors": 2, "slow": 0 } });
     (fault["episodes"], fault["before"]["spans"]) = (json!(3), json!(0));
     let wanted = "\
 payment fails for tenant.id=coral since 2026-12-22T03:07:12Z, in 3 bursts
   POST /charges: 376 of 400 failed; there were none before
   of the others, 2 of 9000 failed
 ";
-    let text = shown(&found, "");
+    let text = shown(&response(found.clone()), "");
     assert!(text.starts_with(wanted), "{text}");
 }
 
@@ -77,10 +82,10 @@ fn calls_that_a_breaker_refuses_are_told_of_the_service_they_were_meant_for() {
     let mut found = answer();
     let fault = &mut found["faults"][0];
     (fault["service"], fault["caller"]) = (json!("stock"), json!({ "name": "checkout", "refused": true }));
-    let text = shown(&found, "");
+    let text = shown(&response(found.clone()), "");
     assert!(text.starts_with("stock: calls from checkout fail since"), "{text}");
     assert!(text.contains("refused with 503 on their way: a circuit breaker is open"), "{text}");
     found["faults"][0]["refusal"] = json!("rate_limit");
-    let text = shown(&found, "");
+    let text = shown(&response(found.clone()), "");
     assert!(text.contains("  refused by the proxy: rate limit exceeded\n") && !text.contains("503"), "{text}");
 }

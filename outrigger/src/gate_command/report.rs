@@ -5,7 +5,7 @@
 use crate::connection::Connection;
 use crate::logs_command::client::encoded;
 use crate::logs_command::view::{escaped, json_line};
-use crate::traces_command::list;
+use api_types::gate::{Change, Compared, Diff, Gate, Side};
 use serde_json::Value;
 
 /// How a report is printed.
@@ -34,11 +34,11 @@ struct Line {
 }
 
 /// A side of an answer, and the collector that it came from.
-pub(crate) type Source<'a> = (&'a Value, &'a Connection);
+pub(crate) type Source<'a> = (&'a Side, &'a Connection);
 
-fn plain(value: &Value) -> String {
+fn plain(text: &str) -> String {
     // The runners of GitHub and Azure take these for commands, wherever they are in a line.
-    escaped(value.as_str().unwrap_or_default()).replace("##[", "# #[").replace("##vso[", "# #vso[")
+    escaped(text).replace("##[", "# #[").replace("##vso[", "# #vso[")
 }
 
 /// The answer as a line of JSON in which the runner of a CI job finds no command.
@@ -47,29 +47,33 @@ pub(crate) fn json(answer: &Value) -> String {
 }
 
 impl Report {
-    pub(crate) fn of_gate(answer: &Value, connection: &Connection) -> Report {
-        let compared = &answer["compared"];
-        let report =
-            Report::of(answer, plain(&answer["summary"]), ["new", "old"].map(|side| (&compared[side], connection)));
-        if compared.is_null() { Report { sides: Vec::new(), ..report } } else { report }
+    pub(crate) fn of_gate(gate: &Gate, connection: &Connection) -> Report {
+        let (verdict, summary, has_more) = (plain(&gate.verdict), plain(&gate.summary), gate.has_more);
+        let Some(Compared { new, old, .. }) = &gate.compared else {
+            return Report { verdict, summary, sides: Vec::new(), changes: Vec::new(), has_more };
+        };
+        Report { verdict, has_more, ..Report::of(&gate.changes, summary, [(new, connection), (old, connection)]) }
+    }
+
+    pub(crate) fn of_diff(diff: &Diff, summary: String, sources: [Source<'_>; 2]) -> Report {
+        Report { has_more: diff.has_more, ..Report::of(&diff.changes, summary, sources) }
     }
 
     /// `sources` are the new side and the old one.
-    pub(crate) fn of(answer: &Value, summary: String, sources: [Source<'_>; 2]) -> Report {
+    fn of(changes: &[Change], summary: String, sources: [Source<'_>; 2]) -> Report {
         let sides = ["new", "old"].into_iter().zip(sources).map(|(name, (side, _))| {
-            let [start, end] = ["start", "end"].map(|key| crate::findings_command::second(&side["range"][key]));
-            format!("{name}: {}, {start} to {end}, {} observed", plain(&side["q"]), side["observations"])
+            let [start, end] = [side.range.start, side.range.end].map(crate::findings_command::second);
+            format!("{name}: {}, {start} to {end}, {} observed", plain(&side.q), side.observations)
         });
-        let changes = list(answer, "changes").iter().map(|change| {
-            let (side, connection) = sources[usize::from(change["side"] == "old")];
-            let page = if change["kind"] == "message" { "logs" } else { "traces" };
-            let [query, start, end] = [&change["q"], &side["range"]["start"], &side["range"]["end"]]
-                .map(|it| encoded(it.as_str().unwrap_or_default()));
+        let changes = changes.iter().map(|change| {
+            let (side, connection) = sources[usize::from(change.side == "old")];
+            let page = if change.kind == "message" { "logs" } else { "traces" };
+            let query = encoded(&change.q);
+            let [start, end] = [side.range.start, side.range.end].map(|time| encoded(&time.to_string()));
             let link = format!("{}/ui/{page}?q={query}&start={start}&end={end}", connection.whole_url());
-            Line { effect: plain(&change["effect"]), text: plain(&change["text"]), link }
+            Line { effect: plain(&change.effect), text: plain(&change.text), link }
         });
-        let (verdict, has_more) = (plain(&answer["verdict"]), answer["has_more"] == true);
-        Report { verdict, summary, sides: sides.collect(), changes: changes.collect(), has_more }
+        Report { verdict: String::new(), summary, sides: sides.collect(), changes: changes.collect(), has_more: false }
     }
 
     pub(crate) fn shown(&self, format: Format) -> String {

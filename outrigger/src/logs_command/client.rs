@@ -4,10 +4,16 @@ use super::view::escaped;
 use crate::connection::Connection;
 use crate::endpoint::{Endpoint, ServiceKind};
 use crate::failure::Failure;
+use api_types::completeness::MissingCollector;
+use api_types::no_results::Nothing;
+use api_types::search::SearchResponse;
+use api_types::stats::Explanation;
 use bytes::Bytes;
 use http::{Response, StatusCode};
 use hyper::body::Incoming;
+use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
+use service::api_error::ErrorBody;
 
 pub(crate) const COLLECTOR: ServiceKind = ServiceKind {
     name: "collector",
@@ -44,15 +50,15 @@ pub(crate) struct Page {
     pub(crate) next: Option<String>,
     pub(crate) cut_short: Option<String>,
     /// The collectors whose data may be missing.
-    pub(crate) missing: Value,
+    pub(crate) missing: Vec<MissingCollector>,
     /// The newest sequence in the collector's store at the time; `None` when it is empty or still replaying.
     pub(crate) newest_sequence: Option<String>,
     pub(crate) scanned: u64,
     pub(crate) took_ms: f64,
     /// What was skipped and what was read, if requested.
-    pub(crate) explain: Option<Value>,
+    pub(crate) explain: Option<Explanation>,
     /// Why nothing was found.
-    pub(crate) nothing: Option<Value>,
+    pub(crate) nothing: Option<Nothing>,
 }
 
 /// Encodes a text for the query string of a URL.
@@ -61,6 +67,17 @@ pub(crate) fn encoded(text: &str) -> String {
     text.bytes()
         .map(|byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
         .collect()
+}
+
+/// Deserializes a response from a [`Value`], or from a reference to one that `--json` still needs.
+pub(crate) fn decode<'de, T: Deserialize<'de>>(json: impl Deserializer<'de>) -> Result<T, Failure> {
+    T::deserialize(json).map_err(|error| {
+        // The error may quote the response.
+        let error = escaped(&error.to_string());
+        Failure::unavailable(format!(
+            "cannot read the response: {error}\n  the server runs another version of Outrigger, or is not a collector"
+        ))
+    })
 }
 
 #[cfg(test)]
@@ -93,7 +110,7 @@ impl ApiClient {
                 body[key] = json!(true);
             }
         }
-        self.ask(&body, call.query).await.map(page_of)
+        self.ask(&body, call.query).await.and_then(decode).map(page_of)
     }
 
     /// Sends parameters, and returns the answer if the request succeeded.
@@ -135,11 +152,10 @@ impl ApiClient {
                 status.as_u16()
             ));
         }
-        let error = &answer["error"];
-        let place = |key: &str| error["span"][key].as_u64().and_then(|at| usize::try_from(at).ok());
-        let mut more =
-            place("start").zip(place("end")).map(|(start, end)| marked(query, start, end)).unwrap_or_default();
-        if let Some(suggestion) = error["suggestion"].as_str() {
+        let error = ErrorBody::deserialize(answer).map(|body| (body.error.span, body.error.suggestion));
+        let (span, suggestion) = error.unwrap_or_default();
+        let mut more = span.map(|span| marked(query, span.start, span.end)).unwrap_or_default();
+        if let Some(suggestion) = &suggestion {
             more.push_str(&format!("\n  did you mean: {}", escaped(suggestion)));
         }
         self.endpoint.refusal(status, answer, &more)
@@ -151,24 +167,16 @@ fn is_of_otlp(answer: &Value) -> bool {
     answer["code"].is_u64() && answer["message"].is_string() && answer["error"].is_null()
 }
 
-fn page_of(mut answer: Value) -> Page {
-    let records = match answer["records"].take() {
-        Value::Array(records) => records,
-        _ => Vec::new(),
-    };
-    let newest_sequence =
-        answer["newest_sequence"].as_str().filter(|text| super::follow::is_cursor(text)).map(str::to_owned);
-    let text = |value: &Value| value.as_str().map(str::to_owned);
-    let whole = |value: Value| Some(value).filter(|value| !value.is_null());
+fn page_of(SearchResponse { records, summary }: SearchResponse) -> Page {
     Page {
-        next: text(&answer["next"]),
-        cut_short: text(&answer["cut_short"]),
-        missing: answer["missing"].take(),
-        newest_sequence,
-        scanned: answer["scanned"].as_u64().unwrap_or(0),
-        took_ms: answer["took_ms"].as_f64().unwrap_or(0.0),
-        explain: whole(answer["explain"].take()),
-        nothing: whole(answer["nothing"].take()),
+        next: summary.next,
+        cut_short: summary.cut_short.reason().map(str::to_owned),
+        missing: summary.cut_short.missing,
+        newest_sequence: summary.newest_sequence.filter(|text| super::follow::is_cursor(text)),
+        scanned: summary.scanned,
+        took_ms: summary.took_ms,
+        explain: summary.explain,
+        nothing: summary.nothing,
         records,
     }
 }

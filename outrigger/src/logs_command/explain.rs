@@ -1,55 +1,52 @@
 //! `--explain`: describes what was skipped and what was read.
 
-use serde_json::Value;
+use api_types::stats::Explanation;
 use std::fmt::Write;
 
 /// Adds up the explanations of two answers.
-pub(super) fn sum(left: Option<Value>, right: Option<Value>) -> Option<Value> {
+pub(super) fn sum(left: Option<Explanation>, right: Option<Explanation>) -> Option<Explanation> {
     match (left, right) {
-        (Some(left), Some(right)) => Some(added(&left, &right)),
+        (Some(left), Some(right)) => Some(added(left, &right)),
         (left, right) => left.or(right),
     }
 }
 
-fn added(left: &Value, right: &Value) -> Value {
-    match (left, right) {
-        (Value::Object(left), Value::Object(right)) => {
-            let sums = left.iter().map(|(key, value)| {
-                let other = right.get(key).unwrap_or(&Value::Null);
-                (key.clone(), added(value, other))
-            });
-            Value::Object(sums.collect())
-        }
-        (left, right) => Value::from(left.as_u64().unwrap_or(0) + right.as_u64().unwrap_or(0)),
-    }
+fn added(mut sum: Explanation, other: &Explanation) -> Explanation {
+    sum.batches_in_memory += other.batches_in_memory;
+    sum.bytes_read.index += other.bytes_read.index;
+    sum.bytes_read.records += other.bytes_read.records;
+    sum.parts.all += other.parts.all;
+    sum.parts.skipped_by_time += other.parts.skipped_by_time;
+    sum.row_groups.all += other.row_groups.all;
+    sum.row_groups.counted_in_advance += other.row_groups.counted_in_advance;
+    sum.row_groups.not_reached += other.row_groups.not_reached;
+    sum.row_groups.read += other.row_groups.read;
+    sum.row_groups.read_without_texts += other.row_groups.read_without_texts;
+    sum.row_groups.skipped_by_time += other.row_groups.skipped_by_time;
+    sum.row_groups.skipped_by_words += other.row_groups.skipped_by_words;
+    sum
 }
 
 /// The explanation as lines.
-pub(crate) fn describe(explained: &Value, scanned: u64, took_ms: f64) -> String {
-    let parts = |key: &str| explained["parts"][key].as_u64().unwrap_or(0);
-    let groups = |key: &str| explained["row_groups"][key].as_u64().unwrap_or(0);
-    let bytes = |key: &str| size(explained["bytes_read"][key].as_u64().unwrap_or(0));
+pub(crate) fn describe(explained: &Explanation, scanned: u64, took_ms: f64) -> String {
+    let Explanation { batches_in_memory, bytes_read, parts, row_groups: groups } = explained;
     let mut out = String::new();
     let mut line = |text: std::fmt::Arguments<'_>| {
         out.write_fmt(format_args!("explain: {text}\n")).expect("writing to a String does not fail");
     };
     line(format_args!("{scanned} records were tested in {took_ms:.1} ms"));
-    line(format_args!("in memory: {} batches, all scanned", explained["batches_in_memory"].as_u64().unwrap_or(0)));
-    line(format_args!("on disk: {} parts, {} skipped by time", parts("all"), parts("skipped_by_time")));
+    line(format_args!("in memory: {batches_in_memory} batches, all scanned"));
+    line(format_args!("on disk: {} parts, {} skipped by time", parts.all, parts.skipped_by_time));
     line(format_args!(
         "row groups of the others: {}, {} skipped by time, {} by their words, {} counted in advance, {} not reached",
-        groups("all"),
-        groups("skipped_by_time"),
-        groups("skipped_by_words"),
-        groups("counted_in_advance"),
-        groups("not_reached")
+        groups.all, groups.skipped_by_time, groups.skipped_by_words, groups.counted_in_advance, groups.not_reached
     ));
+    line(format_args!("read: {} row groups, {} of them without their texts", groups.read, groups.read_without_texts));
     line(format_args!(
-        "read: {} row groups, {} of them without their texts",
-        groups("read"),
-        groups("read_without_texts")
+        "read from files: {} of indexes, {} of records",
+        size(bytes_read.index),
+        size(bytes_read.records)
     ));
-    line(format_args!("read from files: {} of indexes, {} of records", bytes("index"), bytes("records")));
     out
 }
 

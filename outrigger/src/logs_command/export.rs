@@ -1,10 +1,11 @@
 //! `--format`: everything that matches, straight from the collector's export to the output.
 
 use super::LogsArgs;
-use super::client::{ApiClient, encoded};
-use super::follow::{cut_short_text, incomplete_text};
+use super::client::{ApiClient, decode, encoded};
+use super::follow::cut_short_text;
 use super::view::escaped;
 use crate::failure::Failure;
+use api_types::search::{ExportSummary, SummaryLine};
 use http_body_util::BodyExt;
 use serde_json::Value;
 use std::io::{self, Write};
@@ -99,12 +100,13 @@ impl End {
                 let Ok(last) = serde_json::from_str::<Value>(&line) else {
                     return Err(Failure::unavailable("the export broke off: its last line is missing".to_owned()));
                 };
-                incomplete_text(&last["summary"])
+                let SummaryLine::<ExportSummary> { summary } = decode(last)?;
+                summary.cut_short.map(|reason| cut_short_text(&reason, &summary.missing))
             }
             Format::Csv => line.strip_prefix("# cut short: ").map(|said| {
                 let reason = said.split(';').next().unwrap_or_default();
                 let lacks = said.split(';').filter(|piece| piece.ends_with("may be missing"));
-                lacks.fold(cut_short_text(reason, &Value::Null), |text, lack| text + ";" + &escaped(lack))
+                lacks.fold(cut_short_text(reason, &[]), |text, lack| text + ";" + &escaped(lack))
             }),
         };
         reason.map_or(Ok(()), |text| Err(Failure::unavailable(text)))

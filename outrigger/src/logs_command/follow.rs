@@ -4,11 +4,13 @@
 //! are never printed here. A broken stream is reopened after the last record received, and the user is told about
 //! records that the collector left out.
 
-use super::client::{ApiClient, Page, encoded};
+use super::client::{ApiClient, Page, decode, encoded};
 use super::events::{Event, Events};
 use super::{LogsArgs, Printer, note, view};
 use crate::connection::Connection;
 use crate::failure::Failure;
+use api_types::completeness::{Completeness, MissingCollector};
+use api_types::tail::{TailEnd, TailMissed, TailMissing};
 use http_body_util::BodyExt;
 use serde_json::Value;
 use std::time::Duration;
@@ -66,7 +68,7 @@ pub(super) async fn run(
                 return Err(Failure::unavailable("the collector sent an event that is too long".to_owned()));
             };
             for event in arrived {
-                let told = follower.take(event);
+                let told = follower.take(event)?;
                 if let Some(text) = &told.note {
                     note(text);
                 }
@@ -86,18 +88,18 @@ impl Follower {
         format!("/api/v1/logs/tail?q={}&after={after}", encoded(query))
     }
 
-    fn take(&mut self, event: Event) -> EventOutput {
+    fn take(&mut self, event: Event) -> Result<EventOutput, Failure> {
         if let Some(id) = event.id.filter(|id| is_cursor(id)) {
             self.after = Some(id);
         }
         let data = || serde_json::from_str::<Value>(&event.data).unwrap_or_default();
-        match event.name.as_str() {
+        Ok(match event.name.as_str() {
             "message" if !event.data.is_empty() => EventOutput { record: Some(data()), note: None },
             "missed" => {
-                let data = data();
-                let note = match (data["records"].as_u64(), data["reason"].as_str()) {
-                    (None, Some("damaged")) => "records may not be shown: a part is damaged".to_owned(),
-                    (None, Some("unreachable")) => {
+                let TailMissed { reason, records } = decode(data())?;
+                let note = match (records, reason.as_str()) {
+                    (None, "damaged") => "records may not be shown: a part is damaged".to_owned(),
+                    (None, "unreachable") => {
                         "records may not be shown: a part could not be fetched from the bucket; search for them"
                             .to_owned()
                     }
@@ -109,21 +111,23 @@ impl Follower {
                 EventOutput { record: None, note: Some(note) }
             }
             "missing" => {
-                let note = match &data()["missing"] {
-                    missing if missing[0].is_null() => "all collectors are followed again".to_owned(),
+                let TailMissing { missing } = decode(data())?;
+                let note = match missing.as_slice() {
+                    [] => "all collectors are followed again".to_owned(),
                     missing => cut_short_text("missing", missing),
                 };
                 EventOutput { record: None, note: Some(note) }
             }
             "end" => {
-                let text = match data()["reason"].as_str() {
-                    Some("revoked") => "the collector no longer permits this with this token",
-                    Some(_) | None => "the collector is stopping; waiting for it to come back",
+                let TailEnd { reason } = decode(data())?;
+                let text = match reason.as_str() {
+                    "revoked" => "the collector no longer permits this with this token",
+                    _ => "the collector is stopping; waiting for it to come back",
                 };
                 EventOutput { record: None, note: Some(text.to_owned()) }
             }
             _ => EventOutput::default(),
-        }
+        })
     }
 }
 
@@ -137,16 +141,16 @@ pub(super) fn is_replaying(page: &Page) -> bool {
 }
 
 /// What an answer lacks, and what helps; `None` when it is complete.
-pub(crate) fn incomplete_text(answer: &Value) -> Option<String> {
-    Some(cut_short_text(answer["cut_short"].as_str()?, &answer["missing"]))
+pub(crate) fn incomplete_text(completeness: &Completeness) -> Option<String> {
+    Some(cut_short_text(completeness.reason()?, &completeness.missing))
 }
 
 /// Like [`incomplete_text`], for the values of `cut_short` and `missing`.
-pub(crate) fn cut_short_text(reason: &str, missing: &Value) -> String {
-    let lacks = missing.as_array().into_iter().flatten().map(|missing| {
+pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> String {
+    let lacks = missing.iter().map(|missing| {
         let whose =
-            missing["collector"].as_str().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
-        let since = missing["since"].as_str().map(|since| format!(" since {since}")).unwrap_or_default();
+            missing.collector.as_ref().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
+        let since = missing.since.map(|since| format!(" since {since}")).unwrap_or_default();
         view::escaped(&format!("; data of {whose}{since} may be missing"))
     });
     let advice = match reason {

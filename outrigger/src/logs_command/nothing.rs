@@ -1,30 +1,29 @@
 //! Explains why nothing was found.
 
 use super::view::escaped;
-use serde_json::Value;
+use api_types::no_results::{CountedQuery, Nothing, UnknownField};
 
 const NOTHING: &str = "no records found";
 
 /// Fields that no record has, in one line; `None` when there are none.
-pub(crate) fn unknown_fields(nothing: &Value) -> Option<String> {
+pub(crate) fn unknown_fields(nothing: &Nothing) -> Option<String> {
     has_not(nothing, &|field| {
-        let near = field["near"].as_array().map_or(&[][..], Vec::as_slice);
-        let near: Vec<String> = near.iter().filter_map(Value::as_str).map(escaped).collect();
+        let near: Vec<String> = field.near.iter().map(|name| escaped(name)).collect();
         if near.is_empty() { name_of(field) } else { format!("{} (similar: {})", name_of(field), near.join(", ")) }
     })
 }
 
-fn has_not(nothing: &Value, shown: &dyn Fn(&Value) -> String) -> Option<String> {
-    let fields: Vec<String> = nothing["unknown_fields"].as_array()?.iter().map(shown).collect();
+fn has_not(nothing: &Nothing, shown: &dyn Fn(&UnknownField) -> String) -> Option<String> {
+    let fields: Vec<String> = nothing.unknown_fields.iter().map(shown).collect();
     (!fields.is_empty()).then(|| format!("no record in this range has the field {}", fields.join(", or ")))
 }
 
-fn name_of(field: &Value) -> String {
-    escaped(field["name"].as_str().unwrap_or_default())
+fn name_of(field: &UnknownField) -> String {
+    escaped(&field.name)
 }
 
 /// Why nothing was found, as lines; if the reason is unknown, what to try.
-pub(crate) fn describe(nothing: Option<&Value>) -> String {
+pub(crate) fn describe(nothing: Option<&Nothing>) -> String {
     let lines = reasons(nothing);
     if lines.is_empty() {
         return format!("{NOTHING}; widen --since, or see what came in at /api/v1/ingest\n");
@@ -33,16 +32,15 @@ pub(crate) fn describe(nothing: Option<&Value>) -> String {
 }
 
 /// The known reasons why nothing was found, one per line.
-pub(crate) fn reasons(nothing: Option<&Value>) -> Vec<String> {
+pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
     let mut lines = Vec::new();
-    let text = |value: &Value| escaped(value.as_str().unwrap_or("that condition"));
+    let text = |query: &Option<String>| escaped(query.as_deref().unwrap_or("that condition"));
     if let Some(nothing) = nothing {
-        let list = |key: &str| nothing[key].as_array().cloned().unwrap_or_default();
-        let conditions = list("conditions");
-        let is_unmet = |condition: &&Value| condition["matched"].as_u64() == Some(0);
+        let conditions = &nothing.conditions;
+        let is_unmet = |condition: &&CountedQuery| condition.matched == 0;
         for condition in conditions.iter().filter(is_unmet) {
-            lines.push(format!("  nothing in this range matches {}", text(&condition["q"])));
-            if let Some(id) = trace_id_in(condition["q"].as_str().unwrap_or_default()) {
+            lines.push(format!("  nothing in this range matches {}", text(&condition.q)));
+            if let Some(id) = trace_id_in(condition.q.as_deref().unwrap_or_default()) {
                 lines.push(format!(
                     "  it is the id of a trace; try: outrigger trace {id}, or outrigger logs trace_id:{id}"
                 ));
@@ -52,15 +50,15 @@ pub(crate) fn reasons(nothing: Option<&Value>) -> Vec<String> {
         lines.extend(has_not(nothing, &name_of).map(|text| format!("  {text}")));
         if conditions.len() > 1 {
             for condition in conditions.iter().filter(|condition| !is_unmet(condition)) {
-                lines.push(format!("  {} {}", count(condition), text(&condition["q"])));
+                lines.push(format!("  {} {}", count(condition), text(&condition.q)));
             }
         }
-        for without in list("without").iter().filter(|without| !is_unmet(without)) {
-            lines.push(format!("  without the rest, {} {}", count(without), text(&without["q"])));
+        for without in nothing.without.iter().filter(|without| !is_unmet(without)) {
+            lines.push(format!("  without the rest, {} {}", count(without), text(&without.q)));
         }
-        for near in list("near") {
-            let (asked, found) = (text(&near["asked"]), text(&near["found"]));
-            lines.push(match near["q"].as_str() {
+        for near in &nothing.near {
+            let (asked, found) = (escaped(&near.asked), escaped(&near.found));
+            lines.push(match near.q.as_deref() {
                 Some(query) if found.starts_with('*') => {
                     format!("  {asked} occurs within longer words; try: {}", escaped(query))
                 }
@@ -68,17 +66,14 @@ pub(crate) fn reasons(nothing: Option<&Value>) -> Vec<String> {
                 None => format!("  {found} is similar to {asked}"),
             });
         }
-        if let Some(time) = nothing["last_before"].as_str() {
-            lines.push(format!(
-                "  the last match before this range was at {}; widen --since, or give --start",
-                escaped(time)
-            ));
+        if let Some(time) = nothing.last_before {
+            lines.push(format!("  the last match before this range was at {time}; widen --since, or give --start"));
         }
-        if let Some(time) = nothing["first_after"].as_str() {
-            lines.push(format!("  the first match after this range was at {}; give a later --end", escaped(time)));
+        if let Some(time) = nothing.first_after {
+            lines.push(format!("  the first match after this range was at {time}; give a later --end"));
         }
-        lines.extend(list("advice").iter().map(|one| format!("  {}; {}", text(&one["message"]), text(&one["remedy"]))));
-        if nothing["cut_short"].is_string() {
+        lines.extend(nothing.advice.iter().map(|one| format!("  {}; {}", escaped(&one.message), escaped(&one.remedy))));
+        if nothing.cut_short.0.is_some() {
             lines.push("  not all of this could be checked in time".to_owned());
         }
     }
@@ -91,9 +86,9 @@ fn trace_id_in(condition: &str) -> Option<&str> {
     (word.len() == 32 && word.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(word)
 }
 
-fn count(counted: &Value) -> String {
-    let records = counted["matched"].as_u64().unwrap_or(0);
-    let more = if counted["is_more"] == true { "more than " } else { "" };
+fn count(counted: &CountedQuery) -> String {
+    let records = counted.matched;
+    let more = if counted.is_more { "more than " } else { "" };
     let verb = if records == 1 { "record matches" } else { "records match" };
     format!("{more}{records} {verb}")
 }

@@ -68,7 +68,8 @@ async fn fetched(answers: Vec<&'static str>, limit: usize) -> (Page, Vec<serde_j
 
 #[tokio::test]
 async fn a_cursor_that_stands_still_ends_the_asking() {
-    let stuck = r#"{"records":[],"next":"5_1","cut_short":"memory","newest_sequence":"9"}"#;
+    let stuck = r#"{"records":[],"next":"5_1","cut_short":"memory","newest_sequence":"9",
+        "matched":0,"scanned":0,"took_ms":0}"#;
     let (page, asked) = fetched(vec![stuck], 100).await;
     assert_eq!(asked.len(), 2, "the second answer brought nothing new");
     assert_eq!((page.cut_short.as_deref(), page.next.as_deref()), (Some("memory"), Some("5_1")));
@@ -76,8 +77,10 @@ async fn a_cursor_that_stands_still_ends_the_asking() {
 
 #[tokio::test]
 async fn pages_are_asked_for_until_there_are_enough() {
-    let first = r#"{"records":[{"sequence":"4"},{"sequence":"3"}],"next":"3","cut_short":null,"newest_sequence":"4"}"#;
-    let second = r#"{"records":[{"sequence":"2"},{"sequence":"1"}],"next":"1","cut_short":null,"newest_sequence":"8"}"#;
+    let first = r#"{"records":[{"sequence":"4"},{"sequence":"3"}],"next":"3","cut_short":null,"newest_sequence":"4",
+        "matched":0,"scanned":0,"took_ms":0}"#;
+    let second = r#"{"records":[{"sequence":"2"},{"sequence":"1"}],"next":"1","cut_short":null,"newest_sequence":"8",
+        "matched":0,"scanned":0,"took_ms":0}"#;
     let (page, asked) = fetched(vec![first, second], 3).await;
     assert_eq!(page.records.iter().map(client::sequence_of).collect::<Vec<_>>(), [4, 3, 2]);
     assert_eq!((asked[1]["cursor"].as_str(), asked[1]["limit"].as_u64()), (Some("3"), Some(1)));
@@ -86,7 +89,8 @@ async fn pages_are_asked_for_until_there_are_enough() {
 
 #[tokio::test]
 async fn whoever_wants_no_record_still_learns_where_to_follow_from() {
-    let one = r#"{"records":[{"sequence":"4"}],"next":"4","cut_short":null,"newest_sequence":"9"}"#;
+    let one = r#"{"records":[{"sequence":"4"}],"next":"4","cut_short":null,"newest_sequence":"9",
+        "matched":0,"scanned":0,"took_ms":0}"#;
     let (page, asked) = fetched(vec![one], 0).await;
     assert_eq!((page.records.len(), page.newest_sequence.as_deref()), (0, Some("9")));
     assert_eq!(asked[0]["limit"], 1, "the API takes no less");

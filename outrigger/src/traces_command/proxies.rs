@@ -1,11 +1,12 @@
 //! Sidecars and gateways in plain words.
 
-use super::{duration, list};
+use super::duration;
+use api_types::services::ProxyLayer;
 use serde_json::Value;
 
 /// The words for a reason of the API; `None` for anything else.
-fn reason(name: &Value) -> Option<&'static str> {
-    Some(match name.as_str()? {
+fn reason(name: &str) -> Option<&'static str> {
+    Some(match name {
         "circuit_breaker" => "circuit breaker open",
         "rate_limit" => "rate limit exceeded",
         "unauthorised" => "not authorised",
@@ -16,8 +17,8 @@ fn reason(name: &Value) -> Option<&'static str> {
 }
 
 /// Says that a proxy refused a request for this reason.
-pub(crate) fn refusal(name: &Value) -> Option<String> {
-    Some(format!("refused by the proxy: {}", reason(name)?))
+pub(crate) fn refusal(name: Option<&str>) -> Option<String> {
+    Some(format!("refused by the proxy: {}", reason(name?)?))
 }
 
 /// Marks the span of a sidecar; empty for any other.
@@ -30,27 +31,22 @@ pub(super) fn layer_of(span: &Value) -> &'static str {
 }
 
 /// The count of retries, unless it is 0.
-pub(super) fn retries(proxy: &Value) -> Option<String> {
-    let count = proxy["retries"].as_u64().filter(|count| *count > 0)?;
-    Some(format!("{count} {}", if count == 1 { "retry" } else { "retries" }))
+pub(super) fn retries(count: u64) -> Option<String> {
+    (count > 0).then(|| format!("{count} {}", if count == 1 { "retry" } else { "retries" }))
 }
 
 /// What the proxy of a service or of a call did, in one line.
-pub(super) fn summary(proxy: &Value) -> Option<String> {
-    let mut facts = vec![format!("{} requests", proxy["requests"].as_u64()?)];
-    if !proxy["p50_nano"].is_null() {
-        facts.push(format!(
-            "p50 {} and p95 {} in the proxy",
-            duration(&proxy["p50_nano"]),
-            duration(&proxy["p95_nano"])
-        ));
+pub(super) fn summary(proxy: &ProxyLayer) -> String {
+    let mut facts = vec![format!("{} requests", proxy.requests)];
+    if proxy.p50_nano.is_some() {
+        facts.push(format!("p50 {} and p95 {} in the proxy", duration(proxy.p50_nano), duration(proxy.p95_nano)));
     }
-    facts.extend(retries(proxy));
-    for refused in list(proxy, "refused") {
-        facts.extend(reason(&refused["reason"]).map(|words| format!("{} refused: {words}", refused["requests"])));
+    facts.extend(retries(proxy.retries));
+    for refused in &proxy.refused {
+        facts.extend(reason(&refused.reason).map(|words| format!("{} refused: {words}", refused.requests)));
     }
-    if proxy["is_only_source"] == true {
+    if proxy.is_only_source {
         facts.push("only its sidecar reports this service".to_owned());
     }
-    Some(facts.join("; "))
+    facts.join("; ")
 }

@@ -1,8 +1,9 @@
 //! Renders a trace as a waterfall: one span per line, indented below its parent, with a bar that shows when it ran. The
 //! log records of a span follow it.
 
-use super::{duration, list, proxies, text};
+use super::{duration, proxies, text};
 use crate::logs_command::view::{Palette, View, fitted};
+use api_types::traces::Trace;
 use serde_json::Value;
 use std::collections::HashMap;
 
@@ -15,9 +16,10 @@ const NAME_COLUMNS_MIN: usize = 24;
 const BAR_COLUMNS_MIN: usize = 16;
 
 /// The whole trace as text.
-pub(super) fn drawn(answer: &Value, columns: usize) -> String {
-    let (spans, logs) = (list(answer, "spans"), list(answer, "logs"));
-    let mut out = headline(answer, logs.len()) + &super::clock_lines(&answer["trace"]);
+pub(super) fn drawn(response: &Trace, columns: usize) -> String {
+    let (spans, logs) = (&response.spans, &response.logs);
+    let skews = response.trace.as_ref().and_then(|trace| trace.clock_skews.as_deref());
+    let mut out = headline(response, logs.len()) + &super::clock_lines(skews);
     let drawing = Drawing::of(spans, logs, columns);
     // Spans whose parent is missing are not indented: each is the root of a partial branch.
     let mut is_drawn = vec![false; spans.len()];
@@ -29,31 +31,29 @@ pub(super) fn drawn(answer: &Value, columns: usize) -> String {
         drawing.span(number, &mut is_drawn, &mut out);
     }
     drawing.view.logs_of(drawing.logs.get("").map_or(&[], Vec::as_slice), 0, &mut out);
-    if answer["has_more_spans"] == true {
+    if response.end.has_more_spans {
         out.push_str("the trace is longer than one answer: its root, its errors and its longest spans are shown\n");
     }
-    if answer["has_more_logs"] == true {
+    if response.end.has_more_logs {
         out.push_str("the trace is longer than one answer: its oldest log records are missing\n");
     }
     out
 }
 
-fn headline(answer: &Value, logs: usize) -> String {
-    let trace = &answer["trace"];
-    if trace.is_null() {
+fn headline(response: &Trace, logs: usize) -> String {
+    let Some(trace) = &response.trace else {
         return format!("{} of this trace, and no span\n", counted(logs as u64, "log record"));
-    }
-    let spans = trace["spans"].as_u64().unwrap_or(0);
+    };
     format!(
         "{} {}  {}  {}, {} failed, {}  {}  {}\n",
         super::trace_service(trace),
         super::trace_name(trace),
-        duration(&trace["duration_nano"]),
-        counted(spans, "span"),
-        trace["errors"],
+        duration(trace.duration_nano),
+        counted(trace.spans, "span"),
+        trace.errors,
         counted(logs as u64, "log record"),
-        text(&trace["time"]),
-        text(&trace["trace_id"]),
+        trace.time,
+        text(&trace.trace_id),
     )
 }
 
@@ -133,9 +133,13 @@ impl<'a> Drawing<'a> {
             let span = &self.spans[number];
             let indent = 2 * level.min(INDENT_LEVELS_MAX);
             let mark = if span["status"] == "error" { "! " } else { "" };
-            let (service, layer) = (text(&span["service"]), proxies::layer_of(span));
-            let name = format!("{}{mark}{service} {layer}{}", " ".repeat(indent), text(&span["name"]));
-            let took = duration(&span["duration_nano"]);
+            let (service, layer) = (text(span["service"].as_str().unwrap_or_default()), proxies::layer_of(span));
+            let name = format!(
+                "{}{mark}{service} {layer}{}",
+                " ".repeat(indent),
+                text(span["name"].as_str().unwrap_or_default())
+            );
+            let took = duration(span["duration_nano"].as_i64());
             out.push_str(&format!(
                 "{} {took:>DURATION_COLUMNS$} {}\n",
                 fitted(&name, self.name_columns),
@@ -145,7 +149,7 @@ impl<'a> Drawing<'a> {
                 let message = crate::logs_command::view::escaped(message);
                 out.push_str(&format!("{}  {message}\n", " ".repeat(indent)));
             }
-            if let Some(refusal) = proxies::refusal(&span["attributes"]["outrigger.proxy.refusal"]) {
+            if let Some(refusal) = proxies::refusal(span["attributes"]["outrigger.proxy.refusal"].as_str()) {
                 out.push_str(&format!("{}  {refusal}\n", " ".repeat(indent)));
             }
             let id = id_of(span, "span_id");

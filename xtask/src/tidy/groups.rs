@@ -98,6 +98,7 @@ pub(super) const CRATES: &[Placement] = &[
     with_io("replication", ScaleOut),
     no_io("rules", Alerting),
     with_io("alerts", Alerting),
+    with_io("api-types", Web),
     with_io("api-core", Web),
     with_io("grafana-apis", Web),
     with_io("incident", Web),
@@ -132,7 +133,7 @@ const ABSENCES: &[Absence] = &[
     (APIS, &["wal", "receivers"], "the APIs read stores; the write-ahead log belongs to `pipeline`"),
     (LANGUAGES, STORES, "languages know no store: both know `model::Filter`"),
 ];
-const APIS: &[&str] = &["api-core", "grafana-apis", "incident", "mcp", "api", "ui"];
+const APIS: &[&str] = &["api-types", "api-core", "grafana-apis", "incident", "mcp", "api", "ui"];
 const STORES: &[&str] = &["engine", "record-store", "metric-store", "live-series"];
 const LANGUAGES: &[&str] = &["search-lang", "promql", "logql"];
 

@@ -37,15 +37,16 @@ use tokio::sync::watch;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(rename = "SilenceMatcher")]
+#[expect(missing_docs, reason = "comments on the fields would change the schema")]
 pub struct Matcher {
-    pub(crate) name: String,
-    pub(crate) value: String,
+    pub name: String,
+    pub value: String,
     /// Whether the value is a regular expression (RE2), which must match the whole label.
     #[serde(default)]
-    pub(crate) is_regex: bool,
+    pub is_regex: bool,
     /// `false` inverts the test.
     #[serde(default = "yes")]
-    pub(crate) is_equal: bool,
+    pub is_equal: bool,
 }
 
 fn yes() -> bool {

@@ -1,126 +1,84 @@
 //! The problems that senders commonly have, and the remedy for each. docs/senders.md describes their causes.
 
 use crate::limits::ADVICE_SERVICES_MAX;
+use api_types::ingestion::{Advice, Problem};
 use basics::TenantId;
 use live_series::FleetMetrics;
-use schemars::JsonSchema;
-use serde::Serialize;
 
-/// One problem of one sender.
-#[derive(Debug, Serialize, JsonSchema)]
-pub struct Advice {
-    /// How many records, spans or values it concerns; 0 where nothing is counted.
-    count: u64,
-    /// The problem, as a sentence.
-    #[schemars(description = "")]
-    pub message: String,
-    /// The metric or the example that `message` names; empty for none.
-    name: String,
-    problem: Problem,
-    /// What to change.
-    pub remedy: &'static str,
-    /// The service, or for metrics the label `job`; empty for none.
-    service: String,
+/// Describes a problem for one service. `count` and `name` appear in the message.
+pub fn advice_for(problem: Problem, service: &str, count: u64, name: &str) -> Advice {
+    let (what, remedy) = texts(problem, count, name);
+    let message = if service.is_empty() { what } else { format!("{service}: {what}") };
+    Advice { count, message, name: name.to_owned(), problem, remedy: remedy.to_owned(), service: service.to_owned() }
 }
 
-/// What is wrong.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-#[schemars(rename = "SenderProblem")]
-#[expect(missing_docs, reason = "comments on the variants would change the schema")]
-pub enum Problem {
-    NoService,
-    NoLevel,
-    NoTraceId,
-    NotInstrumented,
-    NotSampled,
-    NoRoute,
-    FailuresAsInfo,
-    StatusBeforeFailure,
-    FailedCountsAll,
-    TwoWriters,
-    TooManyNames,
-    SeriesLimit,
-}
-
-impl Problem {
-    /// Describes this problem for one service. `count` and `name` appear in the message.
-    pub fn advice(self, service: &str, count: u64, name: &str) -> Advice {
-        let (what, remedy) = self.texts(count, name);
-        let message = if service.is_empty() { what } else { format!("{service}: {what}") };
-        Advice { count, message, name: name.to_owned(), problem: self, remedy, service: service.to_owned() }
-    }
-
-    fn texts(self, count: u64, name: &str) -> (String, &'static str) {
-        match self {
-            Problem::NoService => (
-                format!("{count} log records name no service"),
-                "set OTEL_SERVICE_NAME, or service.name in the resource: everything here is grouped by it",
-            ),
-            Problem::NoLevel => (
-                format!("none of {count} log records has a level"),
-                "send severityNumber or severityText: errors are found by it",
-            ),
-            Problem::NoTraceId => (
-                format!("none of {count} log records has a trace id"),
-                "it sends spans: have its logger send by OpenTelemetry too, so that a record knows its request",
-            ),
-            Problem::NotInstrumented => (
-                format!("none of {count} log records has a trace id, and it sends no spans"),
-                "OpenTelemetry's agent for its language adds both without a change to the code",
-            ),
-            Problem::NotSampled => (
-                format!("{count} log records have a trace id, but it sends no spans"),
-                "its callers may mark their requests as not sampled, as ASP.NET Core does without OpenTelemetry: set \
-                 OTEL_TRACES_SAMPLER=always_on in the first service behind them; otherwise check its exporter of traces",
-            ),
-            Problem::NoRoute => (
-                format!("none of {count} server spans has a route, so its operations are only named GET or POST"),
-                "an ES module needs the loader hook: start node with \
-                 --experimental-loader=@opentelemetry/instrumentation/hook.mjs beside --require",
-            ),
-            Problem::FailuresAsInfo => (
-                format!("Traefik logged {count} failed requests with the level info"),
-                "find them by DownstreamStatus>=500, not by their level",
-            ),
-            Problem::StatusBeforeFailure => (
-                format!("Caddy sent {count} spans, and reports status 200 in them when a backend is down"),
-                "count its failures in its access log: status>=500",
-            ),
-            Problem::FailedCountsAll => (
-                format!("k6 counts all requests in {name}, not only those that failed"),
-                "the failures are in the metric that ends in _occurred_total, which is absent while there are none",
-            ),
-            Problem::TwoWriters => (
-                format!(
-                    "several processes write the same series, such as {name}, and their gauges overwrite each other"
-                ),
-                "set service.instance.id to another value for each replica: \
-                 OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME",
-            ),
-            Problem::TooManyNames => (
-                format!("it has too many names, such as {name}; its metrics count {count} under (other)"),
-                "keep ids out of names",
-            ),
-            Problem::SeriesLimit => (
-                format!("new series are left out at the limit; {name} has {count} values"),
-                "drop that label at its sender, or raise collector.metrics.series",
-            ),
-        }
+fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
+    match problem {
+        Problem::NoService => (
+            format!("{count} log records name no service"),
+            "set OTEL_SERVICE_NAME, or service.name in the resource: everything here is grouped by it",
+        ),
+        Problem::NoLevel => (
+            format!("none of {count} log records has a level"),
+            "send severityNumber or severityText: errors are found by it",
+        ),
+        Problem::NoTraceId => (
+            format!("none of {count} log records has a trace id"),
+            "it sends spans: have its logger send by OpenTelemetry too, so that a record knows its request",
+        ),
+        Problem::NotInstrumented => (
+            format!("none of {count} log records has a trace id, and it sends no spans"),
+            "OpenTelemetry's agent for its language adds both without a change to the code",
+        ),
+        Problem::NotSampled => (
+            format!("{count} log records have a trace id, but it sends no spans"),
+            "its callers may mark their requests as not sampled, as ASP.NET Core does without OpenTelemetry: set \
+             OTEL_TRACES_SAMPLER=always_on in the first service behind them; otherwise check its exporter of traces",
+        ),
+        Problem::NoRoute => (
+            format!("none of {count} server spans has a route, so its operations are only named GET or POST"),
+            "an ES module needs the loader hook: start node with \
+             --experimental-loader=@opentelemetry/instrumentation/hook.mjs beside --require",
+        ),
+        Problem::FailuresAsInfo => (
+            format!("Traefik logged {count} failed requests with the level info"),
+            "find them by DownstreamStatus>=500, not by their level",
+        ),
+        Problem::StatusBeforeFailure => (
+            format!("Caddy sent {count} spans, and reports status 200 in them when a backend is down"),
+            "count its failures in its access log: status>=500",
+        ),
+        Problem::FailedCountsAll => (
+            format!("k6 counts all requests in {name}, not only those that failed"),
+            "the failures are in the metric that ends in _occurred_total, which is absent while there are none",
+        ),
+        Problem::TwoWriters => (
+            format!("several processes write the same series, such as {name}, and their gauges overwrite each other"),
+            "set service.instance.id to another value for each replica: \
+             OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME",
+        ),
+        Problem::TooManyNames => (
+            format!("it has too many names, such as {name}; its metrics count {count} under (other)"),
+            "keep ids out of names",
+        ),
+        Problem::SeriesLimit => (
+            format!("new series are left out at the limit; {name} has {count} values"),
+            "drop that label at its sender, or raise collector.metrics.series",
+        ),
     }
 }
 
 /// Returns advice if the tenant has reached its limit of series.
 pub fn series_limit(metrics: &FleetMetrics, tenant: TenantId) -> Option<Advice> {
     let reached = metrics.limit_reached(tenant)?;
-    Some(Problem::SeriesLimit.advice("", reached.values, &format!("{}{{{}}}", reached.metric, reached.label)))
+    Some(advice_for(Problem::SeriesLimit, "", reached.values, &format!("{}{{{}}}", reached.metric, reached.label)))
 }
 
 /// Returns advice for each service that has too many distinct names.
 pub fn overflows(metrics: &FleetMetrics, tenant: TenantId) -> impl Iterator<Item = Advice> {
     let found = metrics.overflows(tenant).into_iter().take(ADVICE_SERVICES_MAX);
     found.map(|found| Advice {
-        remedy: found.advice(),
-        ..Problem::TooManyNames.advice(&found.service, found.count, &found.example)
+        remedy: found.advice().to_owned(),
+        ..advice_for(Problem::TooManyNames, &found.service, found.count, &found.example)
     })
 }

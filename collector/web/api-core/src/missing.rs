@@ -3,36 +3,12 @@
 //! Queries know nothing of it: they answer from what is there, so paging, rules and findings go on. The note is added when
 //! the answer is written, from what was missing before the query took its snapshot.
 
-use crate::json::CutShortReason;
+use api_types::completeness::{Completeness, CutShortReason, MISSING, MissingCollector};
 use basics::Timestamp;
 use executor::CutShort;
 use model::{Record, TimeRange};
 use record_store::Missing;
-use schemars::JsonSchema;
-use serde::Serialize;
 use service::json::Time;
-
-/// The value of `cut_short` when nothing else is wrong with the answer.
-pub const MISSING: &str = "missing";
-
-/// The fields that say whether an answer is complete.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(description = "")]
-pub struct Completeness {
-    cut_short: CutShortReason,
-    /// The collectors whose data may be missing. Absent when there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    missing: Vec<MissingCollector>,
-}
-
-/// Data of another collector that has not reached this one.
-#[derive(Debug, Serialize, JsonSchema)]
-pub struct MissingCollector {
-    /// Its name; null when the bucket has not said which collectors there are.
-    collector: Option<String>,
-    /// What it received from this time on may be missing; null when all of its data may be.
-    since: Option<Time>,
-}
 
 /// What one answer lacks.
 #[derive(Debug, Clone, Default)]
@@ -71,7 +47,10 @@ impl Lacks {
 
     /// Combines the missing data with the reason why a query ended early.
     pub fn with(&self, cut_short: Option<CutShort>) -> Completeness {
-        Completeness { cut_short: CutShortReason(self.reason(cut_short.map(CutShort::name))), missing: self.listed() }
+        Completeness {
+            cut_short: CutShortReason(self.reason(cut_short.map(CutShort::name)).map(str::to_owned)),
+            missing: self.listed(),
+        }
     }
 
     /// Lists the collectors, for a JSON response.

@@ -12,7 +12,8 @@ use crate::missing::Lacks;
 use crate::params::{QuestionParams, closed, given, parse_filter};
 use crate::response::{Answer, AnswerText};
 use crate::state::{QueryState, Routes};
-use crate::stats::{Effort, Explanation};
+use crate::stats::explanation_of;
+use api_types::stats::Effort;
 use axum::body::{Body, Bytes};
 use axum::extract::{Query, State};
 use axum::http::Uri;
@@ -190,7 +191,7 @@ impl<'g> Question<'g> {
 
     /// Returns the fields that end an answer; `explained` is the work, if the caller asked for it.
     pub fn effort(&self, scanned: u64, cut_short: Option<CutShort>, explained: Option<&executor::Work>) -> Effort {
-        let (cut_short, explain) = (self.lacks().with(cut_short), explained.map(Explanation::of));
+        let (cut_short, explain) = (self.lacks().with(cut_short), explained.map(explanation_of));
         Effort { cut_short, explain, scanned, took_ms: self.took_ms() }
     }
 

@@ -2,13 +2,14 @@
 
 use api_core::access::Access;
 use api_core::state::Routes;
+use api_types::collectors::Adoption;
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, Timestamp};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::json::Time;
@@ -47,17 +48,6 @@ struct AdoptParams {
     /// Adopts it even while it runs, with a shorter retention, and without what it has not published or what cannot be read.
     #[serde(default)]
     force: bool,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Adoption {
-    parts: u64,
-    /// Requests that were not in parts yet.
-    requests: u64,
-    /// What the collector acknowledged from this time on may be lost. Null when nothing is.
-    lost_since: Option<Time>,
-    /// Log objects that could not be read. Only with `force`.
-    lost_objects: u64,
 }
 
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)

@@ -5,29 +5,17 @@
 use api_core::access::Access;
 use api_core::changes::wait_until_stored;
 use api_core::state::{QueryState, Routes};
+use api_types::backup::Backup;
 use axum::Json;
 use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, error_chain};
 use pipeline::{BACKUPS_DIR, BackedUp, BackupError, DataBackup};
-use schemars::JsonSchema;
-use serde::Serialize;
 use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
 use std::sync::Arc;
-
-#[derive(Debug, Serialize, JsonSchema)]
-struct Backup {
-    /// Its path, relative to the data directory.
-    directory: String,
-    parts: u64,
-    /// Records in its parts, including deleted ones that are still on disk.
-    records: u64,
-    /// The size of the parts' files.
-    bytes: u64,
-}
 
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where

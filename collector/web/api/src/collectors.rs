@@ -4,13 +4,12 @@ use api_core::access::Access;
 use api_core::query::Question;
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
+use api_types::collectors::{Collector, Collectors};
 use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{TenantId, Timestamp};
 use model::Telemetry;
 use record_store::{PartStats, RecordStore};
-use schemars::JsonSchema;
-use serde::Serialize;
 use service::ApiError;
 use service::Scope;
 use service::json::Time;
@@ -39,41 +38,6 @@ pub struct OtherCollector {
     pub is_missing: bool,
     /// Why, if that is known.
     pub problem: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Collectors {
-    /// False without `collector.bucket`; the list is then empty.
-    has_bucket: bool,
-    /// This process only reads the bucket, and is not in the list.
-    is_read_only: bool,
-    /// This collector first, then the others by name.
-    collectors: Vec<Collector>,
-}
-
-/// The figures are those of all tenants with scope admin, otherwise of the caller's logs and spans.
-#[derive(Serialize, JsonSchema)]
-struct Collector {
-    name: String,
-    is_self: bool,
-    /// `stopped`: it has stopped cleanly. `silent`: it has ceased to write without that. `behind`: this process has not caught up
-    /// with it, or cannot read the bucket. `incomplete`: some of its earlier data is not in the bucket, or cannot be read.
-    #[schemars(extend("enum" = ["live", "stopped", "silent", "behind", "incomplete"]))]
-    state: &'static str,
-    /// Answers lack some of its data.
-    is_missing: bool,
-    /// Why it is behind or incomplete. Only with scope admin.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    problem: Option<String>,
-    /// When it last wrote to the bucket, by its own clock. Null for this collector, and when nothing of it was read.
-    last_heard: Option<Time>,
-    parts: u64,
-    /// Of the files of its parts.
-    bytes: u64,
-    /// Log records and spans, including those that are not in parts yet.
-    records: u64,
-    /// Those of `logs`, `spans` and `metrics` of which it has data for the caller's tenant.
-    signals: Vec<&'static str>,
 }
 
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
@@ -108,72 +72,75 @@ fn list(question: &Question<'_>, known: Option<&dyn BucketCollectors>, sees_all:
     let mut collectors = Vec::new();
     if let Some(name) = own_name.clone() {
         let own = OtherCollector { name, state: "live", heard_at: None, is_missing: false, problem: None };
-        let mut row = Collector { is_self: true, ..Collector::of(own, sees_all) };
-        stores.iter().for_each(|store| row.add_records(store, tenant, sees_all));
+        let mut row = Collector { is_self: true, ..row_of(own, sees_all) };
+        stores.iter().for_each(|store| add_records(&mut row, store, tenant, sees_all));
         let series = &state.metrics.history;
         let has_samples = tenant.is_some_and(|tenant| series.own_snapshot(tenant).has_samples());
-        row.add_series(series.lifecycle().part_stats(), has_samples, sees_all);
+        add_series(&mut row, series.lifecycle().part_stats(), has_samples, sees_all);
         collectors.push(row);
     }
     for other in known.others() {
         let name = other.name.clone();
-        let mut row = Collector::of(other, sees_all);
+        let mut row = row_of(other, sees_all);
         for replicas in stores.map(|store| store.replicas().all()) {
             for (peer, replica) in replicas.iter().filter(|(peer, _)| peer.name == name) {
-                row.add_records(replica, tenant.and_then(|tenant| peer.tenant(tenant)), sees_all);
+                add_records(&mut row, replica, tenant.and_then(|tenant| peer.tenant(tenant)), sees_all);
             }
         }
         let replicas = state.metrics.history.replicas().all();
         for (peer, replica) in replicas.iter().filter(|(peer, _)| peer.name == name) {
             let tenant = tenant.and_then(|tenant| peer.tenant(tenant));
-            row.add_series(replica.part_stats(), tenant.is_some_and(|tenant| replica.has_samples(tenant)), sees_all);
+            add_series(
+                &mut row,
+                replica.part_stats(),
+                tenant.is_some_and(|tenant| replica.has_samples(tenant)),
+                sees_all,
+            );
         }
         collectors.push(row);
     }
     question.json(&Collectors { has_bucket: true, is_read_only: own_name.is_none(), collectors })
 }
 
-impl Collector {
-    fn of(other: OtherCollector, sees_all: bool) -> Collector {
-        Collector {
-            name: other.name.to_string(),
-            is_self: false,
-            state: other.state,
-            is_missing: other.is_missing,
-            problem: other.problem.filter(|_| sees_all),
-            last_heard: other.heard_at.map(Time::of),
-            parts: 0,
-            bytes: 0,
-            records: 0,
-            signals: Vec::new(),
-        }
+fn row_of(other: OtherCollector, sees_all: bool) -> Collector {
+    Collector {
+        name: other.name.to_string(),
+        is_self: false,
+        state: other.state.to_owned(),
+        is_missing: other.is_missing,
+        problem: other.problem.filter(|_| sees_all),
+        last_heard: other.heard_at.map(Time::of),
+        parts: 0,
+        bytes: 0,
+        records: 0,
+        signals: Vec::new(),
     }
+}
 
-    /// `tenant` is the caller's, as the owner of the store numbers it.
-    fn add_records(&mut self, store: &RecordStore, tenant: Option<TenantId>, sees_all: bool) {
-        let mut stats = PartStats::default();
-        if let Some(snapshot) = tenant.map(|tenant| store.parts().snapshot(tenant)) {
-            let entries = snapshot.parts().iter().map(|part| part.entry());
-            let in_memory: u64 = snapshot.batches().map(|batch| batch.len() as u64).sum();
-            stats.parts = snapshot.parts().len() as u64;
-            stats.file_bytes = entries.clone().map(|entry| entry.file_bytes()).sum();
-            stats.records = entries.map(|entry| entry.records).sum::<u64>() + in_memory;
-        }
-        self.signals.extend((stats.records > 0).then_some(store.signal().name()));
-        if sees_all {
-            stats = store.part_stats();
-            stats.records += store.stats().records;
-        }
-        self.parts += stats.parts;
-        self.bytes += stats.file_bytes;
-        self.records += stats.records;
+/// `tenant` is the caller's, as the owner of the store numbers it.
+fn add_records(row: &mut Collector, store: &RecordStore, tenant: Option<TenantId>, sees_all: bool) {
+    let mut stats = PartStats::default();
+    if let Some(snapshot) = tenant.map(|tenant| store.parts().snapshot(tenant)) {
+        let entries = snapshot.parts().iter().map(|part| part.entry());
+        let in_memory: u64 = snapshot.batches().map(|batch| batch.len() as u64).sum();
+        stats.parts = snapshot.parts().len() as u64;
+        stats.file_bytes = entries.clone().map(|entry| entry.file_bytes()).sum();
+        stats.records = entries.map(|entry| entry.records).sum::<u64>() + in_memory;
     }
+    row.signals.extend((stats.records > 0).then(|| store.signal().name().to_owned()));
+    if sees_all {
+        stats = store.part_stats();
+        stats.records += store.stats().records;
+    }
+    row.parts += stats.parts;
+    row.bytes += stats.file_bytes;
+    row.records += stats.records;
+}
 
-    fn add_series(&mut self, stats: PartStats, has_samples: bool, sees_all: bool) {
-        self.signals.extend(has_samples.then_some(Telemetry::Metrics.name()));
-        if sees_all {
-            self.parts += stats.parts;
-            self.bytes += stats.file_bytes;
-        }
+fn add_series(row: &mut Collector, stats: PartStats, has_samples: bool, sees_all: bool) {
+    row.signals.extend(has_samples.then(|| Telemetry::Metrics.name().to_owned()));
+    if sees_all {
+        row.parts += stats.parts;
+        row.bytes += stats.file_bytes;
     }
 }

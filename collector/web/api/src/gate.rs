@@ -5,17 +5,17 @@ mod diff;
 mod flagger;
 
 use crate::limits::GATE_CHANGES_MAX;
-use api_core::json::Range;
+use api_core::json::range_of;
 use api_core::query::{Question, add_question};
 use api_core::response::Answer;
 use api_core::state::Routes;
-use api_core::stats::Effort;
 use api_core::time_param;
+use api_types::gate::{Change, Compared, Gate, Side};
 use basics::Timestamp;
 use insights::{ChangeKind, Doubt, Effect, GateAnswer, GateRequest, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict};
 use model::{Present, Signal};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::json::Time;
 use service::openapi::Operation;
@@ -45,83 +45,13 @@ struct GateParams {
     at: Option<String>,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct Gate<'a> {
-    #[schemars(extend("enum" = ["no_worse", "worse", "inconclusive"]))]
-    verdict: &'static str,
-    /// Why it is inconclusive.
-    #[schemars(extend("enum" = ["not_seen", "no_version", "no_canary", "too_little_traffic", "silent", "unclear", "too_early", "cut_short", null]))]
-    reason: Option<&'static str>,
-    /// The verdict as a sentence.
-    summary: String,
-    /// It is clearly worse, or the time of `for` has passed.
-    is_final: bool,
-    /// The moment of the judgement.
-    at: Time,
-    /// The parameter `since` as an absolute time, for asking again.
-    since: Option<Time>,
-    /// Null if there was nothing to compare.
-    compared: Option<Compared<'a>>,
-    /// The worst first.
-    changes: Vec<Change<'a>>,
-    /// Further changes were left out.
-    has_more: bool,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "GateSides")]
-struct Compared<'a> {
-    /// When the new version came.
-    since: Time,
-    /// Both versions ran at the same time. Otherwise the old side is the time before.
-    is_beside: bool,
-    new: Side<'a>,
-    old: Side<'a>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "GateSide")]
-struct Side<'a> {
-    version: Option<&'a str>,
-    range: Range,
-    /// Its stored requests, or its log records if it has no requests.
-    observations: u64,
-    /// The query for its records and spans.
-    q: &'a str,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "GateChange")]
-struct Change<'a> {
-    #[schemars(extend("enum" = ["failures", "callers", "calls_per_request", "duration", "message", "new_call", "vanished_call"]))]
-    kind: &'static str,
-    /// `unclear`: the evidence is weak, or a callee may be the cause. `elsewhere`: the trouble hits others too.
-    #[schemars(extend("enum" = ["worse", "unclear", "elsewhere", "neutral", "better"]))]
-    effect: &'static str,
-    operation: Option<&'a str>,
-    /// The callee, or the caller for the kind `callers`.
-    peer: Option<&'a str>,
-    /// A share, nanoseconds, calls per request, or messages per request, according to the kind.
-    new: f64,
-    old: f64,
-    /// The change as a sentence. It quotes telemetry.
-    text: &'a str,
-    /// The query for its log records if the kind is `message`, and otherwise for its spans.
-    q: &'a str,
-    /// The side whose time and collector `q` is for.
-    #[schemars(extend("enum" = ["new", "old"]))]
-    side: &'static str,
-}
-
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/gate", "Whether a new version is worse than the one before")
         .description(
             "Compares failures, durations and calls for each operation, messages of level warn or above, and what callers saw. \
              It may be asked again and again without raising false alarms. The status is 200 for every verdict.",
         )
-        .json::<Gate<'_>>(200, "The verdict and the changes.");
+        .json::<Gate>(200, "The verdict and the changes.");
     add_question(routes, operation, "gate", |question, params: GateParams| {
         answer(question, &judged(question, &params)?)
     });
@@ -231,8 +161,8 @@ fn answer(question: &Question<'_>, judged: &Judged) -> Result<Answer, ApiError> 
         Compared { since: Time::of(compared.since), is_beside: compared.is_beside, new, old }
     });
     question.json(&Gate {
-        verdict,
-        reason,
+        verdict: verdict.to_owned(),
+        reason: reason.map(str::to_owned),
         summary: question.lacks().after(summary(judged)),
         is_final: answer.is_final,
         at: Time::of(request.at),
@@ -244,11 +174,16 @@ fn answer(question: &Question<'_>, judged: &Judged) -> Result<Answer, ApiError> 
     })
 }
 
-fn side_of(side: &insights::Side, observations: u64) -> Side<'_> {
-    Side { version: side.version.as_deref(), range: Range::of(side.range), observations, q: &side.query }
+fn side_of(side: &insights::Side, observations: u64) -> Side {
+    Side {
+        version: side.version.as_deref().map(str::to_owned),
+        range: range_of(side.range),
+        observations,
+        q: side.query.to_string(),
+    }
 }
 
-fn changes_of(changes: &[insights::Change]) -> Vec<Change<'_>> {
+fn changes_of(changes: &[insights::Change]) -> Vec<Change> {
     let shown = changes.iter().take(GATE_CHANGES_MAX).map(|change| Change {
         kind: match change.kind {
             ChangeKind::Failures => "failures",
@@ -258,21 +193,23 @@ fn changes_of(changes: &[insights::Change]) -> Vec<Change<'_>> {
             ChangeKind::Message => "message",
             ChangeKind::NewCall => "new_call",
             ChangeKind::VanishedCall => "vanished_call",
-        },
+        }
+        .to_owned(),
         effect: match change.effect {
             Effect::Worse => "worse",
             Effect::Unclear => "unclear",
             Effect::Elsewhere => "elsewhere",
             Effect::Neutral => "neutral",
             Effect::Better => "better",
-        },
-        operation: change.operation.as_deref(),
-        peer: change.peer.as_deref(),
+        }
+        .to_owned(),
+        operation: change.operation.as_deref().map(str::to_owned),
+        peer: change.peer.as_deref().map(str::to_owned),
         new: change.new,
         old: change.old,
-        text: &change.text,
-        q: &change.query,
-        side: if change.is_of_old_side() { "old" } else { "new" },
+        text: change.text.to_string(),
+        q: change.query.to_string(),
+        side: if change.is_of_old_side() { "old" } else { "new" }.to_owned(),
     });
     shown.collect()
 }

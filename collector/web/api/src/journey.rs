@@ -1,101 +1,25 @@
 //! `GET /api/v1/traces/{trace_id}/journey`: the path of a request, step by step, including linked traces.
 
 use crate::limits::{LINKED_TRACES_MAX, TRACE_LOGS_MAX};
-use crate::traces::ClockSkew;
+use crate::traces::clock_skews;
 use api_core::access::Access;
 use api_core::limits::TRACE_SPANS_MAX;
-use api_core::missing::{Completeness, Lacks};
+use api_core::missing::Lacks;
 use api_core::params::{parse_filter, parse_trace_id};
 use api_core::query::Question;
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
+use api_types::journey::{Journey, JourneyProxy, JourneyStep, JourneyTrace, Relation};
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
 use executor::{QueryError, QueryGuard, TracesOrder, TracesRequest};
 use insights::{RequestStep, journey};
 use model::{AddedAttribute, ProxyRefusal, Record, TimeRange, TraceId, Value};
 use record_store::Snapshot;
-use schemars::JsonSchema;
-use serde::Serialize;
 use service::ApiError;
-use service::json::{Text, Time};
+use service::json::Time;
 use service::openapi::Operation;
 use std::collections::BTreeSet;
-
-#[derive(Serialize, JsonSchema)]
-struct Journey {
-    traces: Vec<JourneyTrace>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct JourneyTrace {
-    /// Services whose clock differs from that of the root. The steps are corrected for it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    clock_skews: Option<Vec<ClockSkew>>,
-    #[serde(flatten)]
-    cut_short: Completeness,
-    duration_nano: i64,
-    relation: Relation,
-    steps: Vec<JourneyStep>,
-    /// When its first step started.
-    time: Time,
-    trace_id: Text<TraceId>,
-}
-
-/// How a trace relates to the requested one.
-#[derive(Clone, Copy, Serialize, JsonSchema)]
-#[serde(rename_all = "lowercase")]
-enum Relation {
-    /// It is the requested trace.
-    Asked,
-    /// The requested trace links to it: for example, it published the message.
-    Before,
-    /// It links to the requested trace.
-    After,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct JourneyStep {
-    /// From the start of the trace to the start of this step.
-    after_nano: i64,
-    /// The number of steps above it.
-    depth: u32,
-    /// From its first start to its last end.
-    duration_nano: i64,
-    /// Calls that failed.
-    errors: u32,
-    #[schemars(extend("enum" = ["service", "consumer", "cache", "database", "queue", "waiting", "external"]))]
-    kind: &'static str,
-    /// Log records of the service in the trace.
-    logs: u32,
-    /// The service, or what was called: `valkey/0`, `outrigger/orders`.
-    name: Box<str>,
-    /// The part of its duration in which it waited for no other step.
-    own_nano: i64,
-    /// What its sidecar did, or the gateway that it is.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    proxy: Option<JourneyProxy>,
-    /// `own_nano` as a share of the trace's duration.
-    share: f64,
-    /// How often it was called.
-    times: u32,
-    /// Log records of level warn or above.
-    warnings: u32,
-    /// Its first operation.
-    work: Box<str>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct JourneyProxy {
-    /// The part of the step's own time that passed in the proxy and on the network behind it.
-    own_nano: i64,
-    /// Why the proxy refused a request.
-    #[schemars(extend("enum" = ["circuit_breaker", "rate_limit", "unauthorised", "no_healthy_host", "no_route"]))]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    refused: Option<&'static str>,
-    /// Attempts that it repeated.
-    retries: u32,
-}
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/traces/{trace_id}/journey", "The path of a request, step by step")
@@ -178,13 +102,13 @@ fn one(
     let end = steps.iter().map(|step| step.start.0.saturating_add(step.duration_nanos)).max().unwrap_or(start.0);
     let whole = end.saturating_sub(start.0);
     Ok(Some(JourneyTrace {
-        clock_skews: ClockSkew::list(&spans.clock_skews),
+        clock_skews: clock_skews(&spans.clock_skews),
         cut_short: lacks.near(&spans.records).with(spans.cut_short.into_iter().chain(logs.cut_short).min()),
         duration_nano: whole,
         relation,
         steps: steps.into_iter().map(|step| shown(step, start, whole)).collect(),
         time: Time::of(start),
-        trace_id: Text(id),
+        trace_id: id.to_string(),
     }))
 }
 
@@ -196,13 +120,13 @@ fn shown(step: RequestStep, start: Timestamp, whole: i64) -> JourneyStep {
         depth: step.depth,
         duration_nano: step.duration_nanos,
         errors: step.errors,
-        kind: step.kind.name(),
+        kind: step.kind.name().to_owned(),
         logs: step.logs,
         name: step.name,
         own_nano: step.own_nanos,
         proxy: step.proxy.map(|proxy| JourneyProxy {
             own_nano: proxy.nanos,
-            refused: proxy.refusal.map(ProxyRefusal::name),
+            refused: proxy.refusal.map(ProxyRefusal::name).map(str::to_owned),
             retries: proxy.retries,
         }),
         share,

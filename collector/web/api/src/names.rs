@@ -20,6 +20,7 @@ use api_core::json;
 use api_core::params::{Params, given, number};
 use api_core::response::{Answer, AnswerText};
 use api_core::state::{QueryState, Routes};
+use api_types::names::{NameHit, NameHitKind, NameQuery, Names, NamesCutShort};
 use axum::extract::FromRef;
 use axum::extract::State;
 use axum::http::Extensions;
@@ -30,7 +31,7 @@ use insights::{
 };
 use model::{Telemetry, TimeRange};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
@@ -54,83 +55,6 @@ pub(crate) struct NamesParams {
     parent: Option<String>,
     /// Maximum number of names, from 1 to 500; 20 by default.
     limit: Option<String>,
-}
-
-/// The names that match, the best first.
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Names {
-    names: Vec<NameHit>,
-    /// True when more names match.
-    has_more: bool,
-    /// Why names may be missing; null when none are.
-    cut_short: Option<NamesCutShort>,
-    /// The bridges whose topics or namespaces are missing, such as `queue-bridge shop`.
-    missing_bridges: Vec<String>,
-    took_ms: f64,
-}
-
-/// Something that has a name.
-#[derive(Debug, Serialize, JsonSchema)]
-struct NameHit {
-    kind: NameHitKind,
-    /// The name. That of a field is written as a query needs it.
-    name: String,
-    /// The service of an operation, the field of a value, or the bridge of a topic or namespace.
-    parent: Option<String>,
-    /// The type of a metric, where it is known.
-    metric_type: Option<&'static str>,
-    /// The help text of a metric.
-    help: Option<String>,
-    /// How many stored records have the name: an estimate for fields and values, 0 for what is not in records.
-    records: u64,
-    /// True when the name matches only if `q` has a typing error.
-    has_typo: bool,
-    /// For each signal that has the name, a query that shows its data.
-    queries: Vec<NameQuery>,
-}
-
-/// What a name stands for.
-#[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-enum NameHitKind {
-    Service,
-    Operation,
-    Metric,
-    Topic,
-    Namespace,
-    Field,
-    Value,
-}
-
-/// A query that shows the data of a name.
-#[derive(Debug, Serialize, JsonSchema)]
-struct NameQuery {
-    /// `logs`, `spans` or `metrics`.
-    signal: &'static str,
-    /// In the search language, or for metrics in PromQL.
-    q: String,
-}
-
-/// Why names may be missing.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-enum NamesCutShort {
-    /// The write-ahead log is still being replayed after a restart.
-    Replaying,
-    /// A part is damaged.
-    Damaged,
-    /// A part could not be fetched from the bucket.
-    Unreachable,
-    /// There is not enough memory to index all data.
-    Memory,
-    /// Older data has not been indexed yet. Each request continues the work.
-    Indexing,
-    /// A bridge has not answered; see `missing_bridges`.
-    Bridge,
-    /// There are more names of a kind than the index holds.
-    Limit,
-    /// Data of another collector has not reached this one.
-    Missing,
 }
 
 /// Each kind with its name in parameters, and the scope that it needs.
@@ -271,12 +195,14 @@ fn hit_of(found: &FoundName, only: Option<Telemetry>) -> NameHit {
     };
     let unless_empty = |text: &str| (!text.is_empty()).then(|| text.to_owned());
     let signals = found.signals.iter().filter(|signal| only.is_none_or(|only| only == **signal));
-    let query = |signal: &Telemetry| Some(NameQuery { signal: signal.name(), q: queries::query_for(name, *signal)? });
+    let query = |signal: &Telemetry| {
+        Some(NameQuery { signal: signal.name().to_owned(), q: queries::query_for(name, *signal)? })
+    };
     NameHit {
         kind,
         name: name.text.to_string(),
         parent: unless_empty(&name.parent),
-        metric_type: Some(name.metric_type).filter(|text| !text.is_empty()),
+        metric_type: unless_empty(name.metric_type),
         help: unless_empty(&name.help),
         records: found.records,
         has_typo: found.has_typo,

@@ -4,20 +4,24 @@
 use crate::limits::BUCKETS_DEFAULT;
 use crate::records::histogram::{parse_interval, round_interval};
 use api_core::access::Access;
-use api_core::json::Range;
+use api_core::json::range_of;
 use api_core::params::{Params, QuestionParams, given};
 use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
-use api_core::stats::Effort;
+use api_types::services::{
+    GraphEdge, GraphNode, NodeKindName, OperationFigures, Operations, ProxyLayer, ProxyRefusals, RequestFigures,
+    ServiceBucket, ServiceFigures, ServiceGraph, ServiceSeries, Services,
+};
 use axum::extract::{Path, State};
-use insights::{Figures, GroupFigures, NodeKind, ProxyFigures, SeriesShape, ServicesRequest};
+use insights::{Figures, GroupFigures, ProxyFigures, SeriesShape, ServicesRequest};
 use model::TimeRange;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::json::Time;
 use service::openapi::{Example, Operation};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -41,141 +45,6 @@ struct ServiceSeriesParams {
 
 /// Most buckets of each service.
 const SERIES_BUCKETS_MAX: u32 = 1_500;
-
-#[derive(Serialize, JsonSchema)]
-struct ServiceSeries<'a> {
-    /// For each service the buckets that have requests, oldest first.
-    services: BTreeMap<&'a str, Vec<ServiceBucket>>,
-    /// The same for each operation that serves requests; empty without `service`.
-    operations: BTreeMap<&'a str, Vec<ServiceBucket>>,
-    interval_ms: f64,
-    range: Range,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct ServiceBucket {
-    start: Time,
-    requests: u64,
-    errors: u64,
-    /// Requests that did not fail and took about three times as long as the 99th percentile of their operation in the
-    /// calmest stretch of the range, and at least 10 ms.
-    slow: u64,
-    /// Percentiles are estimates, usually within ten per cent.
-    p50_nano: i64,
-    p95_nano: i64,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Services<'a> {
-    services: Vec<ServiceFigures<'a>>,
-    range: Range,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct ServiceFigures<'a> {
-    service: &'a str,
-    /// All spans, whether requests or not.
-    spans: u64,
-    /// When the last span started.
-    last_time: Time,
-    #[serde(flatten)]
-    requests: RequestFigures,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Operations<'a> {
-    operations: Vec<OperationFigures<'a>>,
-    range: Range,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct OperationFigures<'a> {
-    name: &'a str,
-    /// The span kind; empty if unspecified.
-    kind: &'static str,
-    #[serde(flatten)]
-    figures: ServiceFigures<'a>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct ServiceGraph<'a> {
-    nodes: Vec<GraphNode<'a>>,
-    edges: Vec<GraphEdge<'a>>,
-    range: Range,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct GraphNode<'a> {
-    name: &'a str,
-    kind: NodeKindName,
-    #[serde(flatten)]
-    requests: RequestFigures,
-}
-
-/// Calls from one node to another, as the caller saw them.
-#[derive(Serialize, JsonSchema)]
-struct GraphEdge<'a> {
-    from: &'a str,
-    to: &'a str,
-    #[serde(flatten)]
-    requests: RequestFigures,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct RequestFigures {
-    requests: u64,
-    errors: u64,
-    rate_per_s: f64,
-    /// Percentiles are accurate to half a per cent, and null without requests.
-    p50_nano: Option<i64>,
-    p95_nano: Option<i64>,
-    p99_nano: Option<i64>,
-    /// Present where a sidecar or a gateway reports spans.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    proxy: Option<ProxyLayer>,
-}
-
-/// What the proxy of a service did, or the proxies between two services.
-#[derive(Serialize, JsonSchema)]
-struct ProxyLayer {
-    /// Requests that it handled: to its service, and from it.
-    requests: u64,
-    /// Repeated attempts.
-    retries: u64,
-    /// Requests that it answered itself.
-    refused: Vec<ProxyRefusals>,
-    /// The time in the proxy: its span less the span that answers it, so between two services including the network.
-    /// Null without such a pair.
-    p50_nano: Option<i64>,
-    p95_nano: Option<i64>,
-    /// The service sends no spans itself, so all its figures come from its sidecar.
-    is_only_source: bool,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct ProxyRefusals {
-    #[schemars(extend("enum" = ["circuit_breaker", "rate_limit", "unauthorised", "no_healthy_host", "no_route"]))]
-    reason: &'static str,
-    requests: u64,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(inline, extend("enum" = ["service", "database", "cache", "queue", "external"]))]
-pub(crate) struct NodeKindName(&'static str);
-
-impl NodeKindName {
-    pub(crate) fn of(kind: NodeKind) -> NodeKindName {
-        NodeKindName(kind.name())
-    }
-}
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/services", "Requests, errors and durations of each service")
@@ -214,7 +83,7 @@ fn services(question: &Question<'_>, params: ServicesParams) -> Result<Answer, A
     let answer = insights::services(&question.snapshot(), &ServicesRequest { filter, range }, question.guard)?;
     question.json(&Services {
         services: answer.groups.iter().map(|group| service_figures(group, range)).collect(),
-        range: Range::of(range),
+        range: range_of(range),
         effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
     })
 }
@@ -232,17 +101,19 @@ fn series(question: &Question<'_>, params: ServiceSeriesParams) -> Result<Answer
         services: buckets_by_name(&answer.services),
         operations: buckets_by_name(&answer.operations),
         interval_ms: interval.as_secs_f64() * 1000.0,
-        range: Range::of(range),
+        range: range_of(range),
         effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
     })
 }
 
-fn buckets_by_name(found: &BTreeMap<Box<str>, Vec<insights::ServiceBucket>>) -> BTreeMap<&str, Vec<ServiceBucket>> {
+fn buckets_by_name(
+    found: &BTreeMap<Box<str>, Vec<insights::ServiceBucket>>,
+) -> BTreeMap<Cow<'_, str>, Vec<ServiceBucket>> {
     let bucket = |bucket: &insights::ServiceBucket| {
         let insights::ServiceBucket { start, requests, errors, slow, p50_nanos, p95_nanos } = *bucket;
         ServiceBucket { start: Time::of(start), requests, errors, slow, p50_nano: p50_nanos, p95_nano: p95_nanos }
     };
-    found.iter().map(|(name, buckets)| (&**name, buckets.iter().map(bucket).collect())).collect()
+    found.iter().map(|(name, buckets)| (Cow::Borrowed(&**name), buckets.iter().map(bucket).collect())).collect()
 }
 
 async fn get_operations(
@@ -261,14 +132,14 @@ fn operations(question: &Question<'_>, (service, params): (String, ServicesParam
     let operations = answer.groups.iter().filter_map(|group| {
         let operation = group.operation.as_ref()?;
         Some(OperationFigures {
-            name: &operation.name,
-            kind: operation.kind.name(),
+            name: Cow::Borrowed(&operation.name),
+            kind: operation.kind.name().into(),
             figures: service_figures(group, range),
         })
     });
     question.json(&Operations {
         operations: operations.collect(),
-        range: Range::of(range),
+        range: range_of(range),
         effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
     })
 }
@@ -277,26 +148,31 @@ fn graph(question: &Question<'_>, params: ServicesParams) -> Result<Answer, ApiE
     let Selection { filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
     let graph = insights::service_graph(&question.snapshot(), &ServicesRequest { filter, range }, question.guard)?;
     let nodes = graph.nodes.iter().map(|node| GraphNode {
-        name: &node.name,
-        kind: NodeKindName::of(node.kind),
+        name: Cow::Borrowed(&node.name),
+        kind: NodeKindName(node.kind.name().into()),
         requests: request_figures(&node.figures, node.proxy.as_ref(), range),
     });
     let edges = graph.edges.iter().map(|edge| GraphEdge {
-        from: &edge.from,
-        to: &edge.to,
+        from: Cow::Borrowed(&edge.from),
+        to: Cow::Borrowed(&edge.to),
         requests: request_figures(&edge.figures, edge.proxy.as_ref(), range),
     });
     question.json(&ServiceGraph {
         nodes: nodes.collect(),
         edges: edges.collect(),
-        range: Range::of(range),
+        range: range_of(range),
         effort: question.effort(graph.scanned, graph.cut_short, is_explained.then_some(&graph.work)),
     })
 }
 
 fn service_figures(group: &GroupFigures, range: TimeRange) -> ServiceFigures<'_> {
     let requests = request_figures(&group.figures, group.proxy.as_ref(), range);
-    ServiceFigures { service: &group.service, spans: group.spans, last_time: Time::of(group.last), requests }
+    ServiceFigures {
+        service: Cow::Borrowed(&group.service),
+        spans: group.spans,
+        last_time: Time::of(group.last),
+        requests,
+    }
 }
 
 fn request_figures(figures: &Figures, proxy: Option<&ProxyFigures>, range: TimeRange) -> RequestFigures {
@@ -310,7 +186,7 @@ fn request_figures(figures: &Figures, proxy: Option<&ProxyFigures>, range: TimeR
         refused: proxy
             .refused
             .iter()
-            .map(|(why, requests)| ProxyRefusals { reason: why.name(), requests: *requests })
+            .map(|(why, requests)| ProxyRefusals { reason: why.name().into(), requests: *requests })
             .collect(),
         p50_nano: proxy.p50_nanos,
         p95_nano: proxy.p95_nanos,

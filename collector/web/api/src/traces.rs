@@ -4,23 +4,24 @@
 use crate::limits::TRACE_LOGS_MAX;
 use api_core::access::Access;
 use api_core::limits::{TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
-use api_core::missing::{Completeness, Lacks};
+use api_core::missing::Lacks;
 use api_core::params::{Params, QuestionParams, flag, given, number, parse_trace_id};
 use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
 use api_core::render::{LogRecord, Source, SpanRecord};
 use api_core::response::{Answer, AnswerText, JSON, put_list};
 use api_core::state::{QueryState, Routes};
-use api_core::stats::Effort;
 use api_core::{json, render};
+use api_types::traces::{ClockSkew, RootSpan, Trace, TraceEnd, TraceService, TraceSummary, Traces};
 use axum::extract::{Path, State};
 use basics::ErrorClass;
 use executor::{CutShort, TraceAnswer, TracesOrder, TracesRequest};
-use model::{SpanId, Stream, TraceId};
+use model::{Stream, TraceId};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
-use service::json::{Text, Time};
+use service::json::Time;
 use service::openapi::{Example, Operation};
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -45,97 +46,14 @@ struct TraceParams {
     compact: Option<String>,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct Traces<'a> {
-    traces: Vec<TraceSummary<'a>>,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct TraceSummary<'a> {
-    /// Services whose clock differs from that of the root. The times of spans are not corrected.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    clock_skews: Option<Vec<ClockSkew>>,
-    /// From the start of its first span to the end of its last, by the clock of the root.
-    duration_nano: i64,
-    /// Spans that failed.
-    errors: u64,
-    /// Only while `root` is null: its first span, which names the trace instead.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    first: Option<RootSpan<'a>>,
-    /// In a search: the spans that match the query.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    matched: Option<u64>,
-    /// Its first span without a parent; null while that is missing.
-    root: Option<RootSpan<'a>>,
-    services: Vec<TraceService<'a>>,
-    spans: u64,
-    /// When its first span started.
-    time: Time,
-    time_unix_nano: Text<i64>,
-    /// 32 hexadecimal digits.
-    trace_id: Text<TraceId>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ClockSkew {
-    /// Such as "the clock of stock is 5 s behind".
-    message: String,
-    /// An estimate of how far the clock is ahead; negative when it is behind.
-    offset_nano: i64,
-    service: Box<str>,
-}
-
-impl ClockSkew {
-    /// `None` without any.
-    pub(crate) fn list(skews: &[executor::ClockSkew]) -> Option<Vec<ClockSkew>> {
-        let shown = |skew: &executor::ClockSkew| ClockSkew {
-            message: skew.to_string(),
-            offset_nano: skew.offset_nanos,
-            service: skew.service.clone(),
-        };
-        (!skews.is_empty()).then(|| skews.iter().map(shown).collect())
-    }
-}
-
-#[derive(Serialize, JsonSchema)]
-struct RootSpan<'a> {
-    name: &'a str,
-    service: &'a str,
-    span_id: Option<Text<SpanId>>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct TraceService<'a> {
-    errors: u64,
-    service: &'a str,
-    spans: u64,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "describes what `write` streams")]
-struct Trace {
-    /// Null if only log records were found.
-    trace: Option<TraceSummary<'static>>,
-    spans: Vec<SpanRecord<'static>>,
-    logs: Vec<LogRecord<'static>>,
-    /// With `compact=true`: the resources and scopes of the spans.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    sources: Option<Vec<Source<'static>>>,
-    #[serde(flatten)]
-    end: TraceEnd,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct TraceEnd {
-    #[serde(flatten)]
-    cut_short: Completeness,
-    /// The oldest log records are missing.
-    has_more_logs: bool,
-    /// Spans are missing. Roots are kept first, then errors, then the longest.
-    has_more_spans: bool,
-    took_ms: f64,
+/// `None` without any.
+pub(crate) fn clock_skews(skews: &[executor::ClockSkew]) -> Option<Vec<ClockSkew>> {
+    let shown = |skew: &executor::ClockSkew| ClockSkew {
+        message: skew.to_string(),
+        offset_nano: skew.offset_nanos,
+        service: skew.service.clone(),
+    };
+    (!skews.is_empty()).then(|| skews.iter().map(shown).collect())
 }
 
 const EXAMPLE: Example =
@@ -150,7 +68,7 @@ pub(crate) fn declare(routes: &mut Routes) {
 
     let operation = Operation::get("/api/v1/traces/{trace_id}", "One trace with its logs, whatever its age")
         .query::<TraceParams>()
-        .json::<Trace>(200, "Its spans and log records, oldest first.")
+        .json::<Trace<SpanRecord<'_>, LogRecord<'_>, Source<'_>>>(200, "Its spans and log records, oldest first.")
         .errors(&[400, 404, 503]);
     routes.add(operation, one);
 }
@@ -175,24 +93,28 @@ fn search(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiEr
 fn summary(trace: &executor::TraceSummary) -> TraceSummary<'_> {
     let services = trace.services.iter();
     TraceSummary {
-        clock_skews: ClockSkew::list(&trace.clock_skews),
+        clock_skews: clock_skews(&trace.clock_skews),
         duration_nano: trace.end.0.saturating_sub(trace.start.0),
         errors: trace.errors,
         first: trace.first.as_ref().map(root_span),
         matched: None,
         root: trace.root.as_ref().map(root_span),
         services: services
-            .map(|of| TraceService { errors: of.errors, service: &of.service, spans: of.spans })
+            .map(|of| TraceService { errors: of.errors, service: Cow::Borrowed(&of.service), spans: of.spans })
             .collect(),
         spans: trace.spans,
         time: Time::of(trace.start),
-        time_unix_nano: Text(trace.start.0),
-        trace_id: Text(trace.trace_id),
+        time_unix_nano: trace.start.0.to_string(),
+        trace_id: trace.trace_id.to_string(),
     }
 }
 
 fn root_span(span: &executor::RootSpan) -> RootSpan<'_> {
-    RootSpan { name: &span.name, service: &span.service, span_id: span.span_id.map(Text) }
+    RootSpan {
+        name: Cow::Borrowed(&span.name),
+        service: Cow::Borrowed(&span.service),
+        span_id: span.span_id.map(|id| id.to_string()),
+    }
 }
 
 /// The streams of an answer, each once.

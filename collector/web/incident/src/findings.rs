@@ -5,11 +5,13 @@ use crate::masking::Masker;
 use crate::output::too_large;
 use crate::read::IncidentFile;
 use api_core::response::Answer;
-use basics::Timestamp;
+use api_types::completeness::MISSING;
+use api_types::findings::{Findings, NewPattern};
 use codecs::mask::MARKER;
 use model::{MESSAGE_KEYS, TimeRange};
 use serde_json::{Value, json};
 use service::ApiError;
+use service::json::Time;
 
 /// These hold times and fixed words, never telemetry.
 const OWN_KEYS: [&str; 7] = ["start", "end", "since", "until", "time", "kind", "refusal"];
@@ -17,59 +19,74 @@ const OWN_KEYS: [&str; 7] = ["start", "end", "since", "until", "time", "kind", "
 /// The same for the record of a pattern.
 const RECORD_KEYS: [&str; 7] = ["id", "sequence", "time", "time_unix_nano", "observed_time", "trace_id", "span_id"];
 
-pub(crate) fn parse(response: Answer) -> Result<Value, ApiError> {
+/// Narrows a query to warnings and errors.
+const WARNINGS: &str = " level>=warn";
+
+pub(crate) fn parse(response: Answer) -> Result<Findings, ApiError> {
     let text = response.chunks.concat();
     // Masking may lengthen it.
     let found = Some(text).filter(|text| text.len() <= INCIDENT_JSON_BYTES_MAX / 2);
-    let found: Value = found.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(|| too_large("size"))?;
+    let found: Findings = found.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(|| too_large("size"))?;
     // The summary of the file says what other collectors had not delivered.
-    match found["cut_short"].as_str().filter(|reason| *reason != api_core::missing::MISSING) {
+    match found.effort.cut_short.reason().filter(|reason| *reason != MISSING) {
         Some(reason) => Err(too_large(reason)),
         None => Ok(found),
     }
 }
 
-/// The key and the value of an attribute that a finding names.
-fn named(value: &Value) -> Option<(&str, &str)> {
-    value["field"].as_str().zip(value["value"].as_str())
+pub(crate) fn collect_values(found: &Findings, masker: &mut Masker) {
+    let mut collect = |key: &str, value: &str| masker.collect_text(&json!({ key: value }).to_string());
+    for fault in &found.faults {
+        fault.shared.iter().for_each(|shared| collect(&shared.field, &shared.value));
+        fault.only.iter().for_each(|only| collect(&only.field, &only.value));
+    }
+    found.patterns.iter().flat_map(|pattern| &pattern.shared).for_each(|shared| collect(&shared.field, &shared.value));
 }
 
-pub(crate) fn collect_values(found: &Value, masker: &mut Masker) {
-    for finding in ["faults", "patterns"].iter().filter_map(|kind| found[kind].as_array()).flatten() {
-        let shared = finding["shared"].as_array().into_iter().flatten();
-        for (key, value) in shared.chain([&finding["only"]]).filter_map(named) {
-            masker.collect_text(&json!({ key: value }).to_string());
+/// Masks the findings, and returns the JSON to store.
+pub(crate) fn mask(mut found: Findings, masker: &Masker) -> Value {
+    let mask_attribute = |key: &str, value: &mut String| {
+        if masker.is_secret(key) {
+            *value = MARKER.to_owned();
         }
+    };
+    for fault in &mut found.faults {
+        if let Some(only) = &mut fault.only {
+            if masker.is_secret(&only.field) || masker.text(&only.value) != only.value {
+                fault.q = query_of_service(&fault.service) + if fault.kind == "delay" { "" } else { WARNINGS };
+            }
+            mask_attribute(&only.field, &mut only.value);
+        }
+        fault.shared.iter_mut().for_each(|shared| mask_attribute(&shared.field, &mut shared.value));
     }
+    for pattern in &mut found.patterns {
+        mask_pattern(pattern, masker);
+        pattern.shared.iter_mut().for_each(|shared| mask_attribute(&shared.field, &mut shared.value));
+    }
+    let mut stored = json!(found);
+    mask_strings(&mut stored, masker);
+    stored
 }
 
-pub(crate) fn mask(value: &mut Value, masker: &Masker) {
-    if named(value).is_some_and(|(key, _)| masker.is_secret(key)) {
-        value["value"] = MARKER.into();
-    }
-    if named(&value["only"]).is_some_and(|(key, text)| masker.is_secret(key) || masker.text(text) != text) {
-        value["q"] = query_of_service(value);
-    }
-    if value["record"].is_object() {
-        mask_pattern(value, masker);
-    }
+/// Works on JSON, so that a new or renamed field is masked by default.
+fn mask_strings(value: &mut Value, masker: &Masker) {
     match value {
         Value::String(text) => *text = masker.text(text),
-        Value::Array(items) => items.iter_mut().for_each(|item| mask(item, masker)),
+        Value::Array(items) => items.iter_mut().for_each(|item| mask_strings(item, masker)),
         Value::Object(entries) => {
             let texts = entries.iter_mut().filter(|(key, _)| *key != "record" && !OWN_KEYS.contains(&key.as_str()));
-            texts.for_each(|(_, inner)| mask(inner, masker));
+            texts.for_each(|(_, inner)| mask_strings(inner, masker));
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
 
 /// A pattern and its query hold pieces of a message. A piece of a secret is not recognised, so they are replaced if there is one.
-fn mask_pattern(finding: &mut Value, masker: &Masker) {
+fn mask_pattern(finding: &mut NewPattern, masker: &Masker) {
     let message_of =
         |record: &Value| Some(&record["message"]).filter(|text| text.is_string()).unwrap_or(&record["body"]).clone();
-    let before = message_of(&finding["record"]);
-    let original = finding["record"].take();
+    let Some(original) = finding.record.take() else { return };
+    let before = message_of(&original);
     let mut record: serde_json::Map<_, _> =
         serde_json::from_str(&masker.text(&original.to_string())).unwrap_or_default();
     record.extend(RECORD_KEYS.iter().filter_map(|key| Some(((*key).to_owned(), original.get(key)?.clone()))));
@@ -77,39 +94,33 @@ fn mask_pattern(finding: &mut Value, masker: &Masker) {
     if MESSAGE_KEYS.iter().any(|key| masker.is_secret(key)) {
         record.entry("message").and_modify(|message| *message = MARKER.into());
     }
-    finding["record"] = record.into();
-    let message = message_of(&finding["record"]);
+    let message = message_of(finding.record.insert(record.into()));
     if message != before {
-        let message = Value::from(message.as_str().unwrap_or(MARKER));
-        (finding["pattern"], finding["message"], finding["q"]) = (message.clone(), message, query_of_service(finding));
+        let message = message.as_str().unwrap_or(MARKER).to_owned();
+        (finding.pattern, finding.message) = (message.clone(), message);
+        finding.q = query_of_service(&finding.service) + WARNINGS;
     }
 }
 
 /// Stands in for a query that names a secret.
-fn query_of_service(finding: &Value) -> Value {
-    let level = if finding["kind"] == "delay" { "" } else { " level>=warn" };
-    format!("service:{}{level}", finding["service"]).into()
+fn query_of_service(service: &str) -> String {
+    format!("service:{}", json!(service))
 }
 
 impl IncidentFile {
     /// The stored findings that overlap `range`.
     pub fn findings_in(&self, range: TimeRange, limit: usize) -> Value {
-        let time = |value: &Value| value.as_str().and_then(Timestamp::parse_rfc3339);
-        let overlaps = |finding: &Value| {
-            let since = time(&finding["since"]).or(time(&finding["time"]));
-            let until = time(&finding["until"]).or(time(&finding["time"])).unwrap_or(self.end);
-            since.is_some_and(|since| since < range.end && until >= range.start)
+        let overlaps = |since: Time, until: Option<Time>| {
+            since.timestamp() < range.end && until.map_or(self.end, Time::timestamp) >= range.start
         };
         let mut found = self.findings.clone();
-        let mut has_more = found.get("has_more") == Some(&Value::Bool(true));
-        for kind in ["faults", "patterns", "releases"] {
-            if let Some(Value::Array(findings)) = found.get_mut(kind) {
-                findings.retain(overlaps);
-                has_more |= findings.len() > limit;
-                findings.truncate(limit);
-            }
-        }
-        found.insert("has_more".to_owned(), has_more.into());
-        found.into()
+        found.faults.retain(|fault| overlaps(fault.since, fault.until));
+        found.patterns.retain(|pattern| overlaps(pattern.since, pattern.until));
+        found.releases.retain(|release| overlaps(release.time, Some(release.time)));
+        found.has_more |= found.faults.len().max(found.patterns.len()).max(found.releases.len()) > limit;
+        found.faults.truncate(limit);
+        found.patterns.truncate(limit);
+        found.releases.truncate(limit);
+        json!(found)
     }
 }

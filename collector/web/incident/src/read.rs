@@ -4,6 +4,7 @@ use crate::archive;
 use crate::archive::{ArchiveReader, IncidentError, Member};
 use crate::limits::{INCIDENT_JSON_BYTES_MAX, INCIDENT_MEMORY_BYTES_MAX};
 use crate::summary::{IncidentSummary, is_view};
+use api_types::findings::Findings;
 use basics::Timestamp;
 use codecs::WireError;
 use codecs::mask::RequestForm;
@@ -12,7 +13,6 @@ use codecs::remote_write::{self, WrittenMetadata, WrittenSample};
 use model::{DecodedRecords, Exemplar, LabelSet, ResetHint, Signal, Telemetry};
 use pipeline::limits::{ATTRIBUTES_MAX, DEPTH_MAX, RECORD_BYTES_MAX, RECORDS_MAX};
 use serde::de::DeserializeOwned;
-use serde_json::Value;
 use std::io::Read;
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ pub struct IncidentFile {
     /// The end of its range.
     pub end: Timestamp,
     /// The answer of `/api/v1/findings` when it was saved.
-    pub(crate) findings: serde_json::Map<String, Value>,
+    pub(crate) findings: Findings,
 }
 
 /// A piece of the telemetry in a file.

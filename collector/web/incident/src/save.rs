@@ -66,7 +66,7 @@ pub fn save(
     }
     let _memory = question.guard.reserve(INCIDENT_WORK_BYTES).map_err(|_| too_large("memory"))?;
     let masker = Masker::new(&params.mask, flag("keep_secrets", params.keep_secrets.as_deref())?)?;
-    let mut found = findings::parse(findings_of(range)?)?;
+    let found = findings::parse(findings_of(range)?)?;
     let archive = ArchiveWriter::new(question.text()).map_err(|_| too_large("memory"))?;
     let mut out = Output { archive, masker, memory_bytes: 0, left_out: 0, alerts: Vec::new() };
     if out.masker.is_collecting() {
@@ -78,7 +78,7 @@ pub fn save(
         out.masker.follow_values()?;
         out.alerts.clear();
     }
-    findings::mask(&mut found, &out.masker);
+    let found = findings::mask(found, &out.masker);
     let logs = records::write(question, Signal::Logs, range, &mut out)?;
     let spans = records::write(question, Signal::Spans, range, &mut out)?;
     let (series, samples) = series::write(question, range, &mut out)?;

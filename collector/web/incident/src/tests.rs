@@ -50,10 +50,11 @@ fn a_bomb_is_refused() {
 
 #[test]
 fn a_view_cannot_lead_elsewhere_or_control_the_terminal() {
+    let findings = serde_json::to_vec(&read_incident(SAMPLE, &mut |_| {}).unwrap().findings).unwrap();
     let read = |view: &str| {
         let (start, end) = ("2026-01-01T00:00:00Z".to_owned(), "2026-01-01T01:00:00Z".to_owned());
         let summary = IncidentSummary { start, end, view: view.to_owned(), ..IncidentSummary::default() };
-        let file = file_of(&[(Member::Findings, b"{}"), (Member::Summary, &serde_json::to_vec(&summary).unwrap())]);
+        let file = file_of(&[(Member::Findings, &findings), (Member::Summary, &serde_json::to_vec(&summary).unwrap())]);
         read_incident(&*file, &mut |_| {}).is_ok()
     };
     assert_eq!(["/ui/logs?q=a", "@evil.example/ui/", "/ui/\x1b[2J"].map(read), [true, false, false]);

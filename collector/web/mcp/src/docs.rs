@@ -2,6 +2,7 @@
 
 use crate::arguments::Call;
 use crate::report::Report;
+use axum::body::Bytes;
 use serde_json::Value;
 use service::ApiError;
 
@@ -24,13 +25,13 @@ pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Err(ApiError::parameter("section", "this topic has no such section; call without one to list them"))
 }
 
-pub(crate) fn report(call: &Call, _: &[Value]) -> Report {
+pub(crate) fn report(call: &Call, _: &[Bytes]) -> serde_json::Result<Report> {
     let (sections, wanted) = sections(call);
     let mut report = Report::of_manual();
     let found = sections.iter().find(|(heading, _)| heading.eq_ignore_ascii_case(wanted));
     report.put("text", found.map_or("", |(_, text)| text.trim()));
     report.put("sections", sections.iter().map(|(heading, _)| *heading).collect::<Value>());
-    report
+    Ok(report)
 }
 
 /// The headings and texts of the call's topic, and the heading that it wants.

@@ -2,12 +2,14 @@
 
 use crate::arguments::{Call, encoded, within};
 use crate::limits::TOOL_FINDINGS_SUGGESTED;
-use crate::report::{Report, entries, text, without};
+use crate::report::Report;
 use api_core::limits::FINDINGS_MAX;
-use basics::Timestamp;
+use api_types::findings::{Fault, Findings};
+use axum::body::Bytes;
 use model::TimeRange;
-use serde_json::{Value, json};
+use serde_json::{Value, from_slice, json};
 use service::ApiError;
+use service::json::Time;
 use std::cmp::Reverse;
 use std::time::Duration;
 
@@ -19,20 +21,26 @@ pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![call.target("findings", &[("limit", &limit)])])
 }
 
-pub(crate) fn report(call: &Call, answers: &[Value]) -> Report {
-    let (answer, service) = (&answers[0], call.text("service"));
+pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
+    let response: Findings = from_slice(&bodies[0])?;
+    let service = call.text("service");
     let mut report = Report::new(call.link("services", &[]), "name a service, or narrow the time");
-    let [faults, mut messages, releases] = ["faults", "patterns", "releases"].map(|kind| {
-        entries(answer, kind).iter().filter(|found| service.is_empty() || involves(found, service)).collect::<Vec<_>>()
-    });
+    report.has_more = response.has_more;
+    report.note_completeness(&response.effort.cut_short);
+    let Findings { mut faults, patterns: mut messages, mut releases, .. } = response;
+    if !service.is_empty() {
+        faults.retain(|fault| involves(fault, service));
+        messages.retain(|message| message.service == service);
+        releases.retain(|release| release.service == service);
+    }
     // A message of a service with a fault is likelier to name a cause than those of its callers.
-    messages.sort_by_key(|message| Reverse(faults.iter().any(|fault| fault["service"] == message["service"])));
-    report.copy(answer, &["range"]);
+    messages.sort_by_key(|message| Reverse(faults.iter().any(|fault| fault.service == message.service)));
+    report.add("range", &response.range);
     for (index, fault) in faults.iter().enumerate().take(TOOL_FINDINGS_SUGGESTED) {
         suggest_for(&mut report, call, index, fault);
     }
     if let Some(message) = messages.first().filter(|_| faults.is_empty()) {
-        let arguments = within(time_of(call, message), json!({ "q": message["q"], "limit": 3 }));
+        let arguments = within(time_of(call, message.since, message.until), json!({ "q": message.q, "limit": 3 }));
         report.suggest("new_messages[0]: its records", "search", arguments);
     }
     if faults.is_empty() && messages.is_empty() {
@@ -42,48 +50,57 @@ pub(crate) fn report(call: &Call, answers: &[Value]) -> Report {
             report.suggest("Services with a similar name", "names", json!({ "q": service, "kind": "service" }));
             "No finding involves a service of exactly this name; call without it for those of all services."
         };
-        report.put("summary", if answer["scanned"] == 0 { "No telemetry arrived in this range." } else { calm });
+        report.put("summary", if response.effort.scanned == 0 { "No telemetry arrived in this range." } else { calm });
         report.suggest("Errors and latency that were there all along", "services", within(call.range, json!({})));
         report.suggest("Alerts that fire now", "alerts", json!({}));
     }
-    let faults: Vec<Value> = faults.into_iter().map(|fault| shown_fault(&mut report, call, fault)).collect();
+    let faults: Vec<Value> = faults.iter().map(|fault| shown_fault(&mut report, call, fault)).collect();
     let messages = messages.into_iter().map(|message| {
-        let mut shown = without(message, &["pattern", "message", "record", "q"]);
-        shown["example"] = json!({ "body": message["record"]["body"], "trace_id": message["record"]["trace_id"] });
-        shown
+        let record = message.record.unwrap_or_default();
+        json!({
+            "service": message.service, "since": message.since, "until": message.until, "records": message.records,
+            "before": message.before, "shared": message.shared,
+            "example": { "body": record["body"], "trace_id": record["trace_id"] },
+        })
     });
-    let releases: Value = releases.into_iter().map(|release| without(release, &["q"])).collect();
+    let releases =
+        releases.iter().map(|one| json!({ "service": one.service, "version": one.version, "time": one.time }));
     report.put("faults", faults);
-    let others = json!({ "new_messages": messages.collect::<Value>(), "deployments": releases });
-    report.copy(&others, &["new_messages", "deployments"]);
-    report
+    report.add("new_messages", messages.collect::<Value>());
+    report.add("deployments", releases.collect::<Value>());
+    Ok(report)
 }
 
-fn involves(found: &Value, service: &str) -> bool {
-    let named = [&found["service"], &found["caller"]["name"], &found["calls"]["name"]];
-    named.into_iter().chain(entries(found, "passed_on_by")).any(|name| name == service)
+fn involves(fault: &Fault, service: &str) -> bool {
+    fault.service == service
+        || fault.caller.as_ref().is_some_and(|caller| caller.name == service)
+        || fault.calls.as_ref().is_some_and(|callee| callee.name == service)
+        || fault.passed_on_by.iter().any(|name| **name == *service)
 }
 
-fn shown_fault(report: &mut Report, call: &Call, fault: &Value) -> Value {
-    let mut shown = without(fault, &["id", "release", "passed_on_by", "episodes"]);
-    shown["is_ongoing"] = fault["until"].is_null().into();
-    shown["also_affects"] = fault["passed_on_by"].clone();
-    if fault["episodes"] != 1 {
-        shown["bursts"] = fault["episodes"].clone();
+fn shown_fault(report: &mut Report, call: &Call, fault: &Fault) -> Value {
+    let mut shown = json!({
+        "kind": fault.kind, "service": fault.service, "calls": fault.calls, "caller": fault.caller,
+        "refusal": fault.refusal, "only": fault.only, "operations": fault.operations, "since": fault.since,
+        "until": fault.until, "during": fault.during, "before": fault.before, "slow_from_nano": fault.slow_from_nano,
+        "shared": fault.shared, "q": fault.q, "is_ongoing": fault.until.is_none(), "also_affects": fault.passed_on_by,
+    });
+    if fault.episodes != 1 {
+        shown["bursts"] = fault.episodes.into();
     }
-    if fault["release"].is_object() {
-        shown["after_deployment"] = without(&fault["release"], &["q", "service"]);
+    if let Some(release) = &fault.release {
+        shown["after_deployment"] = json!({ "version": release.version, "time": release.time });
     }
-    let page = format!("incident/{}", encoded(text(&fault["service"])));
-    shown["link"] = call.link(&page, &[("id", text(&fault["id"])), ("at", text(&fault["since"]))]).into();
+    let page = format!("incident/{}", encoded(&fault.service));
+    shown["link"] = call.link(&page, &[("id", &fault.id), ("at", &fault.since.to_string())]).into();
     report.shortener.tidied(&shown)
 }
 
-fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Value) {
-    let range = time_of(call, fault);
+fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Fault) {
+    let range = time_of(call, fault.since, fault.until);
     // Calls that no span answers mean that the service was down; its traces cannot say why.
-    if fault["caller"].is_object() {
-        let job = Value::from(format!("(.+/)?{}", regex::escape(text(&fault["service"]))));
+    if fault.caller.is_some() {
+        let job = Value::from(format!("(.+/)?{}", regex::escape(&fault.service)));
         let query = format!(
             "{{__name__=~\".*(restarts|memory_(usage|limit|working_set|used)|resident_memory).*\", job=~{job}}}"
         );
@@ -91,14 +108,13 @@ fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Value) {
         let why = format!("faults[{index}]: the service did not answer; see its restarts and memory");
         report.suggest(why, "metrics", within(before, json!({ "query": query })));
     }
-    let order = if fault["kind"] == "delay" { "slowest" } else { "newest" };
-    let arguments = within(range, json!({ "q": fault["q"], "order": order, "limit": 3 }));
+    let order = if fault.kind == "delay" { "slowest" } else { "newest" };
+    let arguments = within(range, json!({ "q": fault.q, "order": order, "limit": 3 }));
     report.suggest(format!("faults[{index}]: affected traces"), "traces", arguments);
 }
 
 /// The time of a finding; its `until` is inclusive.
-fn time_of(call: &Call, found: &Value) -> TimeRange {
-    let time = |name: &str| Timestamp::parse_rfc3339(text(&found[name]));
-    let end = time("until").map_or(call.range.end, |last| last.saturating_add(Duration::from_nanos(1)));
-    TimeRange { start: time("since").unwrap_or(call.range.start), end }
+fn time_of(call: &Call, since: Time, until: Option<Time>) -> TimeRange {
+    let end = until.map_or(call.range.end, |last| last.timestamp().saturating_add(Duration::from_nanos(1)));
+    TimeRange { start: since.timestamp(), end }
 }

@@ -3,8 +3,10 @@
 use crate::arguments::{Call, address};
 use crate::report::{Report, entries, text, without};
 use crate::shorten::rounded;
+use api_types::alerting::{Alerting, AlertingCounts, ShownAlert};
+use axum::body::Bytes;
 use basics::Timestamp;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value, from_slice, json};
 use service::ApiError;
 use std::collections::HashMap;
 
@@ -30,10 +32,11 @@ pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![address("/api/v1/query_range", &parameters)])
 }
 
-pub(crate) fn report(call: &Call, answers: &[Value]) -> Report {
+pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let link = call.link("metrics", &[("q", call.text("query"))]);
     let mut report = Report::new(link, "aggregate with `sum by`, or use `topk`");
-    let all = entries(&answers[0]["data"], "result");
+    let response: Value = from_slice(&bodies[0])?;
+    let all = entries(&response["data"], "result");
     let mut common: Map<String, Value> =
         all.first().and_then(|one| one["metric"].as_object().cloned()).unwrap_or_default();
     common.retain(|name, value| all.iter().all(|series| series["metric"][name] == *value));
@@ -69,8 +72,8 @@ pub(crate) fn report(call: &Call, answers: &[Value]) -> Report {
         "series": ranked.into_iter().map(|(_, series)| series).collect::<Value>(),
     });
     report.copy(&data, &["common", "values_from", "values_every_s", "series"]);
-    report.copy(&answers[0], &["warnings", "infos"]);
-    report
+    report.copy(&response, &["warnings", "infos"]);
+    Ok(report)
 }
 
 fn summary(call: &Call, series: &Value, common: &[&str]) -> Value {
@@ -114,18 +117,18 @@ pub(crate) fn alerts_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![address("/api/v1/alerting", &[("service", call.text("service")), ("find", call.text("find"))])])
 }
 
-pub(crate) fn alerts(call: &Call, answers: &[Value]) -> Report {
-    let answer = &answers[0];
+pub(crate) fn alerts(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
+    let response: Alerting<'_> = from_slice(&bodies[0])?;
     let link = call.timeless_link("alerts", &[("service", call.text("service"))]);
     let mut report = Report::new(link, "name a service, or words to find");
-    let (all, rules) = (entries(answer, "alerts"), entries(answer, "rules"));
-    let rule_of = |alert: &Value| rules.iter().find(|rule| rule["id"] == alert["rule"]).unwrap_or(&Value::Null);
-    if let Some(rule) = all.first().map(rule_of).filter(|rule| rule.is_object()) {
-        let (tool, arguments) = match text(&rule["signal"]) {
-            "metrics" => ("metrics", json!({ "query": rule["query"] })),
+    let (all, rules) = (&response.alerts, &response.rules);
+    let rule_of = |alert: &ShownAlert<'_>| rules.iter().find(|rule| rule.id == alert.rule);
+    if let Some(rule) = all.first().and_then(rule_of) {
+        let (tool, arguments) = match &*rule.signal {
+            "metrics" => ("metrics", json!({ "query": rule.query })),
             signal => ("search", {
-                let since = rule["window_seconds"].as_f64().map(|seconds| format!("{}s", seconds.ceil()));
-                json!({ "signal": signal, "q": rule["query"], "since": since })
+                let since = rule.window_seconds.map(|seconds| format!("{}s", seconds.ceil()));
+                json!({ "signal": signal, "q": rule.query, "since": since })
             }),
         };
         report.suggest("The query of the first alert", tool, arguments);
@@ -135,19 +138,21 @@ pub(crate) fn alerts(call: &Call, answers: &[Value]) -> Report {
         report.leave_out("Alerts that have ended, and those of an incident file, are only in the metric ALERTS.");
         report.suggest("Alerts that fired earlier", "metrics", json!({ "query": "ALERTS{alertstate=\"firing\"}" }));
     }
-    let count: u64 = answer["counts"].as_object().into_iter().flatten().filter_map(|(_, count)| count.as_u64()).sum();
-    if count > all.len() as u64 {
+    let AlertingCounts { firing, pending, silenced } = response.counts;
+    if firing + pending + silenced > all.len() {
         report.leave_out("Only the oldest alerts of each state are listed; name a service, or words to find.");
     }
     let alerts = all.iter().map(|alert| {
-        let mut shown = without(alert, &["id", "rule"]);
-        shown["query"] = rule_of(alert)["query"].clone();
-        shown
+        json!({
+            "name": alert.name, "state": alert.state, "labels": alert.labels, "annotations": alert.annotations,
+            "value": alert.value, "since": alert.since, "fires_at": alert.fires_at, "silence": alert.silence,
+            "query": rule_of(alert).map(|rule| &rule.query),
+        })
     });
-    let failing = rules.iter().filter(|rule| rule["error"].is_string());
-    let failing: Value = failing.map(|rule| json!({ "name": rule["name"], "error": rule["error"] })).collect();
+    let failing = rules.iter().filter(|rule| rule.error.is_some());
+    let failing: Value = failing.map(|rule| json!({ "name": rule.name, "error": rule.error })).collect();
     let data = json!({ "alerts": alerts.collect::<Value>(), "rules": rules.len(), "failing_rules": failing });
     report.copy(&data, &["alerts", "rules", "failing_rules"]);
-    report.copy(answer, &["counts"]);
-    report
+    report.add("counts", &response.counts);
+    Ok(report)
 }

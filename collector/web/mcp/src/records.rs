@@ -2,9 +2,14 @@
 
 use crate::arguments::{Call, within};
 use crate::limits::TOOL_DATA_BYTES_MAX;
-use crate::report::{Report, entries, text, without};
+use crate::report::Report;
 use crate::shorten::size;
-use serde_json::{Value, json};
+use api_types::compare::Compared;
+use api_types::fields::{FieldValues, Fields};
+use api_types::patterns::Patterns;
+use api_types::search::QueryResponse;
+use axum::body::Bytes;
+use serde_json::{Value, from_slice, json};
 use service::ApiError;
 
 pub(crate) fn search_targets(call: &Call) -> Result<Vec<String>, ApiError> {
@@ -13,9 +18,9 @@ pub(crate) fn search_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![call.target(&format!("{}/query", call.signal()), &parameters)])
 }
 
-pub(crate) fn search(call: &Call, answers: &[Value]) -> Report {
-    let answer = &answers[0];
-    let for_the_rest = if answer["rows"].is_array() {
+pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
+    let response: QueryResponse = from_slice(&bodies[0])?;
+    let for_the_rest = if matches!(response, QueryResponse::Table(_)) {
         "narrow the filter or the time, use fewer groups, or put the rows that matter first with `| sort by`"
     } else {
         "raise the limit, narrow the filter, or summarise with `| stats`"
@@ -23,18 +28,21 @@ pub(crate) fn search(call: &Call, answers: &[Value]) -> Report {
     let mut report = Report::new(list_link(call), for_the_rest);
     let all_fields = within(call.range, json!({ "signal": call.signal() }));
     report.shortener.is_full = call.flag("full");
-    if answer["rows"].is_array() {
-        let rows: Value = entries(answer, "rows").iter().map(|row| cells(&mut report, row)).collect();
+    report.note_completeness(response.completeness());
+    if let QueryResponse::Table(table) = &response {
+        report.has_more = table.summary.has_more;
+        let rows: Value = table.rows.iter().map(|row| cells(&mut report, row)).collect();
         // A field that no record has gives no group, or a single one without a value.
-        if matches!(entries(answer, "rows"), [] | [_]) && answer["rows"][0][0].is_null() {
+        if table.rows.len() <= 1 && table.rows.iter().flatten().next().is_none_or(Value::is_null) {
             report.suggest("Nothing matched, or no match has that field; the fields that exist", "fields", all_fields);
         }
-        let columns = cells(&mut report, &answer["columns"]);
+        let columns: Value = table.columns.iter().map(|name| report.shortener.foreign(&json!(name))).collect();
         report.put("columns", columns);
         report.put("rows", rows);
-        return report;
+        return Ok(report);
     }
-    let (all, mut room) = (entries(answer, "records"), TOOL_DATA_BYTES_MAX);
+    report.has_more = matches!(&response, QueryResponse::Records(records) if records.summary.has_more);
+    let (all, mut room) = (response.records(), TOOL_DATA_BYTES_MAX);
     let mut shown = Vec::new();
     for record in all {
         let record = report.shortener.record(record);
@@ -46,10 +54,15 @@ pub(crate) fn search(call: &Call, answers: &[Value]) -> Report {
     }
     // The id of a record is the cursor after it. Pipes that reorder records have no cursor.
     let last = shown.len().checked_sub(1).map(|last| &all[last]);
-    let cursor = last.filter(|_| shown.len() < all.len()).map_or(&answer["next"], |last| &last["id"]);
-    if answer.get("next").is_some() && cursor.is_string() {
+    let cursor = match &response {
+        QueryResponse::WithoutPipes(search) => last
+            .filter(|_| shown.len() < all.len())
+            .map_or_else(|| json!(search.summary.next), |last| last["id"].clone()),
+        QueryResponse::Table(_) | QueryResponse::Records(_) => Value::Null,
+    };
+    if cursor.is_string() {
         report.leave_out("Older records may match too; `next` continues, and `| stats count()` counts them.");
-        report.suggest("Older records", "search", call.again_with("cursor", cursor));
+        report.suggest("Older records", "search", call.again_with("cursor", &cursor));
     } else if shown.len() < all.len() {
         report.leave_out(format!(
             "records: {} of {} are shown; `| fields` makes them shorter.",
@@ -65,16 +78,16 @@ pub(crate) fn search(call: &Call, answers: &[Value]) -> Report {
         );
     }
     if all.is_empty() {
-        report.copy(&json!({ "why_nothing_matched": answer["nothing"] }), &["why_nothing_matched"]);
+        report.add("why_nothing_matched", response.nothing());
         report.suggest("The fields that exist", "fields", all_fields);
     }
     report.put("records", shown);
-    report
+    Ok(report)
 }
 
 /// Bounds each cell alone, so that all of them stay under their columns.
-fn cells(report: &mut Report, row: &Value) -> Value {
-    row.as_array().into_iter().flatten().map(|cell| report.shortener.foreign(cell)).collect()
+fn cells(report: &mut Report, row: &[Value]) -> Value {
+    row.iter().map(|cell| report.shortener.foreign(cell)).collect()
 }
 
 fn list_link(call: &Call) -> String {
@@ -87,45 +100,55 @@ pub(crate) fn fields_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![call.target(&format!("{}/{route}", call.signal()), &parameters)])
 }
 
-pub(crate) fn fields(call: &Call, answers: &[Value]) -> Report {
-    let answer = &answers[0];
+pub(crate) fn fields(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let mut report = Report::new(list_link(call), "raise the limit, or narrow the filter");
-    report.copy(answer, &["values", "matched", "records"]);
-    if answer["fields"].is_array() {
-        let fields = entries(answer, "fields").iter().map(|field| {
-            let types: Vec<&str> = field["types"].as_object().into_iter().flatten().map(|(name, _)| &**name).collect();
-            json!({ "name": field["name"], "type": types.join(" or "), "share": field["share"] })
-        });
-        report.copy(&json!({ "fields": fields.collect::<Value>() }), &["fields"]);
+    if !call.text("field").is_empty() {
+        let response: FieldValues = from_slice(&bodies[0])?;
+        report.has_more = response.has_more;
+        report.note_completeness(&response.effort.cut_short);
+        report.add("values", response.values);
+        report.add("matched", response.matched);
+        return Ok(report);
     }
-    if answer["is_sample"] == true {
+    let response: Fields = from_slice(&bodies[0])?;
+    report.has_more = response.has_more;
+    report.note_completeness(&response.effort.cut_short);
+    report.add("records", response.records);
+    let fields = response.fields.iter().map(|field| {
+        let types: Vec<&str> = field.types.keys().map(String::as_str).collect();
+        json!({ "name": field.name, "type": types.join(" or "), "share": field.share })
+    });
+    report.add("fields", fields.collect::<Value>());
+    if response.is_sample {
         report.leave_out("The fields are those of a sample; narrow the filter to find rare ones.");
     }
-    report
+    Ok(report)
 }
 
 pub(crate) fn patterns_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![call.target("logs/patterns", &[("q", call.text("q")), ("limit", call.or("limit", "15"))])])
 }
 
-pub(crate) fn patterns(call: &Call, answers: &[Value]) -> Report {
-    let answer = &answers[0];
+pub(crate) fn patterns(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
+    let response: Patterns<'_> = from_slice(&bodies[0])?;
     let mut report = Report::new(list_link(call), "raise the limit, or narrow the filter");
-    let patterns = entries(answer, "patterns").iter().map(|pattern| {
-        let record = &pattern["record"];
+    report.has_more = response.has_more;
+    report.note_completeness(&response.effort.cut_short);
+    let patterns = response.patterns.iter().map(|pattern| {
+        let record = pattern.record.as_ref().unwrap_or(&Value::Null);
         let example = json!({
-            "body": pattern["example"], "service": record["service"], "level": record["level"], "time": record["time"],
+            "body": pattern.example, "service": record["service"], "level": record["level"], "time": record["time"],
             "trace_id": record["trace_id"],
         });
-        json!({ "pattern": pattern["pattern"], "count": pattern["count"], "example": example })
+        json!({ "pattern": pattern.pattern, "count": pattern.count, "example": example })
     });
-    let data = json!({ "matched": answer["matched"], "patterns": patterns.collect::<Value>() });
-    report.copy(&data, &["matched", "patterns"]);
-    let mut traces = entries(answer, "patterns").iter().map(|pattern| &pattern["record"]["trace_id"]);
+    report.add("matched", response.matched);
+    report.add("patterns", patterns.collect::<Value>());
+    let mut traces = response.patterns.iter().filter_map(|pattern| pattern.record.as_ref()?.get("trace_id"));
     if let Some(trace_id) = traces.find(|id| id.is_string()) {
         report.suggest("The request of the first example that has one", "trace", json!({ "trace_id": trace_id }));
     }
-    report
+    Ok(report)
 }
 
 pub(crate) fn compare_targets(call: &Call) -> Result<Vec<String>, ApiError> {
@@ -137,33 +160,39 @@ pub(crate) fn compare_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![call.target(&format!("{}/compare", call.or("signal", "spans")), &parameters)])
 }
 
-pub(crate) fn compare(call: &Call, answers: &[Value]) -> Report {
-    let answer = &answers[0];
+pub(crate) fn compare(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
+    let response: Compared = from_slice(&bodies[0])?;
     let page = if call.text("signal") == "logs" { "compare-logs" } else { "compare-traces" };
     let slowest = if call.text("selected").is_empty() { "1" } else { "" };
     let link = call.link(page, &[("q", call.text("q")), ("selected", call.text("selected")), ("slowest", slowest)]);
     let mut report = Report::new(link, "the link shows all");
-    let all = entries(answer, "differences");
-    let own = all.iter().filter(|one| one["explained_by"].is_null());
-    let own: Vec<Value> = own.map(|one| json!({ "filter": one["q"], "counts": one["counts"] })).collect();
+    report.note_completeness(&response.effort.cut_short);
+    let all = &response.differences;
+    let own = all.iter().filter(|one| one.explained_by.is_none());
+    let own: Vec<Value> = own.map(|one| json!({ "filter": one.q, "counts": one.counts })).collect();
     if own.len() < all.len() {
         let count = all.len() - own.len();
         report.leave_out(format!("{count} differences only follow from those shown; the link shows all."));
     }
-    if answer["is_too_few"] == true {
+    if response.is_too_few {
         report.leave_out("There are too few records to compare; widen the time or the selection.");
     }
-    if answer["has_more_fields"] == true {
+    if response.has_more_fields {
         report.leave_out("Not all fields were compared; narrow the filter.");
     }
-    let elsewhere: Value =
-        entries(&answer["traces"], "differences").iter().map(|one| without(one, &["not_q"])).collect();
-    let data = json!({ "differences": own, "differences_elsewhere_in_their_traces": elsewhere });
-    report.copy(&data, &["differences", "differences_elsewhere_in_their_traces"]);
-    report.copy(answer, &["matched", "compared", "slow_operations"]);
-    let example = text(&answer["traces"]["examples"][0]["trace_id"]);
-    if !example.is_empty() {
-        report.suggest("One request of the selection", "trace", json!({ "trace_id": example }));
+    let elsewhere = response.traces.iter().flat_map(|traces| &traces.differences).map(|one| {
+        json!({
+            "field": one.field, "relation": one.relation, "value": one.value, "counts": one.counts, "q": one.q,
+            "explained_by": one.explained_by,
+        })
+    });
+    report.add("differences", own);
+    report.add("differences_elsewhere_in_their_traces", elsewhere.collect::<Value>());
+    report.add("matched", &response.matched);
+    report.add("compared", &response.compared);
+    report.add("slow_operations", &response.slow_operations);
+    if let Some(example) = response.traces.as_ref().and_then(|traces| traces.examples.first()) {
+        report.suggest("One request of the selection", "trace", json!({ "trace_id": example.trace_id }));
     }
-    report
+    Ok(report)
 }

@@ -221,9 +221,8 @@ fn shortened(question: &Question<'_>, tool: &Tool, call: &Call, bodies: &Bodies)
     memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(|_| {
         ApiError::new(ErrorClass::Overloaded, "the memory of searches is too small for this result; ask for less")
     })?;
-    let answers: Result<Vec<Value>, _> = bodies.0.iter().map(|body| serde_json::from_slice(body)).collect();
-    let answers = answers.map_err(|error| {
+    let report = (tool.report)(call, &bodies.0).map_err(|error| {
         ApiError::new(ErrorClass::TooLarge, format!("the result cannot be shortened ({error}); choose fewer fields"))
     })?;
-    Ok((tool.report)(call, &answers).shown(call, &answers))
+    Ok(report.shown(call))
 }

@@ -1,8 +1,11 @@
 //! The tools `services` and `names`.
 
 use crate::arguments::{Call, address, encoded, within};
-use crate::report::{Report, entries, text, without};
-use serde_json::{Value, json};
+use crate::report::Report;
+use api_types::names::Names;
+use api_types::services::{Operations, RequestFigures, ServiceGraph, Services};
+use axum::body::Bytes;
+use serde_json::{Value, from_slice, json};
 use service::ApiError;
 use std::cmp::Reverse;
 
@@ -16,28 +19,32 @@ pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
     })
 }
 
-pub(crate) fn report(call: &Call, answers: &[Value]) -> Report {
-    let (service, answer) = (call.text("service"), &answers[0]);
-    let Some(graph) = answers.get(1) else {
+pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
+    let service = call.text("service");
+    let Some(graph) = bodies.get(1) else {
+        let response: Services<'_> = from_slice(&bodies[0])?;
         let mut report = Report::new(call.link("services", &[]), "those with most errors come first; name a service");
-        let services = by_errors(entries(answer, "services").iter(), &[]);
-        match services.first() {
+        report.note_completeness(&response.effort.cut_short);
+        match response.services.iter().min_by_key(|one| rank(&one.requests)) {
             Some(first) => {
-                let arguments = within(call.range, json!({ "service": first["service"] }));
+                let arguments = within(call.range, json!({ "service": first.service }));
                 report.suggest("The first service in detail", "services", arguments);
             }
             None => {
                 report.suggest("Services that only log", "fields", within(call.range, json!({ "field": "service" })))
             }
         }
-        report.copy(&json!({ "services": services }), &["services"]);
-        return report;
+        let services = response.services.iter().map(|one| (json!({ "service": one.service }), &one.requests));
+        report.add("services", by_errors(services));
+        return Ok(report);
     };
+    let response: Operations<'_> = from_slice(&bodies[0])?;
+    let graph: ServiceGraph<'_> = from_slice(graph)?;
     let link = call.link(&format!("service/{}", encoded(service)), &[]);
     let mut report = Report::new(link, "those with most errors come first; `search` with `| stats` counts the others");
-    let edges =
-        |end: &'static str| by_errors(entries(graph, "edges").iter().filter(|edge| edge[end] == service), &[end]);
-    let operations = by_errors(entries(answer, "operations").iter(), &["service"]);
+    report.note_completeness(&response.effort.cut_short);
+    report.note_completeness(&graph.effort.cut_short);
+    let operations = &response.operations;
     let q = search_lang::render(&insights::of_service(service), model::Signal::Spans).unwrap_or_default();
     if operations.is_empty() {
         report.suggest(
@@ -45,7 +52,7 @@ pub(crate) fn report(call: &Call, answers: &[Value]) -> Report {
             "names",
             json!({ "q": service, "kind": "service" }),
         );
-    } else if operations.iter().any(|operation| operation["errors"] != 0) {
+    } else if operations.iter().any(|operation| operation.figures.requests.errors != 0) {
         let arguments = within(call.range, json!({ "q": q, "selected": "status:error" }));
         report.suggest("What its failed spans have in common", "compare", arguments);
     } else {
@@ -56,17 +63,35 @@ pub(crate) fn report(call: &Call, answers: &[Value]) -> Report {
         "patterns",
         within(call.range, json!({ "q": format!("{q} level>=warn") })),
     );
-    let data = json!({ "operations": operations, "callers": edges("to"), "callees": edges("from") });
-    report.copy(&data, &["operations", "callers", "callees"]);
-    report
+    let operations =
+        operations.iter().map(|one| (json!({ "name": one.name, "kind": one.kind }), &one.figures.requests));
+    let callers = graph.edges.iter().filter(|edge| edge.to == service);
+    let callees = graph.edges.iter().filter(|edge| edge.from == service);
+    report.add("operations", by_errors(operations));
+    report.add("callers", by_errors(callers.map(|edge| (json!({ "from": edge.from }), &edge.requests))));
+    report.add("callees", by_errors(callees.map(|edge| (json!({ "to": edge.to }), &edge.requests))));
+    Ok(report)
 }
 
 /// Those with most errors first, then those with most requests.
-fn by_errors<'a>(all: impl Iterator<Item = &'a Value>, dropped: &[&str]) -> Vec<Value> {
-    let dropped = [dropped, &["spans", "rate_per_s", "last_time"]].concat();
-    let mut all: Vec<Value> = all.map(|one| without(one, &dropped)).collect();
-    all.sort_by_cached_key(|one| Reverse((one["errors"].as_u64(), one["requests"].as_u64())));
-    all
+fn rank(figures: &RequestFigures) -> Reverse<(u64, u64)> {
+    Reverse((figures.errors, figures.requests))
+}
+
+/// Adds its figures to each object, and sorts the objects by [`rank`].
+fn by_errors<'a>(all: impl Iterator<Item = (Value, &'a RequestFigures)>) -> Vec<Value> {
+    let mut all: Vec<_> = all.collect();
+    all.sort_by_key(|(_, figures)| rank(figures));
+    let rows = all.into_iter().map(|(mut row, figures)| {
+        row["requests"] = json!(figures.requests);
+        row["errors"] = json!(figures.errors);
+        row["p50_nano"] = json!(figures.p50_nano);
+        row["p95_nano"] = json!(figures.p95_nano);
+        row["p99_nano"] = json!(figures.p99_nano);
+        row["proxy"] = json!(figures.proxy);
+        row
+    });
+    rows.collect()
 }
 
 pub(crate) fn names_targets(call: &Call) -> Result<Vec<String>, ApiError> {
@@ -74,17 +99,25 @@ pub(crate) fn names_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![address("/api/v1/names", &parameters)])
 }
 
-pub(crate) fn names(call: &Call, answers: &[Value]) -> Report {
+pub(crate) fn names(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let mut report = Report::new(call.timeless_link("", &[]), "raise the limit, or add a word or a kind");
-    let all = entries(&answers[0], "names");
-    if let Some(query) = all.first().and_then(|name| entries(name, "queries").first()) {
-        let (tool, arguments) = match text(&query["signal"]) {
-            "metrics" => ("metrics", json!({ "query": query["q"] })),
-            signal => ("search", json!({ "signal": signal, "q": query["q"] })),
+    let response: Names = from_slice(&bodies[0])?;
+    report.has_more = response.has_more;
+    report.cut_short = json!(response.cut_short).as_str().map(str::to_owned);
+    let all = &response.names;
+    if let Some(query) = all.first().and_then(|name| name.queries.first()) {
+        let (tool, arguments) = match query.signal.as_str() {
+            "metrics" => ("metrics", json!({ "query": query.q })),
+            signal => ("search", json!({ "signal": signal, "q": query.q })),
         };
         report.suggest("The data of the first name", tool, arguments);
     }
-    let names: Value = all.iter().map(|name| without(name, &["has_typo", "records"])).collect();
-    report.copy(&json!({ "names": names }), &["names"]);
-    report
+    let names = all.iter().map(|hit| {
+        json!({
+            "kind": hit.kind, "name": hit.name, "parent": hit.parent, "metric_type": hit.metric_type, "help": hit.help,
+            "queries": hit.queries,
+        })
+    });
+    report.add("names", names.collect::<Value>());
+    Ok(report)
 }

@@ -4,6 +4,7 @@ use crate::arguments::Call;
 use crate::parameter::{Kind, Parameter, optional, required};
 use crate::report::Report;
 use crate::{docs, findings, metrics, records, services, traces};
+use axum::body::Bytes;
 use serde_json::{Map, Value};
 use service::ApiError;
 
@@ -14,8 +15,8 @@ pub(crate) struct Tool {
     has_range: bool,
     /// The routes to ask, with their query strings.
     pub(crate) targets: fn(&Call) -> Result<Vec<String>, ApiError>,
-    /// Gets one answer for each target.
-    pub(crate) report: fn(&Call, &[Value]) -> Report,
+    /// Gets one response body for each target.
+    pub(crate) report: fn(&Call, &[Bytes]) -> serde_json::Result<Report>,
 }
 
 static RANGE: [Parameter; 3] = [

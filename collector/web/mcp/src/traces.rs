@@ -2,11 +2,14 @@
 
 use crate::arguments::{Call, encoded, within};
 use crate::limits::TOOL_DATA_BYTES_MAX;
-use crate::report::{Report, entries, incomplete, text, without};
+use crate::report::{Report, incomplete, text, without};
 use crate::shorten::{milliseconds, size};
+use api_types::journey::{Journey, JourneyTrace};
+use api_types::traces::{Trace, TraceSummary, Traces};
+use axum::body::Bytes;
 use basics::Timestamp;
 use model::TimeRange;
-use serde_json::{Value, json};
+use serde_json::{Value, from_slice, json};
 use service::ApiError;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
@@ -22,48 +25,58 @@ pub(crate) fn list_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![call.target("traces/search", &parameters)])
 }
 
-pub(crate) fn list(call: &Call, answers: &[Value]) -> Report {
+pub(crate) fn list(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let link = call.link("traces", &[("q", call.text("q")), ("order", call.text("order"))]);
     let mut report = Report::new(link, "narrow the filter or the time");
-    let all = entries(&answers[0], "traces");
+    let response: Traces<'_> = from_slice(&bodies[0])?;
+    report.note_completeness(&response.effort.cut_short);
+    let all = &response.traces;
     let traces = all.iter().map(|trace| {
-        let failed = entries(trace, "services").iter().filter(|service| service["errors"] != 0);
-        let mut shown = without(trace, &["services", "matched"]);
-        shown["root"] = without(&trace["root"], &["span_id"]);
-        shown["errors_in"] = failed.map(|service| service["service"].clone()).collect();
+        let failed = trace.services.iter().filter(|service| service.errors != 0);
+        let mut shown = summary_of(trace);
+        shown["root"] =
+            trace.root.as_ref().map_or(json!({}), |root| json!({ "name": root.name, "service": root.service }));
+        shown["errors_in"] = failed.map(|service| &*service.service).collect();
         shown
     });
-    report.copy(&json!({ "traces": traces.collect::<Value>() }), &["traces"]);
+    report.add("traces", traces.collect::<Value>());
     if call.or("limit", "10") == all.len().to_string() {
         report
             .leave_out("More traces may match; `search` on spans with `| stats count_distinct(trace_id)` counts them.");
     }
     match all.first() {
-        Some(first) => {
-            report.suggest("The first trace with its logs", "trace", json!({ "trace_id": first["trace_id"] }))
-        }
+        Some(first) => report.suggest("The first trace with its logs", "trace", json!({ "trace_id": first.trace_id })),
         None => {
             let arguments = within(call.range, json!({ "signal": "spans", "q": call.text("q") }));
             report.suggest("Why nothing matched", "search", arguments);
         }
     }
-    report
+    Ok(report)
+}
+
+fn summary_of(trace: &TraceSummary<'_>) -> Value {
+    json!({
+        "clock_skews": trace.clock_skews, "duration_nano": trace.duration_nano, "errors": trace.errors,
+        "first": trace.first, "root": trace.root, "spans": trace.spans, "time": trace.time, "trace_id": trace.trace_id,
+    })
 }
 
 pub(crate) fn trace_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![format!("/api/v1/traces/{}?compact=true", encoded(call.text("trace_id")))])
 }
 
-pub(crate) fn trace(call: &Call, answers: &[Value]) -> Report {
-    let answer = &answers[0];
+pub(crate) fn trace(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
+    let response: Trace = from_slice(&bodies[0])?;
     let mut report = Report::new(link_to_trace(call), "`search` with `trace_id=` finds the others");
-    let (spans, logs) = (entries(answer, "spans"), entries(answer, "logs"));
+    report.note_completeness(&response.end.cut_short);
+    let (trace, spans, logs) = (response.trace.as_ref(), &response.spans, &response.logs);
     // A trace whose spans were not sampled may still have log records.
     let times = || logs.iter().map(time_of);
-    let start = if spans.is_empty() { times().min().unwrap_or(call.range.start) } else { time_of(&answer["trace"]) };
+    let start = trace.map_or_else(|| times().min().unwrap_or(call.range.start), |trace| trace.time.timestamp());
     let shortened = |report: &mut Report, record: &Value, dropped: &[&str]| {
         let mut shown = without(record, dropped);
-        let source = record["source"].as_u64().and_then(|index| answer["sources"].get(usize::try_from(index).ok()?));
+        let source =
+            record["source"].as_u64().and_then(|index| response.sources.as_ref()?.get(usize::try_from(index).ok()?));
         // Which instance and version matters where something went wrong.
         if let Some(source) = source.filter(|_| record["status"] == "error") {
             shown["resource"] = source["resource"].clone();
@@ -83,11 +96,13 @@ pub(crate) fn trace(call: &Call, answers: &[Value]) -> Report {
         shown["depth"] = tree.depths[index].into();
         shown
     });
-    let end = start.saturating_add(Duration::from_nanos(answer["trace"]["duration_nano"].as_u64().unwrap_or(0)));
+    let nanos = trace.and_then(|trace| u64::try_from(trace.duration_nano).ok());
+    let end = start.saturating_add(Duration::from_nanos(nanos.unwrap_or(0)));
     let end = times().fold(end, Ord::max);
     let around = TimeRange { start: start.saturating_sub(MARGIN), end: end.saturating_add(MARGIN) };
-    let q = format!("trace_id={}", answer["trace"]["trace_id"].as_str().unwrap_or(call.text("trace_id")));
-    if shown_spans.len() < spans.len() || answer["has_more_spans"] == true {
+    let trace_id = trace.map_or(call.text("trace_id"), |trace| &trace.trace_id);
+    let q = format!("trace_id={trace_id}");
+    if shown_spans.len() < spans.len() || response.end.has_more_spans {
         report.leave_out(format!(
             "spans: {} of {} are shown, those that failed or took longest.",
             shown_spans.len(),
@@ -96,21 +111,21 @@ pub(crate) fn trace(call: &Call, answers: &[Value]) -> Report {
         let q = format!("{q} | stats count(), sum(duration), max(duration) by service, name, status");
         report.suggest("All spans, summarised", "search", within(around, json!({ "signal": "spans", "q": q })));
     }
-    if shown_logs.len() < logs.len() || answer["has_more_logs"] == true {
+    if shown_logs.len() < logs.len() || response.end.has_more_logs {
         report.leave_out(format!("logs: {} of {} are shown, the most severe.", shown_logs.len(), logs.len()));
         report.suggest("All log records, by their wording", "patterns", within(around, json!({ "q": q })));
     }
     if spans.is_empty() {
         report.leave_out("No span of this trace is stored, only log records; it may not have been sampled.");
     } else {
-        report.suggest("Its steps, also beyond queues", "journey", json!({ "trace_id": answer["trace"]["trace_id"] }));
+        report.suggest("Its steps, also beyond queues", "journey", json!({ "trace_id": trace_id }));
     }
-    let mut summary = without(&answer["trace"], &["services"]);
+    let mut summary = trace.map_or(json!({}), summary_of);
     summary["time"] = start.to_string().into();
-    report.copy(&json!({ "trace": summary }), &["trace"]);
+    report.add("trace", summary);
     report.put("spans", tree.order.iter().filter_map(|index| shown_spans.remove(index)).collect::<Value>());
     report.put("logs", shown_logs.into_values().collect::<Value>());
-    report
+    Ok(report)
 }
 
 /// Takes entries in this order until the room is used up.
@@ -188,24 +203,33 @@ pub(crate) fn journey_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     Ok(vec![format!("/api/v1/traces/{}/journey", encoded(call.text("trace_id")))])
 }
 
-pub(crate) fn journey(call: &Call, answers: &[Value]) -> Report {
+pub(crate) fn journey(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let mut report = Report::new(link_to_trace(call), "`trace` shows what failed or took longest in each trace");
-    let traces = entries(&answers[0], "traces");
+    let Journey { traces } = from_slice(&bodies[0])?;
     let mut steps = Vec::new();
     for (index, trace) in traces.iter().enumerate() {
-        trace["cut_short"].as_str().into_iter().for_each(|reason| report.leave_out(incomplete(reason)));
-        for step in entries(trace, "steps") {
-            let zero: Vec<&str> = ["errors", "warnings"].into_iter().filter(|name| step[*name] == 0).collect();
-            let mut step = without(step, &[&zero[..], &["share", "logs"]].concat());
-            step["trace"] = index.into();
-            steps.push(step);
+        trace.cut_short.reason().into_iter().for_each(|reason| report.leave_out(incomplete(reason)));
+        for step in &trace.steps {
+            let [errors, warnings] = [step.errors, step.warnings].map(|count| (count > 0).then_some(count));
+            steps.push(json!({
+                "after_nano": step.after_nano, "depth": step.depth, "duration_nano": step.duration_nano,
+                "errors": errors, "kind": step.kind, "name": step.name, "own_nano": step.own_nano, "proxy": step.proxy,
+                "times": step.times, "warnings": warnings, "work": step.work, "trace": index,
+            }));
         }
     }
-    let has_failed = |trace: &&Value| entries(trace, "steps").iter().any(|step| step["errors"] != 0);
+    let has_failed = |trace: &&JourneyTrace| trace.steps.iter().any(|step| step.errors != 0);
     if let Some(trace) = traces.iter().find(has_failed) {
-        report.suggest("The trace in which a step failed", "trace", json!({ "trace_id": trace["trace_id"] }));
+        report.suggest("The trace in which a step failed", "trace", json!({ "trace_id": trace.trace_id }));
     }
-    let traces: Value = traces.iter().map(|trace| without(trace, &["steps"])).collect();
-    report.copy(&json!({ "traces": traces, "steps": steps }), &["traces", "steps"]);
-    report
+    let traces = traces.iter().map(|trace| {
+        json!({
+            "clock_skews": trace.clock_skews, "cut_short": trace.cut_short.reason(), "missing": trace.cut_short.missing,
+            "duration_nano": trace.duration_nano, "relation": trace.relation, "time": trace.time,
+            "trace_id": trace.trace_id,
+        })
+    });
+    report.add("traces", traces.collect::<Value>());
+    report.add("steps", steps);
+    Ok(report)
 }

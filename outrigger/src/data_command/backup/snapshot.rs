@@ -8,7 +8,8 @@
 use super::BackupArgs;
 use crate::data_command::files::{self, Entry};
 use crate::failure::Failure;
-use crate::logs_command::client::ApiClient;
+use crate::logs_command::client::{ApiClient, decode};
+use api_types::backup::Backup;
 use basics::{Disk, OsDisk, error_chain};
 use serde_json::json;
 use service::{DataLock, DataLockError, MaintenanceLock};
@@ -45,11 +46,11 @@ impl Snapshot {
             _ => args.connection.resolve_for(&crate::config::load(&args.config)?.config),
         };
         let url = &connection.url;
-        let answer = ApiClient::of(&connection, "/api/v1/backup")?.ask(&json!({}), "").await?;
-        let made =
-            answer["directory"].as_str().map(Path::new).filter(|path| files::is_inside(path)).ok_or_else(|| {
-                Failure::unavailable(format!("{url} answered without saying where the backup is; is it a collector?"))
-            })?;
+        let backup: Backup =
+            ApiClient::of(&connection, "/api/v1/backup")?.ask(&json!({}), "").await.and_then(decode)?;
+        let made = Some(Path::new(&backup.directory)).filter(|path| files::is_inside(path)).ok_or_else(|| {
+            Failure::unavailable(format!("{url} answered without saying where the backup is; is it a collector?"))
+        })?;
         let dir = data_dir.join(made);
         if !dir.is_dir() {
             return Err(Failure::usage(format!(

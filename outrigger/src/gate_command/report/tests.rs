@@ -1,12 +1,19 @@
 use super::*;
+use crate::tests::fixtures::{TIME, response};
 use serde_json::json;
 
 #[test]
 fn a_message_from_telemetry_cannot_leave_its_place_in_any_format() {
     let text = "100%0A\r\n::add-mask::x ##[error]y `![i](http://e)` </failure>\u{1b}[2J";
-    let change = json!({ "effect": "worse", "kind": "message", "text": text, "q": "a>) b" });
-    let answer = json!({ "verdict": "worse", "summary": "pay 2 is worse", "changes": [change] });
-    let report = Report::of_gate(&answer, &Connection { url: "http://h:1".into(), ..Connection::default() });
+    let change = json!({
+        "effect": "worse", "kind": "message", "text": text, "q": "a>) b", "new": null, "old": 0, "side": "new",
+    });
+    let side = json!({ "range": { "start": TIME, "end": TIME }, "observations": 1, "q": "" });
+    let gate = response(json!({
+        "verdict": "worse", "summary": "pay 2 is worse", "changes": [change], "is_final": true, "at": TIME,
+        "compared": { "since": TIME, "is_beside": false, "new": side, "old": side },
+    }));
+    let report = Report::of_gate(&gate, &Connection { url: "http://h:1".into(), ..Connection::default() });
 
     let commands = report.shown(Format::Github);
     assert_eq!(commands.lines().count(), 2, "{commands}");

@@ -1,9 +1,13 @@
 use super::*;
+use crate::tests::fixtures::response;
 use std::path::Path;
 
 #[test]
 fn a_mistake_in_the_query_is_marked_in_place() {
-    let answer = json!({ "error": { "message": "no level is called wran", "span": { "start": 7, "end": 11 }, "suggestion": "level>=warn" } });
+    let answer = json!({ "error": {
+        "class": "invalid", "code": "invalid", "message": "no level is called wran",
+        "span": { "start": 7, "end": 11 }, "suggestion": "level>=warn",
+    } });
     let failure = client(None).unwrap().refusal(StatusCode::BAD_REQUEST, &answer, "level>=wran");
     let want =
         "the collector says 400: no level is called wran\n  level>=wran\n         ^^^^\n  did you mean: level>=warn";
@@ -94,14 +98,23 @@ fn a_mark_behind_wide_letters_stands_under_its_place() {
 
 #[test]
 fn an_answer_becomes_a_page() {
-    let page = page_of(json!({
+    let page = page_of(response(json!({
         "records": [{ "sequence": "7" }, { "sequence": "6" }],
         "next": "1_2",
         "cut_short": null,
         "newest_sequence": "18446744073709551615",
-    }));
+    })));
     assert_eq!((page.records.len(), page.newest_sequence), (2, Some(u64::MAX.to_string())));
     assert_eq!((page.next.as_deref(), page.cut_short), (Some("1_2"), None));
-    let page = page_of(json!({ "records": [], "next": null, "cut_short": "replaying", "newest_sequence": null }));
+    let page =
+        page_of(response(json!({ "records": [], "next": null, "cut_short": "replaying", "newest_sequence": null })));
     assert_eq!((page.newest_sequence, page.cut_short.as_deref()), (None, Some("replaying")));
+}
+
+#[test]
+fn a_response_of_another_shape_is_an_error_that_is_safe_to_print() {
+    for json in [Value::Null, json!({}), json!({ "names": [{ "kind": "\u{1b}[2J" }] })] {
+        let message = decode::<api_types::names::Names>(json).unwrap_err().message;
+        assert!(message.contains("another version") && !message.contains('\u{1b}'), "{message:?}");
+    }
 }

@@ -1,13 +1,13 @@
 use super::*;
 use serde_json::json;
 
-fn explained(groups: u64) -> Value {
-    json!({
+fn explained(groups: u64) -> Explanation {
+    serde_json::from_value(json!({
         "batches_in_memory": 1,
         "parts": { "all": 3, "skipped_by_time": 1 },
         "row_groups": { "all": groups, "skipped_by_time": 0, "skipped_by_words": 2, "counted_in_advance": 4, "not_reached": 0, "read": 1, "read_without_texts": 1 },
         "bytes_read": { "index": 2_048, "records": 3_145_728 },
-    })
+    })).unwrap()
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn an_explanation_is_told_in_lines() {
 #[test]
 fn the_pages_of_an_answer_are_explained_together() {
     let both = sum(Some(explained(3)), Some(explained(4))).unwrap();
-    assert_eq!((both["row_groups"]["all"].as_u64(), both["batches_in_memory"].as_u64()), (Some(7), Some(2)));
+    assert_eq!((both.row_groups.all, both.batches_in_memory), (7, 2));
     assert_eq!(sum(None, Some(explained(3))), Some(explained(3)));
     assert_eq!(sum(None, None), None);
 }

@@ -20,10 +20,10 @@ fn check(text: &str, format: Format, shown: &str, mistake: Option<&str>) {
 #[test]
 fn the_last_line_is_not_among_the_records() {
     let record = "{\"body\":\"{\\\"summary\\\":1}\"}\n";
-    let whole = "{\"summary\":{\"cut_short\":null}}\n";
+    let whole = "{\"summary\":{\"cut_short\":null,\"records\":1,\"scanned\":1,\"took_ms\":0}}\n";
     check(&format!("{record}{record}{whole}"), Format::Ndjson, &format!("{record}{record}"), None);
     check(whole, Format::Ndjson, "", None);
-    let cut = "{\"summary\":{\"cut_short\":\"memory\",\"next\":\"5_1\"}}\n";
+    let cut = "{\"summary\":{\"cut_short\":\"memory\",\"next\":\"5_1\",\"records\":1,\"scanned\":1,\"took_ms\":0}}\n";
     check(&format!("{record}{cut}"), Format::Ndjson, record, Some("memory"));
     let csv = "time,body\r\n1,\"a\nb\"\r\n";
     check(csv, Format::Csv, csv, None);

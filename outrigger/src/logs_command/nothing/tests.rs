@@ -1,9 +1,10 @@
 use super::*;
+use crate::tests::fixtures::no_results;
 use serde_json::json;
 
 #[test]
 fn why_nothing_was_found_is_told_in_sentences() {
-    let nothing = json!({
+    let nothing = no_results(json!({
         "conditions": [
             { "q": "timeuot", "matched": 0, "is_more": false },
             { "q": "user:anna", "matched": 1_000, "is_more": true },
@@ -14,7 +15,7 @@ fn why_nothing_was_found_is_told_in_sentences() {
         "last_before": "2026-11-24T10:30:00Z",
         "first_after": null,
         "cut_short": "deadline",
-    });
+    }));
     let text = describe(Some(&nothing));
     assert_eq!(
         text.lines().collect::<Vec<_>>(),
@@ -32,10 +33,10 @@ fn why_nothing_was_found_is_told_in_sentences() {
 
 #[test]
 fn fields_that_no_record_has_are_named_in_one_line() {
-    let nothing = json!({
-        "conditions": [{ "q": "usr:anna", "matched": 0 }],
+    let nothing = no_results(json!({
+        "conditions": [{ "q": "usr:anna", "matched": 0, "is_more": false }],
         "unknown_fields": [{ "name": "usr", "near": ["user", "usr_id"] }, { "name": "x\u{1b}", "near": [] }],
-    });
+    }));
     let line = "no record in this range has the field usr (similar: user, usr_id), or x\\u{1b}";
     assert_eq!(unknown_fields(&nothing).as_deref(), Some(line));
     let line = "no record in this range has the field usr, or x\\u{1b}";
@@ -43,26 +44,27 @@ fn fields_that_no_record_has_are_named_in_one_line() {
         describe(Some(&nothing)),
         format!("no records found\n  nothing in this range matches usr:anna\n  {line}\n")
     );
-    assert_eq!(unknown_fields(&json!({ "unknown_fields": [] })), None);
-    assert_eq!(unknown_fields(&json!({})), None);
+    assert_eq!(unknown_fields(&no_results(json!({ "unknown_fields": [] }))), None);
+    assert_eq!(unknown_fields(&no_results(json!({}))), None);
 }
 
 #[test]
 fn what_stands_in_the_store_cannot_command_the_terminal() {
-    let nothing = json!({ "conditions": [], "near": [{ "asked": "a", "found": "\u{1b}[2J", "q": null }] });
+    let nothing = no_results(json!({ "conditions": [], "near": [{ "asked": "a", "found": "\u{1b}[2J", "q": null }] }));
     assert!(!describe(Some(&nothing)).contains('\u{1b}'));
 }
 
 #[test]
 fn without_an_answer_to_that_there_is_advice() {
     assert!(describe(None).contains("widen --since"));
-    assert!(describe(Some(&json!({ "conditions": [] }))).contains("widen --since"));
+    assert!(describe(Some(&no_results(json!({ "conditions": [] })))).contains("widen --since"));
 }
 
 #[test]
 fn the_id_of_a_trace_leads_to_the_trace() {
     let id = "4bf92f3577b34da6a3ce929d0e0e4736";
-    let told_of = |q: &str| describe(Some(&json!({ "conditions": [{ "q": q, "matched": 0, "is_more": false }] })));
+    let told_of =
+        |q: &str| describe(Some(&no_results(json!({ "conditions": [{ "q": q, "matched": 0, "is_more": false }] }))));
     for q in [id, &format!("\"{id}\"")] {
         assert!(
             told_of(q).contains(&format!("try: outrigger trace {id}, or outrigger logs trace_id:{id}")),

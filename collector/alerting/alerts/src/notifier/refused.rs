@@ -6,7 +6,7 @@
 use super::{AlertCounts, AlertReceivers, Receiver};
 use rules::Alert;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use service::json::Time;
 use std::collections::{BTreeMap, VecDeque};
 use std::time::{Duration, Instant};
@@ -88,51 +88,52 @@ impl AlertReceivers {
 }
 
 /// The counts and the refused alerts of one receiver.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(description = "")]
+#[expect(missing_docs, reason = "comments on the fields would change the schema")]
 pub struct AlertReceiver {
     /// Its key in `collector.rules` and its address without the path: `chats[2] (discord) https://discord.com`.
-    receiver: String,
+    pub receiver: String,
     /// Whether the last message could not be delivered, and is tried again.
-    failing: bool,
+    pub failing: bool,
     /// The last message that failed or was refused, even if later ones were delivered.
-    last_failure: Option<ReceiverFailure>,
+    pub last_failure: Option<ReceiverFailure>,
     /// Alerts that are not sent yet.
-    waiting: u64,
+    pub waiting: u64,
     /// Since the start of the process, like `refused`, `dropped` and `expired`.
-    sent: u64,
-    refused: u64,
+    pub sent: u64,
+    pub refused: u64,
     /// Not queued because too many others were waiting.
-    dropped: u64,
+    pub dropped: u64,
     /// Refused alerts that were removed for their age or their memory.
-    expired: u64,
+    pub expired: u64,
     /// Refused alerts that are kept now.
-    kept: u64,
+    pub kept: u64,
     /// The newest 100 of them.
-    kept_alerts: Vec<RefusedAlert>,
+    pub kept_alerts: Vec<RefusedAlert>,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct ReceiverFailure {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct ReceiverFailure {
     seconds_ago: u64,
-    reason: String,
+    pub reason: String,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct RefusedAlert {
+#[derive(Serialize, Deserialize, JsonSchema)]
+pub struct RefusedAlert {
     labels: BTreeMap<String, String>,
     annotations: BTreeMap<String, String>,
     #[schemars(extend("enum" = ["firing", "inactive"]))]
-    state: &'static str,
+    state: String,
     time: Time,
-    reason: String,
+    pub reason: String,
 }
 
 fn shown(receiver: &Receiver) -> AlertReceiver {
     let one = |Kept { alert, reason, .. }: &Kept| RefusedAlert {
         labels: alert.labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect(),
         annotations: alert.annotations.iter().cloned().collect(),
-        state: alert.state.name(),
+        state: alert.state.name().to_owned(),
         time: Time::of_unix_ms(alert.told_ms()),
         reason: reason.clone(),
     };

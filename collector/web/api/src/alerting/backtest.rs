@@ -6,11 +6,13 @@
 use crate::limits::{BACKTEST_BODY_BYTES_MAX, BACKTEST_BYTES_PER_BYTE, BACKTEST_PAGE_ALERTS, BACKTEST_PAGE_TIME};
 use alerts::StoredRecords;
 use api_core::access::Access;
-use api_core::json::Range;
+use api_core::json::range_of;
 use api_core::params::{is_json, parse_range};
 use api_core::query::{QUESTION_ERRORS, Question};
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
+use api_types::alerting::labels_of;
+use api_types::backtest::{CheckedAlert, CheckedRule, RulesCheck};
 use axum::extract::{Request, State};
 use basics::ErrorClass;
 use grafana_apis::with_series;
@@ -18,11 +20,12 @@ use model::{QuestionWatch, TimeRange};
 use promql::{Engine, PromqlError, Query, Settings};
 use rules::{Archive, Asker, Backtest, PastAlert, Records, RuleFile, RuleOutcome, SearchRequest, Table};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
-use service::json::{Labels, Time, labels_of};
+use service::json::Time;
 use service::openapi::Operation;
+use std::borrow::Cow;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -54,56 +57,11 @@ struct RuleFileText {
     text: String,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct RulesCheck<'a> {
-    /// Mistakes and warnings in the files. A rule with a mistake is not run.
-    problems: Vec<String>,
-    range: Range,
-    /// The caller's tenant, whose data was read.
-    tenant: &'a str,
-    rules: Vec<CheckedRule<'a>>,
-    /// Where to continue; `null` after the last rule.
-    next: Option<usize>,
-    took_ms: f64,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct CheckedRule<'a> {
-    file: &'a str,
-    group: &'a str,
-    name: &'a str,
-    interval_seconds: f64,
-    /// More than the interval if evaluations were left out.
-    step_seconds: f64,
-    evaluations: u64,
-    /// How many alerts fired. The first 500 are listed.
-    fired: usize,
-    /// How many were pending and did not fire. The first 500 are listed.
-    only_pending: usize,
-    alerts: Vec<CheckedAlert<'a>>,
-    /// Up to five selectors that matched no series in the whole range.
-    unmatched: &'a [String],
-    /// Why the alerts are incomplete.
-    error: Option<&'a str>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct CheckedAlert<'a> {
-    labels: Labels<'a>,
-    pending_at: Time,
-    fired_at: Option<Time>,
-    /// `null` if it lasts to the end of the range.
-    ended_at: Option<Time>,
-    /// When it fired, or else when it became pending; like `summary`.
-    value: String,
-    summary: &'a str,
-}
-
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::post("/api/v1/rules/check", "When the alerts of rule files would have fired")
         .description("Runs the rules over what is stored. Nothing is sent or stored.")
         .body::<RulesCheckParams>()
-        .json::<RulesCheck<'_>>(200, "The alerts of some or all alerting rules.")
+        .json::<RulesCheck<CheckedRule<'_>>>(200, "The alerts of some or all alerting rules.")
         .errors(QUESTION_ERRORS);
     routes.add(operation, check);
 }
@@ -168,8 +126,8 @@ fn answer(question: &Question<'_>, params: RulesCheckParams, tenant: &str) -> Re
     }
     question.json(&RulesCheck {
         problems: files.iter().flat_map(|file| &file.problems).map(ToString::to_string).collect(),
-        range: Range::of(range),
-        tenant,
+        range: range_of(range),
+        tenant: tenant.to_owned(),
         rules: outcomes.iter().map(shown).collect(),
         next: Some(params.first + outcomes.len()).filter(|next| *next < backtest.rule_count()),
         took_ms: question.took_ms(),
@@ -196,21 +154,21 @@ fn shown(outcome: &RuleOutcome) -> CheckedRule<'_> {
             fired_at: past.fired_ms.map(Time::of_unix_ms),
             ended_at: past.ended_ms.map(Time::of_unix_ms),
             value,
-            summary: &past.summary,
+            summary: Cow::Borrowed(&past.summary),
         }
     }
     CheckedRule {
-        file: &outcome.file,
-        group: &outcome.group,
-        name: &outcome.name,
+        file: Cow::Borrowed(&outcome.file),
+        group: Cow::Borrowed(&outcome.group),
+        name: Cow::Borrowed(&outcome.name),
         interval_seconds: outcome.interval.as_secs_f64(),
         step_seconds: outcome.step.as_secs_f64(),
         evaluations: outcome.evaluations,
         fired: outcome.fired,
         only_pending: outcome.only_pending,
         alerts: outcome.alerts.iter().map(alert).collect(),
-        unmatched: &outcome.unmatched,
-        error: outcome.error.as_deref(),
+        unmatched: Cow::Borrowed(&outcome.unmatched),
+        error: outcome.error.as_deref().map(Cow::Borrowed),
     }
 }
 

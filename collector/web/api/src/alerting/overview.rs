@@ -2,10 +2,10 @@
 //!
 //! Always true: the counts are those of all alerts that match, however few are listed.
 
-use crate::alerting::silences::{ShownSilence, shown};
+use crate::alerting::silences::shown;
 use crate::limits::{ALERTS_LISTED, ALERTS_LISTED_MAX, SEARCH_CURVES_MAX};
 use alerts::{
-    AlertReceivers, Delivery, EvaluatedBy, ReceiverHealth, RuleBook, SAVED_RULES_FILE, SavedRule, Silence,
+    AlertReceivers, Delivery, EvaluatedBy, Matcher, ReceiverHealth, RuleBook, SAVED_RULES_FILE, SavedRule, Silence,
     StoredRecords, millis, signal_named,
 };
 use api_core::access::Access;
@@ -13,17 +13,21 @@ use api_core::params::{Params, given, parse_range};
 use api_core::query::{Question, add_question};
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
+use api_types::alerting::{
+    Alerting, AlertingCounts, Labels, RuleOrigin, SearchCurve, SearchCurves, ShownAlert, ShownRule, labels_of,
+};
 use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, TenantName};
 use model::LabelSet;
 use rules::{Alert, AlertState, GroupView, RuleKind, RuleView, Search, Template};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
-use service::json::{Labels, Time, labels_of};
+use service::json::Time;
 use service::openapi::Operation;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,92 +51,6 @@ struct AlertingParams {
     brief: bool,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct Alerting<'a> {
-    counts: AlertingCounts,
-    /// Firing, then pending, then silenced; each the oldest first.
-    alerts: Vec<ShownAlert<'a>>,
-    /// Alerting rules, and recording rules that fail.
-    rules: Vec<ShownRule<'a>>,
-    silences: Vec<ShownSilence>,
-    receivers: Vec<ReceiverHealth>,
-    /// Files of silences or saved rules that cannot be read, rule files that differ between collectors, and what to do.
-    problems: Vec<String>,
-    /// The name under which the caller's silences are saved; `null` if it has no credentials.
-    caller: Option<&'a str>,
-    /// Whether the caller has the scope `alerts`.
-    may_change: bool,
-}
-
-/// A silenced alert counts only as silenced.
-#[derive(Default, Serialize, JsonSchema)]
-struct AlertingCounts {
-    firing: usize,
-    pending: usize,
-    silenced: usize,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct ShownAlert<'a> {
-    /// Its fingerprint at its receivers.
-    id: String,
-    name: &'a str,
-    /// The `id` of its rule.
-    rule: usize,
-    #[schemars(extend("enum" = ["firing", "pending", "silenced"]))]
-    state: &'static str,
-    /// As they are sent.
-    labels: Labels<'a>,
-    annotations: Labels<'a>,
-    /// `null` if it is not finite.
-    value: Option<f64>,
-    /// When it fired, or else when it became pending.
-    since: Time,
-    /// While it is pending: the earliest time at which it fires.
-    fires_at: Option<Time>,
-    /// The id of the silence that keeps it quiet longest.
-    silence: Option<&'a str>,
-    /// The path of the page that shows its chart or its records. Only for the open alert, like `deliveries`.
-    link: Option<String>,
-    deliveries: Option<Vec<Delivery>>,
-    /// In place of `deliveries`: the other collector that sends this alert, and shows them.
-    sent_by: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct ShownRule<'a> {
-    /// Valid within this answer.
-    id: usize,
-    name: &'a str,
-    file: &'a str,
-    group: &'a str,
-    /// Its `expr` or its `search`.
-    query: &'a str,
-    #[schemars(extend("enum" = ["metrics", "logs", "spans"]))]
-    signal: &'static str,
-    /// Of a search.
-    window_seconds: Option<f64>,
-    interval_seconds: f64,
-    for_seconds: f64,
-    keep_firing_seconds: f64,
-    /// Not expanded, like `annotations`.
-    labels: Labels<'a>,
-    annotations: Labels<'a>,
-    /// Its pending, firing and silenced alerts, whether they match or not.
-    alerts: usize,
-    /// Why its last evaluation failed.
-    error: Option<&'a str>,
-    /// Present if it was saved through the API.
-    saved: Option<RuleOrigin<'a>>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct RuleOrigin<'a> {
-    /// Empty where callers have no credentials.
-    by: &'a str,
-    at: Time,
-}
-
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct CurveParams {
@@ -149,21 +67,6 @@ struct CurveParams {
     start: Option<String>,
     /// Now when absent.
     end: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SearchCurves<'a> {
-    /// Seconds since 1970.
-    times: Vec<i64>,
-    /// The first 20.
-    lines: Vec<SearchCurve<'a>>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SearchCurve<'a> {
-    labels: Labels<'a>,
-    /// One for each time.
-    values: &'a [Option<f64>],
 }
 
 /// What the answer depends on besides its parameters.
@@ -202,7 +105,7 @@ where
 {
     let operation = Operation::get("/api/v1/alerting", "Alerts with their rules, silences and receivers")
         .query::<AlertingParams>()
-        .json::<Alerting<'_>>(200, "Those of the caller's tenant.")
+        .json::<Alerting<'_, Delivery, Matcher, ReceiverHealth>>(200, "Those of the caller's tenant.")
         .errors(&[400, 404, 503]);
     routes.add(operation, show);
 }
@@ -314,7 +217,7 @@ fn answer(
             .map(|error| error.into_parts().1)
             .chain(book.problem_of_files(tenant).map(Into::into))
             .collect(),
-        caller: viewer.name.as_deref(),
+        caller: viewer.name.as_deref().map(Cow::Borrowed),
         may_change: viewer.may_change,
     })
 }
@@ -349,20 +252,20 @@ fn is_meant(service: &str, words: &[String], view: &RuleView, texts: [Labels<'_>
     words.iter().all(|word| text.contains(word))
 }
 
-fn shown_alert<'a>(found: &'a Found<'a>, state: &'static str) -> ShownAlert<'a> {
+fn shown_alert<'a>(found: &'a Found<'a>, state: &'static str) -> ShownAlert<'a, Delivery> {
     let Found { labels, alert, rule: (rule, view), silence, .. } = found;
     let hold = if let RuleKind::Alert(of) = &view.rule.kind { of.hold } else { Duration::ZERO };
     ShownAlert {
         id: id_of(labels),
-        name: view.rule.name(),
+        name: Cow::Borrowed(view.rule.name()),
         rule: *rule,
-        state,
+        state: state.into(),
         labels: labels_of(labels.iter()),
         annotations: labels_of(alert.annotations.iter()),
         value: Some(alert.value).filter(|value| value.is_finite()),
         since: Time::of_unix_ms(alert.fired_ms.unwrap_or(alert.active_ms)),
         fires_at: alert.fired_ms.is_none().then(|| Time::of_unix_ms(alert.active_ms.saturating_add(millis(hold)))),
-        silence: silence.map(|silence| &*silence.id),
+        silence: silence.map(|silence| Cow::Borrowed(&*silence.id)),
         link: None,
         deliveries: None,
         sent_by: None,
@@ -370,16 +273,17 @@ fn shown_alert<'a>(found: &'a Found<'a>, state: &'static str) -> ShownAlert<'a> 
 }
 
 fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'a [SavedRule]) -> ShownRule<'a> {
-    let texts = |all: &'a [(String, Template)]| all.iter().map(|(name, text)| (&**name, text.text())).collect();
+    let texts =
+        |all: &'a [(String, Template)]| all.iter().map(|(name, text)| (name.into(), text.text().into())).collect();
     let (rule, alert) = (&view.rule, if let RuleKind::Alert(of) = &view.rule.kind { Some(of) } else { None });
     let saved = saved.iter().find(|one| group.file == SAVED_RULES_FILE && one.name() == rule.name());
     ShownRule {
         id,
-        name: rule.name(),
-        file: &group.file,
-        group: &group.name,
-        query: rule.query_text(),
-        signal: rule.search().map_or("metrics", |search| search.signal.name()),
+        name: Cow::Borrowed(rule.name()),
+        file: Cow::Borrowed(&group.file),
+        group: Cow::Borrowed(&group.name),
+        query: Cow::Borrowed(rule.query_text()),
+        signal: rule.search().map_or("metrics", |search| search.signal.name()).into(),
         window_seconds: rule.search().map(|search| search.window.as_secs_f64()),
         interval_seconds: group.interval.as_secs_f64(),
         for_seconds: alert.map_or(0.0, |of| of.hold.as_secs_f64()),
@@ -387,8 +291,8 @@ fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'
         labels: texts(&rule.labels),
         annotations: alert.map(|of| texts(&of.annotations)).unwrap_or_default(),
         alerts: view.alerts.len(),
-        error: view.error.as_deref(),
-        saved: saved.map(|one| RuleOrigin { by: &one.by, at: Time::of_unix_ms(one.saved_ms) }),
+        error: view.error.as_deref().map(Cow::Borrowed),
+        saved: saved.map(|one| RuleOrigin { by: Cow::Borrowed(&one.by), at: Time::of_unix_ms(one.saved_ms) }),
     }
 }
 
@@ -420,7 +324,10 @@ fn curves(question: &Question<'_>, params: CurveParams) -> Result<Answer, ApiErr
         |first: &_, step, count, each: &mut dyn FnMut(&rules::Table) -> bool| records.slide(first, step, count, each);
     let curves = search.curves(start_ms..end_ms, (&records, &slide), &is_wanted, SEARCH_CURVES_MAX);
     let curves = curves.map_err(|reason| ApiError::new(ErrorClass::Overloaded, reason))?;
-    let lines = curves.lines.iter().map(|(labels, values)| SearchCurve { labels: labels_of(labels.iter()), values });
+    let lines = curves
+        .lines
+        .iter()
+        .map(|(labels, values)| SearchCurve { labels: labels_of(labels.iter()), values: Cow::Borrowed(values) });
     question
         .json(&SearchCurves { times: curves.times_ms.iter().map(|ms| ms / 1_000).collect(), lines: lines.collect() })
 }

@@ -3,25 +3,14 @@
 use alerts::{AlertReceiver, AlertReceivers};
 use api_core::access::Access;
 use api_core::state::Routes;
+use api_types::alerting::{AlertReceiverList, RetriedAlerts};
 use axum::Json;
 use axum::extract::FromRef;
 use axum::extract::State;
 use http::StatusCode;
-use schemars::JsonSchema;
-use serde::Serialize;
 use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
-
-#[derive(Serialize, JsonSchema)]
-struct AlertReceiverList {
-    receivers: Vec<AlertReceiver>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct RetriedAlerts {
-    retried: usize,
-}
 
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
@@ -30,7 +19,7 @@ where
     let operation =
         Operation::get("/api/v1/alerts/receivers", "Alertmanagers and webhooks, and the alerts they refused")
             .description("Refused alerts are kept in memory for 30 days, up to 1 MiB per receiver.")
-            .json::<AlertReceiverList>(200, "All receivers.");
+            .json::<AlertReceiverList<AlertReceiver>>(200, "All receivers.");
     routes.add(operation.needs(Scope::Admin), show);
 
     let operation = Operation::post("/api/v1/alerts/retry", "Sends refused alerts again")
@@ -41,7 +30,10 @@ where
     routes.add(operation.needs(Scope::Admin), retry);
 }
 
-async fn show(State(receivers): State<AlertReceivers>, access: Access) -> Result<Json<AlertReceiverList>, ApiError> {
+async fn show(
+    State(receivers): State<AlertReceivers>,
+    access: Access,
+) -> Result<Json<AlertReceiverList<AlertReceiver>>, ApiError> {
     access.require(Scope::Admin)?;
     Ok(Json(AlertReceiverList { receivers: receivers.states() }))
 }

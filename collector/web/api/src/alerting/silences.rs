@@ -5,12 +5,11 @@ use api_core::access::Access;
 use api_core::query::Question;
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
+use api_types::silences::{AddedSilence, ShownSilence, SilenceId, SilenceList};
 use axum::Json;
 use axum::extract::FromRef;
 use axum::extract::{Request, State};
 use basics::TenantName;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 use service::ApiError;
 use service::Scope;
 use service::json::Time;
@@ -19,42 +18,6 @@ use service::telemetry::AUDIT_TARGET;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-#[derive(Debug, Deserialize, Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct SilenceId {
-    id: String,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct AddedSilence {
-    id: String,
-    until: Time,
-    /// How many pending and firing alerts it matches now.
-    alerts: usize,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SilenceList {
-    silences: Vec<ShownSilence>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Silence")]
-pub(crate) struct ShownSilence {
-    id: String,
-    matchers: Vec<Matcher>,
-    since: Time,
-    until: Time,
-    by: String,
-    reason: String,
-    /// How many pending and firing alerts it matches.
-    alerts: usize,
-    /// The Alertmanager in which it was made, and in which it can be ended; `null` if it was made here.
-    made_in: Option<String>,
-    /// The Alertmanagers that are not known to have it yet. They are tried again every ten seconds.
-    missing_in: Vec<String>,
-}
-
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
     QueryState: FromRef<S>,
@@ -62,7 +25,7 @@ where
     AlertReceivers: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/silences", "The silences of the caller's tenant that have not ended")
-        .json::<SilenceList>(200, "Those made here and in the Alertmanagers, by their end.")
+        .json::<SilenceList<ShownSilence<Matcher>>>(200, "Those made here and in the Alertmanagers, by their end.")
         .errors(&[404, 500, 503]);
     routes.add(operation, list);
 
@@ -132,7 +95,7 @@ pub(crate) fn shown(
     book: &RuleBook,
     all: &InEffect,
     tenant: &TenantName,
-) -> Vec<ShownSilence> {
+) -> Vec<ShownSilence<Matcher>> {
     let (labels, mut seen) = (book.alert_labels(tenant), BTreeSet::new());
     // The members of a cluster list the same silences.
     let mut open: Vec<_> = all.of(tenant).filter(|(one, _)| one.ends_ms > all.now_ms && seen.insert(&one.id)).collect();

@@ -1,20 +1,20 @@
 //! `GET /api/v1/diff/side` counts what one side of a service did, and `POST /api/v1/diff` compares two such answers. They may
 //! come from different collectors, which need not reach each other.
 
-use super::{Change, changes_of, field_of, name_of, service_of, with_sources};
+use super::{changes_of, field_of, name_of, service_of, with_sources};
 use crate::limits::{DIFF_BODY_BYTES_MAX, DIFF_STEPS_MAX, GATE_CHANGES_MAX};
 use api_core::access::Access;
-use api_core::json::Range;
+use api_core::json::range_of;
 use api_core::params::{RangeParams, closed};
 use api_core::query::{QUESTION_ERRORS, Question, add_question};
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
-use api_core::stats::Effort;
+use api_types::gate::{Counted, Diff, DiffSides, SideFigures, SideResponse, SideStep};
 use axum::extract::{Request, State};
 use basics::ErrorClass;
 use insights::{Count, Histogram, Profile, Side, Step, StepRole, StepTally};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::openapi::Operation;
 
@@ -32,61 +32,6 @@ struct SideParams {
     time: RangeParams,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct SideAnswer {
-    range: Range,
-    /// Its stored requests, or its log records if it has no requests.
-    observations: u64,
-    figures: SideFigures,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, Deserialize, JsonSchema)]
-struct SideFigures {
-    /// The query for its records and spans.
-    q: String,
-    /// Its log records; counted only if it has no requests.
-    records: u64,
-    steps: Vec<SideStep>,
-}
-
-/// How many observations were stored, and how many they stand for.
-type Counted = (u64, f64);
-
-#[derive(Serialize, Deserialize, JsonSchema)]
-struct SideStep {
-    #[schemars(extend("enum" = ["request", "own", "call", "warning", "error"]))]
-    role: String,
-    operation: Box<str>,
-    callee: Box<str>,
-    /// The name of a call, or the shape of a message.
-    name: Box<str>,
-    /// How many observations were stored, and how many they stand for.
-    all: Counted,
-    failed: Counted,
-    /// The observations that did not fail, by their duration.
-    nanos: Vec<(i64, Counted)>,
-    /// The same, by the number of calls in a request.
-    calls: Vec<(i64, Counted)>,
-}
-
-/// The `figures` of two answers of `GET /api/v1/diff/side`.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-struct DiffSides {
-    new: SideFigures,
-    old: SideFigures,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Diff<'a> {
-    /// The worst first.
-    changes: Vec<Change<'a>>,
-    /// Further changes were left out.
-    has_more: bool,
-}
-
 const ROLES: [(StepRole, &str); 5] = [
     (StepRole::Request, "request"),
     (StepRole::Own, "own"),
@@ -97,11 +42,11 @@ const ROLES: [(StepRole, &str); 5] = [
 
 pub(super) fn declare(routes: &mut Routes) {
     let side = Operation::get("/api/v1/diff/side", "What a service did in a range, for a comparison")
-        .json::<SideAnswer>(200, "Its requests, their calls, and its messages, counted.");
+        .json::<SideResponse>(200, "Its requests, their calls, and its messages, counted.");
     add_question(routes, side, "diff side", count);
     let diff = Operation::post("/api/v1/diff", "What changed between two sides of a service")
         .body::<DiffSides>()
-        .json::<Diff<'_>>(200, "The changes that are clear and large enough to matter.")
+        .json::<Diff>(200, "The changes that are clear and large enough to matter.")
         .errors(QUESTION_ERRORS);
     routes.add(diff, async |State(state): State<QueryState>, access: Access, request: Request| {
         let body = state.read_body(&access, request.into_body(), DIFF_BODY_BYTES_MAX).await?;
@@ -129,8 +74,8 @@ fn count(question: &Question<'_>, params: SideParams) -> Result<Answer, ApiError
         nanos: listed(tally.nanos),
         calls: listed(tally.calls),
     });
-    question.json(&SideAnswer {
-        range: Range::of(range),
+    question.json(&SideResponse {
+        range: range_of(range),
         observations,
         figures: SideFigures { q: side.query, records: profile.records, steps: steps.collect() },
         effort: question.effort(effort.scanned, effort.cut_short, None),

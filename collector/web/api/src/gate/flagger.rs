@@ -1,11 +1,12 @@
 //! `POST /api/v1/gate/flagger`: the gate as a webhook of Flagger, which reads only the status.
 
-use super::{Gate, GateParams, answer, judged, summary, told};
+use super::{GateParams, answer, judged, summary, told};
 use api_core::access::Access;
 use api_core::limits::BODY_BYTES_MAX;
 use api_core::query::{QUESTION_ERRORS, Question};
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
+use api_types::gate::Gate;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
@@ -31,7 +32,7 @@ pub(super) fn declare(routes: &mut Routes) {
             "A hook of the type `rollback` sets `succeed_on: worse`, since Flagger rolls back when that hook succeeds.",
         )
         .body::<FlaggerCall>()
-        .json::<Gate<'_>>(200, "The verdict is that of `succeed_on`, by default `no_worse`.")
+        .json::<Gate>(200, "The verdict is that of `succeed_on`, by default `no_worse`.")
         .text(412, "text/plain", "It is another one; Flagger shows this text in its events.")
         .errors(QUESTION_ERRORS);
     routes.add(operation, called);

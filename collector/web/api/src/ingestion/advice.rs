@@ -8,24 +8,13 @@ mod records;
 
 pub(crate) use records::of_empty_search;
 
-use api_core::advice::Advice;
-use api_core::missing::Completeness;
 use api_core::params::RangeParams;
 use api_core::query::{Question, add_question};
 use api_core::response::Answer;
 use api_core::state::Routes;
-use schemars::JsonSchema;
-use serde::Serialize;
+use api_types::ingestion::AdviceList;
 use service::ApiError;
 use service::openapi::Operation;
-
-#[derive(Serialize, JsonSchema)]
-struct AdviceList {
-    advice: Vec<Advice>,
-    // Some checks did not finish, and their advice is missing.
-    #[serde(flatten)]
-    cut_short: Completeness,
-}
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/ingest/advice", "What senders leave out or get wrong, and what to change")

@@ -6,120 +6,15 @@ use api_core::access::Access;
 use api_core::query::Question;
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes, SignalStore};
+use api_types::ingestion::{Account, IngestPage, PartsState, RefusedCount, Replay, Retention, SignalStorage, WalState};
 use axum::extract::State;
 use basics::{TenantId, TenantName};
 use pipeline::{AccountView, LogView, ReplayProgress};
 use record_store::{DaysLeft, PartStats, RecordStore, RetentionRule, RetentionRules};
-use schemars::JsonSchema;
-use serde::Serialize;
 use service::ApiError;
 use service::Scope;
 use service::config::ConfigDuration;
 use service::openapi::Operation;
-use std::collections::BTreeMap;
-
-/// What came in and where it is: received = stored + rejected + dropped + in_flight in every account.
-#[derive(Debug, Serialize, JsonSchema)]
-#[schemars(rename = "Ingest")]
-struct IngestPage {
-    accounts: Vec<Account>,
-    #[serde(flatten)]
-    logs: SignalStorage,
-    spans: SignalStorage,
-    /// Only with scope admin.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    wal: Option<WalState>,
-    replay: Replay,
-    /// For `logs`, `spans` and `metrics`: the rules in their order, and the default last. Without scope admin, those of the
-    /// caller's tenant.
-    retention: BTreeMap<&'static str, Vec<Retention>>,
-}
-
-/// How long the records are kept that meet all conditions. An empty list is no condition.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Retention {
-    tenants: Vec<String>,
-    services: Vec<String>,
-    levels: Vec<&'static str>,
-    resource: BTreeMap<String, String>,
-    /// As in the configuration: `30d`.
-    retention: String,
-}
-
-/// The parts of a signal. Those at the top level are for log records.
-#[derive(Debug, Serialize, JsonSchema)]
-struct SignalStorage {
-    parts: PartsState,
-}
-
-#[derive(Debug, Serialize, JsonSchema)]
-struct Account {
-    tenant: String,
-    /// `logs`, `spans` or `metrics`.
-    signal: &'static str,
-    received: u64,
-    stored: u64,
-    rejected: BTreeMap<&'static str, u64>,
-    /// Acknowledged and not stored, by reason. Any reason but `rule` is a fault.
-    dropped: BTreeMap<&'static str, u64>,
-    in_flight: u64,
-    /// Requests that were refused whole, by reason. Their senders still have them.
-    refused: BTreeMap<&'static str, RefusedCount>,
-    /// Requests that came again and were stored once.
-    retries: u64,
-    /// Secrets that were masked since the process started, by preset or rule of `collector.mask`.
-    masked: BTreeMap<String, u64>,
-    /// Records that were dropped since the process started, by rule of `collector.mask.drop`.
-    dropped_by_rule: BTreeMap<String, u64>,
-    is_balanced: bool,
-}
-
-#[derive(Debug, Serialize, JsonSchema)]
-struct RefusedCount {
-    requests: u64,
-    bytes: u64,
-}
-
-/// The write-ahead log, which all signals share.
-#[derive(Debug, Serialize, JsonSchema)]
-struct WalState {
-    state: &'static str,
-    used_bytes: u64,
-    limit_bytes: u64,
-    syncs: u64,
-    failures: u64,
-    lost_entries: u64,
-    quarantined_bytes: u64,
-}
-
-/// The parts on disk: of all tenants with scope admin, otherwise of the caller's.
-#[derive(Debug, Serialize, JsonSchema)]
-struct PartsState {
-    parts: u64,
-    records: u64,
-    bytes: u64,
-    /// Damaged parts, which are not searched.
-    quarantined: u64,
-    /// Parts whose index is damaged; searches read their records instead.
-    damaged_indexes: u64,
-    /// Deleted records that are still to be removed.
-    hidden_records: u64,
-    /// At the present rate; null when unknown.
-    bytes_per_day: Option<f64>,
-    /// Until the disk is full at that rate; null when old parts expire first, or when unknown.
-    days_left: Option<f64>,
-}
-
-#[derive(Debug, Serialize, JsonSchema)]
-struct Replay {
-    is_replaying: bool,
-    /// Entries of the write-ahead log that were read since the start. Only with scope admin.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    replayed_entries: Option<u64>,
-    /// Entries to read in all. Only with scope admin.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    entries: Option<u64>,
-}
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation =
@@ -155,7 +50,8 @@ fn page(question: &Question<'_>, (tenant, sees_all): (TenantName, bool)) -> Resu
         entries: sees_all.then_some(entries),
     };
     let asked = (!sees_all).then_some(&tenant);
-    let retention = ingests.map(|ingest| (ingest.signal().name(), retention_of(ingest.retention(), asked))).collect();
+    let retention =
+        ingests.map(|ingest| (ingest.signal().name().to_owned(), retention_of(ingest.retention(), asked))).collect();
     if !sees_all {
         let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, own));
         return question.json(&IngestPage { accounts, logs, spans, wal: None, replay, retention });
@@ -183,7 +79,7 @@ fn retention_of(rules: &RetentionRules, tenant: Option<&TenantName>) -> Vec<Rete
     let shown = |rule: &RetentionRule| Retention {
         tenants: rule.tenants.iter().filter(|_| tenant.is_none()).map(TenantName::to_string).collect(),
         services: rule.services.clone(),
-        levels: rule.levels.iter().map(|level| level.map_or("none", model::Level::name)).collect(),
+        levels: rule.levels.iter().map(|level| level.map_or("none", model::Level::name).to_owned()).collect(),
         resource: rule.resource.iter().cloned().collect(),
         retention: ConfigDuration(rule.keep).to_string(),
     };
@@ -211,7 +107,7 @@ fn own_storage(of: &SignalStore, tenant: Option<TenantId>) -> SignalStorage {
 
 fn wal_state(log: LogView) -> WalState {
     let LogView { condition, used_bytes, limit_bytes, syncs, failures, lost_entries, quarantined_bytes, .. } = log;
-    WalState { state: condition, used_bytes, limit_bytes, syncs, failures, lost_entries, quarantined_bytes }
+    WalState { state: condition.to_owned(), used_bytes, limit_bytes, syncs, failures, lost_entries, quarantined_bytes }
 }
 
 fn parts_state(store: &RecordStore, left: Option<DaysLeft>) -> PartsState {
@@ -233,17 +129,19 @@ fn account(tenant: String, signal: &'static str, view: AccountView) -> Account {
     let refused = view
         .refused
         .into_iter()
-        .map(|(reason, refused)| (reason, RefusedCount { requests: refused.requests, bytes: refused.bytes }))
+        .map(|(reason, refused)| (reason.to_owned(), RefusedCount { requests: refused.requests, bytes: refused.bytes }))
         .collect();
     let [masked, dropped_by_rule] = [view.by_rule.masked, view.by_rule.dropped]
         .map(|counts| counts.into_iter().map(|(rule, count)| (rule.to_string(), count)).collect());
+    let [rejected, dropped] = [view.rejected, view.dropped]
+        .map(|counts| counts.into_iter().map(|(reason, count)| (reason.to_owned(), count)).collect());
     Account {
         tenant,
-        signal,
+        signal: signal.to_owned(),
         received: view.received + view.doubtful,
         stored: view.stored,
-        rejected: view.rejected,
-        dropped: view.dropped,
+        rejected,
+        dropped,
         in_flight: view.in_flight + view.doubtful,
         refused,
         retries: view.retries,

@@ -4,44 +4,15 @@ use api_core::access::Access;
 use api_core::query::Question;
 use api_core::response::Answer;
 use api_core::state::{QueryState, Routes};
+use api_types::ingestion::{RefusedRequest, RefusedRequests};
 use axum::extract::State;
 use basics::TenantName;
 use pipeline::RefusedLine;
-use schemars::JsonSchema;
-use serde::Serialize;
 use service::ApiError;
 use service::Scope;
 use service::json::Time;
 use service::openapi::Operation;
-
-#[derive(Serialize, JsonSchema)]
-struct RefusedRequests<'a> {
-    refused: Vec<RefusedRequest<'a>>,
-}
-
-/// Refused requests that differ only in their time.
-#[derive(Serialize, JsonSchema)]
-struct RefusedRequest<'a> {
-    /// The address that they came from.
-    address: &'a str,
-    /// The sender's user agent.
-    agent: &'a str,
-    first_time: Time,
-    /// What the sender was told.
-    message: &'a str,
-    /// Without the query string.
-    path: &'a str,
-    #[schemars(extend("enum" = ["http", "grpc"]))]
-    protocol: &'static str,
-    /// The reason in the ledger, or why they did not get that far.
-    reason: &'static str,
-    /// How to fix it.
-    remedy: &'static str,
-    requests: u64,
-    tenant: &'a str,
-    /// When the last one arrived.
-    time: Time,
-}
+use std::borrow::Cow;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/ingest/refused", "The newest refused requests, and how to fix each")
@@ -65,16 +36,16 @@ fn newest(question: &Question<'_>, own: Option<&TenantName>) -> Result<Answer, A
     let shown = lines.iter().map(|(tenant, line)| {
         let RefusedLine { request, first, last, requests } = line;
         RefusedRequest {
-            address: &request.address,
-            agent: &request.agent,
+            address: Cow::Borrowed(&request.address),
+            agent: Cow::Borrowed(&request.agent),
             first_time: Time::of(*first),
-            message: &request.message,
-            path: &request.path,
-            protocol: request.protocol,
-            reason: request.reason,
-            remedy: remedy(request.reason),
+            message: Cow::Borrowed(&request.message),
+            path: Cow::Borrowed(&request.path),
+            protocol: request.protocol.into(),
+            reason: request.reason.into(),
+            remedy: remedy(request.reason).into(),
             requests: *requests,
-            tenant: tenant.as_str(),
+            tenant: Cow::Borrowed(tenant.as_str()),
             time: Time::of(*last),
         }
     });

@@ -10,19 +10,23 @@ use api_core::params::{QuestionParams, flag, number};
 use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
 use api_core::response::Answer;
 use api_core::state::Routes;
-use api_core::stats::Effort;
 use api_core::time_param;
+use api_types::compare::{
+    Compared, DurationBucket, FieldCondition, FieldTotals, SelectedOperation, SelectedSpan, SideCounts, SideDurations,
+    SlowSpans, SpanDurations, StepComparison, TraceComparison,
+};
 use basics::Timestamp;
 use insights::{
     CompareAnswer, CompareRequest, ComparedTraces, DurationsRequest, Explanation, RecordSet, Relation, Sides,
     SlowOperation, duration_bound, of_operation,
 };
-use model::{Amount, Comparison, Field, Filter, Literal, Present, RecordField, Signal, TraceId};
+use model::{Amount, Comparison, Field, Filter, Literal, Present, RecordField, Signal};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
-use service::json::{Text, Time};
+use service::json::Time;
 use service::openapi::{Example, Operation};
+use std::borrow::Cow;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -44,136 +48,6 @@ struct CompareParams {
     limit: Option<String>,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct Compared<'a> {
-    /// The size of each side.
-    matched: SideCounts,
-    /// The records that the other counts refer to: all of a small side, else a sample that is even over time.
-    compared: SideCounts,
-    /// How many traces those records belong to; a record without a trace counts as one.
-    independent: SideCounts,
-    /// A side has too few independent records for any difference to count.
-    is_too_few: bool,
-    /// The records have more fields than the 2,000 that were compared.
-    has_more_fields: bool,
-    /// With `is_too_few`, instead of the other lists: the values that the whole selection has, the rarest first.
-    untested: Vec<FieldCondition<'a>>,
-    /// The clearest first; those with `explained_by` last.
-    differences: Vec<FieldCondition<'a>>,
-    /// Fields without a difference, each with its most frequent value.
-    alike: Vec<FieldCondition<'a>>,
-    /// Fields whose values hardly repeat, such as ids.
-    unique: &'a [String],
-    /// The lengths of these three lists before `limit`.
-    totals: FieldTotals,
-    /// Set when the selection is largely one operation (for logs: one service) and the others are not. Add its `q` to compare like
-    /// with like.
-    main_operation: Option<SelectedOperation<'a>>,
-    /// With `slowest`: the operations that have slow spans. The first one was compared.
-    slow_operations: Vec<SlowSpans<'a>>,
-    /// Null for logs.
-    traces: Option<TraceComparison<'a>>,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SideCounts {
-    selected: u64,
-    others: u64,
-}
-
-/// Nanoseconds; null for a side without spans.
-#[derive(Serialize, JsonSchema)]
-struct SideDurations {
-    selected: Option<i64>,
-    others: Option<i64>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct FieldTotals {
-    differences: usize,
-    alike: usize,
-    unique: usize,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct FieldCondition<'a> {
-    /// As a query names it.
-    field: &'a str,
-    #[schemars(extend("enum" = ["equals", "pattern", "at_least", "below", "present", "absent"]))]
-    relation: &'static str,
-    /// The value, pattern or bound; empty for `present` and `absent`.
-    value: &'a str,
-    /// How many of `compared` meet the condition.
-    counts: SideCounts,
-    /// The condition as a query.
-    q: &'a str,
-    /// The query for everything else.
-    not_q: &'a str,
-    /// `failure`: the field only describes the failures that were selected. `operation`: the difference disappears within each
-    /// operation, or for logs each service.
-    #[schemars(extend("enum" = ["failure", "operation", null]))]
-    explained_by: Option<&'static str>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SelectedOperation<'a> {
-    service: &'a str,
-    name: Option<&'a str>,
-    counts: SideCounts,
-    q: String,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SlowSpans<'a> {
-    service: &'a str,
-    name: &'a str,
-    slow_from_nano: i64,
-    slow: u64,
-    spans: u64,
-    /// The query for the operation.
-    q: String,
-    /// The query that selects its slow spans.
-    selected: String,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct TraceComparison<'a> {
-    /// Of the compared spans.
-    median_nano: SideDurations,
-    /// The slowest, a typical and the newest of the compared spans of the selection.
-    examples: Vec<SelectedSpan>,
-    /// The traces that were read, for `differences` and `steps`.
-    compared: SideCounts,
-    /// What other spans of the selected traces have in common. Counts are of traces.
-    differences: Vec<FieldCondition<'a>>,
-    /// Where the time of the traces goes.
-    steps: Vec<StepComparison<'a>>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SelectedSpan {
-    trace_id: Text<TraceId>,
-    time: Time,
-    duration_nano: i64,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct StepComparison<'a> {
-    /// As in the journey of a trace.
-    kind: &'static str,
-    name: &'a str,
-    work: &'a str,
-    depth: u32,
-    /// The traces that have this step.
-    traces: SideCounts,
-    /// The median of the time in which it did not wait for another step.
-    own_nano: SideDurations,
-    /// A selected trace in which it takes that long.
-    trace_id: Text<TraceId>,
-}
-
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct DurationsParams {
@@ -181,24 +55,6 @@ struct DurationsParams {
     question: QuestionParams,
     /// The width of a bucket, such as `30s`. Buckets begin at multiples of it since 1970.
     interval: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SpanDurations<'a> {
-    /// The shortest duration of each class, from the fastest class with spans to the slowest, and then the end of that one.
-    bounds_nano: Vec<i64>,
-    /// In time order, without the empty ones.
-    buckets: Vec<DurationBucket<'a>>,
-    interval_ms: f64,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct DurationBucket<'a> {
-    start: Time,
-    /// The spans of each class.
-    counts: &'a [u64],
 }
 
 const EXAMPLE: Example = Example::new(
@@ -213,7 +69,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
             "Compares a selection with the other matches of `q`. Select by `selected`, by `selected_start` and `selected_end`, \
              by both, or by `slowest`. The fields that `selected` names are left out.",
         )
-        .json::<Compared<'_>>(200, "The values that set the selection apart, with counts on both sides.")
+        .json::<Compared>(200, "The values that set the selection apart, with counts on both sides.")
         .examples(log_examples(signal, &[EXAMPLE]))
         .errors(QUESTION_ERRORS);
     add_question(routes, operation, "compare", compare);
@@ -250,8 +106,8 @@ fn compare(question: &Question<'_>, params: CompareParams) -> Result<Answer, Api
     let records = &answer.records;
     let query_of = |filter: &Filter| search_lang::render(filter, present.signal).unwrap_or_default();
     let slow_operations = slow.iter().take(SLOW_OPERATIONS_MAX).map(|one| SlowSpans {
-        service: &one.service,
-        name: &one.name,
+        service: one.service.to_string(),
+        name: one.name.to_string(),
         slow_from_nano: one.slow_from_nanos,
         slow: one.slow,
         spans: one.spans,
@@ -267,15 +123,15 @@ fn compare(question: &Question<'_>, params: CompareParams) -> Result<Answer, Api
         untested: conditions(&records.untested, limit),
         differences: conditions(&records.differences, limit),
         alike: conditions(&records.alike, limit),
-        unique: &records.unique[..limit.min(records.unique.len())],
+        unique: records.unique[..limit.min(records.unique.len())].to_vec(),
         totals: FieldTotals {
             differences: records.differences.len(),
             alike: records.alike.len(),
             unique: records.unique.len(),
         },
         main_operation: answer.main_operation.as_ref().map(|main| SelectedOperation {
-            service: &main.service,
-            name: main.name.as_deref(),
+            service: main.service.to_string(),
+            name: main.name.as_deref().map(str::to_owned),
             counts: counts(main.counts),
             q: query_of(&of_operation(&main.service, main.name.as_deref())),
         }),
@@ -338,9 +194,9 @@ fn nanos(Sides { selected, others }: Sides<Option<i64>>) -> SideDurations {
     SideDurations { selected, others }
 }
 
-fn conditions(all: &[insights::Difference], limit: usize) -> Vec<FieldCondition<'_>> {
+fn conditions(all: &[insights::Difference], limit: usize) -> Vec<FieldCondition> {
     let shown = all.iter().take(limit).map(|one| FieldCondition {
-        field: &one.field,
+        field: one.field.to_string(),
         relation: match one.relation {
             Relation::Equals => "equals",
             Relation::Pattern => "pattern",
@@ -348,33 +204,37 @@ fn conditions(all: &[insights::Difference], limit: usize) -> Vec<FieldCondition<
             Relation::Below => "below",
             Relation::Present => "present",
             Relation::Absent => "absent",
-        },
-        value: &one.value,
+        }
+        .to_owned(),
+        value: one.value.to_string(),
         counts: counts(one.counts),
-        q: &one.query,
-        not_q: &one.opposite_query,
-        explained_by: one.explained_by.map(|explanation| match explanation {
-            Explanation::Failure => "failure",
-            Explanation::Operation => "operation",
-        }),
+        q: one.query.to_string(),
+        not_q: one.opposite_query.to_string(),
+        explained_by: one
+            .explained_by
+            .map(|explanation| match explanation {
+                Explanation::Failure => "failure",
+                Explanation::Operation => "operation",
+            })
+            .map(str::to_owned),
     });
     shown.collect()
 }
 
-fn trace_comparison(traces: &ComparedTraces, limit: usize) -> TraceComparison<'_> {
+fn trace_comparison(traces: &ComparedTraces, limit: usize) -> TraceComparison {
     let examples = traces.examples.iter().flatten().map(|example| SelectedSpan {
-        trace_id: Text(example.trace_id),
+        trace_id: example.trace_id.to_string(),
         time: Time::of(example.time),
         duration_nano: example.duration_nanos,
     });
     let steps = traces.steps.iter().map(|step| StepComparison {
-        kind: step.kind.name(),
-        name: &step.name,
-        work: &step.work,
+        kind: step.kind.name().to_owned(),
+        name: step.name.to_string(),
+        work: step.work.to_string(),
         depth: step.depth,
         traces: counts(step.traces),
         own_nano: nanos(step.own_nanos),
-        trace_id: Text(step.example),
+        trace_id: step.example.to_string(),
     });
     TraceComparison {
         median_nano: nanos(traces.median_nanos),
@@ -396,10 +256,10 @@ fn durations(question: &Question<'_>, params: DurationsParams) -> Result<Answer,
     let used = || answer.found.values().flat_map(|counts| (0..counts.len()).filter(|class| counts[*class] > 0));
     let classes = used().min().zip(used().max()).map_or(0..0, |(first, last)| first..last + 1);
     let bounds = (classes.start..=classes.end).map(|class| duration_bound(class).unwrap_or(i64::MAX));
-    let buckets = answer
-        .found
-        .iter()
-        .map(|(start, counts)| DurationBucket { start: Time::of(Timestamp(*start)), counts: &counts[classes.clone()] });
+    let buckets = answer.found.iter().map(|(start, counts)| DurationBucket {
+        start: Time::of(Timestamp(*start)),
+        counts: Cow::Borrowed(&counts[classes.clone()]),
+    });
     question.json(&SpanDurations {
         bounds_nano: bounds.filter(|_| !classes.is_empty()).collect(),
         buckets: buckets.collect(),

@@ -2,14 +2,15 @@
 
 use crate::limits::{CONTEXT_DEFAULT, CONTEXT_MAX};
 use crate::records::paths::{log_examples, signal_path};
-use api_core::missing::Completeness;
 use api_core::params::{flag, number};
 use api_core::query::{QUESTION_ERRORS, Question, add_question};
 use api_core::render;
 use api_core::render::AnyRecord;
 use api_core::response::Answer;
 use api_core::state::Routes;
-use api_core::stats::Explanation;
+use api_core::stats::explanation_of;
+use api_types::completeness::Completeness;
+use api_types::stats::Explanation;
 use basics::ErrorClass;
 use executor::ContextRequest;
 use model::{RecordPosition, Signal};
@@ -94,7 +95,7 @@ fn around(question: &Question<'_>, params: ContextParams) -> Result<Answer, ApiE
         after: answer.after.iter().map(render::record).collect(),
         before: answer.before.iter().map(render::record).collect(),
         cut_short: lacks.with(answer.cut_short),
-        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        explain: is_explained.then(|| explanation_of(&answer.work)),
         record: answer.record.as_ref().map(render::record),
         took_ms: question.took_ms(),
     })

@@ -12,11 +12,12 @@ use crate::records::paths::signal_path;
 use api_core::access::Access;
 use api_core::changes::read_delete_params;
 use api_core::json::milliseconds;
-use api_core::missing::{Completeness, Lacks};
+use api_core::missing::Lacks;
 use api_core::params::{TextOrNumber, parse_filter, parse_range, text_or_number};
 use api_core::peers::PeerDelete;
 use api_core::query::QUESTION_ERRORS;
 use api_core::state::{QueryState, Routes};
+use api_types::delete::DeleteResponse;
 use axum::extract::{Request, State};
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
@@ -25,7 +26,7 @@ use executor::{CutShort, MatchingAnswer, MatchingRequest, QueryGuard};
 use model::{Present, Signal, TimeRange};
 use record_store::{Peer, RecordStore, Snapshot, StoreError};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::json::Time;
@@ -63,27 +64,6 @@ struct DeleteParams {
     partial: bool,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct DeleteAnswer {
-    #[serde(flatten)]
-    cut_short: Completeness,
-    /// Records deleted by this request.
-    deleted: u64,
-    dry_run: bool,
-    /// More records match than one request can delete.
-    has_more: bool,
-    /// Matching records that were found.
-    matched: u64,
-    /// The time of the newest match.
-    newest: Option<Time>,
-    /// The time of the oldest match.
-    oldest: Option<Time>,
-    /// The collectors that have not yet removed their records. All collectors hide those meanwhile. Absent when there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pending: Vec<String>,
-    took_ms: f64,
-}
-
 /// A delete request and its caller.
 struct Deletion {
     signal: Signal,
@@ -104,7 +84,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
         .needs(Scope::Admin)
         .body::<DeleteParams>()
         .body_as::<DeleteParams>("application/x-www-form-urlencoded")
-        .json::<DeleteAnswer>(200, "What was deleted, or would be.")
+        .json::<DeleteResponse>(200, "What was deleted, or would be.")
         .errors(QUESTION_ERRORS);
     routes.add(operation, by_post);
 }
@@ -157,7 +137,7 @@ async fn by_post(
     let (answer, lacks, of_peers) = state.pool.run(state.pool.asker(access.tenant()), run).await?;
     let pending = state.delete_at_peers(access.tenant(), of_peers).await?;
     let took = state.clock.monotonic().saturating_sub(started);
-    Ok(axum::Json(DeleteAnswer { pending, ..render(&answer, &lacks, dry_run, took) }).into_response())
+    Ok(axum::Json(DeleteResponse { pending, ..render(&answer, &lacks, dry_run, took) }).into_response())
 }
 
 fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest, ApiError> {
@@ -275,8 +255,8 @@ impl Deletion {
     }
 }
 
-fn render(answer: &MatchingAnswer, lacks: &Lacks, dry_run: bool, took: Duration) -> DeleteAnswer {
-    DeleteAnswer {
+fn render(answer: &MatchingAnswer, lacks: &Lacks, dry_run: bool, took: Duration) -> DeleteResponse {
+    DeleteResponse {
         cut_short: lacks.with(answer.cut_short),
         deleted: if dry_run { 0 } else { answer.matched },
         dry_run,

@@ -19,12 +19,13 @@ use crate::records::paths::{log_examples, signal_path};
 use api_core::access::Access;
 use api_core::json::NDJSON;
 use api_core::limits::{CHUNK_BYTES, EXPORTS_MAX, EXPORTS_PER_TENANT_MAX};
-use api_core::missing::{Lacks, MissingCollector};
+use api_core::missing::Lacks;
 use api_core::params::{Params, RangeParams, flag, given, parse_filter};
 use api_core::query::{QUESTION_ERRORS, hold_regexes};
 use api_core::response::AnswerText;
 use api_core::state::{QueryState, Routes};
 use api_core::{cursor, json, render};
+use api_types::search::ExportSummary;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::header;
@@ -36,7 +37,7 @@ use http_body::Frame;
 use model::{Field, Present, RecordPosition, Signal};
 use scheduler::{Asker, LONG, Slot};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::openapi::{Example, Operation};
@@ -69,18 +70,6 @@ struct ExportParams {
     /// break, or start with `=`, `+`, `-` or `@` and are not numbers.
     #[schemars(with = "Option<bool>")]
     raw: Option<String>,
-}
-
-/// The last line of an NDJSON export.
-#[derive(Serialize)]
-struct ExportSummary {
-    cut_short: Option<&'static str>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    missing: Vec<MissingCollector>,
-    next: Option<String>,
-    records: u64,
-    scanned: u64,
-    took_ms: f64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -349,7 +338,7 @@ impl Export {
                 let took = self.state.clock.monotonic().saturating_sub(self.begun);
                 let (records, scanned, took_ms) = (self.records, self.scanned, json::milliseconds(took));
                 json::summary_line(&ExportSummary {
-                    cut_short,
+                    cut_short: cut_short.map(str::to_owned),
                     missing: self.lacks.listed(),
                     next,
                     records,

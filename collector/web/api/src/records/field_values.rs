@@ -11,11 +11,11 @@ use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
 use api_core::render::AnyCell;
 use api_core::response::Answer;
 use api_core::state::Routes;
-use api_core::stats::Effort;
+use api_types::fields::{FieldValues, ValueCount};
 use executor::{Cell, PipelineRequest, PipelineRows};
 use model::{Field, Pipe, ServiceId, Signal, Value};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::openapi::{Example, Operation};
 use std::cmp::Reverse;
@@ -34,25 +34,6 @@ struct ValuesParams {
     limit: Option<String>,
 }
 
-#[derive(Serialize, JsonSchema)]
-struct FieldValues<'a> {
-    field: String,
-    /// There are more values than `limit`.
-    has_more: bool,
-    /// Matching records, including those without the field.
-    matched: u64,
-    values: Vec<ValueCount<'a>>,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct ValueCount<'a> {
-    #[schemars(with = "u64")]
-    count: AnyCell<'a>,
-    value: AnyCell<'a>,
-}
-
 const BY_NAMESPACES: &str = "| stats count() by service, service.namespace, k8s.namespace.name";
 
 const EXAMPLE: Example = Example::new(
@@ -64,7 +45,7 @@ const EXAMPLE: Example = Example::new(
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "field-values"), "The most frequent values of a field")
         .description("Counts are exact, like those of the pipe `top`. Records without the field are not counted.")
-        .json::<FieldValues<'_>>(200, "The values, most frequent first; ties are ordered by value.")
+        .json::<FieldValues<AnyCell<'_>>>(200, "The values, most frequent first; ties are ordered by value.")
         .examples(log_examples(signal, &[EXAMPLE]))
         .errors(QUESTION_ERRORS);
     add_question(routes, operation, "field-values", values);
@@ -126,7 +107,7 @@ fn by_label(rows: &[Vec<Cell>], labels: &BTreeMap<ServiceId, Box<str>>) -> Vec<V
         .collect()
 }
 
-fn value(row: &[Cell]) -> ValueCount<'_> {
+fn value(row: &[Cell]) -> ValueCount<AnyCell<'_>> {
     let cell = |index: usize| AnyCell(row.get(index).unwrap_or(&Cell::Missing));
     ValueCount { count: cell(1), value: cell(0) }
 }

@@ -7,14 +7,13 @@ use api_core::params::{QuestionParams, number};
 use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
 use api_core::response::Answer;
 use api_core::state::Routes;
-use api_core::stats::Effort;
+use api_types::fields::{FieldUsage, Fields};
 use executor::{FieldFacts, FieldsRequest};
 use model::{Signal, ValueKind};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::openapi::{Example, Operation};
-use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -27,31 +26,6 @@ struct FieldsParams {
     /// How many of the newest matching records are sampled.
     #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_SAMPLE_MAX), extend("default" = FIELDS_SAMPLE_DEFAULT))]
     sample: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Fields {
-    fields: Vec<FieldUsage>,
-    /// There are more fields than `limit`.
-    has_more: bool,
-    /// Older records may match too. The counts are exact for the sample.
-    is_sample: bool,
-    /// Records in the sample.
-    records: u64,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct FieldUsage {
-    /// As a query names it: an attribute by its key, a part of a structured body as `body.name`.
-    name: String,
-    /// Records that have the field.
-    records: u64,
-    /// Their share of the sample, from 0 to 1.
-    share: f64,
-    /// Records by the type of the value: `string`, `int`, `double`, `bool`, `bytes`, `list`, `map`, `null`.
-    types: BTreeMap<&'static str, u64>,
 }
 
 const EXAMPLE: Example =
@@ -87,7 +61,7 @@ fn usage(facts: &FieldFacts, signal: Signal, records: u64) -> FieldUsage {
         records: facts.records,
         // Counts of records are far below 2^53.
         share: facts.records as f64 / records.max(1) as f64,
-        types: facts.kinds.iter().map(|(kind, count)| (name_of_kind(*kind), *count)).collect(),
+        types: facts.kinds.iter().map(|(kind, count)| (name_of_kind(*kind).to_owned(), *count)).collect(),
     }
 }
 

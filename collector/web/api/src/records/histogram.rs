@@ -6,7 +6,7 @@ use api_core::params::QuestionParams;
 use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
 use api_core::response::Answer;
 use api_core::state::Routes;
-use api_core::stats::Effort;
+use api_types::stats::Effort;
 use basics::Timestamp;
 use executor::{HistogramAnswer, HistogramRequest};
 use model::{Level, Signal, TimeRange, TimeStep};

@@ -3,64 +3,15 @@
 use crate::ingestion::advice;
 use crate::limits::UNKNOWN_FIELDS_MAX;
 use crate::records::named_fields;
-use api_core::advice::Advice;
-use api_core::json::CutShortReason;
 use api_core::query::Question;
+use api_types::completeness::CutShortReason;
+use api_types::no_results::{CountedQuery, NearMatch, Nothing, UnknownField};
 use executor::{Cell, PipelineAnswer, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest};
 use insights::{CountedFilter, Near, NothingAnswer, NothingRequest};
 use model::{Field, Filter, Signal, TimeRange, Value};
 use record_store::Snapshot;
-use schemars::JsonSchema;
-use serde::Serialize;
 use service::ApiError;
 use service::json::Time;
-
-/// With `why=true`: why nothing was found.
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct Nothing {
-    /// Problems of senders that may be the reason.
-    advice: Vec<Advice>,
-    /// The conditions that must all hold, each counted alone in the range.
-    conditions: Vec<CountedQuery>,
-    cut_short: CutShortReason,
-    /// The oldest match after the range.
-    first_after: Option<Time>,
-    /// The newest match before the range.
-    last_before: Option<Time>,
-    /// Words, values and fields in the newest records of the range that resemble one without matches.
-    near: Vec<NearMatch>,
-    /// Fields of the query or its pipes that no record in the range has.
-    unknown_fields: Vec<UnknownField>,
-    /// If each condition matches alone: the query without each of them.
-    without: Vec<CountedQuery>,
-}
-
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Counted")]
-struct CountedQuery {
-    /// Counting stopped, so there may be more.
-    is_more: bool,
-    matched: u64,
-    /// The query; null if the search language cannot express it.
-    q: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct NearMatch {
-    asked: Box<str>,
-    /// The condition that contains `asked`.
-    condition: Option<String>,
-    found: Box<str>,
-    /// The whole query with `found` in place of `asked`.
-    q: Option<String>,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct UnknownField {
-    name: String,
-    /// Existing fields with similar names.
-    near: Vec<Box<str>>,
-}
 
 /// Diagnoses a search that found nothing.
 pub(crate) fn look(
@@ -157,7 +108,7 @@ fn told(answer: &NothingAnswer, unknown_fields: Vec<UnknownField>, signal: Signa
     Nothing {
         advice: Vec::new(),
         conditions: answer.conditions.iter().map(counted).collect(),
-        cut_short: CutShortReason::of(answer.cut_short),
+        cut_short: CutShortReason(answer.cut_short.map(|reason| reason.name().to_owned())),
         first_after: answer.first_after.map(Time::of),
         last_before: answer.last_before.map(Time::of),
         near: answer.near.iter().map(near).collect(),

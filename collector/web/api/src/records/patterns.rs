@@ -10,14 +10,15 @@ use api_core::render;
 use api_core::render::AnyRecord;
 use api_core::response::Answer;
 use api_core::state::Routes;
-use api_core::stats::Effort;
+use api_types::patterns::{Pattern, Patterns};
 use executor::{PatternFacts, PatternsRequest};
 use model::{Signal, TimeStep};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::json::Time;
 use service::openapi::{Example, Operation};
+use std::borrow::Cow;
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -32,39 +33,16 @@ struct PatternsParams {
     interval: Option<String>,
 }
 
-/// Patterns with their counts. Trends and records may be missing when the answer is cut short.
-#[derive(Serialize, JsonSchema)]
-struct Patterns<'a> {
-    /// When each bucket starts, empty ones included.
-    bucket_starts: Vec<Time>,
-    /// There are more patterns than `limit`.
-    has_more: bool,
-    interval_ms: f64,
-    matched: u64,
-    patterns: Vec<Pattern<'a>>,
-    #[serde(flatten)]
-    effort: Effort,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct Pattern<'a> {
-    count: u64,
-    /// The newest message with this pattern.
-    example: &'a str,
-    pattern: &'a str,
-    /// The record of that message.
-    record: Option<AnyRecord<'a>>,
-    /// The count in each bucket.
-    trend: &'a [u64],
-}
-
 const EXAMPLE: Example =
     Example::new("all", "/api/v1/logs/patterns?since=2h&interval=1h", include_str!("../examples/patterns.json"));
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "patterns"), "Patterns of the matching messages, with trends")
         .description("A pattern is a message in which `<_>` replaces UUIDs and words with digits.")
-        .json::<Patterns<'_>>(200, "The patterns, most frequent first. Without `end` the range ends now.")
+        .json::<Patterns<'_, AnyRecord<'_>>>(
+            200,
+            "The patterns, most frequent first. Without `end` the range ends now.",
+        )
         .examples(log_examples(signal, &[EXAMPLE]))
         .errors(QUESTION_ERRORS);
     add_question(routes, operation, "patterns", patterns);
@@ -90,7 +68,13 @@ fn patterns(question: &Question<'_>, params: PatternsParams) -> Result<Answer, A
     })
 }
 
-fn pattern(facts: &PatternFacts) -> Pattern<'_> {
+fn pattern(facts: &PatternFacts) -> Pattern<'_, AnyRecord<'_>> {
     let PatternFacts { pattern, count, example, record, trend } = facts;
-    Pattern { count: *count, example, pattern, record: record.as_ref().map(render::record), trend }
+    Pattern {
+        count: *count,
+        example: Cow::Borrowed(example),
+        pattern: Cow::Borrowed(pattern),
+        record: record.as_ref().map(render::record),
+        trend: Cow::Borrowed(trend),
+    }
 }

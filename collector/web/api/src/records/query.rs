@@ -3,76 +3,31 @@
 //! A query without pipes is answered as a search is.
 
 use crate::limits::ROWS_DEFAULT;
-use crate::records::no_results::Nothing;
 use crate::records::paths::{log_examples, signal_path};
-use crate::records::search::{Asked, SearchAnswer, SearchParams, accepts_ndjson, params_of, wants_ndjson};
+use crate::records::search::{Asked, SearchParams, accepts_ndjson, params_of, wants_ndjson};
 use crate::records::{no_results, search};
 use api_core::access::Access;
 use api_core::json::NDJSON;
 use api_core::limits::ROWS_MAX;
-use api_core::missing::{Completeness, Lacks};
+use api_core::missing::Lacks;
 use api_core::params::{Params, flag, given, number};
 use api_core::query::{QUESTION_ERRORS, Question};
 use api_core::render::{AnyCell, AnyRecord};
 use api_core::response::{Answer, AnswerText, JSON, Stopped};
 use api_core::state::{QueryState, Routes};
-use api_core::stats::Explanation;
+use api_core::stats::explanation_of;
 use api_core::{json, render};
+use api_types::no_results::Nothing;
+use api_types::search::{QueryResponse, QuerySummary};
 use axum::extract::{Request, State};
 use axum::http::HeaderMap;
 use executor::{CutShort, PipelineAnswer, PipelineRequest, PipelineRows};
 use model::Signal;
-use schemars::JsonSchema;
 use serde::Serialize;
 use service::ApiError;
 use service::openapi::{Example, Operation};
 use std::io::Write;
 use std::time::Duration;
-
-/// A table or records, depending on the pipes.
-#[derive(JsonSchema)]
-#[serde(untagged)]
-#[expect(dead_code, reason = "describes what `render_answer` streams")]
-enum QueryAnswer {
-    Table(QueryTable),
-    Records(QueryRecords),
-    WithoutPipes(SearchAnswer),
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "describes what `render_answer` streams")]
-struct QueryTable {
-    columns: Vec<String>,
-    /// One value for each column.
-    rows: Vec<Vec<AnyCell<'static>>>,
-    #[serde(flatten)]
-    summary: QuerySummary,
-}
-
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "describes what `render_answer` streams")]
-struct QueryRecords {
-    records: Vec<AnyRecord<'static>>,
-    #[serde(flatten)]
-    summary: QuerySummary,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct QuerySummary {
-    #[serde(flatten)]
-    cut_short: Completeness,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    explain: Option<Explanation>,
-    /// There are more rows than `limit`.
-    has_more: bool,
-    /// Records that reached the first pipe that combines rows. If only the newest are needed, reading stops once they are found.
-    matched: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    nothing: Option<Nothing>,
-    /// Records that were examined.
-    scanned: u64,
-    took_ms: f64,
-}
 
 const EXAMPLE: Example = Example::new(
     "table",
@@ -89,7 +44,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let answers = |operation: Operation, examples| {
         operation
             .description("`q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.")
-            .json::<QueryAnswer>(200, "A table (`columns` and `rows`), or records.")
+            .json::<QueryResponse<AnyRecord<'_>, AnyCell<'_>>>(200, "A table (`columns` and `rows`), or records.")
             .examples(log_examples(signal, examples))
             .text(
                 200,
@@ -173,7 +128,7 @@ fn summary(answered: Answered, is_explained: bool, took: Duration) -> QuerySumma
     let Answered { answer, nothing, lacks } = answered;
     QuerySummary {
         cut_short: lacks.with(answer.cut_short),
-        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        explain: is_explained.then(|| explanation_of(&answer.work)),
         has_more: answer.has_more,
         matched: answer.matched,
         nothing,

@@ -1,13 +1,12 @@
 //! `GET` and `POST /api/v1/logs/search`: records, newest first.
 
 use crate::records::no_results;
-use crate::records::no_results::Nothing;
 use crate::records::paths::{log_examples, signal_path};
 use api_core::access::Access;
 use api_core::cursor::ArrivalText;
 use api_core::json::NDJSON;
 use api_core::limits::{BODY_BYTES_MAX, LIMIT_DEFAULT, LIMIT_MAX};
-use api_core::missing::{Completeness, Lacks};
+use api_core::missing::Lacks;
 use api_core::params::{
     Params, QuestionParams, TextOrNumber, flag, given, is_json, number, text_or_flag, text_or_number, with_allowed,
 };
@@ -15,15 +14,17 @@ use api_core::query::{QUESTION_ERRORS, Question, Selection};
 use api_core::render::AnyRecord;
 use api_core::response::{Answer, AnswerText, JSON, Stopped};
 use api_core::state::{QueryState, Routes};
-use api_core::stats::Explanation;
+use api_core::stats::explanation_of;
 use api_core::{cursor, json, render};
+use api_types::no_results::Nothing;
+use api_types::search::{SearchResponse, SearchSummary};
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, header};
 use basics::ErrorClass;
 use executor::{ArrivalCursor, CutShort, QueryError, SearchRequest};
 use model::Signal;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::openapi::{Example, Operation};
 use std::io::Write;
@@ -56,35 +57,6 @@ pub(crate) struct SearchParams {
     pub(crate) format: Option<String>,
 }
 
-/// Records, newest first.
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "describes what `render_answer` streams")]
-pub(crate) struct SearchAnswer {
-    records: Vec<AnyRecord<'static>>,
-    #[serde(flatten)]
-    summary: SearchSummary,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SearchSummary {
-    #[serde(flatten)]
-    cut_short: Completeness,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    explain: Option<Explanation>,
-    /// Matches among the scanned records. The search stops when the answer is full, so there may be more.
-    matched: u64,
-    /// The highest sequence in the store when the search ran; pass it as `after` to follow. With a bucket it has one for each
-    /// collector; treat it as text. Null when nothing is stored, and during the replay after a restart.
-    newest_sequence: Option<String>,
-    /// The cursor for older records; null when none can follow.
-    next: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    nothing: Option<Nothing>,
-    /// Records that were examined.
-    scanned: u64,
-    took_ms: f64,
-}
-
 const EXAMPLES: &[Example] = &[
     Example::new(
         "newest",
@@ -111,7 +83,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let path = signal_path(signal, "search");
     let answers = |operation: Operation, examples| {
         operation
-            .json::<SearchAnswer>(200, "The records, and what it took to find them.")
+            .json::<SearchResponse<AnyRecord<'_>>>(200, "The records, and what it took to find them.")
             .examples(log_examples(signal, examples))
             .text(200, NDJSON, "As NDJSON: one record per line, then a line with the key `summary`.")
             .errors(QUESTION_ERRORS)
@@ -217,7 +189,7 @@ fn summary(answered: Answered, took: Duration) -> SearchSummary {
     let Answered { answer, newest_sequence, is_explained, nothing, lacks } = answered;
     SearchSummary {
         cut_short: lacks.with(answer.cut_short),
-        explain: is_explained.then(|| Explanation::of(&answer.work)),
+        explain: is_explained.then(|| explanation_of(&answer.work)),
         matched: answer.matched,
         newest_sequence,
         next: answer.next.map(|position| position.to_string()),

@@ -9,12 +9,13 @@ use api_core::json::text_of;
 use api_core::limits::{
     TAIL_BACKLOG_RECORDS, TAIL_CHUNK_BYTES, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX, TAIL_QUIET_MAX, TAIL_RECORDS,
 };
-use api_core::missing::{Lacks, MissingCollector};
+use api_core::missing::Lacks;
 use api_core::params::{Params, given, parse_filter};
 use api_core::query::{QUESTION_ERRORS, hold_regexes};
 use api_core::state::{QueryState, Routes};
 use api_core::tail::{TailContext, TailPoll, TailProtocol};
 use api_core::{render, tail};
+use api_types::tail::{TailBegin, TailEnd, TailMissed, TailMissing};
 use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
@@ -44,10 +45,10 @@ struct TailParams {
 #[derive(Serialize)]
 #[serde(untagged)]
 enum Event {
-    Begin { after: Option<String> },
-    Missed { reason: &'static str, records: Option<u64> },
-    Missing { missing: Vec<MissingCollector> },
-    End { reason: &'static str },
+    Begin(TailBegin),
+    Missed(TailMissed),
+    Missing(TailMissing),
+    End(TailEnd),
 }
 
 const EVENT_STREAM: &str = "text/event-stream";
@@ -131,7 +132,7 @@ impl TailProtocol for EventStream {
     }
 
     fn missing(&self, lacks: &Lacks) -> Option<String> {
-        Some(event(None, &Event::Missing { missing: lacks.listed() }))
+        Some(event(None, &Event::Missing(TailMissing { missing: lacks.listed() })))
     }
 
     /// A comment with the stream's position, so a client that reconnects resumes from there.
@@ -140,7 +141,7 @@ impl TailProtocol for EventStream {
     }
 
     fn end(&self, id: Option<String>, reason: &'static str) -> Option<String> {
-        Some(event(id, &Event::End { reason }))
+        Some(event(id, &Event::End(TailEnd { reason: reason.to_owned() })))
     }
 }
 
@@ -172,21 +173,27 @@ fn begun(snapshot: &Snapshot, start: Start, arrivals: ArrivalText) -> TailPoll {
         }
     };
     let id = arrivals.write(&after);
-    TailPoll::Begun { after, text: Some(event(id.clone(), &Event::Begin { after: id }).into()) }
+    TailPoll::Begun { after, text: Some(event(id.clone(), &Event::Begin(TailBegin { after: id })).into()) }
 }
 
 /// Writes what arrived as events, as much as one chunk takes.
 fn arrived(answer: TailAnswer, arrivals: ArrivalText, memory: MemoryBudget) -> TailPoll {
     let mut text = Text { bytes: Vec::new(), memory: memory.try_reserve(0) };
     if let Some(reason) = answer.cut_short {
-        text.put(&event(arrivals.write(&answer.next), &Event::Missed { reason: reason.name(), records: None }));
+        text.put(&event(
+            arrivals.write(&answer.next),
+            &Event::Missed(TailMissed { reason: reason.name().to_owned(), records: None }),
+        ));
         return TailPoll::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more };
     }
     if let Some(flaw) = answer.flaw {
-        text.put(&event(None, &Event::Missed { reason: flaw.name(), records: None }));
+        text.put(&event(None, &Event::Missed(TailMissed { reason: flaw.name().to_owned(), records: None })));
     }
     if answer.missed > 0 {
-        text.put(&event(None, &Event::Missed { reason: "too_slow", records: Some(answer.missed) }));
+        text.put(&event(
+            None,
+            &Event::Missed(TailMissed { reason: "too_slow".to_owned(), records: Some(answer.missed) }),
+        ));
     }
     let (mut next, last) = (answer.start, answer.records.len().saturating_sub(1));
     for (index, record) in answer.records.iter().enumerate() {
@@ -207,10 +214,10 @@ fn arrived(answer: TailAnswer, arrivals: ArrivalText, memory: MemoryBudget) -> T
 /// Formats an event; `id` is the place up to which its reader is then complete.
 fn event(id: Option<String>, event: &Event) -> String {
     let name = match event {
-        Event::Begin { .. } => "begin",
-        Event::Missed { .. } => "missed",
-        Event::Missing { .. } => "missing",
-        Event::End { .. } => "end",
+        Event::Begin(_) => "begin",
+        Event::Missed(_) => "missed",
+        Event::Missing(_) => "missing",
+        Event::End(_) => "end",
     };
     format!("event: {name}\n{}data: {}\n\n", id_line(id), text_of(event))
 }

@@ -19,6 +19,7 @@ use api_core::params::{TextOrNumber, parse_range, text_or_number};
 use api_core::peers::PeerDelete;
 use api_core::query::QUESTION_ERRORS;
 use api_core::state::{QueryState, Routes};
+use api_types::delete::SeriesDeleteResponse;
 use axum::Json;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Method, StatusCode};
@@ -29,12 +30,12 @@ use metric_store::{FreezeNow, MetricStoreError, SeriesDelete, stored_hash};
 use model::{LabelSet, QuestionWatch, SeriesSelection, TimeRange};
 use record_store::StoreError;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
 use service::telemetry::AUDIT_TARGET;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -60,23 +61,6 @@ struct SeriesDeleteParams {
     /// Only counts the matches.
     #[serde(default)]
     dry_run: bool,
-}
-
-#[derive(Serialize, JsonSchema)]
-struct SeriesDeleteAnswer {
-    /// Series whose samples in the range were deleted by this request.
-    deleted: usize,
-    dry_run: bool,
-    /// The labels of the first ten matching series.
-    examples: Vec<BTreeMap<String, String>>,
-    /// Matching series.
-    matched: usize,
-    /// Names that match but are not stored, each with the series to delete instead.
-    notes: Vec<String>,
-    /// The collectors that have not applied the delete yet. Their samples are hidden, but still stored. Absent when there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pending: Vec<String>,
-    took_ms: f64,
 }
 
 /// Who asks for a delete, for the process log.
@@ -114,7 +98,7 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
     .needs(Scope::Admin)
     .body::<SeriesDeleteParams>()
     .body_as::<SeriesDeleteParams>("application/x-www-form-urlencoded")
-    .json::<SeriesDeleteAnswer>(200, "What was deleted, or would be.")
+    .json::<SeriesDeleteResponse>(200, "What was deleted, or would be.")
     .errors(QUESTION_ERRORS);
     routes.add(operation, by_post);
 }
@@ -150,7 +134,7 @@ async fn by_post(
     access: Access,
     headers: HeaderMap,
     request: Request,
-) -> Result<Json<SeriesDeleteAnswer>, ApiError> {
+) -> Result<Json<SeriesDeleteResponse>, ApiError> {
     access.require(Scope::Admin)?;
     let SeriesDeleteParams { q, since, start, end, tz, dry_run } = read_delete_params(&headers, request).await?;
     let (started, present) = (state.query.clock.monotonic(), state.query.present(tz.as_deref())?);
@@ -163,7 +147,7 @@ async fn by_post(
         Deletion { selectors: vec![q], range_ms: (first_ms, end_ms - 1), dry_run, is_of_peer: false, found: None };
     let ((series, notes), pending) = run(&state, &access, deletion).await?;
     let texts = |labels: &LabelSet| labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
-    Ok(Json(SeriesDeleteAnswer {
+    Ok(Json(SeriesDeleteResponse {
         deleted: if dry_run { 0 } else { series.len() },
         dry_run,
         examples: series.iter().take(DELETE_EXAMPLES_MAX).map(texts).collect(),

@@ -1,9 +1,10 @@
 //! Advice from counts of log records and spans. Each check is a query in the search language.
 
 use crate::limits::{ADVICE_RECORDS_LEAST, ADVICE_TIME};
-use api_core::advice::{Advice, Problem};
+use api_core::advice::advice_for;
 use api_core::limits::{ADVICE_SERVICES_MAX, ROWS_MAX, SINCE_DEFAULT};
 use api_core::query::Question;
+use api_types::ingestion::{Advice, Problem};
 use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard};
 use insights::field_of;
 use model::{Field, Filter, RecordField, Signal, TimeRange, Value};
@@ -120,7 +121,7 @@ impl<'a> Checker<'a> {
 
     fn note(&mut self, problem: Problem, counts: Counts) {
         let shown = counts.iter().take(ADVICE_SERVICES_MAX);
-        self.advice.extend(shown.map(|(service, count)| problem.advice(service, *count, "")));
+        self.advice.extend(shown.map(|(service, count)| advice_for(problem, service, *count, "")));
     }
 
     /// The services of which none of the records that match `all` also matches `wanted`.

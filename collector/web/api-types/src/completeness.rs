@@ -1,0 +1,41 @@
+//! Whether a response is complete, and whose data it lacks.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use service::json::Time;
+
+/// The value of `cut_short` when nothing else is wrong with the answer.
+pub const MISSING: &str = "missing";
+
+/// The fields that say whether an answer is complete.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(description = "")]
+pub struct Completeness {
+    pub cut_short: CutShortReason,
+    /// The collectors whose data may be missing. Absent when there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<MissingCollector>,
+}
+
+/// Data of another collector that has not reached this one.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct MissingCollector {
+    /// Its name; null when the bucket has not said which collectors there are.
+    pub collector: Option<String>,
+    /// What it received from this time on may be missing; null when all of its data may be.
+    pub since: Option<Time>,
+}
+
+/// Why the answer is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
+/// gaps. With `replaying`, `damaged` and `unreachable` (a part could not be fetched from the bucket) records may be missing
+/// anywhere. With `missing` it lacks only the data of the collectors that the field `missing` lists.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[schemars(extend("enum" = ["replaying", "damaged", "unreachable", "memory", "deadline", "missing", null]))]
+pub struct CutShortReason(pub Option<String>);
+
+impl Completeness {
+    /// Returns why the response is incomplete; `None` when it is complete.
+    pub fn reason(&self) -> Option<&str> {
+        self.cut_short.0.as_deref()
+    }
+}

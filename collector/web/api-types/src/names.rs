@@ -1,0 +1,81 @@
+//! Names that match a search.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The names that match, the best first.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct Names {
+    pub names: Vec<NameHit>,
+    /// True when more names match.
+    pub has_more: bool,
+    /// Why names may be missing; null when none are.
+    pub cut_short: Option<NamesCutShort>,
+    /// The bridges whose topics or namespaces are missing, such as `queue-bridge shop`.
+    pub missing_bridges: Vec<String>,
+    pub took_ms: f64,
+}
+
+/// Something that has a name.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct NameHit {
+    pub kind: NameHitKind,
+    /// The name. That of a field is written as a query needs it.
+    pub name: String,
+    /// The service of an operation, the field of a value, or the bridge of a topic or namespace.
+    pub parent: Option<String>,
+    /// The type of a metric, where it is known.
+    pub metric_type: Option<String>,
+    /// The help text of a metric.
+    pub help: Option<String>,
+    /// How many stored records have the name: an estimate for fields and values, 0 for what is not in records.
+    pub records: u64,
+    /// True when the name matches only if `q` has a typing error.
+    pub has_typo: bool,
+    /// For each signal that has the name, a query that shows its data.
+    pub queries: Vec<NameQuery>,
+}
+
+/// What a name stands for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum NameHitKind {
+    Service,
+    Operation,
+    Metric,
+    Topic,
+    Namespace,
+    Field,
+    Value,
+}
+
+/// A query that shows the data of a name.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+pub struct NameQuery {
+    /// `logs`, `spans` or `metrics`.
+    pub signal: String,
+    /// In the search language, or for metrics in PromQL.
+    pub q: String,
+}
+
+/// Why names may be missing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum NamesCutShort {
+    /// The write-ahead log is still being replayed after a restart.
+    Replaying,
+    /// A part is damaged.
+    Damaged,
+    /// A part could not be fetched from the bucket.
+    Unreachable,
+    /// There is not enough memory to index all data.
+    Memory,
+    /// Older data has not been indexed yet. Each request continues the work.
+    Indexing,
+    /// A bridge has not answered; see `missing_bridges`.
+    Bridge,
+    /// There are more names of a kind than the index holds.
+    Limit,
+    /// Data of another collector has not reached this one.
+    Missing,
+}
