@@ -51,7 +51,7 @@ const RESTART_BYTES: u64 = GIB;
 /// The difference of two noisy p99 may be nothing or less; the figure stays a positive number.
 const ADDED_MS_MIN: f64 = 0.01;
 /// Longest wait for anything.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// What one round found.
 struct Round {
@@ -110,10 +110,10 @@ fn measure_round(dir: &Path, bodies: &Bodies) -> io::Result<Round> {
     let ready = wait_acknowledging(&mut process)?;
     let address = process.otlp_http;
     closed_loop(connections(address, CONNECTIONS)?, bodies, WARM_UP_REQUESTS)?;
-    ledger_at_rest(process.web, "default", PATIENCE)?;
+    ledger_at_rest(process.web, "default", TIMEOUT)?;
     let cpu_before = cpu_of(process.id())?;
     let took = closed_loop(connections(address, CONNECTIONS)?, bodies, FULL_SPEED_REQUESTS)?;
-    ledger_at_rest(process.web, "default", PATIENCE)?;
+    ledger_at_rest(process.web, "default", TIMEOUT)?;
     let cpu = cpu_of(process.id())?.saturating_sub(cpu_before);
     let requests_per_second = FULL_SPEED_REQUESTS as f64 / took.as_secs_f64();
 
@@ -125,7 +125,7 @@ fn measure_round(dir: &Path, bodies: &Bodies) -> io::Result<Round> {
     let mut bare_senders: Vec<&BareLoop> = iter::repeat_n(&bare, OPEN_LOOP_SENDERS).collect();
     for _ in 0..SLICES {
         collector_delays.extend(open_loop(&mut senders, bodies, SLICE_REQUESTS, interval)?);
-        ledger_at_rest(process.web, "default", PATIENCE)?;
+        ledger_at_rest(process.web, "default", TIMEOUT)?;
         bare_delays.extend(open_loop(&mut bare_senders, bodies, SLICE_REQUESTS, interval)?);
     }
     drop(bare_senders);
@@ -147,16 +147,16 @@ fn measure_restarts(dir: &Path, bodies: &Bodies, report: &mut Report) -> io::Res
     fs::create_dir_all(dir)?;
     let plan = ProcessPlan::in_dir(dir).without_sealing();
     let count = usize::try_from(RESTART_BYTES.div_ceil(bodies.mean_bytes())).map_err(io::Error::other)?;
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).map_err(io::Error::other)?;
+    let mut process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
     closed_loop(connections(process.otlp_http, CONNECTIONS)?, bodies, count)?;
-    let before = ledger_at_rest(process.web, "default", PATIENCE)?;
+    let before = ledger_at_rest(process.web, "default", TIMEOUT)?;
     process.kill().map_err(io::Error::other)?;
     let mut restarts = Vec::new();
     for number in 1..=ROUNDS {
         process = OutriggerProcess::start(&plan).map_err(io::Error::other)?;
         let accept = wait_acknowledging(&mut process)?;
-        let searchable = process.wait_replayed(PATIENCE).map_err(io::Error::other)?;
-        let account = ledger_at_rest(process.web, "default", PATIENCE)?;
+        let searchable = process.wait_replayed(TIMEOUT).map_err(io::Error::other)?;
+        let account = ledger_at_rest(process.web, "default", TIMEOUT)?;
         if account.stored < before.stored {
             let message = format!("{} of {} records are searchable after the restart", account.stored, before.stored);
             return Err(io::Error::other(message));
@@ -176,7 +176,7 @@ fn measure_restarts(dir: &Path, bodies: &Bodies, report: &mut Report) -> io::Res
 fn wait_acknowledging(process: &mut OutriggerProcess) -> io::Result<Duration> {
     let address = process.otlp_http;
     let body = LogLoad::new("ready", 1, a_minute_ago()).request(1).body;
-    let sent = process.wait_until("acknowledged a record", PATIENCE, || {
+    let sent = process.wait_until("acknowledged a record", TIMEOUT, || {
         let mut connection = HttpConnection::connect(address, DEADLINE)?;
         Ok(connection.request("POST", "/v1/logs", &[("content-type", "application/x-protobuf")], &body)?.status == 200)
     });

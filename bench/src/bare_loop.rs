@@ -47,7 +47,7 @@ struct Shared {
 
 #[derive(Default)]
 struct Queue {
-    // Bounded by its callers: each waits for its answer before it appends again.
+    // Bounded by its callers: each waits for its response before it appends again.
     waiting: Vec<(Bytes, Done)>,
     is_closed: bool,
     loop_waits: bool,
@@ -97,7 +97,7 @@ impl BareLoop {
     pub fn append_and_wait(&self, body: Bytes) -> io::Result<()> {
         let (sender, receiver) = sync_channel(1);
         let done = move |result| {
-            basics::carry_on(sender.send(result), "the waiter waits until it is told");
+            basics::ignore_error(sender.send(result), "the waiter waits until it is told");
         };
         self.append(body, Box::new(done));
         receiver.recv().map_err(io::Error::other)?

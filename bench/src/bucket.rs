@@ -13,7 +13,7 @@ mod store;
 
 pub use settings::{BucketSettings, Figure};
 
-use crate::day::{LOOK_INTERVAL, PATIENCE, now, yesterday};
+use crate::day::{LOOK_INTERVAL, TIMEOUT, now, yesterday};
 use crate::fleet::Fleet;
 use crate::load::Bodies;
 use crate::logs::fleet_of;
@@ -130,7 +130,7 @@ impl Run<'_> {
 }
 
 fn start(plan: &ProcessPlan) -> io::Result<OutriggerProcess> {
-    OutriggerProcess::start_accepting(plan, PATIENCE).map_err(io::Error::other)
+    OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)
 }
 
 fn sealing_soon(mut plan: ProcessPlan) -> ProcessPlan {
@@ -142,7 +142,7 @@ fn sealing_soon(mut plan: ProcessPlan) -> ProcessPlan {
 fn wait_until(awaited: &str, pause: Duration, mut holds: impl FnMut() -> io::Result<bool>) -> io::Result<Instant> {
     let begun = Instant::now();
     while !holds()? {
-        if begun.elapsed() > PATIENCE {
+        if begun.elapsed() > TIMEOUT {
             return Err(io::Error::other(format!("waited in vain until {awaited}")));
         }
         thread::sleep(pause);
@@ -171,16 +171,16 @@ fn wait_sealed(process: &OutriggerProcess) -> io::Result<()> {
     Ok(())
 }
 
-/// The number of log records since yesterday, and whether the answer is complete.
+/// The number of log records since yesterday, and whether the response is complete.
 fn count(process: &OutriggerProcess) -> io::Result<(u64, bool)> {
-    let [start, end] = [yesterday(), now().saturating_add(PATIENCE)].map(|time| time.to_string());
+    let [start, end] = [yesterday(), now().saturating_add(TIMEOUT)].map(|time| time.to_string());
     let target = format!("/api/v1/logs/histogram?start={start}&end={end}&interval=1h");
     let page = http_client::get(process.web, &target, DEADLINE)?.json()?;
     let matched = page["matched"].as_u64().ok_or_else(|| io::Error::other(format!("no count in {page}")))?;
     Ok((matched, page["cut_short"].is_null()))
 }
 
-/// Waits for a complete answer with this many records, and returns its time. More records fail at once.
+/// Waits for a complete response with this many records, and returns its time. More records fail at once.
 fn wait_count(process: &OutriggerProcess, records: u64) -> io::Result<Instant> {
     wait_until(&format!("{records} records are found"), Duration::from_millis(20), || match count(process)? {
         (found, _) if found > records => Err(io::Error::other(format!("{found} records are found of {records} sent"))),

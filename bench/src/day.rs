@@ -1,7 +1,7 @@
-//! What measurements of a day have in common: it is sent as fast as answers come, the collector comes to rest, questions are
+//! What measurements of a day have in common: it is sent as fast as answers come, the collector comes to rest, queries are
 //! asked one at a time, and a sample of the records is compressed.
 //!
-//! Always true: a figure whose answers were wrong or cut short is not printed, and the run then ends as failed. What is being
+//! Always true: a figure whose responses were wrong or cut short is not printed, and the run then ends as failed. What is being
 //! done, and to which process, goes to standard error, for those who attach a profiler.
 //!
 //! Start at [`DayRun::begin`].
@@ -32,7 +32,7 @@ pub(crate) const CONNECTIONS: usize = 4;
 pub(crate) const SPAN: Duration = Duration::from_secs(86_399);
 const DAY: Duration = Duration::from_secs(86_400);
 /// Longest wait for anything but rest.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(300);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The records of a day. Any batch can be made from its number alone, so senders make what they send.
 pub(crate) trait Day: Sync {
@@ -171,7 +171,7 @@ impl<'s> DayRun<'s> {
         feeding::wait_rest(process, D::SIGNAL, &dir, self.settings.settle, day.records()).map(drop)
     }
 
-    /// Asks the questions of a figure; it is how long 95 of 100 answers took at most.
+    /// Asks the queries of a figure; it is how long 95 of 100 answers took at most.
     pub(crate) fn ask(
         &mut self,
         name: &'static str,
@@ -180,13 +180,13 @@ impl<'s> DayRun<'s> {
     ) {
         self.phase(name, process);
         match ask() {
-            Ok(answers) => {
-                let (p50, p95) = (millis(p50(&answers.delays)), millis(p95(&answers.delays)));
-                let slowest = answers.delays.iter().copied().max().unwrap_or_default();
+            Ok(responses) => {
+                let (p50, p95) = (millis(p50(&responses.delays)), millis(p95(&responses.delays)));
+                let slowest = responses.delays.iter().copied().max().unwrap_or_default();
                 self.report.line(&format!(
                     "{name}: {} answers as expected, {:.0} records each; p50 {p50:.2} ms, p95 {p95:.2} ms, most {:.2} ms",
-                    answers.delays.len(),
-                    answers.records as f64 / answers.delays.len() as f64,
+                    responses.delays.len(),
+                    responses.records as f64 / responses.delays.len() as f64,
                     millis(slowest)
                 ));
                 self.put(name, format!("{p95:.2}"));

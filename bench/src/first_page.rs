@@ -4,10 +4,10 @@
 //! 1. The spans of 60 services and a gateway ([`traces`]) and their log records ([`logs`]) are sent, for the last hour
 //!    and some minutes before it. One service fails during the last 20 minutes.
 //! 2. The collector is left alone until its seals and merges are done.
-//! 3. Findings, graph, services and patterns of the last hour are asked several times. Every count in the answers is
+//! 3. Findings, graph, services and patterns of the last hour are asked several times. Every count in the responses is
 //!    compared with that of the generator.
 //!
-//! With `--before BINARY` an earlier build is measured first. Its answers are not checked.
+//! With `--before BINARY` an earlier build is measured first. Its responses are not checked.
 //!
 //! Start at [`run`].
 
@@ -18,7 +18,7 @@ mod written;
 
 pub use settings::FleetPageSettings;
 
-use crate::day::{Asked, DayRun, PATIENCE, now, same};
+use crate::day::{Asked, DayRun, TIMEOUT, now, same};
 use crate::figures::{SizeOf, median, millis};
 use crate::process::{cpu_of, syncs_of};
 use crate::report::scratch_dir;
@@ -40,7 +40,7 @@ const LEAD: Duration = Duration::from_secs(300);
 const INCIDENT: Duration = Duration::from_secs(1_200);
 /// A figure is the median of this many rounds.
 const ROUNDS: usize = 5;
-/// The system counts processor time in steps of 10 ms, so a round repeats a question that takes less than this.
+/// The system counts processor time in steps of 10 ms, so a round repeats a query that takes less than this.
 const SHORT: Duration = Duration::from_millis(500);
 const SHORT_REPEATS: u32 = 4;
 
@@ -92,16 +92,16 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
         same("services", &counts_of(&answers[2]["services"], &["service"]), &traces.known.requests),
         logs.check_patterns(&answers[3]),
     ];
-    let mistakes: Vec<String> = checks.into_iter().filter_map(|check| Some(check.err()?.to_string())).collect();
-    if !mistakes.is_empty() {
-        return Err(io::Error::other(mistakes.join("\n")));
+    let errors: Vec<String> = checks.into_iter().filter_map(|check| Some(check.err()?.to_string())).collect();
+    if !errors.is_empty() {
+        return Err(io::Error::other(errors.join("\n")));
     }
     figures.into_iter().for_each(|(name, value)| run.put(name, value));
     run.end(syncs)
 }
 
 fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs: FleetLogs) -> io::Result<Measured> {
-    let process = OutriggerProcess::start_accepting(plan, PATIENCE).map_err(io::Error::other)?;
+    let process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
     let stored_spans = run.store_in(&plan.data_dir, &process, traces)?;
     let stored_logs = run.store_in(&plan.data_dir, &process, &logs)?;
     let (mut figures, mut answers, mut medians) = (Vec::new(), Vec::new(), Vec::new());
@@ -110,24 +110,24 @@ fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs:
         run.phase(name, &process);
         let mut calls = 0;
         let mut ask = |repeats: u32| -> io::Result<(Duration, Value)> {
-            let (before, mut answer) = (cpu_of(process.id())?, Value::Null);
+            let (before, mut response) = (cpu_of(process.id())?, Value::Null);
             for _ in 0..repeats {
-                // No two questions are the same. Nothing is newer than the hour.
+                // No two queries are the same. Nothing is newer than the hour.
                 let end = traces.hour.end.saturating_sub(Duration::from_nanos(calls));
                 calls += 1;
-                answer =
+                response =
                     asked.ask(name, &format!("{path}&start={}&end={}", text_of(traces.hour.start), text_of(end)))?.1;
             }
-            Ok((cpu_of(process.id())?.saturating_sub(before) / repeats, answer))
+            Ok((cpu_of(process.id())?.saturating_sub(before) / repeats, response))
         };
-        let (first, answer) = ask(1)?;
+        let (first, response) = ask(1)?;
         let repeats = if first < SHORT { SHORT_REPEATS } else { 1 };
         let rounds = (0..ROUNDS).map(|_| Ok(millis(ask(repeats)?.0))).collect::<io::Result<Vec<f64>>>()?;
         let median = median(&rounds);
         run.report.line(&format!("{name}: first call {:.0} ms of processor time, then {rounds:.0?}", millis(first)));
         figures.push((name, format!("{median:.0}")));
         medians.push(median);
-        answers.push(answer);
+        answers.push(response);
     }
     figures.extend([
         ("fleet_page_ms", format!("{:.0}", medians[..3].iter().sum::<f64>())),
@@ -138,15 +138,15 @@ fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs:
         ("fleet_cpu_s_per_million_log_records", format!("{:.2}", stored_logs.cpu_per_million)),
     ]);
     let syncs = syncs_of(&process, Signal::Logs)?;
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     Ok(Measured { figures, answers, logs, syncs })
 }
 
 /// The failing service is named by a fault, by a new message and by a release.
-fn check_findings(answer: &Value) -> io::Result<()> {
+fn check_findings(response: &Value) -> io::Result<()> {
     let failing = service_name(FAILING);
     ["faults", "patterns", "releases"].into_iter().try_for_each(|kind| {
-        let services: Vec<&str> = list(&answer[kind]).iter().filter_map(|found| found["service"].as_str()).collect();
+        let services: Vec<&str> = list(&response[kind]).iter().filter_map(|found| found["service"].as_str()).collect();
         match services.contains(&failing.as_str()) {
             true => Ok(()),
             false => Err(io::Error::other(format!("the {kind} of the findings name {services:?}, but not {failing}"))),
@@ -154,9 +154,9 @@ fn check_findings(answer: &Value) -> io::Result<()> {
     })
 }
 
-fn check_graph(answer: &Value, traces: &FleetTraces) -> io::Result<()> {
-    same("the nodes of the graph", &counts_of(&answer["nodes"], &["name"]), &traces.known.requests)?;
-    same("the edges of the graph", &counts_of(&answer["edges"], &["from", "to"]), &traces.known.calls)
+fn check_graph(response: &Value, traces: &FleetTraces) -> io::Result<()> {
+    same("the nodes of the graph", &counts_of(&response["nodes"], &["name"]), &traces.known.requests)?;
+    same("the edges of the graph", &counts_of(&response["edges"], &["from", "to"]), &traces.known.calls)
 }
 
 /// Requests and errors, by the names in these fields.

@@ -20,7 +20,7 @@ const RECORDS_PER_REQUEST: u64 = 1_000;
 /// Long enough for spare segments to be prepared, and for the threads of the start to end.
 const IDLE: Duration = Duration::from_secs(12);
 const AFTER_BURST: Duration = Duration::from_secs(60);
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 type Figures = Vec<(&'static str, String)>;
 
@@ -46,7 +46,7 @@ pub fn run(before: Option<PathBuf>) -> io::Result<()> {
 fn measure(binary: Option<PathBuf>, bodies: &[Vec<Vec<u8>>]) -> io::Result<(Figures, u64)> {
     let dir = scratch_dir()?;
     let plan = ProcessPlan { binary, ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).map_err(io::Error::other)?;
+    let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
     thread::sleep(IDLE);
     let threads = std::fs::read_dir(format!("/proc/{}/task", process.id()))?.count();
     let empty_bytes = FilesOf::dir(&plan.data_dir)?.bytes();
@@ -73,11 +73,11 @@ fn measure(binary: Option<PathBuf>, bodies: &[Vec<Vec<u8>>]) -> io::Result<(Figu
 }
 
 fn send(process: &OutriggerProcess, bodies: &[Vec<u8>]) -> io::Result<()> {
-    let mut connection = HttpConnection::connect(process.otlp_http, PATIENCE)?;
+    let mut connection = HttpConnection::connect(process.otlp_http, TIMEOUT)?;
     for body in bodies {
-        let answer = connection.request("POST", "/v1/logs", &[("content-type", "application/x-protobuf")], body)?;
-        if answer.status != 200 {
-            return Err(io::Error::other(format!("a request was refused with {}", answer.status)));
+        let response = connection.request("POST", "/v1/logs", &[("content-type", "application/x-protobuf")], body)?;
+        if response.status != 200 {
+            return Err(io::Error::other(format!("a request was refused with {}", response.status)));
         }
     }
     Ok(())

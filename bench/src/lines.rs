@@ -16,7 +16,7 @@ mod settings;
 
 pub use settings::LineSettings;
 
-use crate::day::{DayRun, DaySettings, PATIENCE, yesterday};
+use crate::day::{DayRun, DaySettings, TIMEOUT, yesterday};
 use crate::figures::SizeOf;
 use crate::process::FilesOf;
 use crate::report::scratch_dir;
@@ -80,13 +80,13 @@ fn store(run: &mut DayRun<'_>, name: &str, binary: Option<&Path>, dir: &Path, li
         binary: binary.map(Path::to_path_buf),
         ..run.plan.clone()
     };
-    let process = OutriggerProcess::start_accepting(&run.plan, PATIENCE).map_err(io::Error::other)?;
+    let process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     let stored = run.store(&process, lines)?;
     let files = FilesOf::dir(&run.plan.data_dir.join(Signal::Logs.name()))?;
     for file in ["records.parquet", "index"] {
         let size = SizeOf { bytes: files.bytes_named(file), ..stored.size };
         run.report.line(&format!("{name}: {file} {:.2} bytes a record", size.per_record()));
     }
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     Ok(Side { size: stored.size, cpu_per_million: stored.cpu_per_million })
 }

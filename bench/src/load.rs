@@ -1,6 +1,6 @@
 //! Load in two forms: as fast as answers come (closed loop), and at given times whatever happens (open loop).
 //!
-//! In the open loop an answer's time counts from the moment its request was due, not from when a sender got round to
+//! In the open loop a response's time counts from the moment its request was due, not from when a sender got round to
 //! it, so that a stall is paid for by all requests that it delays.
 //!
 //! Start at [`closed_loop`] and [`open_loop`].
@@ -107,11 +107,11 @@ impl OverHttp {
 impl Target for OverHttp {
     fn send(&mut self, body: &Bytes) -> io::Result<()> {
         let headers = [("content-type", "application/x-protobuf")];
-        let answer = self.connection.request("POST", self.path, &headers, body)?;
-        if answer.status == 200 && answer.body.is_empty() {
+        let response = self.connection.request("POST", self.path, &headers, body)?;
+        if response.status == 200 && response.body.is_empty() {
             return Ok(());
         }
-        Err(io::Error::other(format!("the collector answered {}: {}", answer.status, answer.text())))
+        Err(io::Error::other(format!("the collector answered {}: {}", response.status, response.text())))
     }
 }
 

@@ -1,15 +1,15 @@
-//! `bench logs`: what ten million log records cost, how small they become, and how soon questions about them are answered.
+//! `bench logs`: what ten million log records cost, how small they become, and how soon queries about them are answered.
 //!
 //! One run, on one set of files, with a collector in default configuration:
-//! 1. The fleet is gone through once without a collector, to know every answer ([`known`]).
+//! 1. The fleet is gone through once without a collector, to know every response ([`known`]).
 //! 2. It is sent over OTLP/HTTP on 4 connections, and the collector left alone until it has come to rest ([`feeding`]).
-//! 3. Questions are asked one at a time, each another one, and each answer is checked ([`asking`]).
+//! 3. Queries are asked one at a time, each another one, and each answer is checked ([`asking`]).
 //! 4. A sample of the records, as the API writes them, is compressed ([`sample`]).
-//! 5. Live load: how soon records can be seen, and what questions cost senders ([`live`]).
+//! 5. Live load: how soon records can be seen, and what queries cost senders ([`live`]).
 //! 6. The collector is started again, and its first needle counted in bytes.
-//! 7. Given an older build, questions about fields are asked of both in turns ([`fields`]); this can also be done alone.
+//! 7. Given an older build, queries about fields are asked of both in turns ([`fields`]); this can also be done alone.
 //!
-//! A figure whose answers were wrong or cut short is not printed; the run then ends as failed. What is being done, and to
+//! A figure whose responses were wrong or cut short is not printed; the run then ends as failed. What is being done, and to
 //! which process, goes to standard error, for those who attach a profiler.
 //!
 //! Start at [`run`].
@@ -25,9 +25,9 @@ pub(crate) use asking::Asker;
 pub(crate) use known::{NEWEST, Needle, needles};
 pub use settings::{Before, Compared, LogsSettings};
 
-use crate::day::{Day, DayRun, PATIENCE, SPAN, mib, now, range_of, yesterday};
+use crate::day::{Day, DayRun, SPAN, TIMEOUT, mib, now, range_of, yesterday};
 use crate::figures::millis;
-use crate::fleet::{Fleet, FleetSettings};
+use crate::fleet::{Fleet, LiveSeriesSettings};
 use crate::process::{peak_memory_kib_of, read_bytes_of, syncs_of};
 use crate::report::scratch_dir;
 use asking::{Asking, FIGURES};
@@ -44,7 +44,7 @@ const SEED: u64 = 4;
 const BATCH_RECORDS: u64 = 1_000;
 /// Attribute keys besides the usual ones.
 const RARE_KEYS: u32 = 300;
-/// Different questions behind each figure.
+/// Different queries behind each figure.
 const QUESTIONS: usize = 50;
 
 /// Runs the phases that are wanted, prints each figure once, and keeps everything.
@@ -77,7 +77,7 @@ fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
         known.request_bytes() / fleet.requests(),
     ));
 
-    let mut process = OutriggerProcess::start_accepting(&run.plan, PATIENCE).map_err(io::Error::other)?;
+    let mut process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     let stored = run.store(&process, &fleet)?;
     run.put("logs_cpu_s_per_million", format!("{:.3}", stored.cpu_per_million));
     let asking = Asking { questions: &questions, known: &known, range: range_of(&fleet) };
@@ -99,22 +99,22 @@ fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
 
     run.tell_memory("the live load", &process)?;
     let peak_before = peak_memory_kib_of(process.id())?;
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
-    process = OutriggerProcess::start_accepting(&run.plan, PATIENCE).map_err(io::Error::other)?;
-    process.wait_replayed(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
+    process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
+    process.wait_replayed(TIMEOUT).map_err(io::Error::other)?;
     run.phase("needles after a restart", &process);
     count_bytes(run, &process, &fleet, &known)?;
     let peak_after = peak_memory_kib_of(process.id())?;
     run.tell_memory("a restart and its questions", &process)?;
     run.put("rss_mib_max", format!("{:.1}", mib(peak_before.max(peak_after))));
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     Ok(syncs)
 }
 
 /// Sends records of now. What fails here is told, and the figures so far are kept.
-fn send_live(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, questions: &Questions, per_second: f64) {
+fn send_live(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, queries: &Questions, per_second: f64) {
     run.phase("live load", process);
-    match live::measure(process, questions, range_of(fleet), now(), per_second) {
+    match live::measure(process, queries, range_of(fleet), now(), per_second) {
         Ok(live) => {
             live.lines.iter().for_each(|line| run.report.line(line));
             run.put("visible_ms_p99", format!("{:.2}", millis(live.visible_p99)));
@@ -149,7 +149,7 @@ fn count_bytes(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, 
 
 /// The fleet that is measured.
 pub(crate) fn fleet_of(records: u64, start: Timestamp) -> Fleet {
-    Fleet::new(FleetSettings {
+    Fleet::new(LiveSeriesSettings {
         seed: SEED,
         records,
         records_per_request: BATCH_RECORDS,

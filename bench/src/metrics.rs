@@ -12,7 +12,7 @@
 //! - `q_rate_sum_ratio_vm`, `q_rate_sum_ratio_prom`: `sum by (job) (rate(x[5m]))` over 1,000 series and the day at 60 s, our time over
 //!   theirs, medians;
 //! - `metrics_kib_per_series`: what 100,000 series take in memory;
-//! - `metrics_ready_s`: from a kill with those to the first whole answer.
+//! - `metrics_ready_s`: from a kill with those to the first whole response.
 //!
 //! Start at [`run`].
 
@@ -41,7 +41,7 @@ const MANY_STEPS: usize = 8;
 /// Samples in a request, as Prometheus sends them.
 const BATCH: usize = 2_000;
 const ASKED: usize = 9;
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 /// A program that uses less of a processor over so long has nothing left to do.
 const IDLE: (f64, Duration) = (0.05, Duration::from_secs(3));
 
@@ -64,7 +64,7 @@ pub fn run(hours: u64) -> io::Result<()> {
         let before = cpu_of(process)?;
         let begun = Instant::now();
         let mut day = Day::new(SERIES);
-        let mut connection = HttpConnection::connect(address, PATIENCE)?;
+        let mut connection = HttpConnection::connect(address, TIMEOUT)?;
         for step in 0..steps {
             let time_ms = start_ms + STEP_MS * i64::try_from(step).unwrap_or(0);
             for body in day.requests(time_ms, BATCH) {
@@ -77,7 +77,7 @@ pub fn run(hours: u64) -> io::Result<()> {
         let used = cpu_of(process)?.saturating_sub(before).as_secs_f64() * 1e6 / samples;
         // Otherwise the size of victoria-metrics depends on which of its parts happen to be in memory or unmerged.
         if side == Side::VictoriaMetrics {
-            http_client::get(address, "/internal/force_merge", PATIENCE)?;
+            http_client::get(address, "/internal/force_merge", TIMEOUT)?;
             wait_idle(process)?;
         }
         sides.stop()?;
@@ -92,7 +92,7 @@ pub fn run(hours: u64) -> io::Result<()> {
 
     sides.all()?;
     let query = percent_encoded("sum by (job) (rate(bench_requests_total[5m]))");
-    // `nocache`: victoria-metrics would else answer the same question from memory.
+    // `nocache`: victoria-metrics would else answer the same query from memory.
     let question = format!(
         "/api/v1/query_range?query={query}&start={}&end={}&step=60&nocache=1",
         start_ms / 1_000,
@@ -102,15 +102,15 @@ pub fn run(hours: u64) -> io::Result<()> {
     for round in 0..ASKED {
         for (side, times) in Side::ALL.into_iter().zip(&mut times) {
             let begun = Instant::now();
-            let answer = http_client::get(sides.address(side), &question, PATIENCE)?;
+            let response = http_client::get(sides.address(side), &question, TIMEOUT)?;
             let took = millis(begun.elapsed());
-            let jobs = answer.json()?["data"]["result"].as_array().map_or(0, Vec::len);
-            if answer.status != 200 || jobs != series::JOBS {
-                let text = answer.text();
+            let jobs = response.json()?["data"]["result"].as_array().map_or(0, Vec::len);
+            if response.status != 200 || jobs != series::JOBS {
+                let text = response.text();
                 return Err(io::Error::other(format!(
                     "{} answers {}: {}",
                     side.name(),
-                    answer.status,
+                    response.status,
                     &text[..text.len().min(300)]
                 )));
             }
@@ -159,15 +159,15 @@ fn send(connection: &mut HttpConnection, side: Side, body: &[u8]) -> io::Result<
         ("content-encoding", "snappy"),
         ("x-prometheus-remote-write-version", "0.1.0"),
     ];
-    let answer = connection.request("POST", "/api/v1/write", &headers, body)?;
-    if answer.status != 204 && answer.status != 200 {
-        return Err(io::Error::other(format!("{} answers {}: {}", side.name(), answer.status, answer.text())));
+    let response = connection.request("POST", "/api/v1/write", &headers, body)?;
+    if response.status != 204 && response.status != 200 {
+        return Err(io::Error::other(format!("{} answers {}: {}", side.name(), response.status, response.text())));
     }
     Ok(())
 }
 
 fn wait_idle(process: u32) -> io::Result<()> {
-    let give_up = Instant::now() + PATIENCE;
+    let give_up = Instant::now() + TIMEOUT;
     let (share, within) = IDLE;
     while Instant::now() < give_up {
         let before = cpu_of(process)?;
@@ -183,12 +183,12 @@ fn wait_idle(process: u32) -> io::Result<()> {
 fn many(dir: &std::path::Path) -> io::Result<(f64, f64)> {
     let folder = dir.join("many");
     std::fs::create_dir_all(&folder)?;
-    let start = || OutriggerProcess::start_accepting(&ProcessPlan::in_dir(&folder), PATIENCE).map_err(io::Error::other);
+    let start = || OutriggerProcess::start_accepting(&ProcessPlan::in_dir(&folder), TIMEOUT).map_err(io::Error::other);
     let process = start()?;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     let end_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX) / STEP_MS * STEP_MS;
     // Connections, buffers and the log's spare segments are there before they are counted.
-    let mut connection = HttpConnection::connect(process.web, PATIENCE)?;
+    let mut connection = HttpConnection::connect(process.web, TIMEOUT)?;
     for body in Day::new(BATCH).requests(end_ms - 3_600_000, BATCH) {
         send(&mut connection, Side::Outrigger, &body)?;
     }
@@ -209,18 +209,18 @@ fn many(dir: &std::path::Path) -> io::Result<(f64, f64)> {
     let process = start()?;
     wait_counted(process.web)?;
     let ready = begun.elapsed().as_secs_f64();
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     Ok((kib, ready))
 }
 
 /// Waits until all series are found.
 fn wait_counted(web: SocketAddr) -> io::Result<()> {
-    let question = format!("/api/v1/query?query={}", percent_encoded("count({__name__=~\"bench_.*\"})"));
+    let query = format!("/api/v1/query?query={}", percent_encoded("count({__name__=~\"bench_.*\"})"));
     let wanted = MANY_SERIES.to_string();
-    let give_up = Instant::now() + PATIENCE;
+    let give_up = Instant::now() + TIMEOUT;
     while Instant::now() < give_up {
-        let answer = http_client::get(web, &question, PATIENCE)?;
-        if answer.status == 200 && answer.json()?["data"]["result"][0]["value"][1] == *wanted {
+        let response = http_client::get(web, &query, TIMEOUT)?;
+        if response.status == 200 && response.json()?["data"]["result"][0]["value"][1] == *wanted {
             return Ok(());
         }
         std::thread::sleep(Duration::from_millis(10));

@@ -39,7 +39,7 @@ const CONNECTIONS: usize = 4;
 const PASSES: usize = 20;
 const SCRAPES: usize = 9;
 /// Longest wait for anything.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Measures, prints each figure once, and keeps everything.
 pub fn run() -> io::Result<()> {
@@ -52,7 +52,7 @@ pub fn run() -> io::Result<()> {
         bodies.mean_bytes()
     ));
     let process =
-        OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), PATIENCE).map_err(io::Error::other)?;
+        OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), TIMEOUT).map_err(io::Error::other)?;
     let id = process.id();
     // Connections, buffers and the log's spare segments are there before the first pass.
     let small = Bodies::of(vec![Bytes::from(small_request())]);
@@ -77,15 +77,15 @@ pub fn run() -> io::Result<()> {
     let mut scrapes = Vec::new();
     for _ in 0..SCRAPES {
         let begun = Instant::now();
-        let answer = http_client::get(process.web, "/metrics/fleet", PATIENCE)?;
+        let response = http_client::get(process.web, "/metrics/fleet", TIMEOUT)?;
         scrapes.push(millis(begun.elapsed()));
-        let samples = answer.body.split(|byte| *byte == b'\n').filter(|line| line.starts_with(b"bench_")).count();
-        if answer.status != 200 || samples != SERIES {
-            return Err(io::Error::other(format!("{} with {samples} of {SERIES} series", answer.status)));
+        let samples = response.body.split(|byte| *byte == b'\n').filter(|line| line.starts_with(b"bench_")).count();
+        if response.status != 200 || samples != SERIES {
+            return Err(io::Error::other(format!("{} with {samples} of {SERIES} series", response.status)));
         }
     }
     let scrape_ms = median(&scrapes) * 100_000.0 / SERIES as f64;
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     let figures = [
         ("metrics_admit_cpu_us_per_point", format!("{cpu_us_per_point:.3}")),
         ("metrics_kib_per_series", format!("{kib_per_series:.3}")),
@@ -100,7 +100,7 @@ fn connections(address: SocketAddr) -> io::Result<Vec<OverHttp>> {
 
 /// Waits until the server returns `points` points.
 fn wait_stored(web: SocketAddr, points: usize) -> io::Result<()> {
-    let give_up = Instant::now() + PATIENCE;
+    let give_up = Instant::now() + TIMEOUT;
     while Instant::now() < give_up {
         let accounts = ledger(web, None)?;
         let account = accounts.iter().find(|account| account.tenant == "default" && account.signal == "metrics");

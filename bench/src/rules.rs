@@ -20,7 +20,7 @@ pub const DAYS: u64 = 30;
 const SERVICES: u64 = 5;
 const RECORDS_PER_MINUTE: u64 = 4;
 const ROUNDS: usize = 3;
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Each is a rule for each service, whose number replaces `#`.
 const QUERIES: [(&str, &str); 10] = [
@@ -42,15 +42,15 @@ pub fn run(days: u64) -> io::Result<()> {
     let mut report = Report::begin("rules", dir.path());
     let collector_yaml = "  logs: { retention: 40d }\n  metrics: { retention: 40d }\n".to_owned();
     let plan = ProcessPlan { collector_yaml, ..ProcessPlan::in_dir(dir.path()) };
-    let process = OutriggerProcess::start_accepting(&plan, PATIENCE).map_err(io::Error::other)?;
+    let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
     let now_minute = SystemTime::UNIX_EPOCH.elapsed().map_err(io::Error::other)?.as_secs() / 60;
     for day in (1..=days).rev() {
         (0..SERVICES).try_for_each(|service| send_day(process.otlp_http, service, now_minute - day * 1_440))?;
     }
     // After a restart all that was sent is stored.
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
-    let mut process = OutriggerProcess::start_accepting(&plan, PATIENCE).map_err(io::Error::other)?;
-    process.wait_replayed(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
+    let mut process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
+    process.wait_replayed(TIMEOUT).map_err(io::Error::other)?;
 
     let (mut once, mut whole) = (Vec::new(), Vec::new());
     for round in 1..=ROUNDS {
@@ -59,7 +59,7 @@ pub fn run(days: u64) -> io::Result<()> {
         once.push(once_ms);
         whole.push(whole_ms);
     }
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     let (once_ms, whole_ms) = (median(&once), median(&whole));
     let figures = [
         ("rules_once_ms", format!("{once_ms:.1}")),
@@ -106,15 +106,15 @@ fn check(web: SocketAddr, since: &str) -> io::Result<(f64, u64)> {
     let mut request = json!({ "files": [{ "name": "rules.yml", "text": text }], "since": since, "first": 0 });
     let (begun, mut fired) = (Instant::now(), 0);
     while !request["first"].is_null() {
-        let mut answer = post(web, "/api/v1/rules/check", &request)?;
-        let rules = || answer["rules"].as_array().into_iter().flatten();
+        let mut response = post(web, "/api/v1/rules/check", &request)?;
+        let rules = || response["rules"].as_array().into_iter().flatten();
         if let Some(problem) =
-            rules().map(|rule| &rule["error"]).chain([&answer["problems"][0]]).find_map(Value::as_str)
+            rules().map(|rule| &rule["error"]).chain([&response["problems"][0]]).find_map(Value::as_str)
         {
             return Err(io::Error::other(format!("a rule was not run: {problem}")));
         }
         fired += rules().filter_map(|rule| rule["fired"].as_u64()).sum::<u64>();
-        request["first"] = answer["next"].take();
+        request["first"] = response["next"].take();
     }
     Ok((millis(begun.elapsed()), fired))
 }
@@ -123,11 +123,11 @@ fn check(web: SocketAddr, since: &str) -> io::Result<(f64, u64)> {
 fn post(peer: SocketAddr, path: &str, body: &Value) -> io::Result<Value> {
     let (body, begun, headers) = (body.to_string(), Instant::now(), [("content-type", "application/json")]);
     loop {
-        let answer = HttpConnection::connect(peer, PATIENCE)?.request("POST", path, &headers, body.as_bytes())?;
-        match answer.status {
-            200 => return answer.json(),
-            429 | 503 if begun.elapsed() < PATIENCE => std::thread::sleep(Duration::from_millis(200)),
-            status => return Err(io::Error::other(format!("{path} answered {status}: {}", answer.text()))),
+        let response = HttpConnection::connect(peer, TIMEOUT)?.request("POST", path, &headers, body.as_bytes())?;
+        match response.status {
+            200 => return response.json(),
+            429 | 503 if begun.elapsed() < TIMEOUT => std::thread::sleep(Duration::from_millis(200)),
+            status => return Err(io::Error::other(format!("{path} answered {status}: {}", response.text()))),
         }
     }
 }

@@ -1,9 +1,9 @@
-//! `bench spans`: what ten million spans cost, how small they become, and how soon questions about traces are answered.
+//! `bench spans`: what ten million spans cost, how small they become, and how soon queries about traces are answered.
 //!
 //! One run, on one set of files, with a collector in default configuration:
-//! 1. The traces are gone through once without a collector, to know every answer ([`known`]).
+//! 1. The traces are gone through once without a collector, to know every response ([`known`]).
 //! 2. They are sent over OTLP/HTTP on 4 connections, and the collector left alone until it has come to rest ([`crate::day`]).
-//! 3. Questions are asked one at a time, each another one, and each answer is checked ([`asking`]).
+//! 3. Queries are asked one at a time, each another one, and each answer is checked ([`asking`]).
 //! 4. A sample of the spans, as the API writes them, is compressed.
 //!
 //! Start at [`run`]; what is sent is made in [`traces`].
@@ -14,7 +14,7 @@ mod services;
 mod traces;
 mod written;
 
-use crate::day::{Asked, Day, DayRun, DaySettings, PATIENCE, mib, range_of, yesterday};
+use crate::day::{Asked, Day, DayRun, DaySettings, TIMEOUT, mib, range_of, yesterday};
 use crate::process::{peak_memory_kib_of, syncs_of};
 use crate::report::scratch_dir;
 use asking::{Asking, FIGURES};
@@ -31,7 +31,7 @@ use xxhash_rust::xxh3::Xxh3;
 const SEED: u64 = 13;
 /// Traces that agents send together, in four requests of about a thousand spans each.
 const BATCH_TRACES: u64 = 288;
-/// Different questions behind each figure.
+/// Different queries behind each figure.
 const QUESTIONS: usize = 50;
 /// When traces begin: the longest takes four seconds, and none goes beyond the day.
 const BEGINNINGS: Duration = Duration::from_secs(86_390);
@@ -53,7 +53,7 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
         bytes / spans
     ));
 
-    let process = OutriggerProcess::start_accepting(&run.plan, PATIENCE).map_err(io::Error::other)?;
+    let process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     let stored = run.store(&process, &day)?;
     run.put("spans_cpu_s_per_million", format!("{:.3}", stored.cpu_per_million));
     let asking = Asking { traces: &day.traces, known: &known, range: range_of(&day), questions: QUESTIONS };
@@ -65,7 +65,7 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
     run.compress(&process, &day, stored.size, ["spans_bytes_per_span", "spans_bytes_over_zstd19"])?;
     run.put("rss_mib_max", format!("{:.1}", mib(peak_memory_kib_of(process.id())?)));
     let syncs = syncs_of(&process, Signal::Spans)?;
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     run.end(syncs)
 }
 

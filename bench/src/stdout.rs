@@ -4,7 +4,7 @@
 //!
 //! Start at [`run`].
 
-use crate::day::{Day, DayRun, DaySettings, PATIENCE, SPAN, yesterday};
+use crate::day::{Day, DayRun, DaySettings, SPAN, TIMEOUT, yesterday};
 use crate::fleet::protobuf::{attribute, int, put_bytes, put_fixed64, put_message, put_number, put_text, text};
 use crate::fleet::random::Random;
 use crate::report::scratch_dir;
@@ -49,10 +49,10 @@ pub fn run() -> io::Result<()> {
     let mut run = DayRun::begin("stdout", "logs", &settings, scratch.path())?;
     let mut measure = |form: Form| {
         let plan = ProcessPlan { data_dir: scratch.path().join(format!("{form:?}")), ..run.plan.clone() };
-        let process = OutriggerProcess::start_accepting(&plan, PATIENCE).map_err(io::Error::other)?;
+        let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
         let stored = run.store_in(&plan.data_dir, &process, &Records { form, records, start: yesterday() })?;
         let errors = search_all(process.web, "level:error trace_id:* exception.type:*")?.records.len() as u64;
-        process.terminate(PATIENCE).map_err(io::Error::other)?;
+        process.terminate(TIMEOUT).map_err(io::Error::other)?;
         match errors == records.div_ceil(ERROR_EVERY) {
             true => Ok(stored),
             false => Err(io::Error::other(format!("{form:?}: {errors} errors were found among {records} records"))),

@@ -8,7 +8,7 @@
 //!
 //! Start at [`run`].
 
-use crate::day::{Day, DayRun, DaySettings, PATIENCE, range_of, yesterday};
+use crate::day::{Day, DayRun, DaySettings, TIMEOUT, range_of, yesterday};
 use crate::fleet::Fleet;
 use crate::logs::fleet_of;
 use crate::process::syncs_of;
@@ -59,7 +59,7 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
     let mut run = DayRun::begin("ui", "logs", &settings, settings.dir.as_deref().unwrap_or(scratch.path()))?;
     let logs = fleet_of(settings.records, yesterday());
     let spans = SpanDay::new(settings.records / LOGS_A_SPAN, yesterday());
-    let process = OutriggerProcess::start_accepting(&run.plan, PATIENCE).map_err(io::Error::other)?;
+    let process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     run.store(&process, &logs)?;
     run.store(&process, &spans)?;
     let (trace, requests) = large_trace(WATERFALL, spans.start());
@@ -80,16 +80,17 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
     look(&mut run, &measured)?;
     run.tell_memory("all of it", &process)?;
     let syncs = syncs_of(&process, Signal::Logs)?;
-    process.terminate(PATIENCE).map_err(io::Error::other)?;
+    process.terminate(TIMEOUT).map_err(io::Error::other)?;
     run.end(syncs)
 }
 
 fn send(process: &OutriggerProcess, requests: &[Vec<u8>]) -> io::Result<()> {
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE)?;
     for body in requests {
-        let answer = connection.request("POST", SpanDay::PATH, &[("content-type", "application/x-protobuf")], body)?;
-        if answer.status != 200 || !answer.body.is_empty() {
-            return Err(io::Error::other(format!("the collector answered {}: {}", answer.status, answer.text())));
+        let response =
+            connection.request("POST", SpanDay::PATH, &[("content-type", "application/x-protobuf")], body)?;
+        if response.status != 200 || !response.body.is_empty() {
+            return Err(io::Error::other(format!("the collector answered {}: {}", response.status, response.text())));
         }
     }
     Ok(())

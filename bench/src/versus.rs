@@ -3,7 +3,7 @@
 //! In each round every side starts with an empty directory, gets the same requests and goes idle, one side after the other.
 //! Then the sides take turns answering each query. The order of the sides rotates from round to round.
 //!
-//! Always true: every answer is compared with a count made from the requests, and a wrong one fails the run.
+//! Always true: every response is compared with a count made from the requests, and a wrong one fails the run.
 //!
 //! Start at [`run`].
 
@@ -113,8 +113,8 @@ fn measure(sides: &[Side], input: &Input, report: &mut Report) -> io::Result<Vec
     }
     wake_machine();
     let mut counts_ms = vec![[0.0; KINDS.len()]; sides.len()];
-    for (kind, questions) in input.questions.iter().enumerate() {
-        for (side, delay) in ask_in_turns(sides, questions, input.range, report)?.into_iter().enumerate() {
+    for (kind, queries) in input.questions.iter().enumerate() {
+        for (side, delay) in ask_in_turns(sides, queries, input.range, report)?.into_iter().enumerate() {
             counts_ms[side][kind] = delay;
         }
     }
@@ -127,11 +127,11 @@ fn measure(sides: &[Side], input: &Input, report: &mut Report) -> io::Result<Vec
     Ok(figures)
 }
 
-/// Returns each side's median in milliseconds. No query is asked twice, so a cache of answers would not help.
-fn ask_in_turns(sides: &[Side], questions: &[Question], range: TimeRange, report: &mut Report) -> io::Result<Vec<f64>> {
+/// Returns each side's median in milliseconds. No query is asked twice, so a cache of responses would not help.
+fn ask_in_turns(sides: &[Side], queries: &[Question], range: TimeRange, report: &mut Report) -> io::Result<Vec<f64>> {
     let mut connections = sides.iter().map(Side::connect).collect::<io::Result<Vec<_>>>()?;
     let mut delays = vec![Vec::new(); sides.len()];
-    for (number, question) in questions.iter().enumerate() {
+    for (number, question) in queries.iter().enumerate() {
         let mut times = Vec::new();
         for turn in (0..sides.len()).map(|place| (place + number) % sides.len()) {
             let side = &sides[turn];

@@ -220,8 +220,8 @@ impl CacheProxyConfig {
             check.refuse(&["cache.scripts.memory"], "short scripts would be stopped", "at least 1MiB");
         }
         self.check_durable(check);
-        if let Some(Err(mistake)) = self.backend.url.as_deref().map(BackendUrl::parse) {
-            check.refuse(&["cache.backend.url"], mistake, "redis://[user[:password]@]host[:port][/database]");
+        if let Some(Err(error)) = self.backend.url.as_deref().map(BackendUrl::parse) {
+            check.refuse(&["cache.backend.url"], error, "redis://[user[:password]@]host[:port][/database]");
         }
         let is_encrypted = self.backend.url.as_ref().is_some_and(|url| url.starts_with("rediss://"));
         if self.backend.ca_file.is_some() && !is_encrypted {
@@ -283,8 +283,8 @@ impl CacheProxyConfig {
 
     fn check_services(&self, check: &mut Check<'_>) {
         for (index, service) in self.services.iter().enumerate() {
-            let mut refuse = |field: &str, mistake: String, allowed: &str| {
-                check.refuse(&[&format!("cache.services[{index}].{field}")], mistake, allowed);
+            let mut refuse = |field: &str, error: String, allowed: &str| {
+                check.refuse(&[&format!("cache.services[{index}].{field}")], error, allowed);
             };
             if self.services.iter().take(index).any(|other| other.name == service.name) {
                 refuse("name", format!("{:?} is listed twice", service.name), "one entry for each service");

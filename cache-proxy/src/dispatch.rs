@@ -66,7 +66,7 @@ impl Workers {
     pub(crate) async fn take(&mut self, arrival: Arrival) {
         self.next = (self.next + 1) % self.ways.len().max(1);
         if let Some(way) = self.ways.get(self.next) {
-            basics::carry_on(way.send(arrival).await.map_err(|_| "closed"), "the process stops");
+            basics::ignore_error(way.send(arrival).await.map_err(|_| "closed"), "the process stops");
         }
     }
 }

@@ -131,7 +131,7 @@ impl Connection {
     async fn read(&mut self, responder: &mut Responder, at_least: usize) -> bool {
         if !responder.make_room(at_least) {
             responder.out.reply(responder.session.protocol()).error(NO_MEMORY_FOR_REQUEST);
-            basics::carry_on(self.send(responder).await, "the connection is closed either way");
+            basics::ignore_error(self.send(responder).await, "the connection is closed either way");
             return false;
         }
         if responder.reader.len() > UNCHARGED_BYTES {

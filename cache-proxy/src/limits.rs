@@ -31,9 +31,9 @@ pub(crate) const LONG_REQUEST_BYTES: usize = 256 * 1024;
 pub(crate) const SCRIPT_EFFORT: usize = 50;
 /// How often a client that waits for its tenant's engine checks whether it should be told `BUSY`.
 pub(crate) const BUSY_POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// Messages that wait for a client which does not read them. At the ceiling it is disconnected, as by Redis.
+/// Messages that wait for a client which does not read them. At the limit it is disconnected, as by Redis.
 pub(crate) const MAIL_BYTES_MAX: usize = 32 * 1024 * 1024;
-/// What commands between `MULTI` and `EXEC` may take. At the ceiling the transaction is refused.
+/// What commands between `MULTI` and `EXEC` may take. At the limit the transaction is refused.
 pub(crate) const TRANSACTION_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// How long a client may go without reading any byte of a reply. Then it is disconnected.
 pub(crate) const WRITE_STALLED: Duration = Duration::from_secs(30);
@@ -49,7 +49,7 @@ pub(crate) const BODY_BYTES_MAX: u64 = 16 * basics::MIB;
 /// Keys of one batch over HTTP: they are read and written in one step, while others wait.
 pub(crate) const BATCH_KEYS_MAX: usize = 10_000;
 /// Values that one batch gets, together. With more it is refused, and nothing of it is carried out.
-pub(crate) const BATCH_ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
+pub(crate) const BATCH_RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Longest wait for a value that another caller computes. A caller that wants to wait longer asks again.
 pub(crate) const LEASE_WAIT_MAX: Duration = Duration::from_secs(30);
 /// How often a waiting caller polls for that value.
@@ -60,7 +60,7 @@ pub(crate) const LEASE_BACKEND_POLL_INTERVAL_MAX: Duration = Duration::from_mill
 pub(crate) const ERROR_MESSAGE_BYTES_MAX: usize = 1_024;
 /// Most hot keys that one request lists. A higher limit is refused.
 pub(crate) const HOT_KEYS_LISTED_MAX: usize = 100;
-/// Connections to one node for HTTP reads, and as many for HTTP writes. At the ceiling requests wait, up to their timeout.
+/// Connections to one node for HTTP reads, and as many for HTTP writes. At the limit requests wait, up to their timeout.
 pub(crate) const POOLED_CONNECTIONS_MAX: usize = 16;
 /// A pooled connection that has carried a longer request or reply is closed, which frees its buffers.
 pub(crate) const POOLED_BUFFER_BYTES_MAX: usize = 256 * 1024;
@@ -72,7 +72,7 @@ pub(crate) const LOGGED_KEY_BYTES_MAX: usize = 200;
 pub(crate) const DURABLE_SEGMENT_BYTES: u64 = 16 * basics::MIB;
 /// Longest entry of this log. Longer changes are cut into several.
 pub(crate) const DURABLE_ENTRY_BYTES: usize = 32 * 1024 * 1024;
-/// Disk space that this log may take, or four times cache.memory. At the ceiling writes to durable keys are refused
+/// Disk space that this log may take, or four times cache.memory. At the limit writes to durable keys are refused
 /// until a rewrite, for which twice cache.memory is kept in reserve, has trimmed the log.
 pub(crate) const DURABLE_LOG_BYTES: u64 = 4 * basics::GIB;
 /// What the log may take beyond twice its last rewrite before it is rewritten again.
@@ -80,11 +80,11 @@ pub(crate) const CHECKPOINT_BYTES: u64 = 64 * basics::MIB;
 const _: () = assert!(CHECKPOINT_BYTES >= DURABLE_SEGMENT_BYTES * 4 && CHECKPOINT_BYTES * 4 <= DURABLE_LOG_BYTES);
 /// What one step of a rewrite copies, while the tenant's clients wait: about a millisecond.
 pub(crate) const REWRITE_BYTES: usize = 512 * 1024;
-/// Requests that one client may have in flight on its dedicated connection. At the ceiling its next ones wait in the kernel.
+/// Requests that one client may have in flight on its dedicated connection. At the limit its next ones wait in the kernel.
 pub(crate) const DEDICATED_PIPELINE_MAX: usize = 10_000;
-/// Replies that one client may have asked for and not read, estimated from its recent ones. At the ceiling its next requests wait.
+/// Replies that one client may have asked for and not read, estimated from its recent ones. At the limit its next requests wait.
 pub(crate) const ASKED_BYTES_MAX: usize = 8 * 1024 * 1024;
-/// Each byte of a pipeline raises that ceiling by this much. Many clients read nothing until they have written a whole pipeline,
+/// Each byte of a pipeline raises that limit by this much. Many clients read nothing until they have written a whole pipeline,
 /// and the part of it that is not sent on waits in memory.
 pub(crate) const ASKED_BYTES_PER_SENT_BYTE: usize = 64;
 /// While this much waits for a client, its dedicated connection is not read. One more read then needs no reservation.
@@ -127,18 +127,18 @@ pub(crate) const SPLIT_BYTES_MAX: usize = 16 * 1024 * 1024;
 pub(crate) const SPLIT_NAMED_BYTES_MAX: usize = 32 * 1024;
 /// `CLIENT TRACKING ON` requests of one client of a cluster, which are kept for its connections to new nodes.
 pub(crate) const TRACKING_REQUESTS_MAX: usize = 16;
-/// Reads that a new client may have in flight on multiplexed connections. Each reply allows one more, up to the ceilings above.
+/// Reads that a new client may have in flight on multiplexed connections. Each reply allows one more, up to the limits above.
 pub(crate) const FIRST_READS_MAX: u64 = 2;
 /// Reads that may wait on the connection for clients that have closed their side. Further ones get an error, because the backend would
 /// hold their replies in its memory.
 pub(crate) const LAST_READS_MAX: usize = 256;
 /// Requests that a client must send one at a time, after a deep pipeline, before it is multiplexed again.
 pub(crate) const SINGLE_REQUESTS: u32 = 100;
-/// Requests that may wait for a multiplexed connection. At the ceiling each client sends one at a time.
+/// Requests that may wait for a multiplexed connection. At the limit each client sends one at a time.
 pub(crate) const BACKLOG_BYTES: usize = 1024 * 1024;
 /// A longer request goes over a dedicated connection, so that other clients do not wait behind it.
 pub(crate) const MULTIPLEXED_REQUEST_BYTES_MAX: usize = 32 * 1024;
-/// Multiplexed connections whose tasks are about to start. At the ceiling clients get an error.
+/// Multiplexed connections whose tasks are about to start. At the limit clients get an error.
 pub(crate) const CONNECTIONS_STARTING_MAX: usize = 256;
 /// How often a cluster may send a request elsewhere.
 pub(crate) const REDIRECTS_MAX: u8 = 5;
@@ -184,6 +184,6 @@ pub(crate) const HOT_KEYS_FADE: Duration = Duration::from_secs(60);
 /// How long a client may take for the TLS handshake.
 pub(crate) const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the end of a TLS connection may wait for the other side.
-pub(crate) const CLOSE_PATIENCE: Duration = Duration::from_secs(1);
+pub(crate) const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Defragmentation pauses this long after a step while clients wait for the engine.
 pub(crate) const DEFRAGMENT_PAUSE: Duration = Duration::from_millis(1);

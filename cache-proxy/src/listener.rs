@@ -62,7 +62,7 @@ impl RespListener {
 
     async fn greet(&self, stream: TcpStream, peer: SocketAddr, cache: &Arc<Cache>, workers: &mut Workers) {
         // Replies are written whole; waiting to fill a packet only delays them.
-        basics::carry_on(stream.set_nodelay(true), "slower, not wrong");
+        basics::ignore_error(stream.set_nodelay(true), "slower, not wrong");
         let local = stream.local_addr().unwrap_or(peer);
         let Ok(mut stream) = stream.into_std() else { return };
         match cache.places.take_soon(peer).await {
@@ -73,7 +73,7 @@ impl RespListener {
             None => {
                 cache.clients.note_refused();
                 let refusal = b"-ERR max number of clients reached\r\n";
-                basics::carry_on(stream.write_all(refusal), "the connection is closed either way");
+                basics::ignore_error(stream.write_all(refusal), "the connection is closed either way");
             }
         }
     }

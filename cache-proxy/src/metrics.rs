@@ -26,7 +26,7 @@ pub enum Metric {
     RemovedKeys,
     /// Memory of keys.
     Bytes,
-    /// Its ceiling.
+    /// Its limit.
     BytesLimit,
     /// Requests to a backend.
     BackendRequests,

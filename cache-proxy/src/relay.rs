@@ -243,7 +243,7 @@ impl Relay {
             self.client.note_time(&self.seconds, &self.tenant_seconds, since.elapsed());
         }
         let has_stalled = !was_stalled && self.stalled_since.is_some();
-        let may_go_on = has_relayed || has_stalled || (has_sent && (is_waiting || self.dedicated.is_active));
+        let may_continue = has_relayed || has_stalled || (has_sent && (is_waiting || self.dedicated.is_active));
         if let Some(input) = input
             && let Poll::Ready(read) = pin!(self.stream.read_buf(input)).poll(context)
         {
@@ -254,7 +254,7 @@ impl Relay {
         if self.client.mailbox.poll(context).is_ready() {
             return Poll::Ready(Ok(false));
         }
-        if may_go_on { Poll::Ready(Ok(true)) } else { self.poll_deadlines(context).map(Ok) }
+        if may_continue { Poll::Ready(Ok(true)) } else { self.poll_deadlines(context).map(Ok) }
     }
 
     /// Writes replies until there are none or the client takes no more. Tells whether any byte was written or discarded.

@@ -2,7 +2,7 @@
 //!
 //! TLS may buffer written bytes, so a writer must flush when it has written everything.
 
-use crate::limits::{CLOSE_PATIENCE, HANDSHAKE_TIMEOUT, PEER_CHECK_INTERVAL};
+use crate::limits::{CLOSE_TIMEOUT, HANDSHAKE_TIMEOUT, PEER_CHECK_INTERVAL};
 use service::tls::Tls;
 use std::io;
 use std::pin::{Pin, pin};
@@ -99,8 +99,8 @@ impl Stream {
     /// Closes gracefully: without a close notification the peer would treat the end of a TLS connection as an attack.
     pub(crate) async fn close(mut self) {
         if self.is_encrypted() {
-            let closed = timeout(CLOSE_PATIENCE, self.shutdown()).await;
-            basics::carry_on(closed, "the connection ends either way");
+            let closed = timeout(CLOSE_TIMEOUT, self.shutdown()).await;
+            basics::ignore_error(closed, "the connection ends either way");
         }
     }
 }

@@ -110,7 +110,7 @@ impl Service<Request<Body>> for WebApp {
             let metrics = app.metrics.clone();
             let is_session = request.extensions().get::<Caller>().is_some_and(|caller| caller.proof == Proof::Session);
             let mut response = app.answer(request).await;
-            // Shared caches know that an answer to a token is private, but not that an answer to a cookie is.
+            // Shared caches know that a response to a token is private, but not that a response to a cookie is.
             if is_session {
                 response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
             }

@@ -1,6 +1,6 @@
 //! Connects the collector to its bucket.
 //!
-//! A mistake that the store reports, such as a wrong key, ends the start. A store that is away does not: the collector
+//! An error that the store reports, such as a wrong key, ends the start. A store that is away does not: the collector
 //! takes in and answers what it can, and checks the store when it is back.
 
 pub(crate) mod adopt;

@@ -4,7 +4,7 @@ mod metrics;
 
 use crate::config::ForwardSettings;
 use crate::error::CollectorError;
-use alerts::{AlertReceivers, AlertSender, RuleBook, RulesResources, RulesRunner, RulesSettings, SavedRulesRunner};
+use alerts::{AlertReceivers, Notifier, RuleRegistry, RulesResources, RulesRunner, RulesSettings, SavedRulesRunner};
 use api::NameIndexes;
 use api::{Api, ApiState, ViewStore};
 use api_core::state::SignalStore;
@@ -12,7 +12,7 @@ use api_core::state::{MetricStores, QueryState};
 use basics::{Clock, Disk, MemoryBudget};
 use engine::retention::{RetentionRule, RetentionRules, RetentionSettings};
 use forwarder::{ForwardResources, ForwardRoute, Forwarder};
-use live_series::FleetSettings;
+use live_series::LiveSeriesSettings;
 use maintenance::{Maintenance, Merger, Sealing, StorePlan};
 use metric_store::MetricStore;
 use metrics::MetricsSettings;
@@ -23,7 +23,7 @@ use pipeline::{
 };
 use receivers::OtlpReceiver;
 use record_store::{PartSettings, RebuildReport, RecordStore, StoreCheck};
-use scheduler::ApiSettings;
+use scheduler::QuerySettings;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -51,10 +51,10 @@ pub(crate) struct ComponentSettings {
     pub(crate) wal_budget_bytes: u64,
     /// The retention in it is replaced by that of each signal.
     pub(crate) ingest: IngestSettings,
-    pub(crate) api: ApiSettings,
+    pub(crate) api: QuerySettings,
     pub(crate) logs: StorageSettings,
     pub(crate) spans: StorageSettings,
-    pub(crate) metrics: FleetSettings,
+    pub(crate) metrics: LiveSeriesSettings,
     pub(crate) metrics_retention: RetentionSettings,
     pub(crate) retention_rules: BTreeMap<Telemetry, Vec<RetentionRule>>,
     pub(crate) rules: RulesSettings,
@@ -109,7 +109,7 @@ pub(crate) struct Components {
     /// The forwarding routes, one per destination and signal.
     pub(crate) forwarded: Vec<Arc<ForwardRoute>>,
     pub(crate) alert_receivers: AlertReceivers,
-    pub(crate) book: Arc<RuleBook>,
+    pub(crate) book: Arc<RuleRegistry>,
     pub(crate) views: Arc<ViewStore>,
     /// What answers lack of other collectors.
     pub(crate) missing: Arc<engine::MissingData>,
@@ -151,7 +151,7 @@ pub(crate) struct Workers {
     pub(crate) maintenance: Maintenance,
     pub(crate) merger: Merger,
     /// The threads that evaluate rules, and the task that sends alerts.
-    pub(crate) rules: (RulesRunner, AlertSender, SavedRulesRunner),
+    pub(crate) rules: (RulesRunner, Notifier, SavedRulesRunner),
     pub(crate) forwarders: Vec<Forwarder>,
     /// Only with a bucket.
     pub(crate) sharing: Option<crate::bucket::share::Sharing>,
@@ -179,7 +179,7 @@ pub fn check_data(
 
 /// Verifies the files of silences and saved rules. Gives the name of each, and its number of entries or its damage.
 pub fn check_alerting_files(disk: &dyn Disk, data_dir: &Path) -> [(&'static str, Result<usize, String>); 2] {
-    RuleBook::check(disk, data_dir)
+    RuleRegistry::check(disk, data_dir)
 }
 
 /// Rebuilds damaged indexes in the stores of a data directory, which must not be in use. A signal without a store gives
@@ -230,7 +230,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
         .with_metrics(metrics.ingest.clone(), metrics.fleet.clone(), metrics.history.clone())
         .with_counts(metrics.fleet.clone(), metrics.history.clone());
     let otlp = OtlpReceiver::new(logs.ingest.clone(), spans.ingest.clone(), metrics.ingest.clone());
-    let query_settings = ApiSettings { query_memory_bytes, ..settings.api };
+    let query_settings = QuerySettings { query_memory_bytes, ..settings.api };
     let places = [&logs, &spans]
         .map(|open| RecordBackupSource { store: open.store.clone(), store_dir: store_dir(open.signal()) });
     let (mut forwarders, mut forwarded) = (Vec::new(), Vec::new());
@@ -258,7 +258,7 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let (data_dir, external_labels) = (settings.data_dir, settings.rules.external.labels.clone());
     let backup = Arc::new(DataBackup::new(disk.clone(), data_dir.clone(), log.clone(), places.into(), metric_source));
     let book =
-        Arc::new(RuleBook::open(settings.rules.tenant.clone(), external_labels, &disk, &data_dir, clock.clone()));
+        Arc::new(RuleRegistry::open(settings.rules.tenant.clone(), external_labels, &disk, &data_dir, clock.clone()));
     let places = RulesResources {
         disk,
         data_dir,

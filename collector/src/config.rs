@@ -22,10 +22,10 @@ pub use rules::RulesConfig;
 use crate::components::{ComponentSettings, StorageSettings};
 use basics::{KIB, TenantName};
 use engine::retention::RetentionSettings;
-use live_series::FleetSettings;
+use live_series::LiveSeriesSettings;
 use maintenance::Sealing;
 use pipeline::{IngestSettings, Telemetry};
-use scheduler::ApiSettings;
+use scheduler::QuerySettings;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigDuration, ConfigSize, ListenAddress};
@@ -241,7 +241,7 @@ impl Default for StorageConfig {
 impl Default for MetricsConfig {
     fn default() -> Self {
         MetricsConfig {
-            series: FleetSettings::default().series_max,
+            series: LiveSeriesSettings::default().series_max,
             resource_labels: Vec::new(),
             retention: ConfigDuration(IngestSettings::default().retention),
             retention_rules: Vec::new(),
@@ -252,7 +252,7 @@ impl Default for MetricsConfig {
 
 impl Default for QueryConfig {
     fn default() -> Self {
-        let settings = ApiSettings::default();
+        let settings = QuerySettings::default();
         QueryConfig {
             timeout: ConfigDuration(settings.query_timeout),
             memory: ConfigSize(settings.query_memory_bytes),
@@ -324,14 +324,14 @@ impl CollectorConfig {
                 mask: self.mask.settings()?.map(Arc::new),
                 ..IngestSettings::default()
             },
-            api: ApiSettings {
+            api: QuerySettings {
                 query_timeout: self.query.timeout.0.max(Duration::from_millis(1)),
                 query_memory_bytes: self.query.memory.0,
                 query_threads: usize::from(self.query.concurrency),
             },
             logs: self.logs.settings(),
             spans: self.traces.settings(),
-            metrics: FleetSettings {
+            metrics: LiveSeriesSettings {
                 series_max: self.metrics.series,
                 resource_labels: self.metrics.resource_labels.iter().map(|key| key.as_str().into()).collect(),
             },

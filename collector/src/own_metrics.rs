@@ -1,9 +1,9 @@
 //! Stores the process's own metrics like those of any sender, under the tenant `_self`, like its own log records.
 
-use basics::{Clock, TenantId, carry_on};
+use basics::{Clock, TenantId, ignore_error};
 use bytes::Bytes;
 use codecs::inflate::Coding;
-use live_series::FleetMetrics;
+use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::{LabelSet, NAME_LABEL, SeriesNumber};
 use pipeline::{Format, Ingest, IngestRequest};
@@ -19,7 +19,7 @@ const INTERVAL: Duration = Duration::from_secs(15);
 /// The registry they are read from, and the stores they are written to.
 pub(crate) struct OwnMetrics {
     pub(crate) registry: Registry,
-    pub(crate) fleet: Arc<FleetMetrics>,
+    pub(crate) fleet: Arc<LiveSeries>,
     pub(crate) history: Arc<MetricStore>,
     /// The admission of metrics.
     pub(crate) ingest: Arc<Ingest>,
@@ -65,7 +65,7 @@ impl OwnMetrics {
         let (tenant, format, coding) = (TenantId::SELF, Format::Json, Coding::Identity);
         let request = IngestRequest { tenant, format, coding, raw: vec![body.clone()], plain: body, reservation };
         self.ingest.admit(request, |verdict| {
-            carry_on(verdict, "the next round sends it again");
+            ignore_error(verdict, "the next round sends it again");
         });
     }
 

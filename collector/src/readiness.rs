@@ -9,7 +9,7 @@
 //! A replay does not cause a 503: Kubernetes removes a pod that is not ready from its Service, so senders could not
 //! reach a collector that can accept their telemetry.
 
-use basics::{Disk, MIB, carry_on};
+use basics::{Disk, MIB, ignore_error};
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
 use pipeline::{LogView, ReplayProgress, TelemetryLog};
@@ -30,7 +30,7 @@ pub(crate) struct Readiness {
     publisher: Option<Publisher>,
 }
 
-/// The inputs of the answer.
+/// The inputs of the response.
 struct ReadinessFacts {
     /// Each component that is not ready, and what it waits for.
     waiting: Vec<(String, String)>,
@@ -55,7 +55,7 @@ impl Readiness {
 
     pub(crate) fn answer(&self) -> Response<ResponseBody> {
         let waiting = self.health.reasons().into_iter().map(|(part, reason)| (part.to_owned(), reason));
-        let free_bytes = carry_on(self.disk.free_bytes(&self.data_dir), "failed writes will reveal a missing disk");
+        let free_bytes = ignore_error(self.disk.free_bytes(&self.data_dir), "failed writes will reveal a missing disk");
         let refusal = wal_reason(&self.log.view()).map(|reason| ("wal".to_owned(), reason.to_owned()));
         let ReplayProgress { is_replaying, replayed_entries, entries } = self.log.replay_progress();
         let waiting = waiting.chain(refusal).collect();

@@ -111,7 +111,7 @@ impl Threads {
         writer(&self.publisher, "publish files", move || of_files.run_files())?;
         writer(&self.publisher, "publish log", move || {
             if let Err(error) = publisher.run_log() {
-                basics::carry_on(
+                basics::ignore_error(
                     failure.try_send(error.into()).map_err(|_| "gone"),
                     "the collector is stopping already",
                 );
@@ -194,7 +194,7 @@ fn feed_stores(store_writer: &StoreWriter, log: &TelemetryLog, failure: mpsc::Se
         Ok(report) => report,
         Err(source) => {
             let sent = failure.try_send(CollectorError::Replay(source)).map_err(|_| "gone");
-            basics::carry_on(sent, "the collector is stopping already");
+            basics::ignore_error(sent, "the collector is stopping already");
             return;
         }
     };

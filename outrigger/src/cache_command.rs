@@ -84,8 +84,8 @@ pub(crate) async fn run(command: CacheCommand) -> Result<(), Failure> {
             crate::print(&hot_text(&ask(&args.connection, &path, &json!({})).await?))
         }
         CacheCommand::Get(args) => {
-            let answer = ask(&args.connection, "/v1/batch", &json!({ "get": [args.key] })).await?;
-            match &answer["values"][&args.key] {
+            let response = ask(&args.connection, "/v1/batch", &json!({ "get": [args.key] })).await?;
+            match &response["values"][&args.key] {
                 Value::String(text) => crate::print(&format!("{text}\n")),
                 Value::Null => Err(Failure::unavailable(format!("there is no string value under {:?}", args.key))),
                 bytes => crate::print(&format!("{bytes}\n")),
@@ -153,9 +153,9 @@ fn size(bytes: u64) -> String {
     basics::ByteSize(bytes).rounded()
 }
 
-fn hot_text(answer: &Value) -> String {
+fn hot_text(response: &Value) -> String {
     let mut text = format!("{:>9}  {:<6}  {:>8}  key\n", "frequency", "type", "size");
-    for hot in answer["keys"].as_array().into_iter().flatten() {
+    for hot in response["keys"].as_array().into_iter().flatten() {
         let key = hot["key"].as_str().unwrap_or_default();
         text.push_str(&format!(
             "{:>9}  {:<6}  {:>8}  {}\n",

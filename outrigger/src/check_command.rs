@@ -1,4 +1,4 @@
-//! `outrigger check`: reports every mistake in the configuration and in rule files without starting, and runs unit
+//! `outrigger check`: reports every error in the configuration and in rule files without starting, and runs unit
 //! tests for rules. With `--since` it then runs the rules over stored data ([`past`]).
 
 mod past;
@@ -22,7 +22,7 @@ pub(crate) struct CheckArgs {
     past: PastArgs,
 }
 
-/// The files of a check that found no mistake.
+/// The files of a check that found no error.
 #[derive(Debug)]
 struct Checked {
     /// What to print.
@@ -74,7 +74,7 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
 
 /// Suggests `--config` to users who named a configuration file without it.
 fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
-    // The mistake of a file whose first key is not that of a rule file.
+    // The error of a file whose first key is not that of a rule file.
     if let ([file], true) = (files, failure.message.contains("; allowed: groups\n")) {
         let tip = format!("name a configuration file with --config: outrigger check --config {}", file.display());
         failure.message.push_str(&format!("\n  tip: {tip}"));
@@ -83,7 +83,7 @@ fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
 }
 
 fn passed(before: String, report: collector::RulesReport, config: Option<OutriggerConfig>) -> Result<Checked, Failure> {
-    let found = match report.mistakes {
+    let found = match report.errors {
         0 => return Ok(Checked { text: before + &report.text, rule_files: report.texts, config }),
         1 => "1 mistake or failed test".to_owned(),
         count => format!("{count} mistakes or failed tests"),

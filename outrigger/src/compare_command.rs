@@ -68,7 +68,7 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
     ];
     let mut parameters = args.times.parameters();
     parameters.extend(given.into_iter().filter_map(|(name, value)| Some((name, value?))));
-    // A mistake is underlined only where it is clear which query has it.
+    // An error is underlined only where it is clear which query has it.
     let query = args.among.xor(args.selected).unwrap_or_default();
     let json = get(&args.connection.resolve(), path, &parameters, &query).await?;
     let response: Compared = decode(&json)?;

@@ -159,7 +159,7 @@ impl OutriggerConfig {
     /// location.
     fn check_listeners(&self, check: &mut Check<'_>) {
         // Invalid credentials were left out. Reporting them as missing would only be a consequence of the first error.
-        if check.is_mistaken("security.token_file") || check.is_mistaken("security.client_certificates") {
+        if check.is_invalid("security.token_file") || check.is_invalid("security.client_certificates") {
             return;
         }
         for (key, address) in self.listeners() {
@@ -311,7 +311,7 @@ pub(crate) fn load(args: &ConfigArgs) -> Result<Loaded, Failure> {
     };
     match service::config::load(path, &|name| std::env::var(name).ok()) {
         Ok(config) => Ok(Loaded { config, source: Source::File(path.to_owned()) }),
-        Err(mistakes) => Err(Failure::of_mistakes("the configuration", &mistakes)),
+        Err(errors) => Err(Failure::of_errors("the configuration", &errors)),
     }
 }
 

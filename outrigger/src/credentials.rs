@@ -4,7 +4,7 @@ use crate::config::{ClientCertificateConfig, OutriggerConfig};
 use crate::failure::Failure;
 use basics::TenantName;
 use service::auth::{Auth, CertificateRule, TokenFile};
-use service::config::Mistakes;
+use service::config::ValidationErrors;
 use service::limits::RELOAD_INTERVAL;
 use service::tls::{Tls, TlsError, TlsFiles};
 use service::{Guard, Shutdown, Tenants};
@@ -26,8 +26,7 @@ impl Credentials {
         let tokens = match &security.token_file {
             None => None,
             Some(path) => {
-                let file =
-                    TokenFile::open(path).map_err(|mistakes| Failure::of_mistakes("the token file", &mistakes))?;
+                let file = TokenFile::open(path).map_err(|errors| Failure::of_errors("the token file", &errors))?;
                 Some(Arc::new(file))
             }
         };
@@ -71,7 +70,7 @@ impl Credentials {
             let again = self.clone();
             // The files may be on a slow disk, and the event loop must not block.
             let looked = tokio::task::spawn_blocking(move || again.reload_if_changed()).await;
-            basics::carry_on(looked, "the files are checked again soon");
+            basics::ignore_error(looked, "the files are checked again soon");
         }
     }
 
@@ -85,17 +84,17 @@ impl Credentials {
     }
 }
 
-fn log_token_reload(tokens: &TokenFile, reloaded: Result<bool, Mistakes>) {
+fn log_token_reload(tokens: &TokenFile, reloaded: Result<bool, ValidationErrors>) {
     let file = tokens.path().display().to_string();
     let file = file.as_str();
     match reloaded {
         Ok(false) => {}
         Ok(true) => tracing::info!(file, tokens = tokens.count(), "token file read again"),
-        Err(mistakes) => {
-            let mistakes = mistakes.to_string();
+        Err(errors) => {
+            let errors = errors.to_string();
             tracing::error!(
                 file,
-                mistakes = mistakes.as_str(),
+                errors = errors.as_str(),
                 "changed token file not loaded; the old tokens stay in effect"
             );
         }

@@ -104,7 +104,7 @@ fn body_of(args: &DeleteArgs) -> Value {
     body
 }
 
-/// The result of a dry run. An incomplete answer is a failure, because its count is too low.
+/// The result of a dry run. An incomplete response is a failure, because its count is too low.
 fn counted(response: &DeleteResponse) -> Result<String, Failure> {
     let matched = response.matched;
     if let Some(reason) = follow::incomplete_text(&response.cut_short) {

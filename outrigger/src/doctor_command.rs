@@ -62,24 +62,24 @@ impl Finding {
 /// `outrigger doctor`
 pub(crate) async fn run(args: DoctorArgs) -> Result<(), Failure> {
     let loaded = config::load(&args.config)?;
-    let mut worst = section("machine", &machine::look(&loaded.config))?;
+    let mut worst = section("machine", &machine::check(&loaded.config))?;
     worst |= section("addresses", &machine::addresses(&loaded.config))?;
-    let sign_in = sign_in::look(&loaded.config).await;
+    let sign_in = sign_in::check(&loaded.config).await;
     if !sign_in.is_empty() {
         worst |= section("sign-in", &sign_in)?;
     }
     let connection = args.connection.resolve_for(&loaded.config);
-    let found = telemetry::look(&connection, &args.since).await;
+    let found = telemetry::check(&connection, &args.since).await;
     worst |= section(&format!("what services sent within {}", args.since), &found)?;
-    let alerts = alerts::look(&loaded.config, &connection).await;
+    let alerts = alerts::check(&loaded.config, &connection).await;
     if !alerts.is_empty() {
         worst |= section("rules and alerts", &alerts)?;
     }
-    let bucket = bucket::look(&connection).await;
+    let bucket = bucket::check(&connection).await;
     if !bucket.is_empty() {
         worst |= section("bucket", &bucket)?;
     }
-    let retention = retention::look(&connection).await;
+    let retention = retention::check(&connection).await;
     if !retention.is_empty() {
         section("retention", &retention)?;
     }

@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Longer than a query or a pull may take at the server, so that the server's own answer arrives first.
-const ANSWER_DEADLINE: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What differs between the services, for messages and limits.
@@ -36,7 +36,7 @@ pub(crate) struct ServiceKind {
     /// The scopes that a token for it needs.
     pub(crate) scopes: &'static str,
     /// The largest answer that is read whole.
-    pub(crate) answer_bytes_max: usize,
+    pub(crate) response_bytes_max: usize,
 }
 
 /// A connection to one service.
@@ -100,12 +100,12 @@ impl Endpoint {
         }
     }
 
-    /// Posts JSON, and returns when the head of the answer has arrived.
+    /// Posts JSON, and returns when the head of the response has arrived.
     pub(crate) async fn post(&self, path: &str, json: impl Into<Bytes>) -> Result<Response<Incoming>, Failure> {
         self.send(self.request("POST", path).header(header::CONTENT_TYPE, "application/json"), json.into()).await
     }
 
-    /// Sends a request, and returns when the head of the answer has arrived.
+    /// Sends a request, and returns when the head of the response has arrived.
     pub(crate) async fn send(
         &self,
         request: http::request::Builder,
@@ -113,15 +113,15 @@ impl Endpoint {
     ) -> Result<Response<Incoming>, Failure> {
         let request = request.body(Full::new(body));
         let request = request.map_err(|error| Failure::usage(format!("the request cannot be built: {error}")))?;
-        let response = tokio::time::timeout(ANSWER_DEADLINE, self.client.request(request)).await;
+        let response = tokio::time::timeout(RESPONSE_TIMEOUT, self.client.request(request)).await;
         response.map_err(|_| self.late())?.map_err(|error| self.unreachable(&error))
     }
 
-    /// Reads an answer whole. An empty body is `null`.
+    /// Reads a response whole. An empty body is `null`.
     pub(crate) async fn json(&self, response: Response<Incoming>) -> Result<Value, Failure> {
         let (host, status) = (&self.host, response.status());
-        let body = Limited::new(response.into_body(), self.kind.answer_bytes_max).collect();
-        let body = tokio::time::timeout(ANSWER_DEADLINE, body).await.map_err(|_| self.late())?;
+        let body = Limited::new(response.into_body(), self.kind.response_bytes_max).collect();
+        let body = tokio::time::timeout(RESPONSE_TIMEOUT, body).await.map_err(|_| self.late())?;
         let body = body.map_err(|error| Failure::unavailable(format!("the answer of {host} broke off: {error}")))?;
         match body.to_bytes() {
             body if body.is_empty() => Ok(Value::Null),
@@ -141,11 +141,12 @@ impl Endpoint {
     }
 
     /// Turns a refusal into a message for the user. `more` is appended to the reason that the service gave.
-    pub(crate) fn refusal(&self, status: StatusCode, answer: &Value, more: &str) -> Failure {
+    pub(crate) fn refusal(&self, status: StatusCode, response: &Value, more: &str) -> Failure {
         let (host, ServiceKind { name, scopes, .. }) = (&self.host, self.kind);
         // The services, OTLP and the Prometheus API put the reason in different places.
-        let reason =
-            [&answer["error"]["message"], &answer["message"], &answer["error"]].into_iter().find_map(Value::as_str);
+        let reason = [&response["error"]["message"], &response["message"], &response["error"]]
+            .into_iter()
+            .find_map(Value::as_str);
         let reason = reason.map_or_else(
             || format!("no reason given; is this the port of a {name}?"),
             |text| escaped(text).to_string(),
@@ -163,7 +164,7 @@ impl Endpoint {
                 file.display()
             )),
             (StatusCode::FORBIDDEN, _)
-                if ErrorBody::deserialize(answer).is_ok_and(|body| body.error.code == "scope") =>
+                if ErrorBody::deserialize(response).is_ok_and(|body| body.error.code == "scope") =>
             {
                 Failure::credential(format!("{text}\n  {how_to_get_one}"))
             }
@@ -174,7 +175,7 @@ impl Endpoint {
     }
 
     fn late(&self) -> Failure {
-        Failure::unavailable(format!("no answer from {} in {ANSWER_DEADLINE:?}", self.host))
+        Failure::unavailable(format!("no answer from {} in {RESPONSE_TIMEOUT:?}", self.host))
     }
 
     fn unreachable(&self, error: &HttpClientError) -> Failure {

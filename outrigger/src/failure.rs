@@ -2,7 +2,7 @@
 
 use basics::{ErrorClass, error_chain};
 use service::ExitCode;
-use service::config::Mistakes;
+use service::config::ValidationErrors;
 use std::error::Error;
 
 /// A message and an exit code (docs/operations/exit-codes.md).
@@ -40,7 +40,7 @@ impl Failure {
         self.exit_code == Failure::unavailable(String::new()).exit_code
     }
 
-    /// A file of the operator has mistakes.
+    /// A file of the operator has errors.
     pub(crate) fn invalid(message: String) -> Failure {
         Failure::with(ExitCode::of(ErrorClass::Invalid), message)
     }
@@ -55,11 +55,11 @@ impl Failure {
         Failure::with(ExitCode::of(class), error_chain(error))
     }
 
-    /// Every mistake in a file, one per line.
-    pub(crate) fn of_mistakes(what: &str, mistakes: &Mistakes) -> Failure {
-        let count = mistakes.list().len();
+    /// Every error in a file, one per line.
+    pub(crate) fn of_errors(what: &str, errors: &ValidationErrors) -> Failure {
+        let count = errors.list().len();
         let noun = if count == 1 { "mistake" } else { "mistakes" };
-        Failure::with(ExitCode::of(mistakes.class()), format!("{what} has {count} {noun}:\n{mistakes}"))
+        Failure::with(ExitCode::of(errors.class()), format!("{what} has {count} {noun}:\n{errors}"))
     }
 
     fn with(code: ExitCode, message: String) -> Failure {

@@ -99,7 +99,7 @@ fn warn_unless_written(result: std::io::Result<()>, what: &str) {
     }
 }
 
-/// Asks until the answer is final, or patience is lost.
+/// Asks until the response is final, or patience is lost.
 async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value), Failure> {
     let length = args.length.or(args.at.is_none().then_some(LENGTH_DEFAULT));
     let pause = (length.unwrap_or(LENGTH_DEFAULT).0 / 20).clamp(PAUSES.0, PAUSES.1);

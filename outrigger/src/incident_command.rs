@@ -187,6 +187,6 @@ struct Temporary(PathBuf);
 impl Drop for Temporary {
     fn drop(&mut self) {
         let removed = std::fs::remove_file(&self.0).or_else(|_| std::fs::remove_dir_all(&self.0));
-        basics::carry_on(removed, "it was renamed, or holds nothing that is needed");
+        basics::ignore_error(removed, "it was renamed, or holds nothing that is needed");
     }
 }

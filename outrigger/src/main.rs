@@ -128,7 +128,7 @@ fn run(line: CommandLine) -> Result<(), Failure> {
 fn print_parser_message(error: clap::Error) -> std::process::ExitCode {
     let words: Vec<String> = std::env::args_os().map(|word| word.to_string_lossy().into_owned()).collect();
     let error = command_line::tips::explained(error, &words);
-    basics::carry_on(error.print(), "the exit code says it too");
+    basics::ignore_error(error.print(), "the exit code says it too");
     if error.use_stderr() { ExitCode::Usage.into() } else { ExitCode::Fine.into() }
 }
 

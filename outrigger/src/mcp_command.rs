@@ -1,6 +1,6 @@
 //! `outrigger mcp`: the Model Context Protocol over standard input and output, for editors.
 //!
-//! It passes each line to a collector's `/api/mcp` and prints the answer, so the tools exist once. Every request gets an
+//! It passes each line to a collector's `/api/mcp` and prints the response, so the tools exist once. Every request gets an
 //! answer, also while the collector is away, and nothing but answers is printed.
 
 use crate::connection::ConnectionArgs;
@@ -68,7 +68,7 @@ pub(crate) async fn run(args: McpArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The answer to a message; `None` for a notification.
+/// The response to a message; `None` for a notification.
 async fn answer(endpoint: Arc<Endpoint>, message: Value, negotiated: Value) -> Option<Value> {
     let outcome = pass_on(&endpoint, &message, &negotiated).await;
     let id = if message.is_object() { message.get("method").and(message.get("id"))? } else { &Value::Null };

@@ -47,20 +47,22 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
     let mut parameters = vec![("query", query.clone())];
     parameters.extend(args.times.moments());
     parameters.extend(args.step.map(|step| ("step", step)));
-    let answer = get(&connection, "/api/v1/query_range", &parameters, query).await?;
+    let response = get(&connection, "/api/v1/query_range", &parameters, query).await?;
     let columns = if io::stdout().is_terminal() { terminal_columns() } else { WIDTH_DEFAULT };
-    let has_histograms = list(&answer["data"], "result").iter().any(histograms::is_one);
+    let has_histograms = list(&response["data"], "result").iter().any(histograms::is_one);
     let mut percentiles = Value::Null;
     if has_histograms && !args.json {
         parameters[0].1 = histograms::percentiles_query(query);
         percentiles = get(&connection, "/api/v1/query_range", &parameters, &parameters[0].1).await?;
     }
-    print(&answer, args.json, |answer| drawn(answer, columns) + &histograms::drawn(answer, &percentiles, columns))?;
-    let notes: Vec<&Value> = ["warnings", "infos"].into_iter().flat_map(|key| list(&answer, key)).collect();
+    print(&response, args.json, |response| {
+        drawn(response, columns) + &histograms::drawn(response, &percentiles, columns)
+    })?;
+    let notes: Vec<&Value> = ["warnings", "infos"].into_iter().flat_map(|key| list(&response, key)).collect();
     for told in &notes {
         note(&escaped(told.as_str().unwrap_or_default()));
     }
-    match list(&answer["data"], "result").len() {
+    match list(&response["data"], "result").len() {
         0 if !notes.is_empty() => note("the result is empty"),
         0 => note(&mistyped(&connection, query).await.unwrap_or_else(|| NO_SERIES.to_owned())),
         count if count > SERIES_MAX && has_histograms => {
@@ -101,25 +103,25 @@ fn first_metric(query: &str) -> Option<&str> {
 
 /// Lists all metrics with their types and help texts.
 async fn names(connection: &Connection, as_json: bool) -> Result<(), Failure> {
-    let answer = get(connection, "/api/v1/metadata", &[], "").await?;
-    let rows = |answer: &Value| {
-        let metrics = answer["data"].as_object().into_iter().flatten();
+    let response = get(connection, "/api/v1/metadata", &[], "").await?;
+    let rows = |response: &Value| {
+        let metrics = response["data"].as_object().into_iter().flatten();
         let rows = metrics.map(|(name, said)| {
             let text = |key: &str| escaped(said[0][key].as_str().unwrap_or_default());
             format!("{:9} {}  {}\n", text("type"), escaped(name), text("help"))
         });
         rows.collect::<String>()
     };
-    print(&answer, as_json, rows)?;
-    if answer["data"].as_object().is_none_or(serde_json::Map::is_empty) {
+    print(&response, as_json, rows)?;
+    if response["data"].as_object().is_none_or(serde_json::Map::is_empty) {
         note("no metric has come in; docs/metrics.md says how services send them");
     }
     Ok(())
 }
 
 /// The chart of the series that have floats, and a line for each with its figures.
-fn drawn(answer: &Value, columns: usize) -> String {
-    let floats = list(&answer["data"], "result").iter().filter(|series| series["values"].is_array());
+fn drawn(response: &Value, columns: usize) -> String {
+    let floats = list(&response["data"], "result").iter().filter(|series| series["values"].is_array());
     let floats: Vec<&Value> = floats.collect();
     let shared = shared_labels(&floats);
     let lines: Vec<Line> = floats.iter().take(SERIES_MAX).map(|series| line_of(series, &shared)).collect();

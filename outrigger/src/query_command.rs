@@ -53,7 +53,7 @@ pub(crate) struct QueryArgs {
     connection: ConnectionArgs,
 }
 
-/// Runs the query and prints the answer.
+/// Runs the query and prints the response.
 pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     let client = ApiClient::of(&args.connection.resolve(), "/api/v1/logs/query")?;
     let mut body = json!({ "q": args.query, "why": true });

@@ -228,8 +228,8 @@ fn of_subscription(topic: &str, subscription: &str) -> String {
 }
 
 async fn topics(args: TopicsArgs) -> Result<(), Failure> {
-    let answer = args.connection.client()?.call(Call::get("/topics")).await?;
-    let topics = view::list(&answer, "topics");
+    let response = args.connection.client()?.call(Call::get("/topics")).await?;
+    let topics = view::list(&response, "topics");
     if args.json { print(&view::lines(topics)) } else { print(&view::topics(topics)) }.map(drop)
 }
 
@@ -249,9 +249,9 @@ async fn publish(args: PublishArgs) -> Result<(), Failure> {
     ];
     let path = format!("/topics/{}/messages", encoded(&args.topic));
     let headers = headers.into_iter().filter_map(|(name, text)| Some((name, text?))).collect();
-    let answer = args.connection.client()?.call(Call { method: "POST", path, headers, body: payload }).await?;
-    let duplicate = if answer["duplicate"] == true { " (it was there already)" } else { "" };
-    print(&format!("{} {}{duplicate}\n", answer["sequence"], view::text(&answer["id"]))).map(drop)
+    let response = args.connection.client()?.call(Call { method: "POST", path, headers, body: payload }).await?;
+    let duplicate = if response["duplicate"] == true { " (it was there already)" } else { "" };
+    print(&format!("{} {}{duplicate}\n", response["sequence"], view::text(&response["id"]))).map(drop)
 }
 
 fn read_input() -> Result<Vec<u8>, Failure> {
@@ -272,8 +272,8 @@ async fn pull(args: PullArgs) -> Result<(), Failure> {
     let client = args.connection.client()?;
     let path = of_subscription(&args.topic, &args.subscription);
     let asked = json!({ "max_messages": args.limit, "wait_ms": args.wait });
-    let answer = client.call(Call::post(format!("{path}/pull"), &asked)).await?;
-    let messages = view::list(&answer, "messages");
+    let response = client.call(Call::post(format!("{path}/pull"), &asked)).await?;
+    let messages = view::list(&response, "messages");
     if messages.is_empty() {
         eprintln!("outrigger: there are no messages");
         return Ok(());
@@ -314,13 +314,13 @@ async fn tail(args: TailArgs) -> Result<(), Failure> {
 async fn dead(args: DeadArgs) -> Result<(), Failure> {
     let path = of_subscription(&args.topic, &args.subscription);
     let call = Call::get(&format!("{path}/dead-letters?limit={}", args.limit));
-    let answer = args.connection.client()?.call(call).await?;
-    let letters = view::list(&answer, "dead_letters");
+    let response = args.connection.client()?.call(call).await?;
+    let letters = view::list(&response, "dead_letters");
     if letters.is_empty() {
         eprintln!("outrigger: there are no dead letters");
     }
     if args.json { print(&view::lines(letters)) } else { print(&view::dead_letters(letters)) }?;
-    if !answer["next"].is_null() {
+    if !response["next"].is_null() {
         eprintln!("outrigger: there are more; ask for them with --limit");
     }
     Ok(())
@@ -333,17 +333,17 @@ async fn redrive(args: RedriveArgs) -> Result<(), Failure> {
         (None, false) => json!({ "sequences": args.sequences }),
     };
     let path = format!("{}/dead-letters/redrive", of_subscription(&args.topic, &args.subscription));
-    let answer = args.connection.client()?.call(Call::post(path, &which)).await?;
-    let ttl = match answer["ttl_removed"].as_u64() {
+    let response = args.connection.client()?.call(Call::post(path, &which)).await?;
+    let ttl = match response["ttl_removed"].as_u64() {
         None | Some(0) => String::new(),
         Some(count) => format!(" ({count} had a time to live, which no longer applies)"),
     };
-    print(&format!("{} sent back{ttl}\n", answer["count"])).map(drop)
+    print(&format!("{} sent back{ttl}\n", response["count"])).map(drop)
 }
 
 async fn routes(args: RoutesArgs) -> Result<(), Failure> {
-    let answer = args.connection.client()?.call(Call::get("/routes")).await?;
-    let routes = view::list(&answer, "routes");
+    let response = args.connection.client()?.call(Call::get("/routes")).await?;
+    let routes = view::list(&response, "routes");
     if routes.is_empty() {
         eprintln!("outrigger: there are no routes; queue.rabbitmq in the configuration makes them");
     }
@@ -352,8 +352,8 @@ async fn routes(args: RoutesArgs) -> Result<(), Failure> {
 
 async fn retake(args: RetakeArgs) -> Result<(), Failure> {
     let call = Call::post("/routes/retake".to_owned(), &json!({ "queue": args.queue }));
-    let answer = args.connection.client()?.call(call).await?;
-    print(&format!("{} handed over again\n", answer["count"])).map(drop)
+    let response = args.connection.client()?.call(call).await?;
+    print(&format!("{} handed over again\n", response["count"])).map(drop)
 }
 
 /// Prints a result; `false` when the pipe is closed, as with `head`.

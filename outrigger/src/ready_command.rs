@@ -12,7 +12,7 @@ const ANY_SERVICE: ServiceKind = ServiceKind {
     url_option: "--url",
     url_examples: "http://127.0.0.1:7070, or port 7071 for the cache-proxy and 7072 for the queue-bridge",
     scopes: "query",
-    answer_bytes_max: 64 * 1024,
+    response_bytes_max: 64 * 1024,
 };
 
 /// `outrigger ready`
@@ -28,10 +28,10 @@ pub(crate) async fn run(args: ConnectionArgs) -> Result<(), Failure> {
     }
 }
 
-/// The state of a service, with a line for each reason. `None` if this is not an answer of `/readyz`.
-fn state(answer: &Value) -> Option<String> {
-    let mut lines = vec![answer["status"].as_str()?.to_owned()];
-    let reasons = ["waiting_for", "degraded"].into_iter().filter_map(|key| answer[key].as_object()).flatten();
+/// The state of a service, with a line for each reason. `None` if this is not a response of `/readyz`.
+fn state(response: &Value) -> Option<String> {
+    let mut lines = vec![response["status"].as_str()?.to_owned()];
+    let reasons = ["waiting_for", "degraded"].into_iter().filter_map(|key| response[key].as_object()).flatten();
     lines.extend(reasons.map(|(name, why)| format!("  {name}: {}", why.as_str().unwrap_or_default())));
     Some(lines.iter().map(|line| escaped(line).to_string()).collect::<Vec<_>>().join("\n"))
 }

@@ -275,7 +275,7 @@ fn readable(dir: &Path) -> String {
 fn print_start(facts: &StartFacts) {
     let mut stdout = std::io::stdout().lock();
     let written = stdout.write_all(facts.text().as_bytes()).and_then(|()| stdout.flush());
-    basics::carry_on(written, "standard output is closed; the process runs anyway");
+    basics::ignore_error(written, "standard output is closed; the process runs anyway");
     let collector = facts.collector.as_ref().map(|collector| collector.addresses);
     let web = collector.map(|addresses| addresses.web).or(facts.reader.as_ref().map(|reader| reader.web));
     tracing::info!(

@@ -248,17 +248,17 @@ pub(crate) async fn get(
     ApiClient::of(connection, &format!("{path}{question}"))?.get(query).await
 }
 
-pub(crate) fn print(answer: &Value, as_json: bool, render: impl FnOnce(&Value) -> String) -> Result<(), Failure> {
-    let text = if as_json { json_line(answer, io::stdout().is_terminal()) } else { render(answer) };
+pub(crate) fn print(response: &Value, as_json: bool, render: impl FnOnce(&Value) -> String) -> Result<(), Failure> {
+    let text = if as_json { json_line(response, io::stdout().is_terminal()) } else { render(response) };
     crate::print(&text)?;
-    if let Some(text) = Completeness::deserialize(answer).ok().as_ref().and_then(follow::incomplete_text) {
+    if let Some(text) = Completeness::deserialize(response).ok().as_ref().and_then(follow::incomplete_text) {
         note(&text);
     }
     Ok(())
 }
 
-pub(crate) fn list<'a>(answer: &'a Value, key: &str) -> &'a [Value] {
-    answer[key].as_array().map_or(&[], Vec::as_slice)
+pub(crate) fn list<'a>(response: &'a Value, key: &str) -> &'a [Value] {
+    response[key].as_array().map_or(&[], Vec::as_slice)
 }
 
 const TRACES: [&str; 7] = ["trace", "begun", "took", "spans", "errors", "service", "name"];

@@ -6,10 +6,8 @@ use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
 use http::{HeaderValue, StatusCode, header};
 use queue_engine::QueueError;
-use schemars::JsonSchema;
-use serde::Serialize;
+use service::CollectError;
 use service::api_error::{ErrorBody, ErrorDetails};
-use service::{CollectError, Refusal, ResponseBody};
 
 /// The message that callers get when the disk fails.
 const DISK_FAILED: &str = "the queue cannot use its disk at the moment";

@@ -1,8 +1,8 @@
 //! Request bodies: read whole, up to a limit, with memory reserved as they arrive.
 
-use crate::answers::{off_loop, unwritable};
 use crate::api_error::ApiError;
 use crate::limits::SETTINGS_BYTES_MAX;
+use crate::responses::{off_loop, unwritable};
 use axum::body::Body;
 use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, MemoryBudget, Reservation};

@@ -1,11 +1,11 @@
 //! Lists, redrives and deletes dead letters.
 
-use crate::answers;
 use crate::api_error::ApiError;
 use crate::body;
 use crate::durable::{blocking, durable_off_loop};
 use crate::limits::PAGE_BYTES_MAX;
 use crate::message_json::{MessageBody, MessageSchema};
+use crate::responses;
 use crate::routes::{ApiState, READ_ERRORS, Routes, Target, WRITE_ERRORS, on_subscription};
 use crate::topics::{PageParams, Params};
 use axum::Json;
@@ -81,9 +81,9 @@ async fn list(State(state): State<ApiState>, target: Target, params: Params) -> 
     let turn = share.page_turn().await;
     let (dead_letters, next) = blocking(move || engine.dead_letters(target.subscription(), from, most)).await?;
     let bytes = dead_letters.iter().map(|letter| letter.message.stored_len() as u64).sum();
-    let answer = answers::json(&share.answers, bytes, DeadLetters { dead_letters, next }).await;
+    let response = responses::json(&share.answers, bytes, DeadLetters { dead_letters, next }).await;
     drop(turn);
-    answer
+    response
 }
 
 /// Selects dead letters. Exactly one field is required, so an empty body changes nothing.

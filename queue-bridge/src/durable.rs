@@ -2,7 +2,7 @@
 
 use crate::api_error::ApiError;
 use crate::limits::DURABLE_DEADLINE;
-use basics::{ErrorClass, carry_on};
+use basics::{ErrorClass, ignore_error};
 use queue_engine::{QueueError, WhenDurable};
 use tokio::sync::oneshot;
 
@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 pub(crate) async fn durable<T>(operation: impl FnOnce(WhenDurable) -> Result<T, QueueError>) -> Result<T, ApiError> {
     let (sender, receiver) = oneshot::channel();
     let done = move |outcome| {
-        carry_on(sender.send(outcome).map_err(|_| "gone"), "the caller has gone; the change is kept");
+        ignore_error(sender.send(outcome).map_err(|_| "gone"), "the caller has gone; the change is kept");
     };
     let value = operation(Box::new(done))?;
     wait_for(receiver).await?;
@@ -23,7 +23,7 @@ pub(crate) async fn durable_off_loop<T: Send + 'static>(
 ) -> Result<T, ApiError> {
     let (sender, receiver) = oneshot::channel();
     let done = move |outcome| {
-        carry_on(sender.send(outcome).map_err(|_| "gone"), "the caller has gone; the change is kept");
+        ignore_error(sender.send(outcome).map_err(|_| "gone"), "the caller has gone; the change is kept");
     };
     let value = blocking(move || operation(Box::new(done))).await?;
     wait_for(receiver).await?;

@@ -4,7 +4,6 @@
 //!
 //! Start at [`QueueBridge::prepare`] for start-up, at `routes` for the API.
 
-mod answers;
 mod api_error;
 mod app;
 mod body;
@@ -25,6 +24,7 @@ mod publish;
 mod pull;
 mod push;
 mod rabbitmq;
+mod responses;
 mod routes;
 mod settle;
 mod subscriptions;

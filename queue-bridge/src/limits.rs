@@ -1,4 +1,4 @@
-//! Ceilings of the API, and what happens at each of them.
+//! Limits of the API, and what happens at each of them.
 
 use basics::{KIB, MIB};
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub(crate) const PULL_MESSAGES: usize = 10;
 pub(crate) const PULL_BYTES_MAX: u64 = 16 * MIB;
 /// Messages of sampled traces that are tracked at once while consumers hold them. Further ones get no consumer span.
 pub(crate) const TRACED_WORK_MAX: usize = 10_000;
-/// Pulls that may wait at once. Further ones get an empty answer immediately.
+/// Pulls that may wait at once. Further ones get an empty response immediately.
 pub(crate) const WAITING_PULLS_MAX: usize = 10_000;
 /// Receipts of one request.
 pub(crate) const RECEIPTS_MAX: usize = 10_000;

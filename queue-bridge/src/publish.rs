@@ -1,6 +1,5 @@
 //! Publishing: one message as a plain request body or as a CloudEvent, or many at once.
 
-use crate::answers::{off_loop, unwritable};
 use crate::api_error::ApiError;
 use crate::body::{self, WholeBody};
 use crate::bounded_json::{List, Object};
@@ -8,13 +7,14 @@ use crate::cloud_events::{self, BinaryEvent, PREFIX};
 use crate::durable::{blocking, wait_for};
 use crate::limits::{BODY_BYTES_MAX, INLINE_BYTES_MAX};
 use crate::message_json::is_json;
+use crate::responses::{off_loop, unwritable};
 use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, boxed, on_topic};
 use crate::trace_headers::{TRACE_HEADERS, trace_name};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use basics::{TenantName, Timestamp, carry_on};
+use basics::{TenantName, Timestamp, ignore_error};
 use bytes::Bytes;
 use http::{HeaderMap, Method, StatusCode, header};
 use queue_engine::limits::{HEADERS_MAX, PUBLISH_MESSAGES_MAX};
@@ -454,7 +454,7 @@ pub(crate) async fn publish_durably(
 ) -> Result<Verdicts, ApiError> {
     let (sender, receiver) = oneshot::channel();
     let done = move |outcome| {
-        carry_on(sender.send(outcome).map_err(|_| "gone"), "the publisher has gone; what is stored stays stored");
+        ignore_error(sender.send(outcome).map_err(|_| "gone"), "the publisher has gone; what is stored stays stored");
     };
     let began = state.clock.now();
     let bytes: u64 = messages.iter().map(|message| message.payload.len() as u64 + overhead_bytes(message)).sum();

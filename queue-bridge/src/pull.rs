@@ -1,16 +1,16 @@
 //! Pulling: messages with a lease, now or as soon as there are some.
 
-use crate::answers;
 use crate::api_error::ApiError;
 use crate::body;
 use crate::cloud_events::{StructuredEvent, to_structured};
 use crate::durable::blocking;
 use crate::limits::{DURABLE_DEADLINE, PULL_BYTES_MAX, PULL_MESSAGES, WAIT_MAX};
 use crate::message_json::{MessageBody, MessageSchema};
+use crate::responses;
 use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
 use axum::extract::{Request, State};
 use axum::response::Response;
-use basics::{ErrorClass, TenantName, carry_on};
+use basics::{ErrorClass, TenantName, ignore_error};
 use http::Method;
 use queue_engine::{Action, Delivery, PullRequest, Pulled, SubscriptionNumber};
 use schemars::JsonSchema;
@@ -116,7 +116,7 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     let share = state.shares.of(&target.tenant);
     let request = PullRequest {
         messages_max: asked.max_messages.unwrap_or(PULL_MESSAGES),
-        // An answer that can never fit would be refused at every pull.
+        // A response that can never fit would be refused at every pull.
         bytes_max: PULL_BYTES_MAX.min(share.answers.limit_bytes() / 8),
         lease: asked.lease_ms.map(Duration::from_millis),
     };
@@ -127,17 +127,17 @@ async fn pull(State(state): State<ApiState>, target: Target, mut request: Reques
     let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
     state.traces.pulled(target.subscription(), &deliveries);
     let shown = Shown { deliveries, format: asked.format, topic: target.topic.to_string() };
-    let answer = if caller.is_some_and(|caller| caller.may_still(Scope::Queue)) {
-        answers::json(&share.answers, bytes, Deliveries { messages: shown }).await
+    let response = if caller.is_some_and(|caller| caller.may_still(Scope::Queue)) {
+        responses::json(&share.answers, bytes, Deliveries { messages: shown }).await
     } else {
         Err(ApiError::new(ErrorClass::Forbidden, "forbidden", "the token was revoked while this pull waited"))
     };
-    if answer.is_err() {
+    if response.is_err() {
         // They were never delivered, so the next pull gets them and no attempt is counted.
         let released = state.engine.settle(target.subscription(), receipts, Box::new(|_| ()));
-        carry_on(released, "they come back when their lease ends");
+        ignore_error(released, "they come back when their lease ends");
     }
-    answer
+    response
 }
 
 /// Pulls for an API caller, and waits for messages if a waiting slot is free.
@@ -214,7 +214,7 @@ pub(crate) async fn pull_now(
     loop {
         let (sender, receiver) = oneshot::channel();
         let done = move |outcome| {
-            carry_on(sender.send(outcome).map_err(|_| "gone"), "the consumer has gone; its lease will end");
+            ignore_error(sender.send(outcome).map_err(|_| "gone"), "the consumer has gone; its lease will end");
         };
         let engine = state.engine.clone();
         let pull = move || engine.pull(subscription, request, Box::new(done));

@@ -7,13 +7,13 @@
 //!
 //! Start at [`Pusher::run`].
 
-use crate::answers::off_loop;
 use crate::cloud_events::{encoded, event_attributes, to_structured};
 use crate::durable::{blocking, durable};
 use crate::limits::PULL_BYTES_MAX;
 use crate::metrics::PushCounts;
 use crate::outage::OutageDetector;
 use crate::pull::{PullOutcome, pull_now};
+use crate::responses::off_loop;
 use crate::routes::ApiState;
 use crate::tenant_shares::TenantShare;
 use crate::trace_headers::{TRACE_PARENT, TRACE_STATE, trace_name};
@@ -53,7 +53,7 @@ const DEAD_LETTER_WAIT: Duration = Duration::from_secs(1);
 /// How long requests may go on after shutdown begins.
 const STOP_GRACE: Duration = Duration::from_secs(1);
 /// Bytes of a response that are kept as the reason for a failure.
-const ANSWER_BYTES_MAX: usize = 200;
+const RESPONSE_BYTES_MAX: usize = 200;
 
 /// Pushes for all subscriptions that have a webhook.
 pub(crate) struct Pusher {
@@ -124,7 +124,7 @@ impl Pusher {
         }
         let ended = async { while tasks.join_next().await.is_some() {} };
         let in_time = tokio::time::timeout(STOP_GRACE, ended).await;
-        basics::carry_on(in_time, "what is on its way is handed out again when its lease ends");
+        basics::ignore_error(in_time, "what is on its way is handed out again when its lease ends");
     }
 
     fn push(&self, target: NotedSubscription, webhook: Webhook) -> Arc<Push> {
@@ -216,7 +216,7 @@ impl Push {
             // Others need the memory for the moment.
             let release = vec![(receipt, Action::Release)];
             let released = self.state.engine.settle(self.target.as_ref(), release, Box::new(|_| ()));
-            basics::carry_on(released, "the message is handed out again when its lease ends");
+            basics::ignore_error(released, "the message is handed out again when its lease ends");
             return;
         };
         let work = self.state.traces.handed_out(self.target.as_ref(), &delivery, DeliveryStep::Push);
@@ -407,14 +407,14 @@ async fn judge(response: Response<Incoming>, end: Instant) -> Outcome {
     let retry_after = response.headers().get(header::RETRY_AFTER).and_then(|value| value.to_str().ok()?.parse().ok());
     let (mut body, mut bytes) = (response.into_body(), Vec::new());
     let read = async {
-        while bytes.len() < ANSWER_BYTES_MAX
+        while bytes.len() < RESPONSE_BYTES_MAX
             && let Some(Ok(frame)) = body.frame().await
         {
-            bytes.extend(frame.into_data().unwrap_or_default().iter().take(ANSWER_BYTES_MAX));
+            bytes.extend(frame.into_data().unwrap_or_default().iter().take(RESPONSE_BYTES_MAX));
         }
     };
-    basics::carry_on(tokio::time::timeout_at(end, read).await, "the status says enough");
-    let said: String = String::from_utf8_lossy(&bytes).chars().take(ANSWER_BYTES_MAX).collect();
+    basics::ignore_error(tokio::time::timeout_at(end, read).await, "the status says enough");
+    let said: String = String::from_utf8_lossy(&bytes).chars().take(RESPONSE_BYTES_MAX).collect();
     let error = format!("HTTP {}: {}", status.as_u16(), said.trim()).trim_end_matches(": ").to_owned();
     match status {
         StatusCode::UNSUPPORTED_MEDIA_TYPE => Outcome::Refused { error },

@@ -47,7 +47,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(3);
 /// How long the broker may take to accept a connection. A starting broker may accept it and stay silent.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(10);
-/// How often the connection is checked while waiting for an answer.
+/// How often the connection is checked while waiting for a response.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// How long a connection may take to close gracefully.
 const CLOSE_DEADLINE: Duration = Duration::from_millis(500);
@@ -252,7 +252,7 @@ impl Route {
             Way::Out(route) => outbound::run(self, route, &connection).await,
         };
         let closed = tokio::time::timeout(CLOSE_DEADLINE, connection.close(200, "OK".into())).await;
-        basics::carry_on(closed, "the broker notices by its heartbeat");
+        basics::ignore_error(closed, "the broker notices by its heartbeat");
         outcome
     }
 }

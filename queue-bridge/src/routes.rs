@@ -66,7 +66,7 @@ impl Api {
         Api { router: router.with_state(state.clone()), state }
     }
 
-    /// Answers one request; never fails, since every failure has an answer.
+    /// Answers one request; never fails, since every failure has a response.
     pub(crate) async fn answer(&self, request: Request<Body>) -> Response<ResponseBody> {
         // The router allocates and clones more than a publish itself does, so the most frequent request bypasses it.
         if let Some(target) = Target::of_publish(&request) {
@@ -81,9 +81,9 @@ impl Api {
     }
 }
 
-/// Converts an answer of axum into one of the server.
-pub(crate) fn boxed(answer: axum::response::Response) -> Response<ResponseBody> {
-    answer.map(|body| body.map_err(BoxError::from).boxed_unsync())
+/// Converts a response of axum into one of the server.
+pub(crate) fn boxed(response: axum::response::Response) -> Response<ResponseBody> {
+    response.map(|body| body.map_err(BoxError::from).boxed_unsync())
 }
 
 /// Generates the document that the queue-bridge serves at `/api/v1/openapi.json`.

@@ -1,11 +1,11 @@
 //! Settles pulled messages: ack, nack, release, extend or reject.
 
-use crate::answers::off_loop;
 use crate::api_error::ApiError;
 use crate::body;
 use crate::bounded_json::List;
 use crate::durable::{durable, durable_off_loop};
 use crate::limits::{INLINE_BYTES_MAX, INLINE_RECEIPTS_MAX, RECEIPTS_MAX, SETTLE_BYTES_MAX};
+use crate::responses::off_loop;
 use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
 use axum::extract::{Request, State};
 use axum::response::Response;

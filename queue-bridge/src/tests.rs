@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod api;
-mod ceilings;
+mod at_limits;
 mod cloud_events;
 mod harness;
 mod openapi;

@@ -1,11 +1,11 @@
 //! Lists, shows, sets and deletes topics, and browses their messages without consuming them.
 
-use crate::answers;
 use crate::api_error::ApiError;
 use crate::body;
 use crate::durable::{blocking, durable};
 use crate::limits::{PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
 use crate::message_json::{MessageBody, MessageSchema};
+use crate::responses;
 use crate::routes::{ApiState, READ_ERRORS, Routes, Target, Tenant, WRITE_ERRORS, on_topic};
 use crate::subscriptions::SubscriptionBody;
 use axum::extract::rejection::QueryRejection;
@@ -159,7 +159,7 @@ async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<R
         Ok(views.iter().map(|view| TopicBody::new(view, now)).collect::<Vec<TopicBody>>())
     });
     let topics = topics.await?;
-    answers::json(&share.answers, topics.iter().map(TopicBody::bytes).sum(), Topics { topics }).await
+    responses::json(&share.answers, topics.iter().map(TopicBody::bytes).sum(), Topics { topics }).await
 }
 
 /// `GET …/topics/{topic}`.
@@ -167,7 +167,7 @@ async fn show(State(state): State<ApiState>, target: Target) -> Result<Response,
     let share = state.shares.of(&target.tenant);
     let _turn = share.page_turn().await;
     let topic = TopicBody::new(&state.engine.topic(&target.tenant, &target.topic)?, state.clock.now());
-    answers::json(&share.answers, topic.bytes(), topic).await
+    responses::json(&share.answers, topic.bytes(), topic).await
 }
 
 /// `PUT …/topics/{topic}`.
@@ -235,7 +235,7 @@ async fn browse(State(state): State<ApiState>, target: Target, params: Params) -
     let turn = share.page_turn().await;
     let Page { messages, next } = blocking(move || engine.browse(&target.tenant, &target.topic, from, most)).await?;
     let bytes = messages.iter().map(|message| message.stored_len() as u64).sum();
-    let answer = answers::json(&share.answers, bytes, Messages { messages, next }).await;
+    let response = responses::json(&share.answers, bytes, Messages { messages, next }).await;
     drop(turn);
-    answer
+    response
 }

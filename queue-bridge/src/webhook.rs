@@ -11,7 +11,7 @@ use std::time::Duration;
 
 /// Most requests of one subscription at once.
 const CONCURRENCY_MAX: usize = 100;
-/// Longest time for an answer.
+/// Longest time for a response.
 const TIMEOUT_MAX: Duration = Duration::from_secs(600);
 
 /// Pushes messages to a webhook as CloudEvents. 2xx acknowledges a message, 415 makes it a dead letter, and any other status is a

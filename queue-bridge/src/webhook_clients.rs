@@ -1,4 +1,4 @@
-//! HTTP clients for webhooks, with a ceiling on idle connections.
+//! HTTP clients for webhooks, with a limit on idle connections.
 //!
 //! The pool of the library limits connections for each host, and callers can name any number of hosts. So each client here keeps one
 //! connection to one URL, and the number of idle clients is limited.

@@ -1,6 +1,6 @@
 //! Backups of running services under load. Each is restored, and compared with what had been acknowledged before it began.
 
-use crate::cache::Typist;
+use crate::cache::RespClient;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -52,9 +52,9 @@ fn get(counter: &AtomicU64) -> u64 {
 }
 
 fn post(queue: &mut HttpConnection, path: &str, body: &Value) -> Value {
-    let answer = queue.request("POST", &format!("{TOPIC}/{path}"), &[], body.to_string().as_bytes()).unwrap();
-    assert!(answer.status < 300, "{}", answer.text());
-    answer.json().unwrap()
+    let response = queue.request("POST", &format!("{TOPIC}/{path}"), &[], body.to_string().as_bytes()).unwrap();
+    assert!(response.status < 300, "{}", response.text());
+    response.json().unwrap()
 }
 
 /// Pulls and acknowledges messages, and returns their numbers.
@@ -74,9 +74,9 @@ fn load_queue(address: SocketAddr, load: &Load) {
     while !load.is_over.load(Ordering::SeqCst) {
         let id = get(&load.published).to_string();
         let headers = [("idempotency-key", id.as_str())];
-        let answer = queue.request("POST", &format!("{TOPIC}/messages"), &headers, &[b'x'; MESSAGE_BYTES]).unwrap();
-        assert!([201, 503].contains(&answer.status), "{}", answer.text());
-        load.published.fetch_add(u64::from(answer.status == 201), Ordering::SeqCst);
+        let response = queue.request("POST", &format!("{TOPIC}/messages"), &headers, &[b'x'; MESSAGE_BYTES]).unwrap();
+        assert!([201, 503].contains(&response.status), "{}", response.text());
+        load.published.fetch_add(u64::from(response.status == 201), Ordering::SeqCst);
         if get(&load.published) >= get(&load.settled) + BACKLOG + 10 && get(&load.settled) + 10 <= get(&load.kept_from)
         {
             load.settled.fetch_add(consume(&mut queue, 10).len() as u64, Ordering::SeqCst);
@@ -85,7 +85,7 @@ fn load_queue(address: SocketAddr, load: &Load) {
 }
 
 fn load_cache(address: SocketAddr, load: &Load) {
-    let mut cache = Typist::to(address);
+    let mut cache = RespClient::to(address);
     while !load.is_over.load(Ordering::SeqCst) {
         let number = get(&load.written);
         let value = format!("{number}:{}", "x".repeat(VALUE_BYTES));
@@ -152,7 +152,7 @@ fn check_backups(count: usize, data_dir: &Path, [queue, cache]: [SocketAddr; 2],
             let messages: BTreeSet<u64> = batches.flatten().collect();
             assert_eq!((kept_from..published).find(|number| !messages.contains(number)), None, "a message is lost");
             assert_eq!(messages.range(..settled).next(), None, "a settled message is back");
-            let mut cache = Typist::to(restored.cache_resp());
+            let mut cache = RespClient::to(restored.cache_resp());
             for number in written - KEYS..written {
                 let value = cache.say(&format!("get key{}", number % KEYS));
                 assert!(value.split_once(':').unwrap().0.parse::<u64>().unwrap() >= number, "write {number} is lost");
@@ -206,7 +206,7 @@ fn a_restore_changes_nothing_unless_the_archive_is_whole_and_keeps_the_earlier_d
     let said = String::from_utf8_lossy(&compressed.stderr);
     assert!(said.is_ascii() && said.contains("compressed"), "{said}");
     let process = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
-    assert_eq!(Typist::to(process.cache_resp()).say("set kept 1"), "OK");
+    assert_eq!(RespClient::to(process.cache_resp()).say("set kept 1"), "OK");
     assert_eq!(restore(&sample, &["--replace"]).status.code(), Some(69), "the directory is in use");
     process.kill().unwrap();
     assert_eq!(restore(&sample, &[]).status.code(), Some(64), "the directory has data");
@@ -218,7 +218,7 @@ fn a_restore_changes_nothing_unless_the_archive_is_whole_and_keeps_the_earlier_d
     assert!(Path::new(earlier).join("queue/wal").is_dir(), "{told}");
     let process = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
     assert_eq!(consume(&mut HttpConnection::connect(process.queue_http(), DEADLINE).unwrap(), 10), [7]);
-    assert_eq!(Typist::to(process.cache_resp()).say("get kept"), "1", "the archive has no cache");
+    assert_eq!(RespClient::to(process.cache_resp()).say("get kept"), "1", "the archive has no cache");
 }
 
 #[test]
@@ -227,7 +227,7 @@ fn a_backup_removes_what_an_interrupted_one_has_left() {
     let process = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
     let (data, url) = (dir.path().join("data"), format!("--url=http://{}", process.web));
     // More than a pipe holds, so that the archive is never finished.
-    assert_eq!(Typist::to(process.cache_resp()).say_words("set large", ["x".repeat(2_000_000)].into_iter()), "OK");
+    assert_eq!(RespClient::to(process.cache_resp()).say_words("set large", ["x".repeat(2_000_000)].into_iter()), "OK");
     let mut backup = data_command(&["backup", "-", &url], &data).stdout(Stdio::piped()).spawn().unwrap();
     backup.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
     backup.kill().unwrap();

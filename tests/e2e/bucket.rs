@@ -100,8 +100,8 @@ impl<S: Store> Fleet<S> {
         plan.wrapper.extend(["sh", "-c", "exec \"$0\" --read-only \"$@\""].map(str::to_owned));
         let mut process = OutriggerProcess::start(&plan).unwrap();
         let web = process.web;
-        let answers = || Ok(get(web, "/api/v1/logs/search?limit=1", DEADLINE)?.status == 200);
-        process.wait_until("answered", DEADLINE, answers).unwrap_or_else(|error| panic!("{error}"));
+        let responses = || Ok(get(web, "/api/v1/logs/search?limit=1", DEADLINE)?.status == 200);
+        process.wait_until("answered", DEADLINE, responses).unwrap_or_else(|error| panic!("{error}"));
         process
     }
 
@@ -172,12 +172,12 @@ fn count(process: &OutriggerProcess, query: &str) -> usize {
     search_all(process.web, query).unwrap_or_else(|error| panic!("{error}\n{}", process.printed())).records.len()
 }
 
-/// The answer to a `GET` of the API, which must succeed.
+/// The response to a `GET` of the API, which must succeed.
 #[track_caller]
 fn ask(process: &OutriggerProcess, target: &str) -> Value {
-    let answer = get(process.web, target, DEADLINE).unwrap();
-    assert_eq!(answer.status, 200, "{target}: {}\n{}", answer.text(), process.printed());
-    answer.json().unwrap()
+    let response = get(process.web, target, DEADLINE).unwrap();
+    assert_eq!(response.status, 200, "{target}: {}\n{}", response.text(), process.printed());
+    response.json().unwrap()
 }
 
 /// Sends OTLP as JSON to a path such as `/v1/metrics`, and expects a yes.
@@ -185,6 +185,6 @@ fn ask(process: &OutriggerProcess, target: &str) -> Value {
 fn send_json(process: &OutriggerProcess, path: &str, request: &Value) {
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
-    let answer = connection.request("POST", path, &headers, request.to_string().as_bytes()).unwrap();
-    assert_eq!(answer.status, 200, "{}\n{}", answer.text(), process.printed());
+    let response = connection.request("POST", path, &headers, request.to_string().as_bytes()).unwrap();
+    assert_eq!(response.status, 200, "{}\n{}", response.text(), process.printed());
 }

@@ -1,7 +1,7 @@
 //! The cache-proxy as services meet it: clients of Redis in their languages with default settings, and plain HTTP.
 
+mod at_limits;
 mod backend;
-mod ceilings;
 mod cluster;
 mod encrypted;
 mod failover;
@@ -19,7 +19,7 @@ mod relay;
 mod scripts;
 mod services;
 
-pub(crate) use process::{CacheProcess, Typist};
+pub(crate) use process::{CacheProcess, RespClient};
 use std::process::Command;
 use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
@@ -30,7 +30,7 @@ use tests::environment::real_input_dir;
 pub(crate) fn check_valkey_takes(arguments: &[&str]) {
     let address = testkit::reserve_address().unwrap();
     let _server = backend::RedisServer::valkey(address, arguments);
-    let told = process::Typist::to(address).say("config get maxmemory-policy");
+    let told = process::RespClient::to(address).say("config get maxmemory-policy");
     assert_eq!(told, "2", "a name and a value");
 }
 
@@ -68,8 +68,8 @@ fn run_client_with(cache: &CacheProcess, program: &str, script: &str, before: &s
 /// Sends a request and returns status and body.
 fn ask(cache: &CacheProcess, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> (u16, String) {
     let mut connection = HttpConnection::connect(cache.http, DEADLINE).unwrap();
-    let answer = connection.request(method, path, headers, body.as_bytes()).unwrap();
-    (answer.status, answer.text())
+    let response = connection.request(method, path, headers, body.as_bytes()).unwrap();
+    (response.status, response.text())
 }
 
 #[test]
@@ -91,20 +91,20 @@ fn check_http(cache: CacheProcess) {
     assert_eq!(ask(&cache, "POST", "/v1/cache/limit/kim?by=4&ttl=1h", &[], ""), (200, "5".to_owned()));
     assert!(cache.say("ttl limit:kim").parse::<u32>().unwrap() <= 60, "the time began with the counter");
     let batch = r#"{"put": [{"key": "a", "value": "1"}], "delete": ["user:7"], "get": ["a", "user:7"]}"#;
-    let (status, answer) = ask(&cache, "POST", "/v1/batch", &[], batch);
-    assert_eq!((status, answer.as_str()), (200, r#"{"values":{"a":"1","user:7":null}}"#));
+    let (status, response) = ask(&cache, "POST", "/v1/batch", &[], batch);
+    assert_eq!((status, response.as_str()), (200, r#"{"values":{"a":"1","user:7":null}}"#));
     assert_eq!(ask(&cache, "DELETE", "/v1/cache/user/7", &[], "").0, 204);
     assert_eq!(ask(&cache, "GET", "/v1/cache/user/7", &[], "").0, 404);
     cache.stop();
 }
 
 #[test]
-fn a_mistake_over_http_is_answered_with_what_to_do() {
+fn an_error_over_http_is_answered_with_what_to_do() {
     let cache = CacheProcess::start("");
     let check = |method: &str, path: &str, body: &str, status: u16, wanted: &[&str]| {
-        let answer = ask(&cache, method, path, &[], body);
-        let is_told = answer.0 == status && wanted.iter().all(|word| answer.1.contains(word));
-        assert!(is_told, "{method} {path}: {answer:?}");
+        let response = ask(&cache, method, path, &[], body);
+        let is_told = response.0 == status && wanted.iter().all(|word| response.1.contains(word));
+        assert!(is_told, "{method} {path}: {response:?}");
     };
     check("POST", "/v1/cache/new/page", "<html>", 400, &["POST counts", "PUT stores"]);
     assert_eq!(cache.say("exists new:page"), "0", "nothing was counted");
@@ -207,7 +207,7 @@ fn check_bounds(cache: CacheProcess) {
     let mut deaf = cache.connect();
     deaf.set_write_timeout(Some(std::time::Duration::from_millis(300))).unwrap();
     let pipeline = b"get big\r\n".repeat(1_000_000);
-    basics::carry_on(deaf.write_all(&pipeline), "the server stops reading while nobody reads its replies");
+    basics::ignore_error(deaf.write_all(&pipeline), "the server stops reading while nobody reads its replies");
     assert_eq!(cache.say("get nothing"), "", "others are served");
     let mut wrong = cache.connect();
     wrong.write_all(b"*1\r\nfoo\r\n").unwrap();
@@ -231,12 +231,12 @@ fn what_was_answered_with_yes_in_a_durable_namespace_is_there_after_a_kill() {
         let cache = start();
         assert_eq!(cache.say("get kept:count"), if counted == 0 { String::new() } else { counted.to_string() });
         assert_eq!(cache.say("get other"), "", "all else begins anew");
-        let mut answers = Vec::new();
+        let mut responses = Vec::new();
         for _ in 0..50 {
-            answers.push(cache.say("incr kept:count"));
+            responses.push(cache.say("incr kept:count"));
         }
         counted += 50;
-        assert_eq!(answers.last().unwrap(), &counted.to_string());
+        assert_eq!(responses.last().unwrap(), &counted.to_string());
         cache.talk(&["rpush kept:list a b", "lpop kept:list", "set other 1"]);
         assert_eq!(ask(&cache, "PUT", "/v1/cache/kept/http", &[], "yes").0, 204);
         drop(cache);

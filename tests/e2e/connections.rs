@@ -10,15 +10,15 @@ use testkit::{DEADLINE, eventually};
 
 /// Nearly as many as the process may have files open.
 const SILENT: usize = 970;
-/// Far more than an answer takes, and far less than the deadlines of silent connections.
+/// Far more than a response takes, and far less than the deadlines of silent connections.
 const AT_ONCE: Duration = Duration::from_secs(2);
 
 fn answers(at: SocketAddr, method: &str, path: &str) -> Duration {
     let asked = Instant::now();
     let body: &[u8] = if method == "POST" { b"{}" } else { b"" };
     let mut connection = HttpConnection::connect(at, DEADLINE).unwrap();
-    let answer = connection.request(method, path, &[("content-type", "application/json")], body).unwrap();
-    assert_eq!(answer.status, 200, "{path}: {}", answer.text());
+    let response = connection.request(method, path, &[("content-type", "application/json")], body).unwrap();
+    assert_eq!(response.status, 200, "{path}: {}", response.text());
     asked.elapsed()
 }
 

@@ -54,7 +54,7 @@ struct Process(Child);
 
 impl Drop for Process {
     fn drop(&mut self) {
-        basics::carry_on(self.0.kill().and_then(|()| self.0.wait()), "the process has ended already");
+        basics::ignore_error(self.0.kill().and_then(|()| self.0.wait()), "the process has ended already");
     }
 }
 
@@ -118,7 +118,7 @@ mod suite_containers {
     impl Drop for CleanUp<'_> {
         fn drop(&mut self) {
             let removed = Command::new("sh").args(["-c", &self.1]).current_dir(self.0).output();
-            basics::carry_on(removed, "what remains is named after the test");
+            basics::ignore_error(removed, "what remains is named after the test");
         }
     }
 

@@ -1,6 +1,6 @@
 //! Series that are counted from spans and log records agree with what the spans and records themselves say.
 
-use crate::boards::{counts, questions};
+use crate::dashboards::{counts, questions};
 use crate::endings::stopped_cleanly;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -36,15 +36,18 @@ pub(crate) fn check_past_hour(process: &OutriggerProcess) {
         assert!(services.len() > 3, "{services:?}");
         let ask = |query: &str| ours.ask(&format!("query?time={end}&query={}", percent_encoded(query)));
         // Between fast and slow requests, one span at the edge of the range can move a percentile far.
-        let answers =
+        let responses =
             [rate.clone(), p95.replace("0.95", "0.945"), p95.replace("0.95", "0.955")].map(|query| ask(&query));
         let busy: Vec<&Value> = services.iter().filter(|row| row["requests"].as_u64() > Some(1_000)).collect();
         assert!(busy.len() > 1, "{services:?}");
         for row in busy {
-            let [rate, low, high] = answers.each_ref().map(|answer| {
-                let found =
-                    answer["result"].as_array().unwrap().iter().find(|one| one["metric"]["service"] == row["service"]);
-                found.unwrap_or_else(|| panic!("{row} is not in {answer}"))["value"][1]
+            let [rate, low, high] = responses.each_ref().map(|response| {
+                let found = response["result"]
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .find(|one| one["metric"]["service"] == row["service"]);
+                found.unwrap_or_else(|| panic!("{row} is not in {response}"))["value"][1]
                     .as_str()
                     .unwrap()
                     .parse::<f64>()
@@ -79,8 +82,9 @@ fn text(key: &str, value: &str) -> Value {
 fn send(process: &OutriggerProcess, spans: &[Value]) {
     let request = json!({ "resourceSpans": spans }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer = connection.request("POST", "/v1/traces", &[("content-type", "application/json")], request.as_bytes());
-    assert_eq!(answer.unwrap().text(), "{}");
+    let response =
+        connection.request("POST", "/v1/traces", &[("content-type", "application/json")], request.as_bytes());
+    assert_eq!(response.unwrap().text(), "{}");
 }
 
 #[test]

@@ -121,15 +121,15 @@ fn what_is_refused_for_now_is_sent_again_and_what_is_rejected_is_told() {
         if rejected == 0 {
             assert_eq!((path.as_str(), &body), ("/v1/traces", first), "the same is sent again");
         }
-        let answer = match path.as_str() {
+        let response = match path.as_str() {
             "/v1/traces" => {
                 rejected += 1;
                 r#"{"partialSuccess":{"rejectedSpans":"1","errorMessage":"too old"}}"#
             }
             _ => "{}",
         };
-        let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", answer.len());
-        stream.write_all(format!("{head}{answer}").as_bytes()).unwrap();
+        let head = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n", response.len());
+        stream.write_all(format!("{head}{response}").as_bytes()).unwrap();
     }
     let printed = demo.join().unwrap();
     assert!(rejected > 10, "{rejected}");
@@ -196,8 +196,11 @@ mod suite_proofs {
         assert!(first.is_some_and(|line| line.starts_with("tenant.id=coral ")), "{compared}");
         // The whole hour of samples is there, with every kill.
         let number = |query: &str| {
-            let answer = api(&process, &format!("/api/v1/query?query={}", percent_encoded(query)));
-            answer["data"]["result"][0]["value"][1].as_str().unwrap_or_else(|| panic!("{query}: {answer}")).to_owned()
+            let response = api(&process, &format!("/api/v1/query?query={}", percent_encoded(query)));
+            response["data"]["result"][0]["value"][1]
+                .as_str()
+                .unwrap_or_else(|| panic!("{query}: {response}"))
+                .to_owned()
         };
         assert_eq!(number("max(count_over_time(process_memory_usage_bytes[2h]))"), "240");
         assert_eq!(number("max(k8s_container_restarts)"), "4");

@@ -29,7 +29,7 @@ impl SmallDisk {
 
 impl Drop for SmallDisk {
     fn drop(&mut self) {
-        basics::carry_on(
+        basics::ignore_error(
             run("umount", &["--lazy", self.at.to_str().unwrap()]),
             "a small mount that stays does no harm",
         );

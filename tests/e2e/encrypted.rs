@@ -36,7 +36,7 @@ impl Fleet {
         command.args(arguments).stdin(Stdio::null()).output().unwrap()
     }
 
-    /// The status and the body of an answer that comes.
+    /// The status and the body of a response that comes.
     #[track_caller]
     fn ask(&self, certificate: &str, arguments: &[&str]) -> (String, String) {
         let output = self.curl(Some(certificate), arguments);
@@ -87,7 +87,7 @@ fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_
     assert!(!without.status.success(), "no connection without a certificate: {without:?}");
     let plain = fleet.curl(Some("gateway"), &[&send.replace("https://", "http://")]);
     assert!(!plain.status.success(), "no HTTP without TLS: {plain:?}");
-    // By HTTP/1.1: over HTTP/2, curl 7.88 may lose an answer that comes before it has sent its body.
+    // By HTTP/1.1: over HTTP/2, curl 7.88 may lose a response that comes before it has sent its body.
     let post_by_http_1 = [&["--http1.1"], &post[..]].concat();
     assert_eq!(fleet.ask("stranger", &post_by_http_1).0, "403", "a certificate that no rule names may do nothing");
     assert_eq!(fleet.ask("gateway", &post), ("200".to_owned(), "{}".to_owned()));
@@ -103,8 +103,8 @@ fn a_fleet_sends_and_asks_over_mutual_tls_and_finds_what_the_process_says_about_
     };
     let wait_for = |more: &[&str]| {
         eventually(&format!("a record is found by {more:?}"), || {
-            let answer = found(more);
-            if answer["records"][0].is_object() { Ok(answer["records"][0].clone()) } else { Err(answer) }
+            let response = found(more);
+            if response["records"][0].is_object() { Ok(response["records"][0].clone()) } else { Err(response) }
         })
     };
     assert_eq!(wait_for(&[&format!("{search}?q=tunnel")])["body"], "through the tunnel");

@@ -45,8 +45,8 @@ pub(crate) fn all_spans(process: &mut OutriggerProcess) -> Vec<Value> {
     let mut spans = Vec::new();
     let address = process.web;
     let look = || {
-        let answer = get(address, "/api/v1/spans/export?since=30d", DEADLINE)?;
-        spans = answer.text().lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
+        let response = get(address, "/api/v1/spans/export?since=30d", DEADLINE)?;
+        spans = response.text().lines().map(serde_json::from_str).collect::<Result<Vec<Value>, _>>()?;
         // The last line says whether it is all.
         let end = spans.pop().unwrap_or_default();
         Ok(end["summary"].is_object() && end["summary"]["cut_short"].is_null())

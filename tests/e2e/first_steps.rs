@@ -21,10 +21,10 @@ fn a_json_request_is_taken_and_a_bad_record_is_rejected_alone() {
         {{"timeUnixNano":"5","body":{{"stringValue":"of 1970"}}}}]}}]}}]}}"#
     );
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer =
+    let response =
         connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes()).unwrap();
-    assert_eq!(answer.status, 200, "{}", answer.text());
-    assert_eq!(answer.json().unwrap()["partialSuccess"]["rejectedLogRecords"], "1", "{}", answer.text());
+    assert_eq!(response.status, 200, "{}", response.text());
+    assert_eq!(response.json().unwrap()["partialSuccess"]["rejectedLogRecords"], "1", "{}", response.text());
     let account = balanced(&process);
     assert_eq!((account.received, account.stored, account.rejected), (2, 1, 1));
     let found = search_all(process.web, "service:shop level>=error trace_id:5b8efff798038103d269b633813fc60c").unwrap();
@@ -69,8 +69,8 @@ fn health_readiness_and_metrics_are_answered() {
     let dir = tempfile::tempdir().unwrap();
     let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     for path in ["/healthz", "/readyz", "/metrics", "/ui/", "/api/v1/openapi.json"] {
-        let answer = http_client::get(process.web, path, DEADLINE).unwrap();
-        assert_eq!(answer.status, 200, "{path}: {}", answer.text());
+        let response = http_client::get(process.web, path, DEADLINE).unwrap();
+        assert_eq!(response.status, 200, "{path}: {}", response.text());
     }
     stopped_cleanly(process);
 }
@@ -87,10 +87,10 @@ mod suite_limits {
         let mut delays = Vec::new();
         for _ in 0..20 {
             let request = load.request(100);
-            let answer = connection
+            let response = connection
                 .request("POST", "/v1/logs", &[("content-type", "application/x-protobuf")], &request.body)
                 .unwrap();
-            assert_eq!((answer.status, answer.body.len()), (200, 0), "{}", answer.text());
+            assert_eq!((response.status, response.body.len()), (200, 0), "{}", response.text());
             let acknowledged = Instant::now();
             let query = format!("load.id=\"{}\"", load.record_id(request.first_record + 99));
             eventually("the record is found", || search_all(process.web, &query).unwrap().records.len() == 1);

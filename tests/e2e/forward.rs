@@ -28,9 +28,9 @@ pub(crate) fn send(process: &OutriggerProcess, number: usize) {
     let record = json!({ "body": { "stringValue": format!("forwarded number {number}") } });
     let body = json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [record] }] }] }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer =
+    let response =
         connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes()).unwrap();
-    assert_eq!(answer.status, 200, "{}", answer.text());
+    assert_eq!(response.status, 200, "{}", response.text());
 }
 
 fn arrived(process: &OutriggerProcess) -> BTreeSet<String> {
@@ -111,18 +111,18 @@ impl Picky {
                 let body = String::from_utf8_lossy(&body).into_owned();
                 let status = if body.contains("forwarded number") { outage.lock().unwrap().pop() } else { None };
                 if let Some(status) = status {
-                    let answer = format!("HTTP/1.1 {status} No\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
-                    reader.get_mut().write_all(answer.as_bytes()).unwrap();
+                    let response = format!("HTTP/1.1 {status} No\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+                    reader.get_mut().write_all(response.as_bytes()).unwrap();
                     continue;
                 }
                 let is_odd = body.contains("forwarded number 1\"")
                     || (body.contains("refused a request") && body.contains("Gone"));
                 let is_refused = is_odd && !is_mended.load(Ordering::Acquire);
-                let answer = match is_refused {
+                let response = match is_refused {
                     true => "HTTP/1.1 400 Bad Request\r\ncontent-length: 8\r\nconnection: close\r\n\r\ntoo odd!",
                     false => "HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n",
                 };
-                reader.get_mut().write_all(answer.as_bytes()).unwrap();
+                reader.get_mut().write_all(response.as_bytes()).unwrap();
                 if !is_refused {
                     taken.lock().unwrap().push(body);
                 }

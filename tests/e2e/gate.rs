@@ -46,8 +46,9 @@ impl Fleet {
         let body = json!({ "name": "cart", "namespace": "shop", "phase": "Progressing", "checksum": "1", "metadata": metadata });
         let mut connection = HttpConnection::connect(self.process.web, DEADLINE).unwrap();
         let headers = [("content-type", "application/json")];
-        let answer = connection.request("POST", "/api/v1/gate/flagger", &headers, body.to_string().as_bytes()).unwrap();
-        (answer.status, answer.text())
+        let response =
+            connection.request("POST", "/api/v1/gate/flagger", &headers, body.to_string().as_bytes()).unwrap();
+        (response.status, response.text())
     }
 }
 
@@ -151,7 +152,7 @@ mod suite_sdks {
             let mut server = std::net::TcpStream::connect(fleet.process.web).unwrap();
             let (mut from, mut to) = (server.try_clone().unwrap(), client.try_clone().unwrap());
             let back = std::thread::spawn(move || std::io::copy(&mut from, &mut to).is_ok());
-            basics::carry_on(std::io::copy(&mut client, &mut server), "the client may reset its connection");
+            basics::ignore_error(std::io::copy(&mut client, &mut server), "the client may reset its connection");
             server.shutdown(std::net::Shutdown::Both).unwrap();
             back.join().unwrap();
         }

@@ -1,7 +1,7 @@
 //! Native histograms through the real program: from a real SDK, from spans, to and from a real Prometheus, and by remote
 //! write 2.0.
 
-use crate::boards::{counts, questions};
+use crate::dashboards::{counts, questions};
 use crate::endings::stopped_cleanly;
 use codecs::MessageWriter;
 use codecs::deflate::deflate;
@@ -80,8 +80,9 @@ fn classic_series_count_each_delta_once_however_seldom_they_come() {
         json!({ "name": "wait", "exponentialHistogram": { "aggregationTemporality": 1, "dataPoints": points } });
     let request = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": [metric] }] }] }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer = connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], request.as_bytes());
-    assert_eq!(answer.unwrap().text(), "{}");
+    let response =
+        connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], request.as_bytes());
+    assert_eq!(response.unwrap().text(), "{}");
     let ours = Prometheus::at(process.web, None);
     counts(&ours, "histogram_count(increase(wait[10m]))", 40.0);
     for (query, wanted) in [
@@ -136,8 +137,9 @@ fn the_board_of_services_names_the_percentiles_of_outrigger_services() {
     });
     let request = json!({ "resourceSpans": resource_spans.collect::<Vec<_>>() }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer = connection.request("POST", "/v1/traces", &[("content-type", "application/json")], request.as_bytes());
-    assert_eq!(answer.unwrap().text(), "{}");
+    let response =
+        connection.request("POST", "/v1/traces", &[("content-type", "application/json")], request.as_bytes());
+    assert_eq!(response.unwrap().text(), "{}");
 
     let ours = Prometheus::at(process.web, None);
     counts(&ours, "histogram_count(traces_spanmetrics_latency{is_request!='false'})", 18_000.0);
@@ -207,9 +209,9 @@ fn write(process: &OutriggerProcess, message: &str, body: &[u8]) -> (u16, String
     let content_type = format!("application/x-protobuf;proto={message}");
     let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
     let headers = [("content-type", &*content_type), ("content-encoding", "snappy")];
-    let answer = connection.request("POST", "/api/v1/write", &headers, body).unwrap();
-    let count = |name| answer.header(&format!("x-prometheus-remote-write-{name}-written")).unwrap_or("-").to_owned();
-    (answer.status, ["samples", "histograms", "exemplars"].map(count).join(" "), answer.text())
+    let response = connection.request("POST", "/api/v1/write", &headers, body).unwrap();
+    let count = |name| response.header(&format!("x-prometheus-remote-write-{name}-written")).unwrap_or("-").to_owned();
+    (response.status, ["samples", "histograms", "exemplars"].map(count).join(" "), response.text())
 }
 
 #[test]

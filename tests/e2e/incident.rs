@@ -50,9 +50,9 @@ fn post(address: SocketAddr, path: &str, token: &str, body: &Value) -> u16 {
 }
 
 fn ask(address: SocketAddr, target: &str) -> Value {
-    let answer = get(address, target, DEADLINE).unwrap();
-    assert_eq!(answer.status, 200, "{target}: {}", answer.text());
-    answer.json().unwrap()
+    let response = get(address, target, DEADLINE).unwrap();
+    assert_eq!(response.status, 200, "{target}: {}", response.text());
+    response.json().unwrap()
 }
 
 impl Shop {
@@ -197,13 +197,13 @@ impl Opened {
 
 impl Drop for Opened {
     fn drop(&mut self) {
-        basics::carry_on(self.child.kill().and_then(|()| self.child.wait()), "it has ended already");
+        basics::ignore_error(self.child.kill().and_then(|()| self.child.wait()), "it has ended already");
     }
 }
 
 /// Removes what differs between two collectors: the ids of records, and the effort.
-fn comparable(mut answer: Value) -> Value {
-    match &mut answer {
+fn comparable(mut response: Value) -> Value {
+    match &mut response {
         Value::Object(entries) => {
             entries.retain(|key, _| {
                 !["id", "sequence", "newest_sequence", "next", "took_ms", "scanned"].contains(&key.as_str())
@@ -213,7 +213,7 @@ fn comparable(mut answer: Value) -> Value {
         Value::Array(items) => items.iter_mut().for_each(|value| *value = comparable(value.take())),
         _ => {}
     }
-    answer
+    response
 }
 
 #[test]

@@ -21,8 +21,8 @@ fn send(process: &OutriggerProcess, bodies: &[&str]) {
         .collect();
     let request = format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{}]}}]}}]}}"#, records.join(","));
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer = connection.request("POST", "/v1/logs", &[("content-type", "application/json")], request.as_bytes());
-    assert_eq!(answer.unwrap().status, 200);
+    let response = connection.request("POST", "/v1/logs", &[("content-type", "application/json")], request.as_bytes());
+    assert_eq!(response.unwrap().status, 200);
     balanced(process);
 }
 

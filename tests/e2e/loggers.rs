@@ -49,9 +49,9 @@ fn request(is_wanted: impl Fn(&str) -> bool, ages: &[u64]) -> Value {
 #[track_caller]
 fn send(process: &OutriggerProcess, path: &str, request: &Value) {
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer =
+    let response =
         connection.request("POST", path, &[("content-type", "application/json")], request.to_string().as_bytes());
-    assert_eq!(answer.unwrap().text(), "{}");
+    assert_eq!(response.unwrap().text(), "{}");
 }
 
 fn services_of(records: &Value) -> BTreeSet<String> {

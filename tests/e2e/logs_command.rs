@@ -30,8 +30,8 @@ fn send(process: &OutriggerProcess, body: &str, seconds_later: i64) {
     );
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
-    let answer = connection.request("POST", "/v1/logs", &headers, request.as_bytes()).unwrap();
-    assert_eq!((answer.status, answer.text().as_str()), (200, "{}"));
+    let response = connection.request("POST", "/v1/logs", &headers, request.as_bytes()).unwrap();
+    assert_eq!((response.status, response.text().as_str()), (200, "{}"));
     balanced(process);
 }
 
@@ -70,7 +70,7 @@ fn what_a_sender_wrote_cannot_command_the_terminal() {
 }
 
 #[test]
-fn a_mistake_in_the_query_is_shown_with_its_place() {
+fn an_error_in_the_query_is_shown_with_its_place() {
     let dir = tempfile::tempdir().unwrap();
     let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let output = logs(&process, &["level>=wran"]).output().unwrap();
@@ -85,8 +85,8 @@ struct Follower(Child);
 
 impl Drop for Follower {
     fn drop(&mut self) {
-        basics::carry_on(self.0.kill(), "the follower has ended already");
-        basics::carry_on(self.0.wait(), "the follower has been waited for already");
+        basics::ignore_error(self.0.kill(), "the follower has ended already");
+        basics::ignore_error(self.0.wait(), "the follower has been waited for already");
     }
 }
 

@@ -1,5 +1,5 @@
 //! Loki's API on the real binary: the requests of Grafana's data source, of Logs Drilldown and of `logcli`, each compared
-//! with the answer of our own API.
+//! with the response of our own API.
 
 use crate::endings::{balanced, start_ready, stopped_cleanly};
 use crate::tokens::{new_token, write_tokens};
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use testkit::DEADLINE;
-use testkit::http_client::{HttpAnswer, HttpConnection, percent_encoded};
+use testkit::http_client::{HttpConnection, HttpResponse, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::senders::start_time;
 
@@ -35,9 +35,9 @@ fn send(process: &OutriggerProcess, service: &str, records: Vec<Value>) {
     let resource = attributes(&[("service.name", service.into()), ("host.name", format!("{service}-1").into())]);
     let request = json!({ "resourceLogs": [{ "resource": { "attributes": resource }, "scopeLogs": [{ "logRecords": records }] }] });
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer =
+    let response =
         connection.request("POST", "/v1/logs", &[("content-type", "application/json")], request.to_string().as_bytes());
-    assert_eq!(answer.unwrap().status, 200);
+    assert_eq!(response.unwrap().status, 200);
     balanced(process);
 }
 
@@ -73,16 +73,16 @@ impl Shop {
         let form = format!("{}&start={}&end={}", encoded(parameters), self.start, self.end);
         let web = self.process.web;
         let as_form = [headers, &[("content-type", "application/x-www-form-urlencoded")]].concat();
-        let answers = [
+        let responses = [
             ask(web, "GET", &format!("/loki/api/v1/{path}?{form}"), headers, ""),
             ask(web, "POST", &format!("/loki/api/v1/{path}"), &as_form, &form),
         ];
-        let [by_get, by_post] = answers.map(|answer| {
-            assert_eq!(answer.status, 200, "{path} {parameters:?}: {}", answer.text());
-            let mut answer = answer.json().unwrap();
-            assert!(answer["warnings"].is_null(), "{answer}");
-            answer.pointer_mut("/data/stats").map(Value::take);
-            answer
+        let [by_get, by_post] = responses.map(|response| {
+            assert_eq!(response.status, 200, "{path} {parameters:?}: {}", response.text());
+            let mut response = response.json().unwrap();
+            assert!(response["warnings"].is_null(), "{response}");
+            response.pointer_mut("/data/stats").map(Value::take);
+            response
         });
         assert_eq!(by_get, by_post);
         by_get
@@ -91,9 +91,9 @@ impl Shop {
     #[track_caller]
     fn ours(&self, path: &str, parameters: &[(&str, &str)]) -> Value {
         let target = format!("/api/v1/logs/{path}?{}&start={}&end={}", encoded(parameters), self.start, self.end);
-        let answer = ask(self.process.web, "GET", &target, &[], "");
-        assert_eq!(answer.status, 200, "{target}: {}", answer.text());
-        answer.json().unwrap()
+        let response = ask(self.process.web, "GET", &target, &[], "");
+        assert_eq!(response.status, 200, "{target}: {}", response.text());
+        response.json().unwrap()
     }
 
     /// The times and bodies that our own search finds, newest first.
@@ -108,7 +108,7 @@ impl Shop {
     }
 }
 
-fn ask(web: SocketAddr, method: &str, target: &str, headers: &[(&str, &str)], body: &str) -> HttpAnswer {
+fn ask(web: SocketAddr, method: &str, target: &str, headers: &[(&str, &str)], body: &str) -> HttpResponse {
     HttpConnection::connect(web, DEADLINE).unwrap().request(method, target, headers, body.as_bytes()).unwrap()
 }
 
@@ -136,10 +136,10 @@ fn lines_of(streams: &Value) -> Vec<(String, String)> {
 
 /// The lines that a log panel shows for the last hour.
 pub(crate) fn panel_lines(web: SocketAddr, query: &str) -> Vec<(String, String)> {
-    let answer =
+    let response =
         ask(web, "GET", &format!("/loki/api/v1/query_range?query={}", percent_encoded(query)), &[CATEGORIZED], "");
-    assert_eq!(answer.status, 200, "{query}: {}", answer.text());
-    lines_of(&answer.json().unwrap()["data"]["result"])
+    assert_eq!(response.status, 200, "{query}: {}", response.text());
+    lines_of(&response.json().unwrap()["data"]["result"])
 }
 
 #[test]
@@ -211,11 +211,11 @@ fn explore_gets_the_lines_that_our_own_search_finds() {
 fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
     let shop = Shop::start();
     let volume = "sum by (level, detected_level) (count_over_time({service_name=~\".+\"} |= `` | drop __error__[1m]))";
-    let answer =
+    let response =
         shop.loki("query_range", &[("query", volume), ("step", "60000ms")], &[("x-query-tags", "Source=logvolhist")]);
-    assert_eq!(answer["data"]["resultType"], "matrix");
+    assert_eq!(response["data"]["resultType"], "matrix");
     let mut got = BTreeMap::new();
-    for series in list(&answer["data"]["result"]) {
+    for series in list(&response["data"]["result"]) {
         let level = series["metric"]["level"].as_str().unwrap_or("none");
         assert_eq!(series["metric"]["detected_level"], level.replace("none", "unknown"));
         got.extend(
@@ -235,8 +235,8 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
     // Windows that overlap, and windows with gaps between them.
     for (range, counts) in [("5m", ["120", "240", "300", "300", "300"]), ("10s", ["10"; 5])] {
         let query = format!("sum(count_over_time({{}}[{range}]))");
-        let answer = shop.loki("query_range", &[("query", &query), ("step", "120")], &[]);
-        let values = list(&answer["data"]["result"][0]["values"]).iter().map(|at| text(&at[1]));
+        let response = shop.loki("query_range", &[("query", &query), ("step", "120")], &[]);
+        let values = list(&response["data"]["result"][0]["values"]).iter().map(|at| text(&at[1]));
         assert_eq!(values.collect::<Vec<_>>(), counts, "{range}");
     }
 
@@ -272,8 +272,8 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
             shop.our_figure("| stats avg(body.status)"),
         ),
     ] {
-        let answer = shop.loki("query", &[("query", query), ("time", &shop.end.to_string())], &[]);
-        let [point] = list(&answer["data"]["result"]) else { panic!("{query}: {answer}") };
+        let response = shop.loki("query", &[("query", query), ("time", &shop.end.to_string())], &[]);
+        let [point] = list(&response["data"]["result"]) else { panic!("{query}: {response}") };
         let value: f64 = text(&point["value"][1]).parse().unwrap();
         assert!(point["metric"] == labels && (value - want).abs() < 1e-9, "{query}: {point}, and not {want}");
     }
@@ -287,13 +287,13 @@ fn metric_queries_count_what_our_own_histogram_and_pipes_count() {
         ("query?query=%7B%7D", "query_range"),
         ("tail?query=%7B%7D", "WebSocket"),
     ] {
-        let answer = ask(shop.process.web, "GET", &format!("/loki/api/v1/{target}"), &[], "");
+        let response = ask(shop.process.web, "GET", &format!("/loki/api/v1/{target}"), &[], "");
         assert_eq!(
-            (answer.status, answer.header("content-type")),
+            (response.status, response.header("content-type")),
             (400, Some("text/plain; charset=utf-8")),
             "{target}"
         );
-        assert!(answer.text().contains(words), "{target}: {}", answer.text());
+        assert!(response.text().contains(words), "{target}: {}", response.text());
     }
     stopped_cleanly(shop.process);
 }
@@ -309,12 +309,12 @@ fn a_metric_query_that_is_cut_short_is_an_error() {
         let line = |number| record(time, 9, &format!("key={batch}-{number:01000}"));
         send(&process, "cart", (0..2_000).map(line).collect());
     }
-    let answer = |query: &str| {
+    let response = |query: &str| {
         let parameters = encoded(&[("query", query), ("time", &time.to_string())]);
         ask(process.web, "GET", &format!("/loki/api/v1/query?{parameters}"), &[], "")
     };
-    assert_eq!(answer("sum(count_over_time({} | logfmt [1m]))").status, 200);
-    let partial = answer("count(count_over_time({} | logfmt [1m]))");
+    assert_eq!(response("sum(count_over_time({} | logfmt [1m]))").status, 200);
+    let partial = response("count(count_over_time({} | logfmt [1m]))");
     let text = String::from_utf8_lossy(&partial.body);
     assert!(partial.status == 503 && text.contains("collector.query.memory was used up"), "{text}");
     stopped_cleanly(process);
@@ -372,13 +372,13 @@ fn logs_drilldown_gets_volumes_fields_and_patterns() {
 
 /// The requests are those that logcli 3.5.5 made, with other times and names.
 #[test]
-fn logcli_gets_an_answer_to_each_of_its_commands() {
+fn logcli_gets_a_response_to_each_of_its_commands() {
     let shop = Shop::start();
     let get = |target: &str, end: i64| {
         let target = format!("/loki/api/v1/{target}&end={end}&start={}", shop.start);
-        let answer = ask(shop.process.web, "GET", &target, &[("user-agent", "loki-logcli/")], "");
-        assert_eq!(answer.status, 200, "{target}: {}", answer.text());
-        answer.json().unwrap()
+        let response = ask(shop.process.web, "GET", &target, &[("user-agent", "loki-logcli/")], "");
+        assert_eq!(response.status, 200, "{target}: {}", response.text());
+        response.json().unwrap()
     };
     let (all, payment) = ("query=%7Bservice_name%3D~%22.%2B%22%7D", "query=%7Bservice_name%3D%22payment%22%7D");
     let rate = "query=sum+by+%28level%29+%28rate%28%7Blevel%3D%22error%22%7D%5B5m%5D%29%29";
@@ -409,8 +409,8 @@ fn logcli_gets_an_answer_to_each_of_its_commands() {
             json!(["error", "info"]),
         ),
     ] {
-        let answer = get(&target, shop.end);
-        assert_eq!(answer.pointer(pointer), Some(&want), "{target}: {answer}");
+        let response = get(&target, shop.end);
+        assert_eq!(response.pointer(pointer), Some(&want), "{target}: {response}");
     }
 
     // It reads in batches, each of which ends a nanosecond after the last line, and drops the line that comes twice.
@@ -425,7 +425,7 @@ fn logcli_gets_an_answer_to_each_of_its_commands() {
     stopped_cleanly(shop.process);
 }
 
-/// Asks for a tail that begins with two lines, and returns the head of the answer. `headers` are whole lines.
+/// Asks for a tail that begins with two lines, and returns the head of the response. `headers` are whole lines.
 fn open_tail(web: SocketAddr, query: &str, start: i64, headers: &str) -> (String, BufReader<TcpStream>) {
     let mut stream = TcpStream::connect(web).unwrap();
     stream.set_read_timeout(Some(DEADLINE)).unwrap();

@@ -33,8 +33,8 @@ fn send(process: &OutriggerProcess, bodies: &[String]) {
     let request = format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{}]}}]}}]}}"#, records.join(","));
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
-    let answer = connection.request("POST", "/v1/logs", &headers, request.as_bytes()).unwrap();
-    assert_eq!(answer.status, 200);
+    let response = connection.request("POST", "/v1/logs", &headers, request.as_bytes()).unwrap();
+    assert_eq!(response.status, 200);
     balanced(process);
 }
 
@@ -258,7 +258,7 @@ fn a_backup_of_data_that_nobody_uses_has_all_of_it() {
 }
 
 #[test]
-fn damaged_indexes_are_made_anew_and_the_answers_are_as_before() {
+fn damaged_indexes_are_made_anew_and_the_responses_are_as_before() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path());
     for round in 0..200 {

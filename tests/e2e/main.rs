@@ -11,14 +11,15 @@
 mod endings;
 
 mod backup;
-mod boards;
 mod bucket;
 mod cache;
 mod compose;
 mod connections;
 mod containers;
 mod counted;
+mod dashboards;
 mod demo;
+mod error_body;
 mod first_steps;
 mod forward;
 mod gate;

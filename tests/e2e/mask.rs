@@ -146,10 +146,10 @@ fn send(process: &OutriggerProcess, request: &Sent) {
     let body = deflate(*coding, &request.body).unwrap_or_else(|| request.body.clone());
     if *content_type != "application/grpc" {
         let headers = [("content-type", *content_type), ("content-encoding", coding.name())];
-        let answer =
+        let response =
             HttpConnection::connect(process.otlp_http, DEADLINE).unwrap().request("POST", path, &headers, &body);
-        let answer = answer.unwrap();
-        return assert!(answer.status < 300, "{path}: {}", answer.text());
+        let response = response.unwrap();
+        return assert!(response.status < 300, "{path}: {}", response.text());
     }
     let mut file = tempfile::NamedTempFile::new().unwrap();
     let length = u32::try_from(body.len()).unwrap().to_be_bytes();
@@ -277,7 +277,7 @@ fn leaks(rules: &str, check: impl Fn(&OutriggerProcess)) -> BTreeMap<String, BTr
 }
 
 #[test]
-fn check_reports_each_mistake_in_the_rules_with_its_place() {
+fn check_reports_each_error_in_the_rules_with_its_place() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("outrigger.yaml");
     let config = r#"collector:
@@ -300,7 +300,7 @@ fn check_reports_each_mistake_in_the_rules_with_its_place() {
     let output = Command::new(binary_path()).arg("check").arg("--config").arg(&path).output().unwrap();
     let told = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert_eq!(output.status.code(), Some(78), "{told}");
-    let mistakes = [
+    let errors = [
         (3, "presets[0]"),
         (6, "fields[0]"),
         (9, "patterns[1]"),
@@ -309,7 +309,7 @@ fn check_reports_each_mistake_in_the_rules_with_its_place() {
         (12, "rules[1].name"),
         (15, "query"),
     ];
-    for (line, key) in mistakes {
+    for (line, key) in errors {
         assert!(told.lines().any(|own| own.contains(&format!(":{line}:")) && own.contains(key)), "{key}: {told}");
     }
 }

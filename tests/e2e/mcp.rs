@@ -27,17 +27,17 @@ fn an_editor_hears_what_to_do_while_no_collector_runs() {
                  {\"jsonrpc\":\"2.0\",\"id\":\"a\",\"method\":\"tools/list\"}\n";
     child.stdin.take().unwrap().write_all(lines.as_bytes()).unwrap();
     let output = child.wait_with_output().unwrap();
-    let answers: Vec<Value> = serde_json::Deserializer::from_slice(&output.stdout).into_iter().flatten().collect();
-    assert!(output.status.success() && answers.len() == 2, "{answers:?}");
-    assert_eq!((&answers[0]["error"]["code"], &answers[1]["id"]), (&Value::from(-32700), &Value::from("a")));
-    assert!(answers[1]["error"]["message"].as_str().unwrap().contains("start one with `outrigger`"), "{answers:?}");
+    let responses: Vec<Value> = serde_json::Deserializer::from_slice(&output.stdout).into_iter().flatten().collect();
+    assert!(output.status.success() && responses.len() == 2, "{responses:?}");
+    assert_eq!((&responses[0]["error"]["code"], &responses[1]["id"]), (&Value::from(-32700), &Value::from("a")));
+    assert!(responses[1]["error"]["message"].as_str().unwrap().contains("start one with `outrigger`"), "{responses:?}");
 }
 
 mod suite_sdks {
     use super::*;
 
     #[test]
-    fn an_agent_follows_the_answers_to_each_cause_and_sees_only_its_tenant() {
+    fn an_agent_follows_the_responses_to_each_cause_and_sees_only_its_tenant() {
         let clients = real_input_dir().join("mcp");
         assert!(
             clients.join("prepared").is_file(),

@@ -63,8 +63,9 @@ impl Spans {
     fn send(self, process: &mut OutriggerProcess) {
         let body = json!({ "resourceSpans": self.0 }).to_string();
         let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-        let answer = connection.request("POST", "/v1/traces", &[("content-type", "application/json")], body.as_bytes());
-        assert_eq!(answer.unwrap().status, 200);
+        let response =
+            connection.request("POST", "/v1/traces", &[("content-type", "application/json")], body.as_bytes());
+        assert_eq!(response.unwrap().status, 200);
         wait_for(process, "spans", self.0.len());
     }
 }

@@ -22,8 +22,8 @@ fn send(process: &OutriggerProcess, orders: u64) {
     );
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
-    let answer = connection.request("POST", "/v1/metrics", &headers, body.as_bytes()).unwrap();
-    assert_eq!((answer.status, &*answer.text()), (200, "{}"));
+    let response = connection.request("POST", "/v1/metrics", &headers, body.as_bytes()).unwrap();
+    assert_eq!((response.status, &*response.text()), (200, "{}"));
 }
 
 /// Waits until the counter is served with this value, and returns the whole page.

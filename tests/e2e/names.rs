@@ -7,11 +7,11 @@ use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
-use testkit::http_client::{self, HttpAnswer, HttpConnection, percent_encoded};
+use testkit::http_client::{self, HttpConnection, HttpResponse, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::{DEADLINE, eventually};
 
-fn request(at: SocketAddr, method: &str, path: &str, token: &Token, body: &Value) -> HttpAnswer {
+fn request(at: SocketAddr, method: &str, path: &str, token: &Token, body: &Value) -> HttpResponse {
     let bearer = format!("Bearer {}", token.secret);
     let headers = [("content-type", "application/json"), ("authorization", &bearer)];
     let body = if body.is_null() { String::new() } else { body.to_string() };
@@ -20,20 +20,20 @@ fn request(at: SocketAddr, method: &str, path: &str, token: &Token, body: &Value
 
 #[track_caller]
 fn send(at: SocketAddr, method: &str, path: &str, token: &Token, body: &Value) {
-    let answer = request(at, method, path, token, body);
-    assert!(answer.status < 300, "{path}: {}", answer.text());
+    let response = request(at, method, path, token, body);
+    assert!(response.status < 300, "{path}: {}", response.text());
 }
 
-/// Asks until a complete answer has these names, each written as `kind name`.
+/// Asks until a complete response has these names, each written as `kind name`.
 #[track_caller]
 fn check(process: &OutriggerProcess, token: &Token, text: &str, want: &[&str]) {
     let path = format!("/api/v1/names?q={}", percent_encoded(text));
     eventually(&format!("{text} finds {want:?}"), || {
-        let answer = request(process.web, "GET", &path, token, &Value::Null).json().unwrap();
+        let response = request(process.web, "GET", &path, token, &Value::Null).json().unwrap();
         let show = |hit: &Value| format!("{} {}", hit["kind"].as_str().unwrap(), hit["name"].as_str().unwrap());
-        let found: Vec<String> = answer["names"].as_array().into_iter().flatten().map(show).collect();
-        let is_right = found == want && answer["cut_short"].is_null() && answer["error"].is_null();
-        if is_right { Ok(()) } else { Err(answer.to_string()) }
+        let found: Vec<String> = response["names"].as_array().into_iter().flatten().map(show).collect();
+        let is_right = found == want && response["cut_short"].is_null() && response["error"].is_null();
+        if is_right { Ok(()) } else { Err(response.to_string()) }
     });
 }
 
@@ -104,8 +104,8 @@ fn names_come_and_go_with_the_data_and_are_shown_only_to_their_tenant_and_scope(
     check(&process, &stranger, "vault", &["namespace vault", "topic vault-keys"]);
     // An admin sees the namespaces of all tenants, and that must not reach others through the index that they share.
     check(&process, &owner, "vault", &["namespace vault"]);
-    let answer = request(process.web, "GET", "/api/v1/names?q=vault", &member, &Value::Null).json().unwrap();
-    assert_eq!(answer["names"], json!([]));
+    let response = request(process.web, "GET", "/api/v1/names?q=vault", &member, &Value::Null).json().unwrap();
+    assert_eq!(response["names"], json!([]));
     check(&process, &member, "limits", &[namespace]);
     check(&process, &reader, "custmers money", &[metric]);
     check(&process, &reader, "베송 ㅈ", &["value 배송 지연"]);
@@ -124,14 +124,14 @@ fn names_come_and_go_with_the_data_and_are_shown_only_to_their_tenant_and_scope(
         let opened = run(command.unwrap_or_else(|| panic!("{text}: {table}")), &token_file);
         assert!(opened.replace(',', "").contains(shown), "{table}\n{opened}");
     }
-    let answer: Value =
+    let response: Value =
         serde_json::from_str(&run(&format!("outrigger find {url} --json -k topic"), &token_file)).unwrap();
-    assert_eq!([&answer["names"][0]["name"], &answer["names"][0]["parent"]], ["refund-requests", "local"]);
+    assert_eq!([&response["names"][0]["name"], &response["names"][0]["parent"]], ["refund-requests", "local"]);
 
     check(&process, &reader, "passport", &["field passport"]);
     run(&format!("outrigger delete logs {url} --since 1h --yes leak"), &token_file);
-    let answer = request(process.web, "GET", "/api/v1/names?q=passport", &reader, &Value::Null).json().unwrap();
-    assert_eq!(answer["names"], json!([]), "deleted names are gone at once");
+    let response = request(process.web, "GET", "/api/v1/names?q=passport", &reader, &Value::Null).json().unwrap();
+    assert_eq!(response["names"], json!([]), "deleted names are gone at once");
 
     process.kill().unwrap();
     let process = start_ready(&plan);
@@ -152,12 +152,12 @@ mod suite_limits {
             format!("  bridges:\n    queues: [{{ name: silent, url: \"http://{}\" }}]\n", silent.local_addr().unwrap());
         let process = start_ready(&plan);
         let search = || {
-            let answer = http_client::get(process.web, "/api/v1/names?kind=topic", DEADLINE).unwrap().json().unwrap();
+            let response = http_client::get(process.web, "/api/v1/names?kind=topic", DEADLINE).unwrap().json().unwrap();
             assert_eq!(
-                (&answer["cut_short"], &answer["missing_bridges"]),
+                (&response["cut_short"], &response["missing_bridges"]),
                 (&json!("bridge"), &json!(["queue-bridge silent"]))
             );
-            answer["took_ms"].as_f64().unwrap()
+            response["took_ms"].as_f64().unwrap()
         };
         assert!(search() < 5_000.0, "the first search does not wait for the deadline of bridges");
         let fastest = std::iter::repeat_with(search).take(10).fold(f64::INFINITY, f64::min);

@@ -24,7 +24,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
 use testkit::DEADLINE;
-use testkit::http_client::{HttpAnswer, HttpConnection};
+use testkit::http_client::{HttpConnection, HttpResponse};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use tests::environment::is_soak;
 use witnesses::Witnesses;
@@ -48,7 +48,7 @@ pub(crate) struct Place {
     cache_token: String,
     queue_token: String,
     is_over: Arc<AtomicBool>,
-    /// The answers to the present attack, counted by status.
+    /// The responses to the present attack, counted by status.
     answers: Arc<Mutex<BTreeMap<String, usize>>>,
 }
 
@@ -63,7 +63,7 @@ impl Place {
 }
 
 /// One request with a token, on a connection of its own.
-fn ask(at: SocketAddr, token: &str, method: &str, path: &str, body: &[u8]) -> std::io::Result<HttpAnswer> {
+fn ask(at: SocketAddr, token: &str, method: &str, path: &str, body: &[u8]) -> std::io::Result<HttpResponse> {
     ask_on(&mut HttpConnection::connect(at, DEADLINE)?, token, method, path, body)
 }
 
@@ -73,7 +73,7 @@ fn ask_on(
     method: &str,
     path: &str,
     body: &[u8],
-) -> std::io::Result<HttpAnswer> {
+) -> std::io::Result<HttpResponse> {
     let bearer = format!("Bearer {token}");
     let form = if path.starts_with("/api/v1/query") { "application/x-www-form-urlencoded" } else { "application/json" };
     connection.request(method, path, &[("content-type", form), ("authorization", &bearer)], body)
@@ -188,8 +188,8 @@ fn prepare(place: &Place, refusers: &Refusers) {
         };
         let points: Vec<Value> = (0..BIG_SERIES).map(point).collect();
         let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": [{ "name": "big", "gauge": { "dataPoints": points } }] }] }] });
-        let answer = ask(place.otlp_http, &place.ingest, "POST", "/v1/metrics", body.to_string().as_bytes()).unwrap();
-        assert_eq!(answer.status, 200, "{}", answer.text());
+        let response = ask(place.otlp_http, &place.ingest, "POST", "/v1/metrics", body.to_string().as_bytes()).unwrap();
+        assert_eq!(response.status, 200, "{}", response.text());
     }
     crowds::send_spans(place);
     refusers.subscribe(place);

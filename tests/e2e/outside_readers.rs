@@ -107,8 +107,8 @@ fn request(request: i64, time: &dyn Fn(i64) -> i64) -> Value {
 fn send(process: &OutriggerProcess, request: &Value) {
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
     let headers = [("content-type", "application/json")];
-    let answer = connection.request("POST", "/v1/logs", &headers, request.to_string().as_bytes()).unwrap();
-    assert_eq!((answer.status, answer.text().as_str()), (200, "{}"));
+    let response = connection.request("POST", "/v1/logs", &headers, request.to_string().as_bytes()).unwrap();
+    assert_eq!((response.status, response.text().as_str()), (200, "{}"));
 }
 
 /// The value of a gauge of the logs' store.
@@ -223,7 +223,7 @@ fn duckdb_reads_series_with_the_queries_of_the_format_page() {
     let queries = page.split("```sql").skip(1).map(|rest| rest.split("```").next().unwrap());
     let script = "import duckdb, json, sys; print(json.dumps(duckdb.sql(sys.argv[1]).fetchall()))";
     let columns = ["value", "side, bucket, count", "value, exemplar_labels"];
-    let answers = queries.zip(columns).map(|(query, columns)| {
+    let responses = queries.zip(columns).map(|(query, columns)| {
         let query = format!("SELECT time_ms % 1000, {columns} FROM ({query}) ORDER BY ALL").replace("metrics/", "");
         let mut command = Command::new(real_input_dir().join("venv/bin/python"));
         let output = command.args(["-c", script, &query]).current_dir(repository().join("tests/formats/series-part-2"));
@@ -235,5 +235,5 @@ fn duckdb_reads_series_with_the_queries_of_the_format_page() {
                    [3, 0, 0, 1.0], [3, 1, -2, 5.0], [3, 2, 0, 1.0], [4, 1, -2, 3.0], [4, 1, -1, 1.0], [5, 1, -2, 0.0], \
                    [5, 1, -1, 2.0], [6, 1, -2, 7.0], [7, 1, 0, 0.5], [7, 1, 1, 1.5], [7, 2, 0, 2.0]]";
     let floats = "[[1, 0.30000000000000004], [1, 1.0], [1, 20.25], [2, 20.5], [8, NaN]]";
-    assert_eq!(answers.collect::<Vec<_>>(), [floats, buckets, r#"[[0, 0.3, ["trace_id", "4bf92f35"]]]"#]);
+    assert_eq!(responses.collect::<Vec<_>>(), [floats, buckets, r#"[[0, 0.3, ["trace_id", "4bf92f35"]]]"#]);
 }

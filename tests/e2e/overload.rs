@@ -6,7 +6,7 @@ use flate2::write::GzEncoder;
 use std::fs;
 use std::io::Write;
 use std::time::Duration;
-use testkit::http_client::{HttpAnswer, HttpConnection};
+use testkit::http_client::{HttpConnection, HttpResponse};
 use testkit::log_load::LogLoad;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually};
@@ -81,7 +81,7 @@ fn begin_peak_at_rest(process: &OutriggerProcess) -> u64 {
     begin_peak(process)
 }
 
-fn send(process: &OutriggerProcess, headers: &[(&str, &str)], body: &[u8]) -> HttpAnswer {
+fn send(process: &OutriggerProcess, headers: &[(&str, &str)], body: &[u8]) -> HttpResponse {
     let mut all = vec![("content-type", "application/x-protobuf")];
     all.extend_from_slice(headers);
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
@@ -102,17 +102,17 @@ fn check_hurtful(status_wanted: u16, headers: &[(&str, &str)], body: &[u8], grow
             while sent == 0 || !stop.load(std::sync::atomic::Ordering::Relaxed) {
                 let body = load.request(1).body;
                 let headers = [("content-type", "application/x-protobuf")];
-                let answer = connection.request("POST", "/v1/logs", &headers, &body).unwrap();
-                assert_eq!(answer.status, 200, "a good request was not served: {}", answer.text());
+                let response = connection.request("POST", "/v1/logs", &headers, &body).unwrap();
+                assert_eq!(response.status, 200, "a good request was not served: {}", response.text());
                 sent += 1;
                 // What is measured is the memory of the hurtful requests, not of the records that this one stores.
                 std::thread::sleep(GOOD_PAUSE);
             }
         });
         for _ in 0..10 {
-            let answer = send(&process, headers, body);
-            assert_eq!(answer.status, status_wanted, "{}", answer.text());
-            assert_eq!(answer.header("retry-after"), None, "what can never be taken must not be sent again");
+            let response = send(&process, headers, body);
+            assert_eq!(response.status, status_wanted, "{}", response.text());
+            assert_eq!(response.header("retry-after"), None, "what can never be taken must not be sent again");
         }
         stop.store(true, std::sync::atomic::Ordering::Relaxed);
         served.join().unwrap();
@@ -146,9 +146,9 @@ fn a_full_log_refuses_with_a_hint_and_stays_searchable() {
     let mut load = LogLoad::new("full", 1, start_time());
     let mut acknowledged = 0;
     let refusal = loop {
-        let answer = send(&process, &[], &load.request(500).body);
-        if answer.status != 200 {
-            break answer;
+        let response = send(&process, &[], &load.request(500).body);
+        if response.status != 200 {
+            break response;
         }
         acknowledged += 500;
         assert!(acknowledged < 100_000, "a log of 16 MiB took {acknowledged} records of 340 bytes");
@@ -188,7 +188,7 @@ mod suite_limits {
 
     /// All of them counted would take several times of what queries may have.
     #[test]
-    fn a_question_about_very_many_values_takes_no_more_than_the_memory_of_queries() {
+    fn a_query_about_very_many_values_takes_no_more_than_the_memory_of_queries() {
         const VALUES: usize = 200_000;
         const QUERY_KIB_MAX: u64 = 8 * 1024;
         let dir = tempfile::tempdir().unwrap();
@@ -196,18 +196,18 @@ mod suite_limits {
         plan.collector_yaml.push_str(&format!("  query: {{ memory: {}MiB, concurrency: 1 }}\n", QUERY_KIB_MAX / 1024));
         let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
         for first in (0..VALUES).step_by(50_000) {
-            let answer = send(&process, &[], &records_with_ids(first..first + 50_000));
-            assert_eq!(answer.status, 200, "{}", answer.text());
+            let response = send(&process, &[], &records_with_ids(first..first + 50_000));
+            assert_eq!(response.status, 200, "{}", response.text());
         }
         assert_eq!(balanced(&process).stored, VALUES as u64);
         let ask = |query: &str| {
             let body = format!(r#"{{"q":"{query}","since":"1h","limit":10000}}"#);
             let mut connection = HttpConnection::connect(process.web, DEADLINE).unwrap();
             let headers = [("content-type", "application/json")];
-            let answer = connection.request("POST", "/api/v1/logs/query", &headers, body.as_bytes()).unwrap();
-            answer.json().unwrap()
+            let response = connection.request("POST", "/api/v1/logs/query", &headers, body.as_bytes()).unwrap();
+            response.json().unwrap()
         };
-        // What the first question ever takes, such as pages of the program, is no question's own.
+        // What the first query ever takes, such as pages of the program, is no query's own.
         assert_eq!(ask("| stats count()")["rows"][0][0], VALUES as u64);
         let before = begin_peak_at_rest(&process);
         for query in [
@@ -216,10 +216,10 @@ mod suite_limits {
             "| top 10000 by id",
             "| stats count_distinct(id)",
         ] {
-            let answer = ask(query);
-            assert_eq!(answer["cut_short"], "memory", "{query}: a part is never given as the whole");
+            let response = ask(query);
+            assert_eq!(response["cut_short"], "memory", "{query}: a part is never given as the whole");
             // The first column is the id, where rows are groups.
-            let rows = answer["rows"].as_array().unwrap();
+            let rows = response["rows"].as_array().unwrap();
             let is_once = |row: &serde_json::Value| row.as_array().unwrap()[1] == 1;
             assert!(query.contains("distinct") || rows.iter().all(is_once), "{query}: each value is there once");
             assert!(rows.len() < VALUES, "{query}");
@@ -243,8 +243,8 @@ mod suite_limits {
             long_id_record(4 << 20),
         ];
         for (index, body) in hurtful.iter().enumerate() {
-            let answer = send(&process, &[], body);
-            assert_eq!(answer.status, 200, "body {index}: {}", answer.text());
+            let response = send(&process, &[], body);
+            assert_eq!(response.status, 200, "body {index}: {}", response.text());
         }
         let peak = status_kib(&process, "VmHWM:");
         assert!(peak.saturating_sub(before) <= GROWTH_KIB_MAX, "resident memory went from {before} to {peak} KiB");

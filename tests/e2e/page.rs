@@ -80,7 +80,7 @@ mod suite_browser {
     }
 
     #[test]
-    fn an_operator_keeps_views_and_is_helped_over_mistakes() {
+    fn an_operator_keeps_views_and_is_helped_over_errors() {
         check("operator");
     }
 

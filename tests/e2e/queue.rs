@@ -44,7 +44,7 @@ impl QueueProcess {
         process.address = eventually("the queue is ready", || {
             let printed = fs::read_to_string(dir.join("log")).unwrap_or_default();
             assert!(process.child.try_wait().unwrap().is_none(), "it ended; it printed:\n{printed}");
-            let is_ready = |at: &SocketAddr| get(*at, "/readyz", DEADLINE).is_ok_and(|answer| answer.status == 200);
+            let is_ready = |at: &SocketAddr| get(*at, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200);
             listening_address(&printed, "queue HTTP").filter(is_ready).ok_or(printed)
         });
         process
@@ -52,9 +52,9 @@ impl QueueProcess {
 
     fn post(&self, path: &str, body: &Value) -> Value {
         let mut connection = HttpConnection::connect(self.address, DEADLINE).unwrap();
-        let answer = connection.request("POST", path, &[], body.to_string().as_bytes()).unwrap();
-        assert!(answer.status < 300, "{}", answer.text());
-        answer.json().unwrap()
+        let response = connection.request("POST", path, &[], body.to_string().as_bytes()).unwrap();
+        assert!(response.status < 300, "{}", response.text());
+        response.json().unwrap()
     }
 
     /// The ids of all messages that can be pulled, which are settled.
@@ -75,8 +75,8 @@ impl QueueProcess {
 
 impl Drop for QueueProcess {
     fn drop(&mut self) {
-        basics::carry_on(self.child.kill(), "the process has ended already");
-        basics::carry_on(self.child.wait(), "the process has been waited for already");
+        basics::ignore_error(self.child.kill(), "the process has ended already");
+        basics::ignore_error(self.child.wait(), "the process has been waited for already");
     }
 }
 
@@ -85,10 +85,10 @@ fn publish_until_killed(address: SocketAddr, name: &str, stop: &AtomicBool, answ
     let Ok(mut connection) = HttpConnection::connect(address, DEADLINE) else { return };
     for number in 0.. {
         let id = format!("{name}-{number}");
-        let answer = connection.request("POST", MESSAGES, &[("idempotency-key", &id)], &[b'x'; 1_000]);
-        match answer {
-            Ok(answer) if answer.status == 201 => answered.lock().unwrap().insert(id),
-            Ok(answer) => panic!("{}", answer.text()),
+        let response = connection.request("POST", MESSAGES, &[("idempotency-key", &id)], &[b'x'; 1_000]);
+        match response {
+            Ok(response) if response.status == 201 => answered.lock().unwrap().insert(id),
+            Ok(response) => panic!("{}", response.text()),
             Err(_) => return,
         };
         if stop.load(Ordering::Relaxed) {

@@ -68,7 +68,7 @@ impl Collector {
             let place = format!("{page}:{}:\n{}\nprinted:\n{printed}{complaints}", command.line, command.script);
             assert!(output.status.success(), "{place}\nended with {}", output.status);
             assert_eq!(first_missing(&command.printed, &printed), None, "{place}");
-            // curl and redis-cli end well even when the answer is an error.
+            // curl and redis-cli end well even when the response is an error.
             let has_error = [r#"{"error":{"#, r#""isError":true"#].iter().any(|mark| printed.contains(mark))
                 || printed.lines().any(|line| line.starts_with("ERR "));
             assert!(!has_error || !command.printed.is_empty(), "{place}");
@@ -108,12 +108,12 @@ impl Collector {
 
 impl Drop for Collector {
     fn drop(&mut self) {
-        basics::carry_on(self.child.kill(), "the collector has ended already");
-        basics::carry_on(self.child.wait(), "the collector has been waited for already");
+        basics::ignore_error(self.child.kill(), "the collector has ended already");
+        basics::ignore_error(self.child.wait(), "the collector has been waited for already");
         // libfaketime removes its shared memory only at a clean exit.
         for name in ["faketime_shm", "sem.faketime_sem"] {
             let path = format!("/dev/shm/{name}_{}", self.child.id());
-            basics::carry_on(fs::remove_file(path), "most processes run without it");
+            basics::ignore_error(fs::remove_file(path), "most processes run without it");
         }
     }
 }

@@ -18,7 +18,7 @@ const RULES: &str = r#"  logs:
       - { services: ["*gateway"], retention: 730d }
 "#;
 
-/// Sends one record for each service, level and age in days. Returns the answer.
+/// Sends one record for each service, level and age in days. Returns the response.
 fn send(process: &OutriggerProcess, ages: &[u64]) -> Value {
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let of_service = |service: &str| {
@@ -43,8 +43,8 @@ fn send(process: &OutriggerProcess, ages: &[u64]) -> Value {
 fn wait_for(process: &mut OutriggerProcess, wanted: &[&str]) {
     let (web, mut found) = (process.web, BTreeSet::new());
     let waited = process.wait_until("expired the records", DEADLINE, || {
-        let answer = get(web, "/api/v1/logs/search?since=1000d&limit=100", DEADLINE)?.json()?;
-        let records = answer["records"].as_array().cloned().unwrap_or_default();
+        let response = get(web, "/api/v1/logs/search?since=1000d&limit=100", DEADLINE)?.json()?;
+        let records = response["records"].as_array().cloned().unwrap_or_default();
         found = records.iter().map(|record| record["body"].as_str().unwrap().to_owned()).collect();
         Ok(found == wanted.iter().map(|body| (*body).to_owned()).collect())
     });

@@ -1,6 +1,6 @@
-//! Senders that send again what they have no answer to, while the collector is killed again and again.
+//! Senders that send again what they have no response to, while the collector is killed again and again.
 //!
-//! A sender that has to reconnect also resends its last request, although it was answered. To the collector that looks like an answer lost
+//! A sender that has to reconnect also resends its last request, although it was answered. To the collector that looks like a response lost
 //! with the process, which a kill alone causes only occasionally.
 
 use crate::endings::{kept_whole, stopped_cleanly};
@@ -121,5 +121,5 @@ impl Sender {
 
 fn is_taken(connection: &mut HttpConnection, body: &[u8]) -> bool {
     let headers = [("content-type", "application/x-protobuf")];
-    connection.request("POST", "/v1/logs", &headers, body).is_ok_and(|answer| answer.status == 200)
+    connection.request("POST", "/v1/logs", &headers, body).is_ok_and(|response| response.status == 200)
 }

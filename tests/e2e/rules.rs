@@ -42,9 +42,9 @@ fn send(process: &OutriggerProcess, length: u32) {
     let of_shop = json!({ "resource": { "attributes": service }, "scopeMetrics": [{ "metrics": metrics }] });
     let body = json!({ "resourceMetrics": [of_shop] }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer =
+    let response =
         connection.request("POST", "/v1/metrics", &[("content-type", "application/json")], body.as_bytes()).unwrap();
-    assert_eq!(answer.status, 200, "{}", answer.text());
+    assert_eq!(response.status, 200, "{}", response.text());
 }
 
 /// Takes what is posted to it, for as long as the test lasts, after it has refused the first `refusals`.
@@ -123,7 +123,7 @@ fn an_alert_keeps_its_start_across_a_kill_and_ends_when_its_rule_is_gone() {
     process.kill().unwrap();
     assert_eq!((&first["status"], &first["labels"]["region"]), (&json!("firing"), &json!("eu")));
 
-    // A rule with a mistake prevents neither the start nor the other rules.
+    // A rule with an error prevents neither the start nor the other rules.
     let process = start(&format!("{RULES}      - {{ alert: Broken, expr: \"sum(\" }}\n"));
     assert_eq!(next(), first);
     let listed = get(process.web, "/api/v1/rules", DEADLINE).unwrap().json().unwrap();
@@ -200,7 +200,7 @@ fn the_alert_rules_for_outrigger_itself_are_evaluated_and_name_metrics_that_exis
     assert!(process.terminate(DEADLINE).unwrap().success());
 }
 
-/// An alert that fires at once, and a question that takes many seconds.
+/// An alert that fires at once, and a query that takes many seconds.
 const SLOW_RULES: &str = r#"
 groups:
   - name: at once
@@ -212,7 +212,7 @@ groups:
 "#;
 
 #[test]
-fn a_rule_has_the_ceilings_of_a_query_and_needs_no_memory_of_queries() {
+fn a_rule_has_the_limits_of_a_query_and_needs_no_memory_of_queries() {
     let dir = tempfile::tempdir().unwrap();
     let (hook, received) = webhook(0);
     let grow = |inner, _| format!("label_replace({inner}, `job`, `{}`, `job`, `(.*)`)", "$1".repeat(10));
@@ -252,9 +252,9 @@ fn send_errors(process: &OutriggerProcess, errors: &[(&str, Duration)]) {
     let of_cart = json!({ "resource": { "attributes": service }, "scopeLogs": [{ "logRecords": records }] });
     let body = json!({ "resourceLogs": [of_cart] }).to_string();
     let mut connection = HttpConnection::connect(process.otlp_http, DEADLINE).unwrap();
-    let answer =
+    let response =
         connection.request("POST", "/v1/logs", &[("content-type", "application/json")], body.as_bytes()).unwrap();
-    assert_eq!(answer.status, 200, "{}", answer.text());
+    assert_eq!(response.status, 200, "{}", response.text());
 }
 
 #[test]

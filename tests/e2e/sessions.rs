@@ -8,7 +8,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
-use testkit::http_client::{HttpAnswer, HttpConnection};
+use testkit::http_client::{HttpConnection, HttpResponse};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually};
 
@@ -54,7 +54,7 @@ impl Setup {
         format!("http://{}", self.process.web)
     }
 
-    fn try_sign_in(&self, token: &str, headers: &[(&str, &str)]) -> HttpAnswer {
+    fn try_sign_in(&self, token: &str, headers: &[(&str, &str)]) -> HttpResponse {
         ask(self.process.web, "POST", SESSION, headers, &json!({ "token": token }).to_string())
     }
 
@@ -68,11 +68,11 @@ impl Setup {
     }
 
     /// A request as our page makes it.
-    fn ask(&self, key: &str, method: &str, path: &str) -> HttpAnswer {
+    fn ask(&self, key: &str, method: &str, path: &str) -> HttpResponse {
         ask(self.process.web, method, path, &[("cookie", &self.cookie(key)), ("origin", &self.origin())], "")
     }
 
-    /// Opens a live tail, and returns its lines after the head of the answer.
+    /// Opens a live tail, and returns its lines after the head of the response.
     fn tail(&self, key: &str) -> impl Iterator<Item = String> + use<> {
         let mut stream = TcpStream::connect(self.process.web).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
@@ -86,20 +86,20 @@ impl Setup {
     }
 }
 
-fn ask(at: SocketAddr, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> HttpAnswer {
+fn ask(at: SocketAddr, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> HttpResponse {
     let headers = [headers, &[("content-type", "application/json")]].concat();
     HttpConnection::connect(at, DEADLINE).unwrap().request(method, path, &headers, body.as_bytes()).unwrap()
 }
 
 #[track_caller]
-fn key_of(answer: &HttpAnswer) -> String {
-    let line = answer.header("set-cookie").unwrap_or_else(|| panic!("{}", answer.text()));
+fn key_of(response: &HttpResponse) -> String {
+    let line = response.header("set-cookie").unwrap_or_else(|| panic!("{}", response.text()));
     line.split(['=', ';']).nth(1).unwrap().to_owned()
 }
 
 #[track_caller]
-fn check_ended(answer: &HttpAnswer, words: &str) {
-    assert!(answer.status == 401 && answer.text().contains(words), "{} {}", answer.status, answer.text());
+fn check_ended(response: &HttpResponse, words: &str) {
+    assert!(response.status == 401 && response.text().contains(words), "{} {}", response.status, response.text());
 }
 
 fn files_below(dir: &Path) -> Vec<PathBuf> {
@@ -172,14 +172,17 @@ fn other_sites_can_neither_use_a_session_nor_begin_or_end_one() {
     for headers in foreign {
         let upgrade = [("connection", "upgrade"), ("upgrade", "websocket"), ("sec-websocket-version", "13")];
         let socket = [headers, &upgrade, &[("sec-websocket-key", "dGhlIHNhbXBsZSBub25jZQ==")]].concat();
-        for answer in [
+        for response in [
             with("POST", "/api/v1/views", headers, VIEW),
             with("DELETE", SESSION, headers, ""),
             with("GET", "/loki/api/v1/tail?query=%7Ba%3D%22b%22%7D", &socket, ""),
             setup.try_sign_in(&setup.kim.secret, headers),
         ] {
-            assert!(matches!(answer.status, 401 | 403), "{headers:?}: {} {}", answer.status, answer.text());
-            assert_eq!((answer.header("set-cookie"), answer.header("access-control-allow-credentials")), (None, None));
+            assert!(matches!(response.status, 401 | 403), "{headers:?}: {} {}", response.status, response.text());
+            assert_eq!(
+                (response.header("set-cookie"), response.header("access-control-allow-credentials")),
+                (None, None)
+            );
         }
     }
     // A listed origin may read answers, and a link from a sibling subdomain brings the cookie along.
@@ -196,8 +199,8 @@ fn other_sites_can_neither_use_a_session_nor_begin_or_end_one() {
         (setup.process.queue_http(), "GET", "/api/v1/queue/topics"),
     ] {
         let cookies = format!("{cookie}; outrigger-{}={key}", at.port());
-        let answer = ask(at, method, path, &[("cookie", &cookies), ("origin", &format!("http://{at}"))], "");
-        assert_eq!(answer.status, 401, "{path}");
+        let response = ask(at, method, path, &[("cookie", &cookies), ("origin", &format!("http://{at}"))], "");
+        assert_eq!(response.status, 401, "{path}");
     }
 }
 

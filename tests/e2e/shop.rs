@@ -40,8 +40,8 @@ impl Shop {
 
     fn post(&self, path: &str, body: &str) -> Value {
         let mut connection = HttpConnection::connect(self.address, DEADLINE).unwrap();
-        let answer = connection.request("POST", path, &[("content-type", "application/json")], body.as_bytes());
-        answer.unwrap().json().unwrap()
+        let response = connection.request("POST", path, &[("content-type", "application/json")], body.as_bytes());
+        response.unwrap().json().unwrap()
     }
 }
 
@@ -52,15 +52,15 @@ impl Drop for Shop {
 }
 
 fn ask(process: &OutriggerProcess, path: &str) -> Value {
-    let answer = get(process.web, path, DEADLINE).unwrap();
-    assert_eq!(answer.status, 200, "{path}: {}", answer.text());
-    answer.json().unwrap()
+    let response = get(process.web, path, DEADLINE).unwrap();
+    assert_eq!(response.status, 200, "{path}: {}", response.text());
+    response.json().unwrap()
 }
 
 /// Whom alerts of this name are about at the moment.
 fn alarmed(process: &OutriggerProcess, name: &str, label: &str) -> BTreeSet<String> {
-    let answer = ask(process, "/api/v1/alerts");
-    let alerts = answer["data"]["alerts"].as_array().unwrap().iter();
+    let response = ask(process, "/api/v1/alerts");
+    let alerts = response["data"]["alerts"].as_array().unwrap().iter();
     let firing = alerts.filter(|alert| alert["state"] == "firing" && alert["labels"]["alertname"] == name);
     firing.map(|alert| alert["labels"][label].as_str().unwrap().to_owned()).collect()
 }
@@ -93,8 +93,8 @@ fn an_order_is_followed_to_its_mail_and_a_fault_is_named_where_it_is() {
     let order = eventually("an order is taken", || {
         // Many orders that fail while the shop starts would raise an alert.
         thread::sleep(Duration::from_millis(500));
-        let answer = shop.post("/orders", r#"{"article": "cup"}"#);
-        answer["left"].is_number().then_some(answer)
+        let response = shop.post("/orders", r#"{"article": "cup"}"#);
+        response["left"].is_number().then_some(response)
     });
     assert_eq!((&order["article"], order["price"].as_f64()), (&Value::from("cup"), Some(12.0)), "{order}");
 

@@ -9,7 +9,7 @@ use std::process::Command;
 use std::thread;
 use std::time::Duration;
 use testkit::DEADLINE;
-use testkit::http_client::{HttpAnswer, HttpConnection, get};
+use testkit::http_client::{HttpConnection, HttpResponse, get};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use tests::environment::{is_soak, rounds};
 use tests::senders::{History, LoadPlan, Senders, start_time};
@@ -40,10 +40,10 @@ fn send_trace(process: &OutriggerProcess, source: &str, spans: u64) -> String {
     load.trace_id(0)
 }
 
-fn post(process: &OutriggerProcess, address: std::net::SocketAddr, path: &str, body: &[u8]) -> HttpAnswer {
+fn post(process: &OutriggerProcess, address: std::net::SocketAddr, path: &str, body: &[u8]) -> HttpResponse {
     let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
-    let answer = connection.request("POST", path, &[("content-type", "application/json")], body);
-    answer.unwrap_or_else(|error| panic!("{error}\n{}", process.printed()))
+    let response = connection.request("POST", path, &[("content-type", "application/json")], body);
+    response.unwrap_or_else(|error| panic!("{error}\n{}", process.printed()))
 }
 
 #[test]
@@ -90,8 +90,8 @@ fn deleted_spans_are_gone_from_everything_that_shows_them_also_after_a_kill() {
     let process = start(&plan);
     let (gone, kept) = (send_trace(&process, "gone", 6), send_trace(&process, "kept", 4));
     let query = json!({ "q": format!("trace_id:{gone}") }).to_string();
-    let answer = post(&process, process.web, "/api/v1/spans/delete", query.as_bytes());
-    assert_eq!((answer.status, &answer.json().unwrap()["deleted"]), (200, &json!(6)), "{}", answer.text());
+    let response = post(&process, process.web, "/api/v1/spans/delete", query.as_bytes());
+    assert_eq!((response.status, &response.json().unwrap()["deleted"]), (200, &json!(6)), "{}", response.text());
     let check = |process: &mut OutriggerProcess| {
         let spans = all_spans(process);
         assert!(spans.len() == 4 && spans.iter().all(|span| span["trace_id"] == *kept), "{spans:#?}");
@@ -118,11 +118,11 @@ fn grafana_reads_services_traces_and_dependencies_as_from_jaeger() {
     let id = send_trace(&process, "shown", 4);
     send_trace(&process, "other", 2);
     let ask = |path: &str| {
-        let answer = get(process.web, path, DEADLINE).unwrap();
-        assert_eq!(answer.status, 200, "{path}: {}", answer.text());
-        let mut answer = answer.json().unwrap();
-        assert!(answer["errors"].is_null() && answer["total"].is_u64(), "{answer}");
-        answer["data"].take()
+        let response = get(process.web, path, DEADLINE).unwrap();
+        assert_eq!(response.status, 200, "{path}: {}", response.text());
+        let mut response = response.json().unwrap();
+        assert!(response["errors"].is_null() && response["total"].is_u64(), "{response}");
+        response["data"].take()
     };
     assert_eq!(ask("/api/services"), json!(["shop", "stock"]));
     assert_eq!(ask("/api/services/stock/operations"), json!(["step 2 of 4", "step 3 of 4"]));
@@ -201,9 +201,9 @@ fn clients_of_jaeger_find_old_services_with_slashes_in_both_versions_of_the_api(
     let web = process.web;
     let check = || {
         let ask = |path: &str| {
-            let answer = get(web, path, DEADLINE).unwrap();
-            assert_eq!(answer.status, 200, "{path}: {}", answer.text());
-            answer.json().unwrap()
+            let response = get(web, path, DEADLINE).unwrap();
+            assert_eq!(response.status, 200, "{path}: {}", response.text());
+            response.json().unwrap()
         };
         assert_eq!(ask("/api/services")["data"], json!(["shop/cart"]));
         assert_eq!(ask("/api/services/shop%2Fcart/operations")["data"], json!(["weekly"]));
@@ -267,9 +267,9 @@ mod suite_proofs {
             assert_eq!(post(&process, process.otlp_http, "/v1/traces", body.as_bytes()).status, 200);
         }
         balanced_spans(&process);
-        let answer = get(process.web, "/api/traces/7", DEADLINE).unwrap().json().unwrap();
-        let trace = &answer["data"][0];
-        assert_eq!(trace["spans"].as_array().map(Vec::len), Some(50_000), "{}", answer["errors"]);
+        let response = get(process.web, "/api/traces/7", DEADLINE).unwrap().json().unwrap();
+        let trace = &response["data"][0];
+        assert_eq!(trace["spans"].as_array().map(Vec::len), Some(50_000), "{}", response["errors"]);
         assert_eq!(trace["spans"][0]["spanID"], "0000000000000001");
         assert!(trace["warnings"][0].as_str().unwrap().contains("only 50000 spans"), "{}", trace["warnings"]);
         stopped_cleanly(process);

@@ -118,7 +118,7 @@ collector:
 telemetry: { log: { level: loud } }
 ";
 
-/// Where each mistake is, and a word of what is allowed or meant.
+/// Where each error is, and a word of what is allowed or meant.
 const MISTAKES: [(&str, &str); 12] = [
     ("1:11", "OUTRIGGER_TEST_MISSING"),
     ("2:1", "collector"),
@@ -135,7 +135,7 @@ const MISTAKES: [(&str, &str); 12] = [
 ];
 
 #[test]
-fn all_mistakes_of_a_configuration_are_named_at_once_with_their_places() {
+fn all_errors_of_a_configuration_are_named_at_once_with_their_places() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("mistaken.yaml"), MISTAKEN).unwrap();
     let output = outrigger(dir.path(), &["check", "--config", "mistaken.yaml"]);
@@ -150,7 +150,7 @@ fn all_mistakes_of_a_configuration_are_named_at_once_with_their_places() {
 }
 
 #[test]
-fn the_printed_defaults_are_a_configuration_without_mistakes() {
+fn the_printed_defaults_are_a_configuration_without_errors() {
     let dir = tempfile::tempdir().unwrap();
     let defaults = outrigger(dir.path(), &["config", "default"]);
     assert_eq!(defaults.status.code(), Some(0), "{}", all_printed(&defaults));

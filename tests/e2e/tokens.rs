@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::time::Duration;
 use testkit::api_client::{ledger, ledger_at_rest_as};
-use testkit::http_client::{HttpAnswer, HttpConnection};
+use testkit::http_client::{HttpConnection, HttpResponse};
 use testkit::log_load::LogLoad;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::{DEADLINE, eventually};
@@ -41,15 +41,15 @@ pub(crate) fn write_tokens(path: &Path, tokens: &[&Token]) {
     fs::rename(next, path).unwrap();
 }
 
-fn send(process: &OutriggerProcess, token: Option<&Token>, body: &[u8]) -> HttpAnswer {
+fn send(process: &OutriggerProcess, token: Option<&Token>, body: &[u8]) -> HttpResponse {
     ask(process.otlp_http, "POST", "/v1/logs", token, body)
 }
 
-fn search(process: &OutriggerProcess, token: Option<&Token>) -> HttpAnswer {
+fn search(process: &OutriggerProcess, token: Option<&Token>) -> HttpResponse {
     ask(process.web, "GET", "/api/v1/logs/search?since=1h", token, &[])
 }
 
-fn ask(at: std::net::SocketAddr, method: &str, path: &str, token: Option<&Token>, body: &[u8]) -> HttpAnswer {
+fn ask(at: std::net::SocketAddr, method: &str, path: &str, token: Option<&Token>, body: &[u8]) -> HttpResponse {
     let bearer = token.map(|token| format!("Bearer {}", token.secret));
     let mut headers = vec![("content-type", "application/x-protobuf")];
     headers.extend(bearer.as_deref().map(|bearer| ("authorization", bearer)));
@@ -117,8 +117,8 @@ fn check_revoked_tail(
     let (printed, first_line) = mpsc::sync_channel(1);
     std::thread::spawn(move || {
         let read = stdout.read_line(&mut String::new()).map(drop);
-        basics::carry_on(printed.send(read.is_ok()), "the test has failed already");
-        basics::carry_on(io::copy(&mut stdout, &mut io::sink()), "the follower has gone");
+        basics::ignore_error(printed.send(read.is_ok()), "the test has failed already");
+        basics::ignore_error(io::copy(&mut stdout, &mut io::sink()), "the follower has gone");
     });
     // Records are sent until one comes: then the stream is open.
     eventually("a record is followed", || {

@@ -16,9 +16,9 @@ pub(crate) fn start(dir: &Path) -> OutriggerProcess {
 
 #[track_caller]
 pub(crate) fn ask(process: &OutriggerProcess, path: &str) -> Value {
-    let answer = get(process.web, path, DEADLINE).unwrap();
-    assert_eq!(answer.status, 200, "{path}: {}", answer.text());
-    answer.json().unwrap()
+    let response = get(process.web, path, DEADLINE).unwrap();
+    assert_eq!(response.status, 200, "{path}: {}", response.text());
+    response.json().unwrap()
 }
 
 /// What a command prints in a terminal.

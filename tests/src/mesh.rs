@@ -7,7 +7,7 @@
 
 use crate::environment::{real_input_dir, repository};
 use crate::real_input::{Encoding, Guest};
-use basics::carry_on;
+use basics::ignore_error;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpListener};
@@ -88,7 +88,7 @@ impl Mesh {
         Mesh { gateway, programs }
     }
 
-    /// Sends a request to the gateway, and returns the status of its answer. Sidecars deny a stranger.
+    /// Sends a request to the gateway, and returns the status of its response. Sidecars deny a stranger.
     pub fn get(&self, path: &str, is_stranger: bool) -> u16 {
         let headers = [("x-stranger", if is_stranger { "INBOUND" } else { "no" })];
         let mut connection = HttpConnection::connect(self.gateway, DEADLINE).expect("the gateway listens");
@@ -183,8 +183,8 @@ fn serve_stock() -> SocketAddr {
                 () if asks_for("/flaky") && is_failing => 503,
                 () => 200,
             };
-            let answer = format!("HTTP/1.1 {status} -\r\nconnection: close\r\ncontent-length: 0\r\n\r\n");
-            carry_on(connection.write_all(answer.as_bytes()), "the test notices a missing answer");
+            let response = format!("HTTP/1.1 {status} -\r\nconnection: close\r\ncontent-length: 0\r\n\r\n");
+            ignore_error(connection.write_all(response.as_bytes()), "the test notices a missing answer");
         }
     });
     address

@@ -24,7 +24,7 @@ pub enum Cut {
     Down,
     /// All packets vanish, without an error.
     Blackhole,
-    /// Its packets arrive, and those of the hub do not: requests take effect without an answer.
+    /// Its packets arrive, and those of the hub do not: requests take effect without a response.
     OneWay,
 }
 

@@ -202,14 +202,14 @@ impl RealStore {
         let statements = [allow(&["s3:ListBucket"], String::new()), allow(actions, format!("/{PREFIX}/*"))];
         let policy = format!("Policy={}", json!({ "Version": "2012-10-17", "Statement": statements }));
         let action = "Action=AssumeRole&Version=2011-06-15&DurationSeconds=43200";
-        let answer = self.as_root("sts", "", &["--data", action, "--data-urlencode", &policy]);
+        let response = self.as_root("sts", "", &["--data", action, "--data-urlencode", &policy]);
         key_variables(["AccessKeyId", "SecretAccessKey", "SessionToken"].map(|name| {
-            let value = answer.split_once(&format!("<{name}>")).and_then(|(_, rest)| rest.split('<').next());
-            value.unwrap_or_else(|| panic!("no {name} in {answer}"))
+            let value = response.split_once(&format!("<{name}>")).and_then(|(_, rest)| rest.split('<').next());
+            value.unwrap_or_else(|| panic!("no {name} in {response}"))
         }))
     }
 
-    /// Makes a signed request with `curl`, and repeats it until the server is ready. Returns the answer.
+    /// Makes a signed request with `curl`, and repeats it until the server is ready. Returns the response.
     fn as_root(&self, service: &str, path: &str, arguments: &[&str]) -> String {
         let mut command = Command::new("curl");
         command.args(["--silent", "--show-error", "--fail-with-body", "--noproxy", "*", "--max-time", "60"]);

@@ -24,11 +24,11 @@ pub struct Kept {
     pub altered: u64,
     /// Records that are there although their request was answered with no.
     pub refused_but_kept: u64,
-    /// Requests without an answer that are there in part; a request is kept whole or not at all.
+    /// Requests without a response that are there in part; a request is kept whole or not at all.
     pub torn_requests: u64,
     /// Records that were never sent.
     pub invented: u64,
-    /// Records of requests without an answer that are there, which is allowed.
+    /// Records of requests without a response that are there, which is allowed.
     pub unanswered_but_kept: u64,
     examples: Vec<String>,
 }

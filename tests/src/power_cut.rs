@@ -10,7 +10,7 @@
 //! Start at [`CutDisk::make`].
 
 use crate::environment::{require_root, run};
-use basics::carry_on;
+use basics::ignore_error;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -35,7 +35,10 @@ impl Mount {
 
 impl Drop for Mount {
     fn drop(&mut self) {
-        carry_on(run("umount", &["--lazy", text(&self.at)]), "a mount that stays costs a loop device, not a verdict");
+        ignore_error(
+            run("umount", &["--lazy", text(&self.at)]),
+            "a mount that stays costs a loop device, not a verdict",
+        );
     }
 }
 

@@ -29,7 +29,7 @@ pub struct Prometheus {
     _guest: Option<Guest>,
 }
 
-/// A series of an answer.
+/// A series of a response.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Series {
     /// Its labels by name.
@@ -67,8 +67,8 @@ impl Prometheus {
         let guest = Guest::start("prometheus", command, address, work_dir);
         let prometheus = Prometheus { _guest: Some(guest), ..Prometheus::at(address, None) };
         let jobs = config.matches("job_name").count();
-        // It refuses questions until its store is open.
-        let is_ready = || get(address, "/-/ready", DEADLINE).is_ok_and(|answer| answer.status == 200);
+        // It refuses queries until its store is open.
+        let is_ready = || get(address, "/-/ready", DEADLINE).is_ok_and(|response| response.status == 200);
         eventually(&format!("Prometheus has scraped the {jobs} jobs of:\n{config}"), || {
             is_ready() && prometheus.now("up == 1").len() >= jobs
         });
@@ -96,22 +96,22 @@ impl Prometheus {
     pub fn exemplar_traces(&self, metric: &str) -> Vec<String> {
         let end = SystemTime::now().duration_since(UNIX_EPOCH).expect("the clock is right").as_secs() + 1;
         let start = end - PANEL_SECONDS;
-        let answer = self.ask(&format!("query_exemplars?query={}&start={start}&end={end}", percent_encoded(metric)));
+        let response = self.ask(&format!("query_exemplars?query={}&start={start}&end={end}", percent_encoded(metric)));
         let of_series = |series: &Value| series["exemplars"].as_array().cloned().unwrap_or_default();
-        let exemplars = answer.as_array().into_iter().flatten().flat_map(of_series);
+        let exemplars = response.as_array().into_iter().flatten().flat_map(of_series);
         exemplars.filter_map(|exemplar| exemplar["labels"]["trace_id"].as_str().map(str::to_owned)).collect()
     }
 
-    /// The data of the answer to a path below `/api/v1/`.
-    pub fn ask(&self, question: &str) -> Value {
-        let path = format!("/api/v1/{question}");
+    /// The data of the response to a path below `/api/v1/`.
+    pub fn ask(&self, query: &str) -> Value {
+        let path = format!("/api/v1/{query}");
         let mut connection = HttpConnection::connect(self.address, DEADLINE).expect("Prometheus is there");
         let tenant = self.tenant.map(|tenant| ("x-scope-orgid", tenant));
         let headers: Vec<(&str, &str)> = tenant.into_iter().collect();
-        let answer = connection.request("GET", &path, &headers, b"").expect("Prometheus answers");
-        let mut answer = answer.json().expect("Prometheus answers in JSON");
-        assert_eq!(answer["status"], "success", "{question}: {answer}");
-        answer["data"].take()
+        let response = connection.request("GET", &path, &headers, b"").expect("Prometheus answers");
+        let mut response = response.json().expect("Prometheus answers in JSON");
+        assert_eq!(response["status"], "success", "{query}: {response}");
+        response["data"].take()
     }
 }
 
@@ -135,7 +135,7 @@ fn config(shipped: &str, targets: &[(&str, SocketAddr)]) -> String {
     config
 }
 
-fn series(answer: &Value) -> Vec<Series> {
+fn series(response: &Value) -> Vec<Series> {
     let number = |sample: &Value| {
         let text = sample[1].as_str().or(sample[1]["count"].as_str());
         text.and_then(|text| text.parse().ok()).unwrap_or(f64::NAN)
@@ -150,5 +150,5 @@ fn series(answer: &Value) -> Vec<Series> {
         };
         Series { labels, values }
     };
-    answer["result"].as_array().into_iter().flatten().map(one).collect()
+    response["result"].as_array().into_iter().flatten().map(one).collect()
 }

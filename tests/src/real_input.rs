@@ -6,14 +6,14 @@
 //! Start at [`Fleet::start`].
 
 use crate::environment::{real_input_dir, repository, suite_command};
-use basics::carry_on;
+use basics::ignore_error;
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::{self, File};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::thread;
-use testkit::http_client::{self, HttpAnswer, HttpConnection};
+use testkit::http_client::{self, HttpConnection, HttpResponse};
 use testkit::outrigger_process::OutriggerProcess;
 use testkit::{DEADLINE, eventually, reserve_address};
 
@@ -137,8 +137,8 @@ impl Guest {
 
 impl Drop for Guest {
     fn drop(&mut self) {
-        carry_on(self.child.kill(), "the guest has ended already");
-        carry_on(self.child.wait(), "the guest has been waited for already");
+        ignore_error(self.child.kill(), "the guest has ended already");
+        ignore_error(self.child.wait(), "the guest has been waited for already");
         if thread::panicking() {
             eprintln!("{} printed:\n{}", self.name, self.printed());
         }
@@ -176,14 +176,14 @@ impl Gateway {
     }
 
     /// Sends a request through the gateway, within the trace `trace_id` (32 hex digits).
-    pub fn get(&self, path: &str, trace_id: &str) -> HttpAnswer {
+    pub fn get(&self, path: &str, trace_id: &str) -> HttpResponse {
         let traceparent = format!("00-{trace_id}-00f067aa0ba902b7-01");
         let mut connection = HttpConnection::connect(self.guest.address, DEADLINE).expect("the gateway listens");
         connection.request("GET", path, &[("traceparent", &traceparent)], &[]).expect("the gateway answers")
     }
 
     /// Sends a request through the gateway without a trace; the gateway begins one.
-    pub fn get_untraced(&self, path: &str) -> HttpAnswer {
+    pub fn get_untraced(&self, path: &str) -> HttpResponse {
         http_client::get(self.guest.address, path, DEADLINE).expect("the gateway answers")
     }
 }

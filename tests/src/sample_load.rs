@@ -2,7 +2,7 @@
 //!
 //! A source is one series of the gauge [`METRIC`]. Its sample number n has the value n, and is n milliseconds after its start.
 //!
-//! Start at [`SampleLoad::request`]; [`as_records`] prepares an answer for the oracle.
+//! Start at [`SampleLoad::request`]; [`as_records`] prepares a response for the oracle.
 
 use basics::Timestamp;
 use serde_json::{Value, json};
@@ -48,11 +48,11 @@ impl SampleLoad {
     }
 }
 
-/// Turns the answer to a query such as `load_sample[1d]` into records for [`check_kept`](crate::oracle::check_kept). The time of
+/// Turns the response to a query such as `load_sample[1d]` into records for [`check_kept`](crate::oracle::check_kept). The time of
 /// a sample identifies it, and its value is the text.
-pub fn as_records(answer: &Value) -> Vec<Value> {
+pub fn as_records(response: &Value) -> Vec<Value> {
     let mut records = Vec::new();
-    for series in answer["data"]["result"].as_array().into_iter().flatten() {
+    for series in response["data"]["result"].as_array().into_iter().flatten() {
         let label = |name: &str| series["metric"][name].as_str().unwrap_or_default();
         let start_ms: f64 = label("start_ms").parse().unwrap_or_default();
         for sample in series["values"].as_array().into_iter().flatten() {

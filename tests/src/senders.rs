@@ -1,7 +1,7 @@
 //! Senders that keep a collector busy and remember what they were told. Only [`exporters`] send a request twice.
 //!
 //! Always true: a request stands in the history before its first byte leaves, so whatever a collector may hold is
-//! known here; its outcome changes only when an answer was read whole.
+//! known here; its outcome changes only when a response was read whole.
 //!
 //! Start at [`Senders::start`].
 
@@ -10,7 +10,7 @@ pub mod exporters;
 use crate::sample_load::SampleLoad;
 use crate::span_load::SpanLoad;
 use basics::Timestamp;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -30,7 +30,7 @@ pub enum Outcome {
     Acknowledged,
     /// No, with this status.
     Refused(u16),
-    /// Nothing: no answer yet, or the connection broke. The collector may hold it or not.
+    /// Nothing: no response yet, or the connection broke. The collector may hold it or not.
     Unknown,
 }
 
@@ -101,7 +101,7 @@ pub struct LoadPlan {
     pub records_per_request: u64,
     /// Each sender stops by itself after this many requests.
     pub requests_max: u64,
-    /// Pause between an answer and the next request.
+    /// Pause between a response and the next request.
     pub pause: Duration,
 }
 
@@ -147,13 +147,13 @@ impl Load {
     fn send(&self, connection: &mut HttpConnection, body: &[u8]) -> Outcome {
         let (path, content_type, yes) = self.protocol();
         match connection.request("POST", path, &[("content-type", content_type)], body) {
-            Ok(answer) if answer.status == 200 && answer.body == yes => Outcome::Acknowledged,
-            Ok(answer) => Outcome::Refused(answer.status),
+            Ok(response) if response.status == 200 && response.body == yes => Outcome::Acknowledged,
+            Ok(response) => Outcome::Refused(response.status),
             Err(_) => Outcome::Unknown,
         }
     }
 
-    /// Where requests go, what they are, and the answer that is a yes. One with more in it is a partial success, which no
+    /// Where requests go, what they are, and the response that is a yes. One with more in it is a partial success, which no
     /// load of ours earns.
     fn protocol(&self) -> (&'static str, &'static str, &'static [u8]) {
         match self {

@@ -17,7 +17,7 @@ const RUSTFLAGS: &str = "--cfg fuzzing -Cpasses=sancov-module -Cllvm-args=-sanit
 const TRIPLE: &str = "x86_64-unknown-linux-gnu";
 const MANIFEST: &str = "tests/fuzz/Cargo.toml";
 const SECONDS: u64 = 60;
-/// A decoder that needs more memory than this for one input has no ceiling.
+/// A decoder that needs more memory than this for one input has no limit.
 const MEMORY_MIB_MAX: u32 = 512;
 /// An input that takes longer is a finding.
 const INPUT_SECONDS_MAX: u32 = 5;

@@ -20,7 +20,7 @@ const HEADROOM_BYTES_MAX: u64 = 16 * MIB;
 /// The rule of [`MemoryBudget::fair_share`] for memory that is counted and not reserved by each holder.
 #[derive(Debug, Clone, Copy)]
 pub struct SharedBytes {
-    /// The ceiling of all holders together.
+    /// The limit of all holders together.
     pub limit: u64,
     /// What they hold.
     pub used: u64,
@@ -34,7 +34,7 @@ impl SharedBytes {
     }
 }
 
-/// A ceiling in bytes that reservations are taken from. Clones share the same ceiling.
+/// A limit in bytes that reservations are taken from. Clones share the same limit.
 #[derive(Clone)]
 pub struct MemoryBudget {
     shared: Arc<BudgetState>,
@@ -97,7 +97,7 @@ impl MemoryBudget {
         MemoryBudget { shared: Arc::new(shared) }
     }
 
-    /// A share of this budget with a ceiling of its own: a reservation counts against both.
+    /// A share of this budget with a limit of its own: a reservation counts against both.
     pub fn share(&self, limit_bytes: u64) -> MemoryBudget {
         let shared = BudgetState::new(limit_bytes.min(self.limit_bytes()), Some(self.clone()));
         MemoryBudget { shared: Arc::new(shared) }
@@ -129,7 +129,7 @@ impl MemoryBudget {
         self.take(0, bytes).then(|| Reservation { budget: self.clone(), bytes })
     }
 
-    /// The ceiling in bytes.
+    /// The limit in bytes.
     pub fn limit_bytes(&self) -> u64 {
         self.shared.limit_bytes
     }

@@ -16,7 +16,7 @@ pub enum ErrorClass {
     NotFound,
     /// The tenant is over its share; a later retry may succeed.
     Quota,
-    /// No action is needed: a ceiling is reached for the moment; a later retry may succeed.
+    /// No action is needed: a limit is reached for the moment; a later retry may succeed.
     Overloaded,
     /// The operator must act (a disk, a backend); a later retry may succeed.
     Unavailable,
@@ -65,7 +65,7 @@ pub trait ClientError: Error {
 /// Continues in spite of an error; `because` states why that is harmless.
 ///
 /// The reason is a parameter, not a comment, so that a reader of the call cannot miss it.
-pub fn carry_on<T, E: Display>(result: Result<T, E>, because: &'static str) -> Option<T> {
+pub fn ignore_error<T, E: Display>(result: Result<T, E>, because: &'static str) -> Option<T> {
     debug_assert!(!because.is_empty(), "a reason is owed");
     result.ok()
 }

@@ -26,7 +26,7 @@ pub use budget::{MemoryBudget, Reservation, SharedBytes};
 pub use byte_reader::ByteReader;
 pub use contain::{contain_panic, is_panic_contained};
 pub use disk::{Disk, DiskEntry, DiskFile, OpenMode};
-pub use error_class::{ClientError, ErrorClass, carry_on, error_chain};
+pub use error_class::{ClientError, ErrorClass, error_chain, ignore_error};
 pub use os_disk::OsDisk;
 pub use size::{ByteSize, GIB, KIB, MIB};
 pub use state_file::{StateError, StateFile, StateFormat, StateLayout, sync_ancestors};

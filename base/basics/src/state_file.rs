@@ -14,7 +14,7 @@
 mod slot;
 
 use crate::disk::{Disk, DiskFile, OpenMode};
-use crate::error_class::{ErrorClass, carry_on};
+use crate::error_class::{ErrorClass, ignore_error};
 use slot::{FoundSlot, NewSlot};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -124,7 +124,7 @@ impl StateFormat {
     /// Writes and syncs the file that will replace `path`.
     fn write_temporary(&self, disk: &dyn Disk, path: &Path, slot: &NewSlot<'_>) -> Result<OpenFile, StateError> {
         let path = temporary_of(path);
-        carry_on(disk.remove_file(&path), "usually there is none; if one stays, creating it fails below");
+        ignore_error(disk.remove_file(&path), "usually there is none; if one stays, creating it fails below");
         let file = disk.open(&path, OpenMode::CreateNew).map_err(StateError::disk("create", &path))?;
         let (slot_count, slot_bytes) = match self.layout {
             StateLayout::Single => (1, slot.bytes()),
@@ -135,7 +135,7 @@ impl StateFormat {
             .map_err(StateError::disk("write", &path))
             .and_then(|()| file.sync_all().map_err(StateError::disk("sync", &path)));
         if written.is_err() {
-            carry_on(disk.remove_file(&path), "the next write removes it");
+            ignore_error(disk.remove_file(&path), "the next write removes it");
         }
         written.map(|()| OpenFile { file, slot_bytes, intact_slot: 1, is_inherited: false })
     }

@@ -144,7 +144,7 @@ impl AccessControl {
         (self.refuse)(refusal, request)
     }
 
-    /// Adds the headers of every answer, the CORS headers for `listed_origin`, and the security headers of our pages.
+    /// Adds the headers of every response, the CORS headers for `listed_origin`, and the security headers of our pages.
     pub fn finish(
         &self,
         mut response: Response<ResponseBody>,

@@ -159,7 +159,7 @@ impl Auth {
         Ok(Caller { tenant, name, scopes: entry.scopes, proof: Proof::Token, peer, standing })
     }
 
-    /// Delays the answer to a wrong credential if its peer has sent many.
+    /// Delays the response to a wrong credential if its peer has sent many.
     pub async fn punish(&self, peer: IpAddr, refusal: &Refusal) {
         match refusal {
             Refusal::UnknownCredential | Refusal::UnmappedCertificate => self.failures.delay(peer).await,

@@ -1,12 +1,12 @@
-//! Reads the YAML configuration file into checked settings, or into a list of all its mistakes.
+//! Reads the YAML configuration file into checked settings, or into a list of all its errors.
 //!
-//! serde alone stops at the first mistake and reports no location. So the file is read into a tree with locations
+//! serde alone stops at the first error and reports no location. So the file is read into a tree with locations
 //! (`tree`), and the tree is validated against the JSON Schema of the target type (`check`). Invalid values are
 //! reported and left out. The rest is passed to serde and to [`Config::check`], which checks what a schema cannot
 //! express.
 //!
 //! Always true:
-//! - one run reports every mistake, each with its line, column, key and the allowed values (if a list has an unreadable
+//! - one run reports every error, each with its line, column, key and the allowed values (if a list has an unreadable
 //!   entry, what [`Config::check`] finds in its other entries is reported once that entry is fixed);
 //! - a variable's text is a value, never structure: `${env:X}` cannot add keys;
 //! - the published JSON Schema is the one that is enforced.
@@ -16,7 +16,7 @@
 mod check;
 mod defaults;
 mod environment;
-mod mistakes;
+mod errors;
 mod schema;
 mod tree;
 mod types;
@@ -30,7 +30,7 @@ use crate::limits::CONFIG_BYTES_MAX;
 
 pub use check::Check;
 pub use defaults::default_yaml;
-pub use mistakes::{Location, Mistake, Mistakes};
+pub use errors::{Location, ValidationError, ValidationErrors};
 pub use types::{ConfigDuration, ConfigSize, ListenAddress, MemorySize};
 
 use check::Walker;
@@ -52,42 +52,42 @@ pub type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 /// Reads a file. `env` looks variables up, so that a test needs none of its own.
 ///
 /// # Errors
-/// Every mistake of the file at once; a file that cannot be read is one mistake.
-pub fn load<T: Config>(path: &Path, env: Lookup<'_>) -> Result<T, Mistakes> {
+/// Every error of the file at once; a file that cannot be read is one error.
+pub fn load<T: Config>(path: &Path, env: Lookup<'_>) -> Result<T, ValidationErrors> {
     let name = path.display().to_string();
     match read_bounded(path) {
         Ok(text) => parse(&name, &text, env),
-        Err(message) => Err(Mistakes::of_file(&name, message, "a readable YAML file in UTF-8, at most 1 MiB")),
+        Err(message) => Err(ValidationErrors::of_file(&name, message, "a readable YAML file in UTF-8, at most 1 MiB")),
     }
 }
 
-/// Reads a text; each mistake is prefixed with `name`.
+/// Reads a text; each error is prefixed with `name`.
 ///
 /// # Errors
-/// Every mistake of the text at once.
-pub fn parse<T: Config>(name: &str, text: &str, env: Lookup<'_>) -> Result<T, Mistakes> {
-    let mut mistakes = Mistakes::new(name);
-    let Some(tree) = tree::read(text, env, &mut mistakes) else { return Err(mistakes) };
+/// Every error of the text at once.
+pub fn parse<T: Config>(name: &str, text: &str, env: Lookup<'_>) -> Result<T, ValidationErrors> {
+    let mut errors = ValidationErrors::new(name);
+    let Some(tree) = tree::read(text, env, &mut errors) else { return Err(errors) };
     let schema = json_schema::<T>();
-    let mut walker = Walker::new(&schema, &mut mistakes);
+    let mut walker = Walker::new(&schema, &mut errors);
     let value = walker.walk(&tree);
     let places = walker.into_places();
     let config = match serde_json::from_value::<T>(value) {
         Ok(config) => {
-            config.check(&mut Check::new(&places, &mut mistakes));
+            config.check(&mut Check::new(&places, &mut errors));
             Some(config)
         }
         Err(error) => {
-            // If other mistakes were reported, a missing value is only their consequence.
-            if mistakes.is_empty() {
-                mistakes.note(tree.at, "", format!("cannot be understood: {error}"), "what the JSON Schema describes");
+            // If other errors were reported, a missing value is only their consequence.
+            if errors.is_empty() {
+                errors.note(tree.at, "", format!("cannot be understood: {error}"), "what the JSON Schema describes");
             }
             None
         }
     };
     match config {
-        Some(config) if mistakes.is_empty() => Ok(config),
-        Some(_) | None => Err(mistakes.in_order()),
+        Some(config) if errors.is_empty() => Ok(config),
+        Some(_) | None => Err(errors.in_order()),
     }
 }
 
@@ -100,11 +100,11 @@ pub fn json_schema<T: JsonSchema>() -> serde_json::Value {
 ///
 /// # Errors
 /// As [`load`].
-pub(crate) fn load_edited<T: Config>(path: &Path, edit: impl Fn(String) -> String) -> Result<T, Mistakes> {
+pub(crate) fn load_edited<T: Config>(path: &Path, edit: impl Fn(String) -> String) -> Result<T, ValidationErrors> {
     let name = path.display().to_string();
     match read_bounded(path) {
         Ok(text) => parse(&name, &edit(text), &|_| None),
-        Err(message) => Err(Mistakes::of_file(&name, message, "a readable YAML file in UTF-8, at most 1 MiB")),
+        Err(message) => Err(ValidationErrors::of_file(&name, message, "a readable YAML file in UTF-8, at most 1 MiB")),
     }
 }
 

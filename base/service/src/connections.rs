@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use basics::TenantName;
 use tokio::sync::Notify;
 
-use crate::limits::{BUSY_EIGHTHS_PER_TENANT_MAX, EVICTION_GRACE, LEAVING_CONNECTIONS_MAX, REQUEST_PATIENCE};
+use crate::limits::{BUSY_EIGHTHS_PER_TENANT_MAX, EVICTION_GRACE, LEAVING_CONNECTIONS_MAX, STALLED_REQUEST_GRACE};
 
 /// The connections of one kind, such as the clients of the cache.
 #[derive(Debug)]
@@ -61,7 +61,7 @@ struct SlotState {
 pub enum Activity {
     /// No request is pending: it has sent nothing yet, has not finished sending a request, or is idle between two.
     Resting,
-    /// In the middle of a request, the process waits for the peer to send the rest of a body or to read an answer.
+    /// In the middle of a request, the process waits for the peer to send the rest of a body or to read a response.
     Stalled,
     /// The process is serving it. This includes waiting for something it requested, such as the next message of a
     /// queue.
@@ -287,7 +287,7 @@ impl SlotState {
         match activity & 3 {
             RESTING => Some(since),
             // Short pauses in a body are normal; cutting it off would cost the sender the whole request.
-            STALLED => (now.saturating_sub(since) >= REQUEST_PATIENCE).then_some(since),
+            STALLED => (now.saturating_sub(since) >= STALLED_REQUEST_GRACE).then_some(since),
             _ => None,
         }
     }

@@ -1,4 +1,4 @@
-//! The CORS headers that a browser needs before it lets a page of a listed origin call us and read the answer.
+//! The CORS headers that a browser needs before it lets a page of a listed origin call us and read the response.
 //!
 //! Always true:
 //! - only origins in `security.allowed_origins` get these headers, and they name that origin, never `*`;
@@ -49,7 +49,7 @@ pub(crate) fn preflight(request: &Parts) -> Option<Response<ResponseBody>> {
     Some(response)
 }
 
-/// Lets a page of this listed origin read the answer, whatever its status.
+/// Lets a page of this listed origin read the response, whatever its status.
 pub(crate) fn allow(headers: &mut HeaderMap, origin: &HeaderValue) {
     headers.insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
     headers.insert(ACCESS_CONTROL_EXPOSE_HEADERS, EXPOSED);

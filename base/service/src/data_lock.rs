@@ -82,7 +82,7 @@ impl DataLock {
 impl Drop for DataLock {
     fn drop(&mut self) {
         // The process id in the file would be stale from here on; closing the descriptor releases the lock itself.
-        basics::carry_on(self.file.set_len(0), "the lock decides, not the name in the file");
+        basics::ignore_error(self.file.set_len(0), "the lock decides, not the name in the file");
     }
 }
 

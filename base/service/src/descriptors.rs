@@ -44,7 +44,7 @@ pub fn raise_open_files_limit() -> u64 {
     let given = getrlimit(Resource::Nofile);
     let raise = |current| setrlimit(Resource::Nofile, Rlimit { current, ..given });
     let raised = raise(given.maximum).or_else(|_| raise(given.current.map(|now| now.max(PORTABLE_OPEN_FILES_MAX))));
-    basics::carry_on(raised, "the lower limit is planned with");
+    basics::ignore_error(raised, "the lower limit is planned with");
     getrlimit(Resource::Nofile).current.unwrap_or(PORTABLE_OPEN_FILES_MAX)
 }
 

@@ -1,7 +1,7 @@
 //! Refuses requests that are unsafe regardless of their sender.
 //!
 //! A server on loopback is reachable from every web page its user opens. A page can send requests here (but not read
-//! the answers), and it can rebind its own name to 127.0.0.1 (and then read them). `Origin` and `Sec-Fetch-Site` reveal
+//! the responses), and it can rebind its own name to 127.0.0.1 (and then read them). `Origin` and `Sec-Fetch-Site` reveal
 //! the first attack, `Host` the second. A page on another port of this machine is `same-site`, and as foreign as any
 //! other. A rebound page has no token, certificate or cookie of ours to attach, so `Host` is only checked where
 //! callers need none.
@@ -87,7 +87,7 @@ impl Guard {
     }
 }
 
-/// A person who follows a link to our page comes from another site too, but reads the answer in a tab of its own.
+/// A person who follows a link to our page comes from another site too, but reads the response in a tab of its own.
 fn is_followed_link(request: &Parts) -> bool {
     let says =
         |name: &str, value: &str| request.headers.get(name).is_some_and(|found| found.as_bytes() == value.as_bytes());

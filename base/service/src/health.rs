@@ -46,7 +46,7 @@ impl Health {
         self.waiting.lock().iter().map(|(part, reason)| (*part, reason.clone())).collect()
     }
 
-    /// The answer to `/healthz` and `/readyz`; `None` for other paths.
+    /// The response to `/healthz` and `/readyz`; `None` for other paths.
     pub fn answer(&self, path: &str) -> Option<Response<ResponseBody>> {
         match path {
             "/healthz" => Some(json(StatusCode::OK, &serde_json::json!({ "status": "alive" }))),

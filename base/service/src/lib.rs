@@ -79,7 +79,7 @@ pub use request_metrics::RequestMetrics;
 pub use response_body::{BoxError, ResponseBody};
 pub use scope::{Scope, Scopes};
 pub use secret::Secret;
-pub use server::local_service::{LocalAnswer, LocalService};
+pub use server::local_service::{LocalResponse, LocalService};
 pub use server::{Body, BodyError, BodyLimits, CollectError, Listener, Server, ServerSettings, collect, paid, serve};
 pub use stop_flag::StopFlag;
 pub use tasks::{BoxFuture, Shutdown, Tasks, ThreadKind};

@@ -10,8 +10,8 @@ pub const CONFIG_BYTES_MAX: u64 = MIB;
 pub const CONFIG_DEPTH_MAX: usize = 32;
 /// Most scalars, lists and mappings of a configuration file.
 pub const CONFIG_NODES_MAX: usize = 50_000;
-/// Most mistakes listed at once; the rest is counted.
-pub const CONFIG_MISTAKES_MAX: usize = 100;
+/// Most errors listed at once; the rest is counted.
+pub const CONFIG_ERRORS_MAX: usize = 100;
 
 /// Most configuration values that are hidden in messages. Beyond this, only addresses are redacted.
 pub(crate) const HIDDEN_TEXTS_MAX: usize = 1_000;
@@ -22,16 +22,16 @@ pub const TOKENS_MAX: usize = 1_000;
 pub const TOKEN_HASHES_MAX: usize = 2;
 /// Longest credential that is checked.
 pub const CREDENTIAL_BYTES_MAX: usize = 512;
-/// Peers whose failed logins are remembered. At the ceiling the oldest is forgotten.
+/// Peers whose failed logins are remembered. At the limit the oldest is forgotten.
 pub const FAILING_PEERS_MAX: usize = 4_096;
 /// Failed logins per peer and minute that are answered without delay.
 pub const FREE_FAILURES_PER_MINUTE: u32 = 10;
-/// How long the answer to each further failure is delayed.
+/// How long the response to each further failure is delayed.
 pub const FAILURE_DELAY: Duration = Duration::from_secs(1);
 /// Most failures delayed at once; further ones are answered immediately, so that delays cost us no memory.
 pub const DELAYED_FAILURES_MAX: usize = 256;
 
-/// Most threads for low-priority work. Their users have lower ceilings of their own; beyond this one, work waits.
+/// Most threads for low-priority work. Their users have lower limits of their own; beyond this one, work waits.
 pub const BACKGROUND_THREADS_MAX: usize = 512;
 
 /// HTTP/2 streams at once per connection (hyper's default is 200).
@@ -55,22 +55,22 @@ const _: () = assert!(
 );
 /// Bytes buffered per HTTP/2 stream for a peer that reads slowly.
 pub const SEND_BUFFER_BYTES_MAX: usize = 128 * 1024;
-/// An answer is sent in pieces of this size; the peer must read each within `ServerSettings::write_stalled`.
+/// A response is sent in pieces of this size; the peer must read each within `ServerSettings::write_stalled`.
 pub(crate) const PIECE_BYTES: usize = 32 * 1024;
 /// Streams a peer may reset before they are served (rapid reset).
 pub const RESET_STREAMS_MAX: usize = 20;
-/// Streams we may have to reset because of a peer's mistakes.
+/// Streams we may have to reset because of a peer's errors.
 pub const LOCAL_RESET_STREAMS_MAX: usize = 1_024;
 /// Eighths of the slots of a port, or of an address, that one tenant may keep busy while a new connection needs one.
 /// Beyond that the tenant's newest connection is closed.
 pub(crate) const BUSY_EIGHTHS_PER_TENANT_MAX: usize = 7;
-/// Most evicted connections of one kind that are not closed yet and still hold a descriptor. At the ceiling new
+/// Most evicted connections of one kind that are not closed yet and still hold a descriptor. At the limit new
 /// connections are refused.
 pub(crate) const LEAVING_CONNECTIONS_MAX: usize = 16;
 /// How long an evicted idle connection may take to close gracefully.
 pub(crate) const EVICTION_GRACE: Duration = Duration::from_millis(50);
-/// How long the peer may pause within a request before it may be evicted for a new connection at a ceiling.
-pub(crate) const REQUEST_PATIENCE: Duration = Duration::from_secs(1);
+/// How long the peer may pause within a request before it may be evicted for a new connection at a limit.
+pub(crate) const STALLED_REQUEST_GRACE: Duration = Duration::from_secs(1);
 /// Descriptors reserved for our own files and outgoing connections, if there are enough. A collector with 58 parts
 /// holds 50 while it ingests, merges and searches: parts are open only while they are read.
 pub(crate) const OWN_FILES_MAX: usize = 4_096;
@@ -80,9 +80,9 @@ pub(crate) const HTTP_PORTS: usize = 5;
 /// The port of the page and API has this many times the slots of another port: a browser opens six connections for a
 /// board, and a Grafana in front of us makes the requests of all its viewers.
 pub(crate) const PAGE_SHARES: usize = 3;
-/// Most connections to each HTTP port. At the ceiling the one that has kept us waiting longest is evicted.
+/// Most connections to each HTTP port. At the limit the one that has kept us waiting longest is evicted.
 pub(crate) const CONNECTIONS_PER_PORT_MAX: usize = 1_024;
-/// Most clients of the Redis protocol at once, as in Redis. At the ceiling one is evicted in the same way.
+/// Most clients of the Redis protocol at once, as in Redis. At the limit one is evicted in the same way.
 pub(crate) const CACHE_CLIENTS_MAX: usize = 10_000;
 /// A silent connection gets its first keepalive probe after this time. A host that has taken over the peer's address resets it then.
 pub(crate) const KEEPALIVE_AFTER: Duration = Duration::from_secs(15);
@@ -113,9 +113,9 @@ pub const REPEATS_PER_WINDOW: u32 = 10;
 pub const REPEAT_WINDOW: Duration = Duration::from_secs(10);
 /// Most call sites whose repeats are counted separately.
 pub const REPEAT_SITES_MAX: usize = 4_096;
-/// Log records that wait for their export, per destination. At the ceiling new ones are dropped and counted.
+/// Log records that wait for their export, per destination. At the limit new ones are dropped and counted.
 pub const EXPORT_QUEUE_RECORDS: usize = 4_096;
-/// Spans that wait for their export. At the ceiling new ones are dropped and counted.
+/// Spans that wait for their export. At the limit new ones are dropped and counted.
 pub const EXPORT_QUEUE_SPANS: usize = 4_096;
 /// Log records or spans in one export.
 pub const EXPORT_BATCH_MAX: usize = 512;
@@ -125,7 +125,7 @@ pub const EXPORT_DELAY: Duration = Duration::from_millis(500);
 /// One export with its retries; then its batch is dropped and counted.
 pub const EXPORT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Longest answer of a telemetry endpoint that is read.
-pub const EXPORT_ANSWER_BYTES_MAX: usize = 64 * 1024;
+pub const EXPORT_RESPONSE_BYTES_MAX: usize = 64 * 1024;
 /// Most reasons kept for not being ready.
 pub const HEALTH_REASONS_MAX: usize = 64;
 /// How often an event loop is checked.

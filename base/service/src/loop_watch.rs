@@ -1,5 +1,5 @@
 //! Detects event loop stalls: something runs on the loop that belongs on its own thread, or the machine has no
-//! processor to spare. The loop's connections get no answers meanwhile.
+//! processor to spare. The loop's connections get no responses meanwhile.
 //!
 //! There are two symptoms. A timer that fires late means that no worker was free. A worker that has been busy since the
 //! last check without finishing a round of tasks has stalled alone: its connections wait, while timers move to other

@@ -29,7 +29,7 @@ impl MaintenanceLock {
 
     /// Blocks until the lock is free, and takes it.
     pub fn hold(&self) -> MaintenanceGuard<'_> {
-        basics::carry_on(self.0.lock(), "a backup notices files that were replaced");
+        basics::ignore_error(self.0.lock(), "a backup notices files that were replaced");
         MaintenanceGuard(&self.0)
     }
 
@@ -44,6 +44,6 @@ impl MaintenanceLock {
 
 impl Drop for MaintenanceGuard<'_> {
     fn drop(&mut self) {
-        basics::carry_on(self.0.unlock(), "it fails only where locking has failed too");
+        basics::ignore_error(self.0.unlock(), "it fails only where locking has failed too");
     }
 }

@@ -111,7 +111,7 @@ impl Gauge {
     /// Grows by `delta`, or shrinks when it is negative.
     pub fn add(&self, delta: f64) {
         let grow = |bits: u64| Some((f64::from_bits(bits) + delta).to_bits());
-        basics::carry_on(
+        basics::ignore_error(
             self.bits.fetch_update(Ordering::Relaxed, Ordering::Relaxed, grow).map_err(|_| "unchanged"),
             "the closure never declines",
         );
@@ -208,7 +208,7 @@ impl Registry {
     /// The counter of a series. Ask once and keep it.
     ///
     /// # Panics
-    /// When `def` is no counter, has other labels, or shares its name with another metric: mistakes in code.
+    /// When `def` is no counter, has other labels, or shares its name with another metric: errors in code.
     pub fn counter(&self, def: &MetricDef, labels: &[&str]) -> Counter {
         match self.instrument(def, labels) {
             Instrument::Counter(counter) => counter,
@@ -272,7 +272,7 @@ impl Registry {
         exposition::write(&self.samples())
     }
 
-    /// The answer to `/metrics`.
+    /// The response to `/metrics`.
     pub fn answer(&self) -> Response<ResponseBody> {
         let mut response = Response::new(full(self.exposition()));
         let content_type = HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
@@ -308,7 +308,7 @@ pub struct Samples {
 }
 
 impl Samples {
-    /// Sets the value of a series of a counter or gauge; over the series ceiling it adds to `other`.
+    /// Sets the value of a series of a counter or gauge; over the series limit it adds to `other`.
     pub fn set(&mut self, def: &MetricDef, labels: &[&str], value: f64) {
         debug_assert_eq!(def.labels.len(), labels.len(), "labels of {}", def.name);
         let series = self.families.get(def.name).map(|(_, series)| series);

@@ -72,7 +72,7 @@ impl<S: Clone + Send + Sync + 'static> Routes<S> {
 
 /// Returns the access that a request needs, or `None` if no operation has its path.
 ///
-/// A method that the path does not take gets the access of the path's first operation, so the router can report the mistake.
+/// A method that the path does not take gets the access of the path's first operation, so the router can report the error.
 pub fn access_of(operations: &[Operation], method: &http::Method, path: &str) -> Option<Access> {
     let matching = operations.iter().filter(|operation| operation.matches(path));
     // As in the router, a literal segment wins over a parameter.

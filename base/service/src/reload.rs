@@ -6,7 +6,7 @@
 //!
 //! Start at [`Reload::look`].
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use std::fmt;
 use std::path::Path;
 use std::time::SystemTime;

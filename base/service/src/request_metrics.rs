@@ -20,7 +20,7 @@ pub enum Metric {
     ClosedConnections,
     /// Requests by answer.
     Requests,
-    /// Time until an answer begins.
+    /// Time until a response begins.
     RequestSeconds,
     /// Requests refused before they reached a handler.
     FrontRefusedRequests,
@@ -28,7 +28,7 @@ pub enum Metric {
     HandlerPanics,
     /// Duration of event loop stalls.
     EventLoopStallSeconds,
-    /// Memory budget: the ceiling.
+    /// Memory budget: the limit.
     MemoryLimitBytes,
     /// Memory budget: reserved.
     MemoryReservedBytes,
@@ -121,7 +121,7 @@ impl RequestMetrics {
         RequestMetrics { seconds, answers }
     }
 
-    /// Counts an answer by its status, or by the HTTP equivalent of a gRPC status in its header.
+    /// Counts a response by its status, or by the HTTP equivalent of a gRPC status in its header.
     pub fn note(&self, status: StatusCode, headers: &HeaderMap, took: Duration) {
         self.seconds.observe(took.as_secs_f64());
         let [ok, moved, refused, failed] = &self.answers;

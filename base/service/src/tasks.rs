@@ -53,7 +53,7 @@ impl Shutdown {
     pub async fn requested(&self) {
         let mut wish = self.wish.subscribe();
         // The sender lives in `self`, so waiting cannot fail.
-        basics::carry_on(wish.wait_for(|is_wished| *is_wished).await, "the sender outlives this call");
+        basics::ignore_error(wish.wait_for(|is_wished| *is_wished).await, "the sender outlives this call");
     }
 }
 

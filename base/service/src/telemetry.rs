@@ -191,7 +191,7 @@ fn assemble(
     let dispatch = Dispatch::new(subscriber);
 
     drop(entered);
-    basics::carry_on(speak.send(dispatch.clone()).map_err(|_| "unheard"), "a thread that has ended says nothing");
+    basics::ignore_error(speak.send(dispatch.clone()).map_err(|_| "unheard"), "a thread that has ended says nothing");
     let telemetry = Telemetry {
         config: config.clone(),
         resource,
@@ -284,7 +284,7 @@ impl Telemetry {
                 if let Some(metrics) = metrics {
                     metrics.send().await;
                 }
-                basics::carry_on(done.try_send(()), "the deadline has passed, and the caller has stopped waiting");
+                basics::ignore_error(done.try_send(()), "the deadline has passed, and the caller has stopped waiting");
             });
         }
         if is_done.recv_timeout(deadline).is_err() {
@@ -337,7 +337,7 @@ impl ExportThread {
                 runtime.block_on(async {
                     let Ok(dispatch) = dispatch.await else { return };
                     let _speaks_as_the_process = tracing::dispatcher::set_default(&dispatch);
-                    basics::carry_on(is_stopped.await, "dropped without a shutdown is stopped as well");
+                    basics::ignore_error(is_stopped.await, "dropped without a shutdown is stopped as well");
                 });
             });
         };
@@ -350,7 +350,7 @@ impl ExportThread {
 
     /// Ends the thread, and abandons it if it does not end in time.
     fn stop(self, end: Instant) {
-        basics::carry_on(self.stop.send(()).map_err(|()| "unheard"), "the thread has ended already");
+        basics::ignore_error(self.stop.send(()).map_err(|()| "unheard"), "the thread has ended already");
         while !self.thread.is_finished() && Instant::now() < end {
             std::thread::sleep(Duration::from_millis(1));
         }

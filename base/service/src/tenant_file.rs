@@ -9,7 +9,7 @@
 
 use crate::api_error::ApiError;
 use basics::{ByteReader, Disk, ErrorClass, StateError, StateFormat, TenantName, error_chain};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};

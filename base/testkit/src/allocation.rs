@@ -54,12 +54,12 @@ fn note(added: usize, removed: usize) {
         held.get()
     });
     if let (Ok(held), true) = (held, added > 0) {
-        basics::carry_on(PEAK.try_with(|peak| peak.set(peak.get().max(held))), "the thread is going away");
-        basics::carry_on(CALLS.try_with(|calls| calls.set(calls.get() + 1)), "the thread is going away");
+        basics::ignore_error(PEAK.try_with(|peak| peak.set(peak.get().max(held))), "the thread is going away");
+        basics::ignore_error(CALLS.try_with(|calls| calls.set(calls.get() + 1)), "the thread is going away");
     }
 }
 
-// SAFETY: every call is handed to the system's allocator as it came, and its answer back as it is.
+// SAFETY: every call is handed to the system's allocator as it came, and its response back as it is.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         note(layout.size(), 0);

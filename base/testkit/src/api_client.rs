@@ -20,13 +20,13 @@ const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 pub struct Found {
     /// The records as the API shows them, newest first.
     pub records: Vec<Value>,
-    /// Why the answer is not whole, when it is not.
+    /// Why the response is not whole, when it is not.
     pub cut_short: Option<String>,
 }
 
 /// Searches all of the last 30 days and follows the cursor to the last page.
 ///
-/// Fails when an answer is not 200, or when a page brings nothing new.
+/// Fails when a response is not 200, or when a page brings nothing new.
 pub fn search_all(web: SocketAddr, query: &str) -> io::Result<Found> {
     let mut connection = HttpConnection::connect(web, DEADLINE)?;
     let mut found = Found { records: Vec::new(), cut_short: None };
@@ -37,11 +37,11 @@ pub fn search_all(web: SocketAddr, query: &str) -> io::Result<Found> {
             target.push_str("&cursor=");
             target.push_str(&percent_encoded(cursor));
         }
-        let answer = connection.request("GET", &target, &[], &[])?;
-        if answer.status != 200 {
-            return Err(io::Error::other(format!("search answered {}: {}", answer.status, answer.text())));
+        let response = connection.request("GET", &target, &[], &[])?;
+        if response.status != 200 {
+            return Err(io::Error::other(format!("search answered {}: {}", response.status, response.text())));
         }
-        let mut page = answer.json()?;
+        let mut page = response.json()?;
         if let Some(reason) = page["cut_short"].as_str() {
             found.cut_short = Some(reason.to_owned());
         }
@@ -93,11 +93,11 @@ pub fn ledger(web: SocketAddr, token: Option<&str>) -> io::Result<Vec<LedgerAcco
     let bearer = token.map(|token| format!("Bearer {token}"));
     let headers: Vec<(&str, &str)> = bearer.iter().map(|bearer| ("authorization", bearer.as_str())).collect();
     let mut connection = HttpConnection::connect(web, DEADLINE)?;
-    let answer = connection.request("GET", "/api/v1/ingest", &headers, &[])?;
-    if answer.status != 200 {
-        return Err(io::Error::other(format!("the ledger answered {}: {}", answer.status, answer.text())));
+    let response = connection.request("GET", "/api/v1/ingest", &headers, &[])?;
+    if response.status != 200 {
+        return Err(io::Error::other(format!("the ledger answered {}: {}", response.status, response.text())));
     }
-    let page = answer.json()?;
+    let page = response.json()?;
     let accounts = page["accounts"].as_array().ok_or_else(|| io::Error::other("the ledger has no accounts"))?;
     accounts.iter().map(account).collect()
 }

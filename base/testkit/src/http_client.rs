@@ -11,13 +11,13 @@ use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 /// Longest answer that is read. A test that needs more asks in pages.
-const ANSWER_BYTES_MAX: u64 = 256 * basics::MIB;
-/// Most header lines of an answer.
+const RESPONSE_BYTES_MAX: u64 = 256 * basics::MIB;
+/// Most header lines of a response.
 const HEADER_LINES_MAX: usize = 200;
 
-/// An answer, read whole.
+/// A response, read whole.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HttpAnswer {
+pub struct HttpResponse {
     /// The status code.
     pub status: u16,
     /// Header names (lower case) and values, in the order sent.
@@ -26,7 +26,7 @@ pub struct HttpAnswer {
     pub body: Vec<u8>,
 }
 
-impl HttpAnswer {
+impl HttpResponse {
     /// The first value of a header, asked for in lower case.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
@@ -67,14 +67,14 @@ impl HttpConnection {
         self.is_open
     }
 
-    /// Sends a request and reads its answer. `Host` and `Content-Length` are added.
+    /// Sends a request and reads its response. `Host` and `Content-Length` are added.
     pub fn request(
         &mut self,
         method: &str,
         target: &str,
         headers: &[(&str, &str)],
         body: &[u8],
-    ) -> io::Result<HttpAnswer> {
+    ) -> io::Result<HttpResponse> {
         let mut head = format!("{method} {target} HTTP/1.1\r\nhost: {}\r\n", self.peer);
         for (name, value) in headers {
             head.push_str(name);
@@ -90,14 +90,14 @@ impl HttpConnection {
         let stream = self.reader.get_mut();
         stream.write_all(head.as_bytes())?;
         stream.write_all(body)?;
-        let answer = read_answer(&mut self.reader)?;
-        self.is_open = !answer.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
-        Ok(answer)
+        let response = read_response(&mut self.reader)?;
+        self.is_open = !response.header("connection").is_some_and(|value| value.eq_ignore_ascii_case("close"));
+        Ok(response)
     }
 }
 
 /// One GET on a connection of its own.
-pub fn get(peer: SocketAddr, target: &str, deadline: Duration) -> io::Result<HttpAnswer> {
+pub fn get(peer: SocketAddr, target: &str, deadline: Duration) -> io::Result<HttpResponse> {
     HttpConnection::connect(peer, deadline)?.request("GET", target, &[], &[])
 }
 
@@ -118,7 +118,7 @@ pub fn percent_encoded(text: &str) -> String {
 
 const HEX: &[u8; 16] = b"0123456789ABCDEF";
 
-fn read_answer(reader: &mut impl BufRead) -> io::Result<HttpAnswer> {
+fn read_response(reader: &mut impl BufRead) -> io::Result<HttpResponse> {
     loop {
         let status_line = read_line(reader)?;
         let status: u16 = status_line
@@ -130,9 +130,9 @@ fn read_answer(reader: &mut impl BufRead) -> io::Result<HttpAnswer> {
         if (100..200).contains(&status) {
             continue;
         }
-        let mut answer = HttpAnswer { status, headers, body: Vec::new() };
-        answer.body = read_body(reader, &answer)?;
-        return Ok(answer);
+        let mut response = HttpResponse { status, headers, body: Vec::new() };
+        response.body = read_body(reader, &response)?;
+        return Ok(response);
     }
 }
 
@@ -151,12 +151,12 @@ fn read_headers(reader: &mut impl BufRead) -> io::Result<Vec<(String, String)>> 
     }
 }
 
-fn read_body(reader: &mut impl BufRead, answer: &HttpAnswer) -> io::Result<Vec<u8>> {
+fn read_body(reader: &mut impl BufRead, response: &HttpResponse) -> io::Result<Vec<u8>> {
     let mut body = Vec::new();
-    if answer.status == 204 || answer.status == 304 {
+    if response.status == 204 || response.status == 304 {
         return Ok(body);
     }
-    if answer.header("transfer-encoding").is_some_and(|value| value.eq_ignore_ascii_case("chunked")) {
+    if response.header("transfer-encoding").is_some_and(|value| value.eq_ignore_ascii_case("chunked")) {
         loop {
             let line = read_line(reader)?;
             let size =
@@ -170,21 +170,21 @@ fn read_body(reader: &mut impl BufRead, answer: &HttpAnswer) -> io::Result<Vec<u
             }
         }
     }
-    match answer.header("content-length") {
+    match response.header("content-length") {
         Some(length) => {
             let length = length.parse().map_err(|_| broken(format!("not a length: {length:?}")))?;
             read_exactly(reader, length, &mut body)?;
         }
         None => {
-            reader.take(ANSWER_BYTES_MAX).read_to_end(&mut body)?;
+            reader.take(RESPONSE_BYTES_MAX).read_to_end(&mut body)?;
         }
     }
     Ok(body)
 }
 
 fn read_exactly(reader: &mut impl BufRead, bytes: u64, body: &mut Vec<u8>) -> io::Result<()> {
-    if bytes + body.len() as u64 > ANSWER_BYTES_MAX {
-        return Err(broken(format!("the answer is longer than {ANSWER_BYTES_MAX} bytes")));
+    if bytes + body.len() as u64 > RESPONSE_BYTES_MAX {
+        return Err(broken(format!("the answer is longer than {RESPONSE_BYTES_MAX} bytes")));
     }
     let copied = io::copy(&mut reader.take(bytes), body)?;
     if copied < bytes {

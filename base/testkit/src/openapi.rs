@@ -6,7 +6,7 @@
 use serde_json::Value;
 
 /// Lists where `value` differs from `schema`. `place` names the value in the messages.
-pub fn mistakes(document: &Value, schema: &Value, value: &Value, place: &str) -> Vec<String> {
+pub fn errors(document: &Value, schema: &Value, value: &Value, place: &str) -> Vec<String> {
     let mut found = violations(document, schema, value, place);
     let parts = parts_of(document, schema, value);
     let is_open = |part: &&Value| part.get("additionalProperties").is_some_and(|rest| *rest != false);
@@ -54,14 +54,14 @@ fn violations(document: &Value, schema: &Value, value: &Value, place: &str) -> V
         for (name, field) in fields {
             let of_field = schema["properties"].get(name).unwrap_or(&schema["additionalProperties"]);
             if of_field.is_object() {
-                found.extend(mistakes(document, of_field, field, &format!("{place}.{name}")));
+                found.extend(errors(document, of_field, field, &format!("{place}.{name}")));
             }
         }
     }
     for (index, item) in value.as_array().into_iter().flatten().enumerate() {
         let of_item = schema["prefixItems"].get(index).unwrap_or(&schema["items"]);
         if of_item.is_object() {
-            found.extend(mistakes(document, of_item, item, &format!("{place}[{index}]")));
+            found.extend(errors(document, of_item, item, &format!("{place}[{index}]")));
         }
     }
     found

@@ -186,13 +186,13 @@ impl OutriggerProcess {
     pub fn wait_accepting(&mut self, deadline: Duration) -> Result<Duration, ProcessError> {
         let address = self.otlp_http;
         self.wait_until("accepted a request", deadline, || {
-            let answer = HttpConnection::connect(address, DEADLINE)?.request(
+            let response = HttpConnection::connect(address, DEADLINE)?.request(
                 "POST",
                 "/v1/logs",
                 &[("content-type", "application/x-protobuf")],
                 &[],
             )?;
-            Ok(answer.status == 200)
+            Ok(response.status == 200)
         })
     }
 
@@ -200,8 +200,8 @@ impl OutriggerProcess {
     pub fn wait_replayed(&mut self, deadline: Duration) -> Result<Duration, ProcessError> {
         let address = self.web;
         self.wait_until("replayed its log", deadline, || {
-            let answer = http_client::get(address, "/api/v1/logs/search?limit=1", DEADLINE)?;
-            Ok(answer.status == 200 && answer.json()?.get("cut_short").is_none_or(serde_json::Value::is_null))
+            let response = http_client::get(address, "/api/v1/logs/search?limit=1", DEADLINE)?;
+            Ok(response.status == 200 && response.json()?.get("cut_short").is_none_or(serde_json::Value::is_null))
         })
     }
 
@@ -311,8 +311,8 @@ impl OutriggerProcess {
 impl Drop for OutriggerProcess {
     fn drop(&mut self) {
         // Fails only when it has ended already, which is what is wanted.
-        basics::carry_on(self.child.kill(), "the process has ended already");
-        basics::carry_on(self.child.wait(), "the process has been waited for already");
+        basics::ignore_error(self.child.kill(), "the process has ended already");
+        basics::ignore_error(self.child.wait(), "the process has been waited for already");
         if thread::panicking() {
             eprintln!("{}:\n{}", self.log_path.display(), self.printed());
         }

@@ -24,8 +24,8 @@ const NODE: &str = "outrigger-test@localhost";
 const START_DEADLINE: Duration = Duration::from_secs(160);
 /// Longest wait for `rabbitmqctl`, which itself waits for ever for a broker that does not stop.
 const CONTROL_SECONDS: &str = "40";
-/// Longest wait for an answer of one that is there.
-const ANSWER_DEADLINE: Duration = Duration::from_secs(5);
+/// Longest wait for a response of one that is there.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// What a client of AMQP 0-9-1 begins with. A broker that is there answers with a method.
 const GREETING: &[u8] = b"AMQP\0\0\x09\x01";
 const METHOD: u8 = 1;
@@ -142,7 +142,7 @@ impl RabbitMq {
     fn is_up(&self) -> bool {
         let greet = || {
             let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port))?;
-            stream.set_read_timeout(Some(ANSWER_DEADLINE))?;
+            stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
             stream.write_all(GREETING)?;
             let mut first = [0];
             stream.read_exact(&mut first)?;
@@ -168,9 +168,9 @@ impl RabbitMq {
     pub fn kill(&mut self) {
         let Some(mut running) = self.running.take() else { return };
         if let Some(group) = i32::try_from(running.id()).ok().and_then(Pid::from_raw) {
-            basics::carry_on(kill_process_group(group, Signal::KILL), "it has ended already");
+            basics::ignore_error(kill_process_group(group, Signal::KILL), "it has ended already");
         }
-        basics::carry_on(running.wait(), "it has been waited for already");
+        basics::ignore_error(running.wait(), "it has been waited for already");
     }
 
     /// Where clients connect, and as whom.

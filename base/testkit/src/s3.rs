@@ -28,11 +28,11 @@ pub enum Lie {
     Delay(Duration),
     /// The request is refused with this status and code, such as `503, "SlowDown"`.
     Refuse(u16, &'static str),
-    /// The request is served, and the connection is closed without an answer.
+    /// The request is served, and the connection is closed without a response.
     LoseReply,
-    /// The connection is closed in the middle of the answer.
+    /// The connection is closed in the middle of the response.
     HalfBody,
-    /// The connection is closed without an answer, and the request takes effect at [`LyingBucket::apply_late`].
+    /// The connection is closed without a response, and the request takes effect at [`LyingBucket::apply_late`].
     Late,
     /// The request is served twice, and gets the second answer.
     Twice,
@@ -46,7 +46,7 @@ pub enum Lie {
     ShortPages(usize),
     /// The connection is closed at once.
     Down,
-    /// The request gets no answer, as over a cut link. It is dropped when the lie ends.
+    /// The request gets no response, as over a cut link. It is dropped when the lie ends.
     Silent,
     /// Writes and deletes are denied.
     ReadOnly,
@@ -297,10 +297,10 @@ impl Shared {
                 self.state().late.push(request);
                 return None;
             }
-            let answer = self.answer(&request, &lies);
-            let bytes = answer.encode();
+            let response = self.answer(&request, &lies);
+            let bytes = response.encode();
             if is(Lie::HalfBody) {
-                let cut = if answer.body.is_empty() { bytes.len() / 2 } else { answer.body.len().div_ceil(2) };
+                let cut = if response.body.is_empty() { bytes.len() / 2 } else { response.body.len().div_ceil(2) };
                 connection.write_all(&bytes[..bytes.len() - cut]).ok()?;
             }
             if is(Lie::HalfBody) || is(Lie::LoseReply) {

@@ -24,7 +24,7 @@ fn new_disk(seed: usize) -> FaultyDisk {
 
 fn open(disk: &FaultyDisk) -> StateFile {
     let mut file = StateFile::new(Arc::new(disk.clone()), path().to_owned(), MIRRORED);
-    basics::carry_on(file.read(), "a file that cannot be read is replaced");
+    basics::ignore_error(file.read(), "a file that cannot be read is replaced");
     file
 }
 

@@ -21,7 +21,7 @@ pub enum WalError {
     Busy {
         /// Bytes that wait, this entry included.
         pending_bytes: u64,
-        /// The ceiling.
+        /// The limit.
         limit_bytes: u64,
     },
     /// The entry can never be written.

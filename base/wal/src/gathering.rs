@@ -1,6 +1,6 @@
 //! Decides whether the writer waits for more entries before a sync.
 //!
-//! Senders that each wait for their answer split into groups that take turns, and each group needs a sync of its own. A short wait
+//! Senders that each wait for their response split into groups that take turns, and each group needs a sync of its own. A short wait
 //! joins the groups. It is futile when the missing senders wait for the pending entries, like a client that sends sixteen
 //! requests and then awaits them all. Futile waits are therefore rationed.
 //!

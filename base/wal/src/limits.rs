@@ -1,4 +1,4 @@
-//! Ceilings of the write-ahead log, and how they fit together.
+//! Limits of the write-ahead log, and how they fit together.
 
 use basics::{KIB, MIB};
 use std::time::Duration;
@@ -41,13 +41,13 @@ pub(crate) const SYNCS_PER_FUTILE_WAIT: usize = 32;
 /// A few such waits may come together, so that a stall of many senders does not end the waiting.
 pub(crate) const FUTILE_WAITS_IN_A_ROW_MAX: usize = 4;
 
-/// Default ceiling of the disk space of live segments.
+/// Default limit of the disk space of live segments.
 pub const BUDGET_BYTES: u64 = 4 * 1024 * MIB;
 
-/// Default ceiling of bodies that wait in memory for their batch. Beyond it appends are refused.
+/// Default limit of bodies that wait in memory for their batch. Beyond it appends are refused.
 pub const PENDING_BYTES_MAX: u64 = 2 * ENTRY_BYTES_MAX;
 
-/// Ceiling of entries that wait in memory: bounds the queue for bodies of no length.
+/// Limit of entries that wait in memory: bounds the queue for bodies of no length.
 pub const PENDING_ENTRIES_MAX: usize = 65_536;
 
 /// Zero-filled segments that are kept ready. The next one is prepared as soon as the writer takes one.

@@ -17,7 +17,7 @@ use crate::protection::{Protection, is_off};
 use crate::quarantine;
 use crate::reader::WalReader;
 use crate::{Position, WalSettings};
-use basics::{Disk, carry_on};
+use basics::{Disk, ignore_error};
 use bytes::Bytes;
 use crc32c::crc32c_append;
 use parking_lot::{Condvar, Mutex, MutexGuard};
@@ -261,7 +261,7 @@ impl Wal {
             return Some(WalError::Full { used_bytes, limit_bytes: settings.budget_bytes });
         }
         let pending_bytes = state.pending_bytes + bytes;
-        // One entry is always let in, so that the largest one can be written with any ceiling.
+        // One entry is always let in, so that the largest one can be written with any limit.
         let is_busy = !state.pending.is_empty()
             && (pending_bytes > settings.pending_bytes || state.pending.len() >= PENDING_ENTRIES_MAX);
         is_busy.then_some(WalError::Busy { pending_bytes, limit_bytes: settings.pending_bytes })
@@ -339,9 +339,9 @@ impl Wal {
         for segment in &unwanted {
             if segment.is_damaged.load(Ordering::Acquire) && !is_off(Protection::Quarantine) {
                 let moved = quarantine::set_aside(disk, &settings.dir, &segment.path, segment.id);
-                carry_on(moved, "the file stays where it is and is looked at again at the next start");
+                ignore_error(moved, "the file stays where it is and is looked at again at the next start");
             } else {
-                carry_on(disk.remove_file(&segment.path), "it is found to be trimmed at the next start");
+                ignore_error(disk.remove_file(&segment.path), "it is found to be trimmed at the next start");
             }
         }
     }

@@ -12,7 +12,7 @@ use crate::limits::{FILL_BYTES, FILL_PAUSE, FILL_SYNC_BYTES, PAGE_BYTES, SPARES_
 use crate::log::{LogState, SharedLog, Spare};
 use crate::protection::{Protection, is_off};
 use crate::writer::Step;
-use basics::{OpenMode, carry_on};
+use basics::{OpenMode, ignore_error};
 use std::io::IoSlice;
 use std::path::Path;
 use std::sync::Arc;
@@ -72,7 +72,7 @@ impl SegmentPreparer {
         drop(state);
         let path = self.shared.path_of_file(number);
         if self.prepare(&path).is_err() {
-            carry_on(
+            ignore_error(
                 self.shared.disk.remove_file(&path),
                 "an unfinished spare holds nothing and goes at the next start",
             );
@@ -93,7 +93,7 @@ impl SegmentPreparer {
         let surplus = state.spares.split_off(kept);
         drop(state);
         for spare in surplus {
-            carry_on(self.shared.disk.remove_file(&spare.path), "the next start finds it to be a spare");
+            ignore_error(self.shared.disk.remove_file(&spare.path), "the next start finds it to be a spare");
         }
     }
 

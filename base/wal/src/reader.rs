@@ -11,7 +11,7 @@ use crate::log::{Segment, SharedLog};
 use crate::position_file::{Attempts, Remembered};
 use crate::protection::{Protection, is_off};
 use crate::scan::{ScanItem, ScanStart, SegmentScan};
-use basics::{OpenMode, carry_on};
+use basics::{OpenMode, ignore_error};
 use std::collections::VecDeque;
 use std::io;
 use std::path::Path;
@@ -220,7 +220,7 @@ impl Drop for WalReader {
     fn drop(&mut self) {
         if let Some(segment_id) = self.attempted.filter(|_| std::thread::panicking()) {
             let noted = self.shared.remember(|remembered| remembered.panicked_in(segment_id));
-            carry_on(noted, "at worst this panic is not counted, and one more attempt is made");
+            ignore_error(noted, "at worst this panic is not counted, and one more attempt is made");
         }
     }
 }

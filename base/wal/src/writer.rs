@@ -23,7 +23,7 @@ use crate::limits::{
 };
 use crate::log::{Health, Segment, SharedLog, Spare};
 use crate::protection::{Protection, is_off};
-use basics::{DiskFile, OpenMode, carry_on};
+use basics::{DiskFile, OpenMode, ignore_error};
 use std::io::IoSlice;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -290,7 +290,7 @@ impl WalWriter {
         let segment = &active.segment;
         let is_suspect = segment.is_suspect.load(Ordering::Acquire);
         if !is_suspect && active.space() > unused_bytes_max(active.limit_bytes) {
-            carry_on(active.file.set_len(active.written_bytes), "the file only stays longer than it need be");
+            ignore_error(active.file.set_len(active.written_bytes), "the file only stays longer than it need be");
         }
         let file_bytes = active.file.len().unwrap_or(active.limit_bytes).max(active.written_bytes);
         let booked_bytes = if is_suspect { active.written_bytes } else { file_bytes };
@@ -333,7 +333,7 @@ impl WalWriter {
         };
         self.next_id += 1;
         if let Err(error) = self.write_header(&header, file.as_ref(), &path, is_new) {
-            carry_on(self.shared.disk.remove_file(&path), "a segment that holds no entry does no harm");
+            ignore_error(self.shared.disk.remove_file(&path), "a segment that holds no entry does no harm");
             return Err(error);
         }
         self.is_predecessor_suspect = false;
@@ -374,7 +374,7 @@ impl WalWriter {
         }
         drop(state);
         for segment in abandoned {
-            carry_on(self.shared.disk.remove_file(&segment.path), "it is found to hold nothing at the next start");
+            ignore_error(self.shared.disk.remove_file(&segment.path), "it is found to hold nothing at the next start");
         }
     }
 
@@ -441,7 +441,7 @@ impl WalWriter {
     fn mark_end(&mut self) {
         let holds_entries = self.active.as_ref().is_some_and(|active| active.written_bytes > PAGE_BYTES);
         if holds_entries && !is_off(Protection::ClosingMark) {
-            carry_on(self.write(&[]), "the entries before it are durable; only the mark is missing");
+            ignore_error(self.write(&[]), "the entries before it are durable; only the mark is missing");
         }
         self.seal();
     }

@@ -26,7 +26,7 @@ pub struct Settings {
 
 /// What is wrong, and where.
 #[derive(Debug)]
-pub struct Mistake {
+pub struct LocatedError {
     /// Counted from 1.
     pub line: usize,
     /// Counted from 1, in characters.
@@ -39,11 +39,11 @@ pub struct Mistake {
 #[derive(Debug)]
 pub enum YamlError {
     /// The text is not YAML.
-    Syntax(Mistake),
+    Syntax(LocatedError),
     /// An alias or a merge key cannot be expanded.
-    Expansion(Mistake),
+    Expansion(LocatedError),
     /// The text exceeds a limit of its [`Settings`].
-    TooLarge(Mistake),
+    TooLarge(LocatedError),
 }
 
 /// One document of a text.
@@ -106,10 +106,10 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
     let (mut bytes, mut values, mut document_line) = (0, 0, 1);
     for next in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
         let (event, span) = next.map_err(|error| {
-            YamlError::Syntax(mistake_at(error.marker(), format!("this is not YAML: {}", error.info())))
+            YamlError::Syntax(error_at(error.marker(), format!("this is not YAML: {}", error.info())))
         })?;
         let too_large = || {
-            YamlError::TooLarge(mistake_at(
+            YamlError::TooLarge(error_at(
                 &span.start,
                 "the file is nested too deeply or holds too many values".to_owned(),
             ))
@@ -152,7 +152,7 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
             }
             Event::Alias(_) | Event::UnresolvedAlias(_) => {
                 let message = "this alias has no complete anchor before it".to_owned();
-                return Err(YamlError::Expansion(mistake_at(&span.start, message)));
+                return Err(YamlError::Expansion(error_at(&span.start, message)));
             }
             _ => continue,
         };
@@ -173,8 +173,8 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
     Ok(documents)
 }
 
-fn mistake_at(at: &Marker, message: String) -> Mistake {
-    Mistake { line: at.line(), column: at.col() + 1, message }
+fn error_at(at: &Marker, message: String) -> LocatedError {
+    LocatedError { line: at.line(), column: at.col() + 1, message }
 }
 
 fn node_at(at: &Marker, content: Content, weight: usize, height: usize) -> Node {
@@ -190,7 +190,7 @@ fn node_at(at: &Marker, content: Content, weight: usize, height: usize) -> Node 
 }
 
 /// Pairs keys with values, and adds the entries under `<<` whose keys are not there yet.
-fn merged(children: &[Node], settings: Settings) -> Result<Content, Mistake> {
+fn merged(children: &[Node], settings: Settings) -> Result<Content, LocatedError> {
     let (merges, own): (Vec<_>, Vec<_>) = children
         .as_chunks()
         .0
@@ -216,8 +216,8 @@ impl Node {
     }
 
     /// Creates an error at its location.
-    pub fn mistake(&self, message: impl Into<String>) -> Mistake {
-        Mistake { line: self.line, column: self.column, message: message.into() }
+    pub fn error(&self, message: impl Into<String>) -> LocatedError {
+        LocatedError { line: self.line, column: self.column, message: message.into() }
     }
 
     /// Its bytes, with aliases expanded.
@@ -226,29 +226,29 @@ impl Node {
     }
 
     /// Returns a scalar. Null is an empty text.
-    pub fn text(&self) -> Result<&str, Mistake> {
+    pub fn text(&self) -> Result<&str, LocatedError> {
         match &*self.content {
             _ if self.is_null() => Ok(""),
             Content::Scalar { text, .. } => Ok(text),
-            _ => Err(self.mistake("expected a text; put it in quotes if it begins with { or [")),
+            _ => Err(self.error("expected a text; put it in quotes if it begins with { or [")),
         }
     }
 
     /// Returns the items of a list. Null is an empty list.
-    pub fn list(&self) -> Result<&[Node], Mistake> {
+    pub fn list(&self) -> Result<&[Node], LocatedError> {
         match &*self.content {
             _ if self.is_null() => Ok(&[]),
             Content::List(nodes) => Ok(nodes),
-            _ => Err(self.mistake("expected a list")),
+            _ => Err(self.error("expected a list")),
         }
     }
 
     /// Returns the keys and values of a mapping. Null is an empty mapping.
-    pub fn entries(&self) -> Result<&[(Node, Node)], Mistake> {
+    pub fn entries(&self) -> Result<&[(Node, Node)], LocatedError> {
         match &*self.content {
             _ if self.is_null() => Ok(&[]),
             Content::Map(entries) => Ok(entries),
-            _ => Err(self.mistake("expected a mapping of keys to values")),
+            _ => Err(self.error("expected a mapping of keys to values")),
         }
     }
 
@@ -259,17 +259,17 @@ impl Node {
     }
 
     /// The text under a key; empty if it is missing.
-    pub fn text_of(&self, key: &str) -> Result<&str, Mistake> {
+    pub fn text_of(&self, key: &str) -> Result<&str, LocatedError> {
         self.get(key).map_or(Ok(""), Node::text)
     }
 
     /// The list under a key; empty if it is missing.
-    pub fn list_of(&self, key: &str) -> Result<&[Node], Mistake> {
+    pub fn list_of(&self, key: &str) -> Result<&[Node], LocatedError> {
         self.get(key).map_or(Ok(&[]), Node::list)
     }
 
     /// The mapping under a key, by name; empty if it is missing.
-    pub fn map_of(&self, key: &str) -> Result<BTreeMap<&str, &Node>, Mistake> {
+    pub fn map_of(&self, key: &str) -> Result<BTreeMap<&str, &Node>, LocatedError> {
         self.get(key).map_or(Ok(BTreeMap::new()), Node::by_name)
     }
 
@@ -278,22 +278,22 @@ impl Node {
         matches!(&**text, "" | "~" | "null" | "Null" | "NULL")
     }
 
-    fn by_name(&self) -> Result<BTreeMap<&str, &Node>, Mistake> {
+    fn by_name(&self) -> Result<BTreeMap<&str, &Node>, LocatedError> {
         let mut map = BTreeMap::new();
         for (key, value) in self.entries()? {
             if map.insert(key.text()?, value).is_some() {
-                return Err(key.mistake(format!("the key {:?} appears twice", key.text()?)));
+                return Err(key.error(format!("the key {:?} appears twice", key.text()?)));
             }
         }
         Ok(map)
     }
 
     /// Checks that it is a mapping with no other keys, and with each at most once.
-    pub fn allow_keys(&self, allowed: &[&str]) -> Result<(), Mistake> {
+    pub fn allow_keys(&self, allowed: &[&str]) -> Result<(), LocatedError> {
         self.by_name()?;
         for (key, _) in self.entries()? {
             if !allowed.contains(&key.text()?) {
-                return Err(key.mistake(format!("unknown key {:?}; allowed: {}", key.text()?, allowed.join(", "))));
+                return Err(key.error(format!("unknown key {:?}; allowed: {}", key.text()?, allowed.join(", "))));
             }
         }
         Ok(())

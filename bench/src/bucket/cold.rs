@@ -85,14 +85,14 @@ fn store(run: &mut Run<'_>, load: &Load) -> io::Result<OutriggerProcess> {
     closed_loop(senders.collect::<io::Result<_>>()?, &load.bodies, load.requests())?;
     wait_sealed(&alone)?;
     run.count_syncs(&alone)?;
-    alone.terminate(super::PATIENCE).map_err(io::Error::other)?;
+    alone.terminate(super::TIMEOUT).map_err(io::Error::other)?;
     let owner = start(&plan)?;
     wait_sealed(&owner)?;
     wait_count(&owner, load.fleet.records())?;
     Ok(owner)
 }
 
-/// A query of one of [`KINDS`], with its answer. `needles` begin with a trace and a rare word.
+/// A query of one of [`KINDS`], with its response. `needles` begin with a trace and a rare word.
 fn question(load: &Load, kind: usize, needles: &[Needle], range: TimeRange) -> Needle {
     let is_within = |time: i64| (range.start.0..range.end.0).contains(&time);
     match kind {

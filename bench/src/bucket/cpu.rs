@@ -97,9 +97,9 @@ fn ask(processes: &[OutriggerProcess], load: &Load, queries: usize) -> io::Resul
     for (process, word) in processes.iter().cycle().zip(Fleet::words()).take(queries) {
         thread::sleep(QUERY_INTERVAL / 2);
         let target = format!("/api/v1/logs/search?start={}&limit=100&q={word}", load.fleet.start());
-        let answer = http_client::get(process.web, &target, DEADLINE)?;
-        if answer.status != 200 {
-            return Err(io::Error::other(format!("{word} was answered {}: {}", answer.status, answer.text())));
+        let response = http_client::get(process.web, &target, DEADLINE)?;
+        if response.status != 200 {
+            return Err(io::Error::other(format!("{word} was answered {}: {}", response.status, response.text())));
         }
     }
     Ok(())

@@ -83,7 +83,7 @@ impl Store {
 
 impl Drop for Store {
     fn drop(&mut self) {
-        basics::carry_on(self.minio.kill().and_then(|()| self.minio.wait()), "it has ended already");
+        basics::ignore_error(self.minio.kill().and_then(|()| self.minio.wait()), "it has ended already");
     }
 }
 
@@ -93,13 +93,13 @@ fn delay_calls(server: SocketAddr) -> io::Result<SocketAddr> {
     let address = listener.local_addr()?;
     thread::spawn(move || {
         for client in listener.incoming().flatten() {
-            thread::spawn(move || basics::carry_on(relay(&client, server), "the client sees a closed connection"));
+            thread::spawn(move || basics::ignore_error(relay(&client, server), "the client sees a closed connection"));
         }
     });
     Ok(address)
 }
 
-/// HTTP/1.1 has one call at a time on a connection, so a call begins with the first bytes after an answer.
+/// HTTP/1.1 has one call at a time on a connection, so a call begins with the first bytes after a response.
 fn relay(client: &TcpStream, server: SocketAddr) -> io::Result<()> {
     let (server, is_answered) = (TcpStream::connect(server)?, AtomicBool::new(true));
     client.set_nodelay(true)?;
@@ -125,7 +125,7 @@ fn copy(mut from: &TcpStream, mut to: &TcpStream, before_write: &dyn Fn()) {
         }
     }
     for side in [from, to] {
-        basics::carry_on(side.shutdown(Shutdown::Both), "it is closed already");
+        basics::ignore_error(side.shutdown(Shutdown::Both), "it is closed already");
     }
 }
 

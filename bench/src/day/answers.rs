@@ -1,4 +1,4 @@
-//! One question at a time, measured from its sending to the last byte of its answer, and what is to be said of several.
+//! One query at a time, measured from its sending to the last byte of its response, and what is to be said of several.
 
 use serde_json::Value;
 use std::io;
@@ -6,10 +6,10 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use testkit::http_client::HttpConnection;
 
-/// Longest wait for an answer: longer than a question may be configured to take.
-const ANSWER_DEADLINE: Duration = Duration::from_secs(700);
+/// Longest wait for a response: longer than a query may be configured to take.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(700);
 
-/// How long answers took, and how many records they were about.
+/// How long responses took, and how many records they were about.
 #[derive(Debug, Default)]
 pub(crate) struct Answers {
     pub(crate) delays: Vec<Duration>,
@@ -28,10 +28,10 @@ pub(crate) struct Asked(HttpConnection);
 
 impl Asked {
     pub(crate) fn connect(web: SocketAddr) -> io::Result<Asked> {
-        Ok(Asked(HttpConnection::connect(web, ANSWER_DEADLINE)?))
+        Ok(Asked(HttpConnection::connect(web, RESPONSE_TIMEOUT)?))
     }
 
-    /// Asks for `target`, and fails when the answer is not whole. `query` is what the question is called when it fails.
+    /// Asks for `target`, and fails when the response is not whole. `query` is what the query is called when it fails.
     pub(crate) fn ask(&mut self, query: &str, target: &str) -> io::Result<(Duration, Value)> {
         self.ask_with(query, target, &[])
     }
@@ -44,12 +44,12 @@ impl Asked {
         headers: &[(&str, &str)],
     ) -> io::Result<(Duration, Value)> {
         let begun = Instant::now();
-        let answer = self.0.request("GET", target, headers, &[])?;
+        let response = self.0.request("GET", target, headers, &[])?;
         let delay = begun.elapsed();
-        if answer.status != 200 {
-            return Err(io::Error::other(format!("{query} was answered {}: {}", answer.status, answer.text())));
+        if response.status != 200 {
+            return Err(io::Error::other(format!("{query} was answered {}: {}", response.status, response.text())));
         }
-        let page = answer.json()?;
+        let page = response.json()?;
         match page["cut_short"].as_str() {
             Some(reason) => {
                 let after = delay.as_secs_f64();
@@ -60,7 +60,7 @@ impl Asked {
     }
 }
 
-/// Fails when an answer is not what is known to be right.
+/// Fails when a response is not what is known to be right.
 pub(crate) fn same<T: PartialEq + std::fmt::Debug>(query: &str, found: &T, known: &T) -> io::Result<()> {
     if found == known {
         return Ok(());

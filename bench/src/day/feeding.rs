@@ -5,7 +5,7 @@
 //!
 //! Start at [`feed`] and [`wait_rest`].
 
-use super::{CONNECTIONS, Day, PATIENCE};
+use super::{CONNECTIONS, Day, TIMEOUT};
 use crate::process::{FilesOf, cpu_of, head_records_of};
 use model::Signal;
 use std::io;
@@ -87,14 +87,14 @@ fn send_all<D: Day>(address: SocketAddr, day: &D, next: &AtomicU64) -> io::Resul
 pub(crate) fn send(connection: &mut HttpConnection, path: &str, body: &[u8]) -> io::Result<u64> {
     let mut refused = 0;
     loop {
-        let answer = connection.request("POST", path, &[("content-type", "application/x-protobuf")], body)?;
-        match answer.status {
-            200 if answer.body.is_empty() => return Ok(refused),
+        let response = connection.request("POST", path, &[("content-type", "application/x-protobuf")], body)?;
+        match response.status {
+            200 if response.body.is_empty() => return Ok(refused),
             429 | 503 => {
                 refused += 1;
                 thread::sleep(RETRY_PAUSE);
             }
-            status => return Err(io::Error::other(format!("the collector answered {status}: {}", answer.text()))),
+            status => return Err(io::Error::other(format!("the collector answered {status}: {}", response.text()))),
         }
     }
 }
@@ -107,7 +107,7 @@ fn account_at_rest(process: &OutriggerProcess, signal: Signal) -> io::Result<Led
         let own = accounts.into_iter().find(|own| own.tenant == "default" && own.signal == signal.name());
         match own {
             Some(own) if own.in_flight == 0 => return Ok(own),
-            own if begun.elapsed() > PATIENCE => {
+            own if begun.elapsed() > TIMEOUT => {
                 return Err(io::Error::other(format!("records are still in flight: {own:?}")));
             }
             _ => thread::sleep(LOOK_INTERVAL),
@@ -164,7 +164,7 @@ pub(super) fn wait_rest(
         if busy.elapsed() >= QUIET && (head_records <= records / REST_SHARE || begun.elapsed() >= settle) {
             return Ok(Rest { took: begun.elapsed(), cpu, files, head_records });
         }
-        if begun.elapsed() > settle + PATIENCE {
+        if begun.elapsed() > settle + TIMEOUT {
             return Err(io::Error::other(format!("the collector is still at work after {:?}", begun.elapsed())));
         }
     }

@@ -59,11 +59,11 @@ pub(super) fn take(web: SocketAddr, signal: Signal, range: TimeRange, wanted: u6
             target.push_str("&cursor=");
             target.push_str(&percent_encoded(cursor));
         }
-        let answer = connection.request("GET", &target, &[], &[])?;
-        if answer.status != 200 {
-            return Err(io::Error::other(format!("a page was answered {}: {}", answer.status, answer.text())));
+        let response = connection.request("GET", &target, &[], &[])?;
+        if response.status != 200 {
+            return Err(io::Error::other(format!("a page was answered {}: {}", response.status, response.text())));
         }
-        let page = Page::read(&answer.body)?;
+        let page = Page::read(&response.body)?;
         encoder.write_all(page.records)?;
         text_bytes += page.records.len() as u64;
         taken += page.records.iter().filter(|byte| **byte == b'\n').count() as u64;
@@ -90,7 +90,7 @@ fn newest(range: TimeRange, wanted: u64, records: u64) -> Timestamp {
     range.start.saturating_add(range.end.since(range.start).mul_f64(share))
 }
 
-/// An answer in NDJSON: records, and a summary in the last line.
+/// A response in NDJSON: records, and a summary in the last line.
 struct Page<'a> {
     records: &'a [u8],
     next: Option<String>,

@@ -21,7 +21,7 @@ pub struct DaySettings {
     pub settle: Duration,
     /// Where the files go and stay; `None` is a directory that is removed at the end.
     pub dir: Option<PathBuf>,
-    /// How long a question may take, as the configuration writes it; `None` leaves the default.
+    /// How long a query may take, as the configuration writes it; `None` leaves the default.
     pub query_timeout: Option<String>,
     /// After how long the youngest records are written to parts, as the configuration writes it; `None` leaves the default.
     pub head_age: Option<String>,

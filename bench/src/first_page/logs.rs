@@ -6,7 +6,7 @@ use super::traces::{FAILING, version_at};
 use super::{HOUR, INCIDENT, LEAD, list, with_lead, written};
 use crate::day::{Day, same};
 use crate::fleet::protobuf::{put_fixed64, put_message, put_number, text};
-use crate::fleet::{Fleet, FleetSettings};
+use crate::fleet::{Fleet, LiveSeriesSettings};
 use basics::Timestamp;
 use model::{Signal, TimeRange};
 use parking_lot::Mutex;
@@ -39,7 +39,7 @@ pub(super) struct FleetLogs {
 
 impl FleetLogs {
     pub(super) fn new(records: u64, hour: TimeRange) -> FleetLogs {
-        let fleet = Fleet::new(FleetSettings {
+        let fleet = Fleet::new(LiveSeriesSettings {
             seed: SEED,
             records: with_lead(records),
             records_per_request: REQUEST_RECORDS,
@@ -50,15 +50,15 @@ impl FleetLogs {
         FleetLogs { fleet: fleet.spread_over(REQUEST_RESOURCES), hour, trends: Mutex::default() }
     }
 
-    /// Compares the patterns of an answer, with their counts and trends, to the most frequent ones that were sent.
-    pub(super) fn check_patterns(&self, answer: &Value) -> io::Result<()> {
+    /// Compares the patterns of a response, with their counts and trends, to the most frequent ones that were sent.
+    pub(super) fn check_patterns(&self, response: &Value) -> io::Result<()> {
         let trends = self.trends.lock();
         let mut known: Vec<(Reverse<u64>, &String)> =
             trends.iter().map(|(shape, trend)| (Reverse(trend.iter().sum()), shape)).collect();
         known.sort_unstable();
         let matched: u64 = known.iter().map(|(count, _)| count.0).sum();
-        same("the records of all patterns", &answer["matched"].as_u64(), &Some(matched))?;
-        let found = list(&answer["patterns"]);
+        same("the records of all patterns", &response["matched"].as_u64(), &Some(matched))?;
+        let found = list(&response["patterns"]);
         same("the number of patterns", &found.len(), &known.len().min(100))?;
         found.iter().zip(known).try_for_each(|(found, (Reverse(count), shape))| {
             let mut trend: Vec<u64> = list(&found["trend"]).iter().filter_map(Value::as_u64).collect();

@@ -1,4 +1,4 @@
-//! The traces of 60 services in three tiers behind a gateway, and what the answers about them must be.
+//! The traces of 60 services in three tiers behind a gateway, and what the responses about them must be.
 //!
 //! Any trace can be made again from its number alone. It is a tree of [`Hop`]s; [`super::written`] turns each hop into
 //! the spans of its services and their sidecars.
@@ -48,7 +48,7 @@ pub(super) struct FleetTraces {
     spans: u64,
 }
 
-/// What the answers about the hour must be.
+/// What the responses about the hour must be.
 #[derive(Default)]
 pub(super) struct Known {
     pub(super) spans_in_hour: u64,

@@ -1,4 +1,4 @@
-//! Asks one question at a time, measures from its sending to the last byte of its answer, and checks the answer.
+//! Asks one query at a time, measures from its sending to the last byte of its response, and checks the response.
 //!
 //! Start at [`FIGURES`], the list of what is asked.
 
@@ -20,7 +20,7 @@ const TOP: usize = 10;
 /// Nanoseconds of a minute.
 const MINUTE: i64 = 60_000_000_000;
 
-/// A figure over questions.
+/// A figure over queries.
 pub(super) struct Figure {
     pub(super) name: &'static str,
     pub(super) ask: fn(&Asking<'_>, &mut Asker) -> io::Result<Answers>,
@@ -44,23 +44,23 @@ pub(super) struct Asking<'a> {
 }
 
 fn newest_of_words(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    let mut answers = Answers::default();
-    for (question, word) in asking.questions.words.iter().zip(&asking.known.words) {
-        let (delay, times) = asker.search(&question.query, NEWEST)?;
-        same(&question.query, &times, &word.newest())?;
-        answers.push(delay, times.len() as u64);
+    let mut responses = Answers::default();
+    for (query, word) in asking.questions.words.iter().zip(&asking.known.words) {
+        let (delay, times) = asker.search(&query.query, NEWEST)?;
+        same(&query.query, &times, &word.newest())?;
+        responses.push(delay, times.len() as u64);
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 /// The median time of a search for a word through Loki's API, over that through our own. Each is asked first in turn.
 pub(super) fn loki_over_own(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<f64> {
     let (mut own, mut loki) = (Vec::new(), Vec::new());
-    for (number, question) in asking.questions.words.iter().enumerate() {
+    for (number, query) in asking.questions.words.iter().enumerate() {
         for is_loki in [number % 2 == 0, number % 2 == 1] {
             match is_loki {
-                true => loki.push(asker.loki_search(&question.query, NEWEST)?),
-                false => own.push(asker.search(&question.query, NEWEST)?.0),
+                true => loki.push(asker.loki_search(&query.query, NEWEST)?),
+                false => own.push(asker.search(&query.query, NEWEST)?.0),
             }
         }
     }
@@ -68,35 +68,35 @@ pub(super) fn loki_over_own(asking: &Asking<'_>, asker: &mut Asker) -> io::Resul
 }
 
 fn needles(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    let mut answers = Answers::default();
+    let mut responses = Answers::default();
     for needle in &asking.known.needles {
-        answers.push(asker.needle(needle)?, needle.times.len() as u64);
+        responses.push(asker.needle(needle)?, needle.times.len() as u64);
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 fn words_by_minute(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    let mut answers = Answers::default();
-    for (question, word) in asking.questions.words.iter().zip(&asking.known.words) {
-        let (delay, page) = asker.histogram(&question.query, "1m")?;
+    let mut responses = Answers::default();
+    for (query, word) in asking.questions.words.iter().zip(&asking.known.words) {
+        let (delay, page) = asker.histogram(&query.query, "1m")?;
         let found = counts_by_minute(&page, asking.range.start, word.minutes.len())?;
-        same(&question.query, &found, &word.minutes)?;
-        answers.push(delay, found.iter().sum());
+        same(&query.query, &found, &word.minutes)?;
+        responses.push(delay, found.iter().sum());
     }
-    Ok(answers)
+    Ok(responses)
 }
 
-/// Each question begins a minute later than the one before, so that no two are the same.
+/// Each query begins a minute later than the one before, so that no two are the same.
 fn top_users(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    let mut answers = Answers::default();
+    let mut responses = Answers::default();
     for minute in 0..asking.questions.words.len() {
         let start = asking.range.start.saturating_add(Duration::from_secs(60 * minute as u64));
         let (delay, page) = asker.top(TimeRange { start, ..asking.range })?;
         let counts = asking.known.users.since_minute(minute);
         check_top(&page, &counts)?;
-        answers.push(delay, counts.iter().map(|count| u64::from(*count)).sum());
+        responses.push(delay, counts.iter().map(|count| u64::from(*count)).sum());
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 /// The users are those with the highest counts, highest first; who stands first of equal ones is free.
@@ -130,14 +130,14 @@ fn regexes(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
     counts(asker, &asking.questions.regexes, &asking.known.regexes)
 }
 
-fn counts(asker: &mut Asker, questions: &[Question], known: &[u64]) -> io::Result<Answers> {
-    let mut answers = Answers::default();
-    for (question, known) in questions.iter().zip(known) {
-        let (delay, page) = asker.histogram(&question.query, "1h")?;
-        same(&question.query, &page["matched"].as_u64(), &Some(*known))?;
-        answers.push(delay, *known);
+fn counts(asker: &mut Asker, queries: &[Question], known: &[u64]) -> io::Result<Answers> {
+    let mut responses = Answers::default();
+    for (query, known) in queries.iter().zip(known) {
+        let (delay, page) = asker.histogram(&query.query, "1h")?;
+        same(&query.query, &page["matched"].as_u64(), &Some(*known))?;
+        responses.push(delay, *known);
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 /// Counts of a histogram by the minute of the day.
@@ -155,7 +155,7 @@ fn counts_by_minute(page: &Value, start: Timestamp, minutes: usize) -> io::Resul
     Ok(counts)
 }
 
-/// A connection that questions about one range are asked over.
+/// A connection that queries about one range are asked over.
 pub(crate) struct Asker {
     asked: Asked,
     range: TimeRange,

@@ -1,7 +1,7 @@
-//! Questions about fields, asked of this build and of an older one in turns, on the same records.
+//! Queries about fields, asked of this build and of an older one in turns, on the same records.
 //!
-//! Each build has a directory of its own. They are filled one after the other, and only then do both run. Every question
-//! goes first to one and then to the other, which of them begins changes, and both answers are checked. No question is asked
+//! Each build has a directory of its own. They are filled one after the other, and only then do both run. Every query
+//! goes first to one and then to the other, which of them begins changes, and both answers are checked. No query is asked
 //! twice: values differ, and so do the ranges, most of which begin somewhere within the data, as those of people do.
 //!
 //! Start at [`compare`]; what is asked stands in [`questions`].
@@ -20,13 +20,13 @@ use sides::{NAMES, Side, Sides};
 use std::io;
 use std::time::Duration;
 
-/// How long one build took for the questions of a kind.
+/// How long one build took for the queries of a kind.
 struct Taken {
-    /// Of each question.
+    /// Of each query.
     delays: Vec<Duration>,
-    /// Of each request of each question.
+    /// Of each request of each query.
     requests: Vec<Vec<Duration>>,
-    /// Processor time of all questions together.
+    /// Processor time of all queries together.
     cpu: Duration,
 }
 
@@ -55,14 +55,14 @@ pub(super) fn compare(run: &mut DayRun<'_>, before: &Before, records: u64) -> io
     Ok(syncs)
 }
 
-/// Asks all questions of a kind, in turns: what this build took, and what the older one took.
+/// Asks all queries of a kind, in turns: what this build took, and what the older one took.
 fn ask_both(kind: &Kind, known: &KnownFields<'_>, fleet: &Fleet, both: &[Side; 2]) -> io::Result<[Taken; 2]> {
-    let questions: Vec<Question> = (kind.questions)(known, range_of(fleet));
+    let queries: Vec<Question> = (kind.questions)(known, range_of(fleet));
     let mut taken = [Taken::nothing(), Taken::nothing()];
     let cpu_before = [both[0].cpu()?, both[1].cpu()?];
-    for (number, question) in questions.iter().enumerate() {
+    for (number, query) in queries.iter().enumerate() {
         for turn in [number % 2, (number + 1) % 2] {
-            let (delay, requests) = both[turn].ask(question)?;
+            let (delay, requests) = both[turn].ask(query)?;
             taken[turn].delays.push(delay);
             taken[turn].requests.push(requests);
         }
@@ -78,7 +78,7 @@ impl Taken {
         Taken { delays: Vec::new(), requests: Vec::new(), cpu: Duration::ZERO }
     }
 
-    /// Processor time of a question.
+    /// Processor time of a query.
     fn cpu_each(&self) -> f64 {
         millis(self.cpu) / self.delays.len() as f64
     }

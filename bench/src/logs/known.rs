@@ -1,6 +1,6 @@
-//! What the answers have to be, found by looking at every record of the fleet.
+//! What the responses have to be, found by looking at every record of the fleet.
 //!
-//! Nothing of the product is used for it: records come with their texts, and the patterns of the questions are put to
+//! Nothing of the product is used for it: records come with their texts, and the patterns of the queries are put to
 //! each.
 //!
 //! Start at [`Known::of`]; what is known of fields stands in [`fields`].
@@ -28,7 +28,7 @@ const MINUTE: u64 = 60_000_000_000;
 /// All answers.
 #[derive(Debug)]
 pub(super) struct Known {
-    /// In the order of the questions.
+    /// In the order of the queries.
     pub(super) words: Vec<KnownWord>,
     /// How many records have each substring.
     pub(super) substrings: Vec<u64>,
@@ -44,7 +44,7 @@ pub(super) struct Known {
 /// How many records are about each user, from any of the first minutes on to the end.
 #[derive(Debug)]
 pub(super) struct KnownUsers {
-    /// From the first minute that no question begins with.
+    /// From the first minute that no query begins with.
     later: Vec<u32>,
     /// Minute and user of each record before that.
     early: Vec<(usize, usize)>,
@@ -76,16 +76,16 @@ struct Patterns {
 
 impl Known {
     /// Goes through the whole fleet, on all cores.
-    pub(super) fn of(fleet: &Fleet, questions: &Questions, needles: Vec<Needle>) -> Known {
+    pub(super) fn of(fleet: &Fleet, queries: &Questions, needles: Vec<Needle>) -> Known {
         let patterns = Patterns {
-            words: set(&questions.words),
-            substrings: set(&questions.substrings),
-            regexes: set(&questions.regexes),
+            words: set(&queries.words),
+            substrings: set(&queries.substrings),
+            regexes: set(&queries.regexes),
         };
-        let mut known = Known::nothing(questions, needles);
+        let mut known = Known::nothing(queries, needles);
         let counted = on_all_cores(
             fleet,
-            || Known::nothing(questions, Vec::new()),
+            || Known::nothing(queries, Vec::new()),
             |own, request| {
                 own.request_bytes += request.body.len() as u64;
                 request.records.iter().for_each(|record| own.count(record, fleet.start(), &patterns));
@@ -95,13 +95,13 @@ impl Known {
         known
     }
 
-    fn nothing(questions: &Questions, needles: Vec<Needle>) -> Known {
-        let users = KnownUsers { later: vec![0; USERS], early: Vec::new(), first_minutes: questions.words.len() };
+    fn nothing(queries: &Questions, needles: Vec<Needle>) -> Known {
+        let users = KnownUsers { later: vec![0; USERS], early: Vec::new(), first_minutes: queries.words.len() };
         let word = KnownWord { minutes: vec![0; MINUTES], newest: BinaryHeap::new() };
         Known {
-            words: vec![word; questions.words.len()],
-            substrings: vec![0; questions.substrings.len()],
-            regexes: vec![0; questions.regexes.len()],
+            words: vec![word; queries.words.len()],
+            substrings: vec![0; queries.substrings.len()],
+            regexes: vec![0; queries.regexes.len()],
             needles,
             users,
             request_bytes: 0,
@@ -235,8 +235,8 @@ impl Needle {
     }
 }
 
-fn set(questions: &[Question]) -> RegexSet {
-    let patterns = questions.iter().map(|question| &question.pattern);
+fn set(queries: &[Question]) -> RegexSet {
+    let patterns = queries.iter().map(|query| &query.pattern);
     RegexSetBuilder::new(patterns).dfa_size_limit(STATES_BYTES).build().expect("patterns of our own")
 }
 

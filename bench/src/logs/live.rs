@@ -1,13 +1,13 @@
-//! Records of now beside the day that questions are about: how soon they are seen, and what questions cost their senders.
+//! Records of now beside the day that queries are about: how soon they are seen, and what queries cost their senders.
 //!
 //! Start at [`measure`].
 
 use super::asking::Asker;
 use super::questions::Questions;
 use super::{BATCH_RECORDS, RARE_KEYS, SEED};
-use crate::day::PATIENCE;
+use crate::day::TIMEOUT;
 use crate::figures::{millis, p50, p99};
-use crate::fleet::{Fleet, FleetSettings};
+use crate::fleet::{Fleet, LiveSeriesSettings};
 use crate::load::{Bodies, OverHttp, Target, open_loop};
 use basics::Timestamp;
 use bytes::Bytes;
@@ -25,7 +25,7 @@ const DISTINCT_REQUESTS: u64 = 64;
 const OPEN_LOOP_SENDERS: usize = 32;
 /// How long half of full speed is kept up for visibility.
 const VISIBLE_SECONDS: f64 = 12.0;
-/// Requests of a slice with or without questions.
+/// Requests of a slice with or without queries.
 const SLICE_REQUESTS: usize = 250;
 /// Slices of each kind.
 const SLICES: usize = 3;
@@ -37,7 +37,7 @@ const PROBES: u64 = 400;
 const PROBE_PAUSE: Duration = Duration::from_millis(25);
 /// Pause between two looks for one.
 const LOOK_PAUSE: Duration = Duration::from_millis(1);
-/// Questions asked at the same time: as many as the collector answers at once.
+/// Queries asked at the same time: as many as the collector answers at once.
 const ASKERS: usize = 2;
 /// Times of live records begin so long ago, and end half as long ago.
 const AGE: Duration = Duration::from_secs(60);
@@ -57,12 +57,12 @@ pub(super) struct Live {
 /// long as memory takes it.
 pub(super) fn measure(
     process: &OutriggerProcess,
-    questions: &Questions,
+    queries: &Questions,
     range: TimeRange,
     now: Timestamp,
     per_second: f64,
 ) -> io::Result<Live> {
-    let fleet = Fleet::new(FleetSettings {
+    let fleet = Fleet::new(LiveSeriesSettings {
         seed: SEED + 1,
         records: DISTINCT_REQUESTS * BATCH_RECORDS,
         records_per_request: BATCH_RECORDS,
@@ -75,14 +75,14 @@ pub(super) fn measure(
     let mut senders = connections(process, OPEN_LOOP_SENDERS)?;
 
     let visible = visibility(process, &mut senders, &bodies, interval, now)?;
-    ledger_at_rest(process.web, "default", PATIENCE)?;
+    ledger_at_rest(process.web, "default", TIMEOUT)?;
     let (mut quiet, mut asked) = (Vec::new(), Vec::new());
     let mut answered = 0;
     for _ in 0..SLICES {
         quiet.extend(open_loop(&mut senders, &bodies, SLICE_REQUESTS, interval)?);
-        let (delays, answers) = under_questions(process, &mut senders, &bodies, interval, questions, range)?;
+        let (delays, responses) = under_questions(process, &mut senders, &bodies, interval, queries, range)?;
         asked.extend(delays);
-        answered += answers;
+        answered += responses;
     }
     let lines = vec![
         format!("live load: full speed {per_second:.0} requests/s of {BATCH_RECORDS} records; all else at half of it"),
@@ -116,7 +116,7 @@ fn visibility(
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "some thousand requests")]
     let count = (VISIBLE_SECONDS / interval.as_secs_f64()) as usize;
     let is_over = AtomicBool::new(false);
-    let probes = Fleet::new(FleetSettings {
+    let probes = Fleet::new(LiveSeriesSettings {
         seed: SEED + 2,
         records: PROBES * PROBE_RECORDS,
         records_per_request: PROBE_RECORDS,
@@ -146,7 +146,7 @@ fn probe(process: &OutriggerProcess, probes: &Fleet, is_over: &AtomicBool) -> io
         sender.send(&Bytes::from(request.body))?;
         let acknowledged = Instant::now();
         while asker.search(&query, 1)?.1.is_empty() {
-            if acknowledged.elapsed() > PATIENCE {
+            if acknowledged.elapsed() > TIMEOUT {
                 return Err(io::Error::other(format!("{query} was acknowledged and is never found")));
             }
             thread::sleep(LOOK_PAUSE);
@@ -166,7 +166,7 @@ fn under_questions(
     senders: &mut [OverHttp],
     bodies: &Bodies,
     interval: Duration,
-    questions: &Questions,
+    queries: &Questions,
     range: TimeRange,
 ) -> io::Result<(Vec<Duration>, usize)> {
     let is_over = AtomicBool::new(false);
@@ -176,25 +176,25 @@ fn under_questions(
                 let is_over = &is_over;
                 scope.spawn(move || -> io::Result<usize> {
                     let mut asker = Asker::connect(process.web, range)?;
-                    let heavy = questions.substrings.iter().zip(&questions.regexes);
+                    let heavy = queries.substrings.iter().zip(&queries.regexes);
                     let heavy = heavy.flat_map(|(substring, regex)| [substring, regex]).cycle().skip(number * 7);
-                    let mut answers = 0;
-                    for question in heavy {
+                    let mut responses = 0;
+                    for query in heavy {
                         if is_over.load(Ordering::Relaxed) {
                             break;
                         }
-                        asker.histogram(&question.query, "1h")?;
-                        answers += 1;
+                        asker.histogram(&query.query, "1h")?;
+                        responses += 1;
                     }
-                    Ok(answers)
+                    Ok(responses)
                 })
             })
             .collect();
         let sent = open_loop(senders, bodies, SLICE_REQUESTS, interval);
         is_over.store(true, Ordering::Relaxed);
-        let answers: io::Result<usize> =
+        let responses: io::Result<usize> =
             askers.into_iter().map(|asker| asker.join().expect("an asker does not panic")).sum();
-        Ok((sent?, answers?))
+        Ok((sent?, responses?))
     })
 }
 

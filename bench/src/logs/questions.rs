@@ -8,7 +8,7 @@ use std::collections::HashSet;
 /// Shortest word that a part is taken from.
 const WORD_LETTERS_MIN: usize = 6;
 
-/// All questions but the needles.
+/// All queries but the needles.
 #[derive(Debug)]
 pub(super) struct Questions {
     /// Words that stand in many messages.
@@ -19,7 +19,7 @@ pub(super) struct Questions {
     pub(super) regexes: Vec<Question>,
 }
 
-/// A question, and what finds the same.
+/// A query, and what finds the same.
 #[derive(Debug, PartialEq, Eq, Hash)]
 pub(super) struct Question {
     /// As it is asked.
@@ -43,9 +43,9 @@ impl Questions {
     }
 }
 
-fn different(count: usize, questions: impl Iterator<Item = Question>) -> Vec<Question> {
+fn different(count: usize, queries: impl Iterator<Item = Question>) -> Vec<Question> {
     let mut seen = HashSet::new();
-    let chosen: Vec<Question> = questions.filter(|question| seen.insert(question.query.clone())).take(count).collect();
+    let chosen: Vec<Question> = queries.filter(|query| seen.insert(query.query.clone())).take(count).collect();
     assert_eq!(chosen.len(), count, "too few different questions");
     chosen
 }

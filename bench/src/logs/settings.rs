@@ -8,7 +8,7 @@ use std::path::PathBuf;
 pub struct LogsSettings {
     /// What holds for every day.
     pub day: DaySettings,
-    /// The older build that questions about fields are asked of as well; `None` leaves these questions out.
+    /// The older build that queries about fields are asked of as well; `None` leaves these queries out.
     pub before: Option<Before>,
 }
 
@@ -47,7 +47,7 @@ impl LogsSettings {
                 _ => others.extend([word.clone()].into_iter().chain(words.next().cloned())),
             }
         }
-        let day = DaySettings::parse(&others).map_err(|mistake| format!("{mistake}; {ALLOWED}"))?;
+        let day = DaySettings::parse(&others).map_err(|error| format!("{error}; {ALLOWED}"))?;
         if compared == Compared::AsStored && day.dir.is_none() {
             return Err(format!("--stored needs the --dir of an earlier run; {ALLOWED}"));
         }

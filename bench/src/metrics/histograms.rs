@@ -4,7 +4,7 @@
 
 use super::series::STEP_MS;
 use super::sides::{Side, Sides};
-use super::{PATIENCE, send, wait_idle};
+use super::{TIMEOUT, send, wait_idle};
 use crate::process::FilesOf;
 use codecs::MessageWriter;
 use model::{coarser_index, exponential_bound, exponential_index};
@@ -48,9 +48,9 @@ pub(super) fn measure(dir: &Path, end_ms: i64) -> io::Result<HistogramFigures> {
         for (percent, error) in PERCENTS.into_iter().zip(&mut errors) {
             let query = percent_encoded(&format!("histogram_quantile(0.{percent}, latency{{route='/{number}'}})"));
             let target = format!("/api/v1/query?query={query}&time={}", end_ms / 1_000);
-            let answer = http_client::get(sides.address(Side::Outrigger), &target, PATIENCE)?;
-            let found = answer.json()?["data"]["result"][0]["value"][1].as_str().and_then(|text| text.parse().ok());
-            let found: f64 = found.ok_or_else(|| io::Error::other(format!("no percentile in {}", answer.text())))?;
+            let response = http_client::get(sides.address(Side::Outrigger), &target, TIMEOUT)?;
+            let found = response.json()?["data"]["result"][0]["value"][1].as_str().and_then(|text| text.parse().ok());
+            let found: f64 = found.ok_or_else(|| io::Error::other(format!("no percentile in {}", response.text())))?;
             *error = f64::max(*error, (found / sorted[sorted.len() * percent / 100] - 1.0).abs() * 100.0);
         }
     }
@@ -80,7 +80,7 @@ fn latencies(number: usize) -> Latencies {
 fn store(dir: &Path, all: &[Latencies], classic_scale: Option<i8>, end_ms: i64) -> io::Result<(Sides, f64)> {
     let mut sides = Sides::start(dir)?;
     sides.only(Side::Outrigger)?;
-    let mut connection = HttpConnection::connect(sides.address(Side::Outrigger), PATIENCE)?;
+    let mut connection = HttpConnection::connect(sides.address(Side::Outrigger), TIMEOUT)?;
     let index_of = |seconds: &f64| {
         coarser_index(exponential_index(*seconds, SCALE), SCALE.abs_diff(classic_scale.unwrap_or(SCALE)))
     };

@@ -35,8 +35,8 @@ struct Running(Child);
 
 impl Drop for Running {
     fn drop(&mut self) {
-        basics::carry_on(self.0.kill(), "it has ended already");
-        basics::carry_on(self.0.wait(), "it has been waited for already");
+        basics::ignore_error(self.0.kill(), "it has ended already");
+        basics::ignore_error(self.0.wait(), "it has been waited for already");
     }
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Sides {
     running: Vec<(Side, Running)>,
 }
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 impl Sides {
     pub(super) fn start(dir: &Path) -> io::Result<Sides> {
@@ -107,14 +107,14 @@ impl Sides {
         match side {
             // All that is in memory goes into parts for a backup.
             Side::Outrigger => {
-                let mut connection = HttpConnection::connect(self.address(side), PATIENCE)?;
-                let answer = connection.request("POST", "/api/v1/backup", &[], &[])?;
-                if answer.status != 200 {
-                    return Err(io::Error::other(answer.text()));
+                let mut connection = HttpConnection::connect(self.address(side), TIMEOUT)?;
+                let response = connection.request("POST", "/api/v1/backup", &[], &[])?;
+                if response.status != 200 {
+                    return Err(io::Error::other(response.text()));
                 }
             }
             Side::VictoriaMetrics => {
-                http_client::get(self.address(side), "/internal/force_flush", PATIENCE)?;
+                http_client::get(self.address(side), "/internal/force_flush", TIMEOUT)?;
             }
             Side::Prometheus => {}
         }
@@ -148,7 +148,7 @@ impl Sides {
         let log = File::options().create(true).append(true).open(folder.join("log"))?;
         command.current_dir(&folder).stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
         let running = Running(command.spawn()?);
-        let give_up = Instant::now() + PATIENCE;
+        let give_up = Instant::now() + TIMEOUT;
         while TcpStream::connect(address).is_err() {
             if Instant::now() > give_up {
                 return Err(io::Error::other(format!("{} does not answer; see {}", side.name(), folder.display())));

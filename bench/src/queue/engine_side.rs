@@ -164,7 +164,7 @@ fn look_after(engine: &Engine, stopped: &Receiver<()>) {
 
 fn told(sender: SyncSender<io::Result<()>>) -> WhenDurable {
     Box::new(move |outcome: Result<(), QueueError>| {
-        basics::carry_on(sender.send(outcome.map_err(io::Error::other)), "the measurement has failed");
+        basics::ignore_error(sender.send(outcome.map_err(io::Error::other)), "the measurement has failed");
     })
 }
 

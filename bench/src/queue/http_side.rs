@@ -14,7 +14,7 @@ use testkit::outrigger_process::binary_path;
 use testkit::{DEADLINE, reserve_address};
 
 /// Longest wait until it is ready.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Ends with the measurement.
 pub(super) struct HttpSide {
@@ -24,8 +24,8 @@ pub(super) struct HttpSide {
 
 impl Drop for HttpSide {
     fn drop(&mut self) {
-        basics::carry_on(self.process.kill(), "it has ended already");
-        basics::carry_on(self.process.wait(), "it has been waited for already");
+        basics::ignore_error(self.process.kill(), "it has ended already");
+        basics::ignore_error(self.process.wait(), "it has been waited for already");
     }
 }
 
@@ -44,8 +44,8 @@ impl HttpSide {
         let process = command.stdout(log.try_clone()?).stderr(log).spawn()?;
         let side = HttpSide { process, address };
         let begun = Instant::now();
-        while !get(address, "/readyz", DEADLINE).is_ok_and(|answer| answer.status == 200) {
-            if begun.elapsed() > PATIENCE {
+        while !get(address, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200) {
+            if begun.elapsed() > TIMEOUT {
                 let printed = fs::read_to_string(dir.join("log"))?;
                 return Err(io::Error::other(format!("the queue-bridge does not become ready:\n{printed}")));
             }
@@ -84,9 +84,13 @@ fn publish_for_a_round(mut connection: HttpConnection, begun: Instant) -> io::Re
     let (body, headers) = ([b'x'; PAYLOAD_BYTES], [("content-type", "text/plain")]);
     let mut count = 0;
     while begun.elapsed() < ROUND {
-        let answer = connection.request("POST", "/api/v1/queue/topics/orders/messages", &headers, &body)?;
-        if answer.status != 201 {
-            return Err(io::Error::other(format!("the queue-bridge answered {}: {}", answer.status, answer.text())));
+        let response = connection.request("POST", "/api/v1/queue/topics/orders/messages", &headers, &body)?;
+        if response.status != 201 {
+            return Err(io::Error::other(format!(
+                "the queue-bridge answered {}: {}",
+                response.status,
+                response.text()
+            )));
         }
         count += 1;
     }

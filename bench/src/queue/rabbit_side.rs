@@ -29,7 +29,7 @@ const ROUTE: &str = "/api/v1/queue/topics/orders/subscriptions/rabbitmq";
 const QUEUE: &str = "orders";
 const DIRECT_QUEUE: &str = "direct";
 /// Longest wait until the last message of a round is at the broker.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) struct RabbitSide {
     http: HttpSide,
@@ -98,9 +98,9 @@ impl RabbitSide {
             let mut connection = HttpConnection::connect(self.http.address, DEADLINE)?;
             let mut count = 0;
             while begun.elapsed() < ROUND {
-                let answer = connection.request("POST", &format!("{MESSAGES}/batch"), &[], body.as_bytes())?;
-                if answer.status != 200 {
-                    return Err(io::Error::other(format!("answered {}: {}", answer.status, answer.text())));
+                let response = connection.request("POST", &format!("{MESSAGES}/batch"), &[], body.as_bytes())?;
+                if response.status != 200 {
+                    return Err(io::Error::other(format!("answered {}: {}", response.status, response.text())));
                 }
                 count += BATCH as u64;
             }
@@ -118,7 +118,7 @@ impl RabbitSide {
 
     fn rate_once_forwarded(&self, count: u64, begun: Instant) -> io::Result<f64> {
         while get(self.http.address, ROUTE, DEADLINE)?.json()?["depth"] != 0 {
-            if begun.elapsed() > PATIENCE {
+            if begun.elapsed() > TIMEOUT {
                 return Err(io::Error::other("messages do not reach the broker"));
             }
             thread::sleep(Duration::from_millis(5));

@@ -29,12 +29,12 @@ pub(super) fn measure(dir: &Path) -> io::Result<(f64, f64)> {
         let mut left = MESSAGES / u64::from(BATCH) / PUBLISHERS;
         while left > 0 {
             let path = "/api/v1/queue/topics/orders/messages/batch";
-            let answer = connection.request("POST", path, &[], body.as_bytes())?;
-            match answer.status {
-                200 if !answer.text().contains("\"error\"") => left -= 1,
+            let response = connection.request("POST", path, &[], body.as_bytes())?;
+            match response.status {
+                200 if !response.text().contains("\"error\"") => left -= 1,
                 // Faster than the disk moves them on: what a publisher is told to do is to wait.
                 200 | 503 => thread::sleep(std::time::Duration::from_millis(50)),
-                status => return Err(io::Error::other(format!("answered {status}: {}", answer.text()))),
+                status => return Err(io::Error::other(format!("answered {status}: {}", response.text()))),
             }
         }
         Ok(())
@@ -49,10 +49,10 @@ pub(super) fn measure(dir: &Path) -> io::Result<(f64, f64)> {
     let begun = Instant::now();
     let bridge = HttpSide::start(dir, SETTINGS)?;
     let mut connection = HttpConnection::connect(bridge.address, DEADLINE)?;
-    let answer = connection.request("POST", &format!("{SUBSCRIPTION}/pull"), &[], b"{}")?.json()?;
+    let response = connection.request("POST", &format!("{SUBSCRIPTION}/pull"), &[], b"{}")?.json()?;
     let seconds = begun.elapsed().as_secs_f64();
     let state = testkit::http_client::get(bridge.address, SUBSCRIPTION, DEADLINE)?.json()?;
-    let (pulled, depth) = (answer["messages"].as_array().map_or(0, Vec::len), state["depth"].as_u64());
+    let (pulled, depth) = (response["messages"].as_array().map_or(0, Vec::len), state["depth"].as_u64());
     if pulled == 0 || depth.is_none_or(|depth| depth < MESSAGES) {
         return Err(io::Error::other(format!("{pulled} messages pulled, {depth:?} of {MESSAGES} are there")));
     }

@@ -1,4 +1,4 @@
-//! The questions, each with the check of its answer.
+//! The queries, each with the check of its response.
 
 use super::known::{Known, MINUTES, ROWS};
 use super::services::SERVICES;
@@ -13,7 +13,7 @@ use testkit::http_client::percent_encoded;
 
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// A figure over questions.
+/// A figure over queries.
 pub(super) struct Figure {
     pub(super) name: &'static str,
     pub(super) ask: fn(&Asking<'_>, &mut Asked) -> io::Result<Answers>,
@@ -33,7 +33,7 @@ pub(super) struct Asking<'a> {
     pub(super) known: &'a Known,
     /// The whole day.
     pub(super) range: TimeRange,
-    /// Different questions of a figure.
+    /// Different queries of a figure.
     pub(super) questions: usize,
 }
 
@@ -54,9 +54,9 @@ fn target(path: &str, range: TimeRange, query: &str) -> String {
 
 /// Traces from all over the day, whole.
 fn traces_by_id(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
-    let mut answers = Answers::default();
+    let mut responses = Answers::default();
     let step = asking.traces.count() / asking.questions as u64;
-    for number in (0..asking.questions as u64).map(|question| question * step + step / 2) {
+    for number in (0..asking.questions as u64).map(|query| query * step + step / 2) {
         let trace = asking.traces.trace(number);
         let id = hex(&trace.id);
         let (delay, page) = asked.ask(&id, &format!("/api/v1/traces/{id}"))?;
@@ -65,13 +65,13 @@ fn traces_by_id(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
         found.sort_unstable();
         known.sort_unstable();
         same(&id, &found, &known.iter().map(String::as_str).collect())?;
-        answers.push(delay, found.len() as u64);
+        responses.push(delay, found.len() as u64);
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 fn slowest_spans(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
-    let mut answers = Answers::default();
+    let mut responses = Answers::default();
     for minute in 0..asking.questions {
         let service = minute % SERVICES.len();
         let query = format!("service:{} | sort by duration desc | limit {ROWS}", SERVICES[service].name);
@@ -80,13 +80,13 @@ fn slowest_spans(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> 
         let records = list(&page["records"]).iter();
         let found: Vec<i64> = records.filter_map(|span| span["duration_nano"].as_i64()).collect();
         same(&query, &found, &asking.known.slowest(service, minute))?;
-        answers.push(delay, found.len() as u64);
+        responses.push(delay, found.len() as u64);
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 fn failed_traces(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
-    let mut answers = Answers::default();
+    let mut responses = Answers::default();
     for question in 0..asking.questions {
         let service = question % SERVICES.len();
         let query = format!("status:error service:{}", SERVICES[service].name);
@@ -95,16 +95,16 @@ fn failed_traces(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> 
         let found: Vec<&str> = list(&page["traces"]).iter().filter_map(|trace| trace["trace_id"].as_str()).collect();
         let known: Vec<String> = asking.known.failed(service, range.end.0).iter().map(|id| hex(id)).collect();
         same(&query, &found, &known.iter().map(String::as_str).collect())?;
-        answers.push(delay, found.len() as u64);
+        responses.push(delay, found.len() as u64);
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 /// The last hour of the day, and others that end some minutes earlier.
 fn calls_of_an_hour(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
-    let mut answers = Answers::default();
-    for question in 0..asking.questions {
-        let first = MINUTES - 60 - question;
+    let mut responses = Answers::default();
+    for query in 0..asking.questions {
+        let first = MINUTES - 60 - query;
         let range = TimeRange { start: asking.minute(first), end: asking.minute(first + 60) };
         let text = |time: Timestamp| percent_encoded(&time.to_string());
         let target = format!("/api/v1/services/graph?start={}&end={}", text(range.start), text(range.end));
@@ -115,9 +115,9 @@ fn calls_of_an_hour(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answer
         let found = edges
             .map(|edge| (text(&edge["from"]), text(&edge["to"]), count(&edge["requests"]), count(&edge["errors"])));
         same("who calls whom", &found.collect(), &asking.known.calls(first))?;
-        answers.push(delay, page["scanned"].as_u64().unwrap_or(0));
+        responses.push(delay, page["scanned"].as_u64().unwrap_or(0));
     }
-    Ok(answers)
+    Ok(responses)
 }
 
 fn list(value: &Value) -> &[Value] {

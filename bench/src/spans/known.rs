@@ -1,6 +1,6 @@
-//! What the answers have to be, found by looking at every span.
+//! What the responses have to be, found by looking at every span.
 //!
-//! Questions of one kind differ in their time by minutes, so that no two are the same.
+//! Queries of one kind differ in their time by minutes, so that no two are the same.
 //!
 //! Start at [`Known::of`].
 
@@ -14,7 +14,7 @@ use std::thread;
 /// Minutes of a day.
 pub(super) const MINUTES: usize = 1_440;
 const MINUTE: i64 = 60_000_000_000;
-/// Spans or traces of an answer.
+/// Spans or traces of a response.
 pub(super) const ROWS: usize = 20;
 /// Traces that a thread looks at before it takes the next ones.
 const STRETCH: u64 = 1_000;
@@ -32,7 +32,7 @@ pub(super) struct Known {
 }
 
 impl Known {
-    /// Looks at all traces. Ranges of questions about the slowest begin with one of the `first_minutes`.
+    /// Looks at all traces. Ranges of queries about the slowest begin with one of the `first_minutes`.
     pub(super) fn of(traces: &Traces, first_minutes: usize) -> Known {
         let next = AtomicU64::new(0);
         let look = || {

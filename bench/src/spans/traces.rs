@@ -140,7 +140,7 @@ fn micros(micros: f64) -> i64 {
     whole.max(1) * MICRO
 }
 
-/// Adds something that one of the spans does: a call with its answer when there is room for both, a query, or a function.
+/// Adds something that one of the spans does: a call with its response when there is room for both, a query, or a function.
 fn grow(spans: &mut Vec<Span>, room: usize, random: &mut Random) {
     let host = loop {
         let host = random.pick(spans.len());
@@ -156,8 +156,8 @@ fn grow(spans: &mut Vec<Span>, room: usize, random: &mut Random) {
             let route = random.skewed(SERVICES[callee].routes.len());
             let call = within(spans, host, service, Work::Call { service: callee, route }, random);
             spans.push(call);
-            let answer = within(spans, spans.len() - 1, callee, Work::Serve(route), random);
-            spans.push(answer);
+            let response = within(spans, spans.len() - 1, callee, Work::Serve(route), random);
+            spans.push(response);
         }
         0..7 => {
             let query = Work::Query(random.skewed(SERVICES[service].store.queries.len()));
@@ -174,7 +174,7 @@ fn grow(spans: &mut Vec<Span>, room: usize, random: &mut Random) {
 fn within(spans: &[Span], parent: usize, service: usize, work: Work, random: &mut Random) -> Span {
     let above = &spans[parent];
     let micros_of = |nanos: i64| nanos as f64 / MICRO as f64;
-    // An answer takes most of the time of its call.
+    // A response takes most of the time of its call.
     let (latest, shortest) = if matches!(above.work, Work::Call { .. }) { (0.05, 0.9) } else { (0.6, 0.1) };
     let waited = micros_of(above.duration) * latest * random.fraction();
     let left = micros_of(above.duration) - waited;

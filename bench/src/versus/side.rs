@@ -5,7 +5,7 @@
 //! Start at [`Side::start`].
 
 use super::questions::Question;
-use crate::day::{CONNECTIONS, LOOK_INTERVAL, PATIENCE, WORK, send};
+use crate::day::{CONNECTIONS, LOOK_INTERVAL, TIMEOUT, WORK, send};
 use crate::process::{FilesOf, cpu_of, head_records_of, syncs_of};
 use model::{Signal, TimeRange};
 use std::fs::{self, File};
@@ -56,8 +56,8 @@ struct Peer {
 
 impl Drop for Peer {
     fn drop(&mut self) {
-        basics::carry_on(self.child.kill(), "the process has ended already");
-        basics::carry_on(self.child.wait(), "the process has been waited for already");
+        basics::ignore_error(self.child.kill(), "the process has ended already");
+        basics::ignore_error(self.child.wait(), "the process has been waited for already");
     }
 }
 
@@ -91,7 +91,7 @@ impl Side {
             Program::Outrigger(binary) => {
                 let (binary, collector_yaml) = (Some(binary.clone()), HEAD_AGE_YAML.to_owned());
                 let plan = ProcessPlan { binary, collector_yaml, ..ProcessPlan::in_dir(dir) };
-                let process = OutriggerProcess::start_accepting(&plan, PATIENCE).map_err(io::Error::other)?;
+                let process = OutriggerProcess::start_accepting(&plan, TIMEOUT).map_err(io::Error::other)?;
                 Ok(Side { name, process: Process::Outrigger(process), store: plan.data_dir.join(Signal::Logs.name()) })
             }
             Program::VictoriaLogs(binary) => {
@@ -123,11 +123,11 @@ impl Side {
         };
         let next = AtomicUsize::new(0);
         let sender = || -> io::Result<()> {
-            let mut connection = HttpConnection::connect(address, PATIENCE)?;
+            let mut connection = HttpConnection::connect(address, TIMEOUT)?;
             while let Some(request) = requests.get(next.fetch_add(1, Ordering::Relaxed)) {
                 // VictoriaLogs closes connections after about two minutes.
                 if !connection.is_open() {
-                    connection = HttpConnection::connect(address, PATIENCE)?;
+                    connection = HttpConnection::connect(address, TIMEOUT)?;
                 }
                 send(&mut connection, path, request)?;
             }
@@ -180,20 +180,20 @@ impl Side {
     /// Opens a connection for [`Side::count`].
     pub(super) fn connect(&self) -> io::Result<HttpConnection> {
         match &self.process {
-            Process::Outrigger(process) => HttpConnection::connect(process.web, PATIENCE),
-            Process::VictoriaLogs(peer) => HttpConnection::connect(peer.address, PATIENCE),
+            Process::Outrigger(process) => HttpConnection::connect(process.web, TIMEOUT),
+            Process::VictoriaLogs(peer) => HttpConnection::connect(peer.address, TIMEOUT),
         }
     }
 
     /// The filter in this server's language.
-    pub(super) fn query_of<'q>(&self, question: &'q Question) -> &'q str {
+    pub(super) fn query_of<'q>(&self, query: &'q Question) -> &'q str {
         match &self.process {
-            Process::Outrigger(_) => &question.ours,
-            Process::VictoriaLogs(_) => &question.peers,
+            Process::Outrigger(_) => &query.ours,
+            Process::VictoriaLogs(_) => &query.peers,
         }
     }
 
-    /// Counts the records that match a filter, and returns the time until the last byte of the answer too.
+    /// Counts the records that match a filter, and returns the time until the last byte of the response too.
     pub(super) fn count(
         &self,
         connection: &mut HttpConnection,
@@ -209,13 +209,13 @@ impl Side {
                 .map(|text| percent_encoded(&text));
         let target = format!("{path}={query}&start={start}&end={end}");
         let begun = Instant::now();
-        let answer = connection.request("GET", &target, &[], &[])?;
+        let response = connection.request("GET", &target, &[], &[])?;
         let delay = begun.elapsed();
-        let page = answer.json().unwrap_or_default();
+        let page = response.json().unwrap_or_default();
         let count = page.pointer(pointer).and_then(|count| count.as_u64().or_else(|| count.as_str()?.parse().ok()));
         match count {
-            Some(count) if answer.status == 200 && page["cut_short"].is_null() => Ok((delay, count)),
-            _ => Err(io::Error::other(format!("{} answered {filter} with {}", self.name, answer.text()))),
+            Some(count) if response.status == 200 && page["cut_short"].is_null() => Ok((delay, count)),
+            _ => Err(io::Error::other(format!("{} answered {filter} with {}", self.name, response.text()))),
         }
     }
 }
@@ -223,8 +223,8 @@ impl Side {
 fn wait_until(what: &str, mut is_done: impl FnMut() -> io::Result<bool>) -> io::Result<()> {
     let begun = Instant::now();
     while !is_done()? {
-        if begun.elapsed() > PATIENCE {
-            return Err(io::Error::other(format!("waited {PATIENCE:?} for {what}")));
+        if begun.elapsed() > TIMEOUT {
+            return Err(io::Error::other(format!("waited {TIMEOUT:?} for {what}")));
         }
         thread::sleep(LOOK_INTERVAL);
     }

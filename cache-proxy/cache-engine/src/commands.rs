@@ -33,7 +33,7 @@ use crate::error::CommandError;
 use resp::{Command, Reply, Request, parse_float, parse_integer};
 use std::time::Duration;
 
-/// Why a command did not end with its answer.
+/// Why a command did not end with its response.
 #[derive(Debug)]
 pub(crate) enum Stop {
     /// It is refused.

@@ -106,7 +106,7 @@ impl Engine {
         self.ctx.set_time(now);
     }
 
-    /// Runs a command whose arity is right, and writes its answer.
+    /// Runs a command whose arity is right, and writes its response.
     pub fn run(&mut self, caller: &Caller, command: Command, request: &Request<'_>, reply: &mut Reply<'_>) -> Ran {
         let ran = self.answer(caller, command, request, reply);
         self.ctx.return_memory();

@@ -24,7 +24,7 @@ pub enum CommandError {
     /// An index outside a list.
     #[error("ERR index out of range")]
     OutOfRange,
-    /// The memory ceiling is reached and nothing may be evicted.
+    /// The memory limit is reached and nothing may be evicted.
     #[error("OOM command not allowed when used memory > 'maxmemory'.")]
     OutOfMemory,
     /// The reply would repeat values until it is larger than all keys may be.

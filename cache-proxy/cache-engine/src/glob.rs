@@ -20,13 +20,13 @@ pub fn check_pattern(pattern: &[u8]) -> Result<(), CommandError> {
 /// Tells whether a text matches a pattern.
 pub fn matches(pattern: &[u8], text: &[u8]) -> bool {
     // Each byte that is looked at again costs a step.
-    let patience = 256 + text.len().saturating_mul(2);
-    by_trying(pattern, text, patience).unwrap_or_else(|| Automaton::new(pattern).matches(text))
+    let timeout = 256 + text.len().saturating_mul(2);
+    by_trying(pattern, text, timeout).unwrap_or_else(|| Automaton::new(pattern).matches(text))
 }
 
 /// Matches by backtracking; `None` when the step budget is used up.
-fn by_trying(pattern: &[u8], text: &[u8], patience: usize) -> Option<bool> {
-    let (mut pattern, mut text, mut patience) = (pattern, text, patience);
+fn by_trying(pattern: &[u8], text: &[u8], timeout: usize) -> Option<bool> {
+    let (mut pattern, mut text, mut timeout) = (pattern, text, timeout);
     // Where to resume when the text after the last star does not match: one byte later.
     let mut retry: Option<(&[u8], &[u8])> = None;
     loop {
@@ -43,7 +43,7 @@ fn by_trying(pattern: &[u8], text: &[u8], patience: usize) -> Option<bool> {
             (Some(_), Some((byte, behind))) => one(pattern, *byte).map(|rest| (rest, behind)),
             (None, Some(_)) | (Some(_), None) => None,
         };
-        patience = patience.checked_sub(1)?;
+        timeout = timeout.checked_sub(1)?;
         match (step, &mut retry) {
             (Some((rest, behind)), _) => (pattern, text) = (rest, behind),
             (None, Some((after_star, from))) => match from.split_first() {

@@ -12,7 +12,7 @@ use parking_lot::{Mutex, MutexGuard};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
-/// The part of the ceiling that may be held beyond it while others pay their debts.
+/// The part of the limit that may be held beyond it while others pay their debts.
 const OVERDRAFT: u64 = 8;
 
 /// What the keys of all engines may take together.

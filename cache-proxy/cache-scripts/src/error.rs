@@ -25,10 +25,10 @@ pub enum ScriptError {
     /// `SCRIPT KILL` stopped it.
     #[error("ERR Script killed by user with SCRIPT KILL; it has changed nothing")]
     Killed,
-    /// It reached the ceiling of time.
+    /// It reached the limit of time.
     #[error("LIMIT the script was stopped after {0:?} (cache.scripts.timeout); it has changed nothing")]
     Timeout(Duration),
-    /// It reached the ceiling of memory.
+    /// It reached the limit of memory.
     #[error("OOM the script needs more than {0} bytes (cache.scripts.memory); it has changed nothing")]
     TooLarge(usize),
     /// The process cannot spare the memory at the moment.
@@ -44,7 +44,7 @@ impl ScriptError {
         ScriptError::Invalid(text.into())
     }
 
-    /// Whether the script was stopped by a kill or at a ceiling.
+    /// Whether the script was stopped by a kill or at a limit.
     pub fn is_stop(&self) -> bool {
         use ScriptError::{CacheFull, Killed, NoMemory, Timeout, TooLarge};
         matches!(self, Killed | Timeout(_) | TooLarge(_) | NoMemory | CacheFull(_))

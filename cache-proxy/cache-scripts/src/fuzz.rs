@@ -61,7 +61,7 @@ fn check_ends_well(script: &str, arguments: &[&[u8]]) {
     }
 }
 
-/// Returns a script's reply; `None` if it reached a ceiling.
+/// Returns a script's reply; `None` if it reached a limit.
 fn evaluate(script: &str, arguments: &[&[u8]]) -> Option<Vec<u8>> {
     thread_local! {
         static SCRIPTS: Scripts = scripts(&MemoryBudget::new(1 << 28));

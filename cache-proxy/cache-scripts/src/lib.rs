@@ -4,7 +4,7 @@
 //! and can undo them all.
 //!
 //! Always true:
-//! - a script that is stopped, at a ceiling or by `SCRIPT KILL`, is rolled back; one that fails by itself keeps its writes;
+//! - a script that is stopped, at a limit or by `SCRIPT KILL`, is rolled back; one that fails by itself keeps its writes;
 //! - a script cannot catch a stop, and leaves nothing behind that a later script can read;
 //! - tenants never share an interpreter;
 //! - at [`Pace::Short`] a script gives up after about a millisecond, and its caller runs it again on another thread.

@@ -1,4 +1,4 @@
-//! Ceilings of scripts, and what happens at each. Those of time and memory are in [`ScriptSettings`](crate::ScriptSettings).
+//! Limits of scripts, and what happens at each. Those of time and memory are in [`ScriptSettings`](crate::ScriptSettings).
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ pub const GROWTH_FACTOR: usize = 8;
 pub const SOURCE_BYTES_MAX: usize = 128 * 1024;
 /// Memory that is reserved for the compiler, for each byte of a source.
 pub const COMPILER_BYTES_PER_BYTE: usize = 32;
-/// What a tenant's stored scripts may take, and at most an eighth of its memory for requests. At the ceiling those that came by
+/// What a tenant's stored scripts may take, and at most an eighth of its memory for requests. At the limit those that came by
 /// `EVAL` are evicted, and then `SCRIPT LOAD` is refused.
 pub const STORED_BYTES_MAX: u64 = 32 * 1024 * 1024;
 /// Stored scripts that came by `EVAL`. One more evicts the least recently used.

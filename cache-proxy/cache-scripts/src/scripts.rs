@@ -22,7 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// The ceilings of one script.
+/// The limits of one script.
 #[derive(Debug, Clone, Copy)]
 pub struct ScriptSettings {
     /// How long it may run.

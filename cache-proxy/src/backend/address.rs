@@ -42,7 +42,7 @@ impl Backend {
                 }
             }
             sleep(BACKEND_PAUSE).await;
-            basics::carry_on(timeout(ADDRESS_INTERVAL, self.outdated.notified()).await, "the regular check is due");
+            basics::ignore_error(timeout(ADDRESS_INTERVAL, self.outdated.notified()).await, "the regular check is due");
         }
     }
 

@@ -1,7 +1,7 @@
 //! The circuit breaker of one node. After a failure, callers fail at once for a short pause; then one caller probes the node.
 
 use crate::limits::{BACKEND_CONNECT_TIMEOUT, BACKEND_PAUSE, BACKEND_PAUSE_MAX};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use std::time::Duration;
 use tokio::time::Instant;
 

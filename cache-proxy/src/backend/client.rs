@@ -7,7 +7,7 @@ use super::error::BackendError;
 use crate::limits::{CONTROL_REPLY_BYTES_MAX, POOLED_BUFFER_BYTES_MAX};
 use crate::stream::Stream;
 use basics::Reservation;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, Pipeline, RedisConnectionInfo, Value};
 use std::future::poll_fn;

@@ -99,7 +99,7 @@ fn partial_failure(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
             if keys.len() + key.len() >= room {
                 break;
             }
-            basics::carry_on(write!(keys, " \"{}\"", key.escape_ascii()), "a string takes any text");
+            basics::ignore_error(write!(keys, " \"{}\"", key.escape_ascii()), "a string takes any text");
             named += 1;
         }
         if !keys.is_empty() {

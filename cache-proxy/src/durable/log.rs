@@ -10,7 +10,7 @@ use super::entry;
 use crate::limits::DURABLE_ENTRY_BYTES;
 use basics::TenantName;
 use bytes::Bytes;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -189,7 +189,7 @@ impl Log {
         self.is_stalled.store(true, Ordering::Relaxed);
     }
 
-    /// Sets whether the log has reached its ceiling, and tells whether that is news.
+    /// Sets whether the log has reached its limit, and tells whether that is news.
     pub(super) fn set_full(&self, is_full: bool) -> bool {
         let mut state = self.state.lock();
         self.is_stalled.store(is_full || state.is_failing, Ordering::Relaxed);

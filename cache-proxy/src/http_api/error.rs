@@ -2,12 +2,9 @@
 
 use crate::backend::CallError;
 use crate::limits::ERROR_MESSAGE_BYTES_MAX;
-use axum::Json;
 use axum::response::{IntoResponse, Response};
 use basics::ErrorClass;
-use http::{HeaderValue, StatusCode, header};
-use schemars::JsonSchema;
-use serde::Serialize;
+use http::StatusCode;
 use std::fmt::{self, Write};
 
 /// Why an HTTP request is refused.

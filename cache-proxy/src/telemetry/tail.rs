@@ -154,7 +154,7 @@ impl Viewer {
     }
 }
 
-/// The lines for one viewer, as the body of an answer that goes on until either side ends it.
+/// The lines for one viewer, as the body of a response that goes on until either side ends it.
 pub(crate) struct Lines(Receiver<Bytes>);
 
 impl Body for Lines {

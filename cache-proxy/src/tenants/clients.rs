@@ -85,7 +85,7 @@ impl Client {
 
     /// Notes that it speaks TLS, and the certificate that it has shown.
     pub(crate) fn note_tls(&self, certificate: Option<Arc<[u8]>>) {
-        basics::carry_on(self.tls.set(certificate).map_err(|_| "set"), "a connection agrees on TLS once");
+        basics::ignore_error(self.tls.set(certificate).map_err(|_| "set"), "a connection agrees on TLS once");
     }
 
     /// The connection details that authentication needs.

@@ -9,7 +9,7 @@ pub(crate) struct Tally {
     pub(crate) writes: u64,
     pub(crate) others: u64,
     pub(crate) refused: u64,
-    /// The scripts among the refused commands that were killed or reached a ceiling.
+    /// The scripts among the refused commands that were killed or reached a limit.
     pub(crate) stopped_scripts: u64,
 }
 

@@ -4,9 +4,9 @@ use crate::protobuf::Malformed;
 use basics::ErrorClass;
 use model::Telemetry;
 
-/// Why a whole request is refused. Single bad records are rejected in a survey instead.
+/// Why a whole request is refused. Single bad records are rejected in validation instead.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum WireError {
+pub enum CodecError {
     /// The decompressed body is larger than allowed.
     #[error("request is larger than {limit_bytes} bytes after decompression; send smaller batches")]
     BodyTooLarge {
@@ -90,39 +90,41 @@ pub enum WireError {
     },
 }
 
-impl WireError {
+impl CodecError {
     /// Who must act.
     pub fn class(&self) -> ErrorClass {
         match self {
-            WireError::BodyTooLarge { .. }
-            | WireError::TooManyRecords { .. }
-            | WireError::TooManyEnvelopes { .. }
-            | WireError::TooManySymbols { .. }
-            | WireError::TooMuchMemory { .. } => ErrorClass::TooLarge,
-            WireError::Compression { .. }
-            | WireError::Protobuf(_)
-            | WireError::NoLogs(_)
-            | WireError::NoSpans(_)
-            | WireError::NoMetrics(_)
-            | WireError::StreamTooDeep { .. }
-            | WireError::Json { .. } => ErrorClass::Invalid,
+            CodecError::BodyTooLarge { .. }
+            | CodecError::TooManyRecords { .. }
+            | CodecError::TooManyEnvelopes { .. }
+            | CodecError::TooManySymbols { .. }
+            | CodecError::TooMuchMemory { .. } => ErrorClass::TooLarge,
+            CodecError::Compression { .. }
+            | CodecError::Protobuf(_)
+            | CodecError::NoLogs(_)
+            | CodecError::NoSpans(_)
+            | CodecError::NoMetrics(_)
+            | CodecError::StreamTooDeep { .. }
+            | CodecError::Json { .. } => ErrorClass::Invalid,
         }
     }
 
     /// The field to name in a `BadRequest` detail; empty when it is the body as a whole.
     pub fn field(&self) -> &str {
         match self {
-            WireError::Json { field, .. } => field,
-            WireError::StreamTooDeep { signal: Telemetry::Logs, .. } | WireError::NoLogs(_) => "resource_logs",
-            WireError::StreamTooDeep { signal: Telemetry::Spans, .. } | WireError::NoSpans(_) => "resource_spans",
-            WireError::StreamTooDeep { signal: Telemetry::Metrics, .. } | WireError::NoMetrics(_) => "resource_metrics",
-            WireError::BodyTooLarge { .. }
-            | WireError::TooManyRecords { .. }
-            | WireError::TooManyEnvelopes { .. }
-            | WireError::TooManySymbols { .. }
-            | WireError::TooMuchMemory { .. }
-            | WireError::Compression { .. }
-            | WireError::Protobuf(_) => "",
+            CodecError::Json { field, .. } => field,
+            CodecError::StreamTooDeep { signal: Telemetry::Logs, .. } | CodecError::NoLogs(_) => "resource_logs",
+            CodecError::StreamTooDeep { signal: Telemetry::Spans, .. } | CodecError::NoSpans(_) => "resource_spans",
+            CodecError::StreamTooDeep { signal: Telemetry::Metrics, .. } | CodecError::NoMetrics(_) => {
+                "resource_metrics"
+            }
+            CodecError::BodyTooLarge { .. }
+            | CodecError::TooManyRecords { .. }
+            | CodecError::TooManyEnvelopes { .. }
+            | CodecError::TooManySymbols { .. }
+            | CodecError::TooMuchMemory { .. }
+            | CodecError::Compression { .. }
+            | CodecError::Protobuf(_) => "",
         }
     }
 }

@@ -1,16 +1,16 @@
 //! Entry points for fuzzers: they take any bytes, and panic when an invariant of this crate is broken.
 
-use crate::WireError;
+use crate::CodecError;
 use crate::inflate::{Coding, Inflater};
 use crate::limits;
 use crate::log_line::{self, Bounds};
 use crate::mask::{MaskJob, MaskRule, Preset, RequestForm, mask_request, mask_text};
-use crate::otlp::records::{RecordLimits, Survey, decode, decode_metrics, survey};
+use crate::otlp::records::{RecordLimits, Validation, decode, decode_metrics, validate};
 use crate::otlp::schema::{any_value, export_request, log_record, resource_records, scope_records};
 use crate::otlp_json as json;
 use crate::protobuf::MessageWriter;
 use crate::remote_write::v2;
-use basics::{Timestamp, carry_on};
+use basics::{Timestamp, ignore_error};
 use model::{PointValue, Signal, Telemetry, ValueKind};
 use std::sync::LazyLock;
 
@@ -54,12 +54,18 @@ pub fn log_line(line: &[u8]) {
         MessageWriter::new(&mut outer).bytes(number, &inner);
         outer
     });
-    let Ok(survey) = survey(&request, &limits(Telemetry::Logs), RECEIVED) else { return };
-    let Some(sent) = decode(Signal::Logs, &request, &[]).ok().filter(|_| survey.rejected.is_empty()) else { return };
+    let Ok(validation) = validate(&request, &limits(Telemetry::Logs), RECEIVED) else { return };
+    let Some(sent) = decode(Signal::Logs, &request, &[]).ok().filter(|_| validation.rejected.is_empty()) else {
+        return;
+    };
     let mut batch = sent.clone();
-    log_line::fill(&mut batch, &Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: survey.head_bytes });
+    log_line::fill(&mut batch, &Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: validation.head_bytes });
     assert_eq!(batch.body, sent.body);
-    assert!(log_line::charged_bytes(&batch) <= survey.head_bytes, "the estimate of {} is too low", survey.head_bytes);
+    assert!(
+        log_line::charged_bytes(&batch) <= validation.head_bytes,
+        "the estimate of {} is too low",
+        validation.head_bytes
+    );
     let believed = RECEIVED.saturating_sub(limits::LINE_AGE_MAX)..=RECEIVED.saturating_add(limits::LINE_CLOCK_SKEW_MAX);
     assert!(batch.time_unix_nano.iter().all(|time| *time == 0 || believed.contains(&Timestamp(time.cast_signed()))));
     assert!(batch.severity.iter().all(|severity| *severity <= 24));
@@ -87,64 +93,67 @@ pub fn otlp_metrics_json(body: &[u8]) {
     otlp_json(Telemetry::Metrics, body);
 }
 
-/// A request that passes the survey decodes, with the same count and within the estimated memory.
+/// A request that passes validation decodes, with the same count and within the estimated memory.
 fn otlp_protobuf(signal: Telemetry, body: &[u8]) {
-    if let Ok(survey) = survey(body, &limits(signal), RECEIVED) {
-        check_decodes(signal, body, &survey);
+    if let Ok(validation) = validate(body, &limits(signal), RECEIVED) {
+        check_decodes(signal, body, &validation);
     }
 }
 
-/// A request that transcodes can be surveyed and decoded.
+/// A request that transcodes can be validated and decoded.
 fn otlp_json(signal: Telemetry, body: &[u8]) {
     let mut message = Vec::new();
     let Ok(notes) = json::to_protobuf(body, &limits(signal), &mut message) else { return };
     assert!(message.len() <= body.len() * json::growth_max(signal), "{} bytes became {}", body.len(), message.len());
-    let survey = match survey(&message, &limits(signal), RECEIVED) {
-        Ok(survey) => survey,
+    let validation = match validate(&message, &limits(signal), RECEIVED) {
+        Ok(validation) => validation,
         Err(error) => {
             assert!(
                 !matches!(
                     error,
-                    WireError::Protobuf(_) | WireError::NoLogs(_) | WireError::NoSpans(_) | WireError::NoMetrics(_)
+                    CodecError::Protobuf(_) | CodecError::NoLogs(_) | CodecError::NoSpans(_) | CodecError::NoMetrics(_)
                 ),
                 "transcoded protobuf is sound: {error}"
             );
             return;
         }
     };
-    assert!(notes.invalid_trace_ids == 0 || survey.received > 0);
-    check_decodes(signal, &message, &survey);
+    assert!(notes.invalid_trace_ids == 0 || validation.received > 0);
+    check_decodes(signal, &message, &validation);
 }
 
-fn check_decodes(signal: Telemetry, body: &[u8], survey: &Survey) {
-    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+fn check_decodes(signal: Telemetry, body: &[u8], validation: &Validation) {
+    let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let signal = match signal {
         Telemetry::Logs => Signal::Logs,
         Telemetry::Spans => Signal::Spans,
-        Telemetry::Metrics => return check_decodes_metrics(body, survey, &rejected),
+        Telemetry::Metrics => return check_decodes_metrics(body, validation, &rejected),
     };
     let mut batch = decode(signal, body, &rejected).expect("what was surveyed is decoded");
     if signal == Signal::Logs {
-        log_line::fill(&mut batch, &Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: survey.head_bytes });
+        log_line::fill(
+            &mut batch,
+            &Bounds { received: RECEIVED, oldest: Timestamp(0), head_bytes: validation.head_bytes },
+        );
     }
-    assert_eq!(batch.len() + rejected.len(), survey.received as usize);
+    assert_eq!(batch.len() + rejected.len(), validation.received as usize);
     assert_eq!(batch.attributes.ends.len(), batch.len());
     assert_eq!(batch.attributes.text.len(), batch.attributes.key.len());
     let (body_text, _) = batch.body.as_parts();
     let (attribute_text, _) = batch.attributes.text.as_parts();
     let least = body_text.len() + attribute_text.len() + batch.len() * 80 + batch.attributes.key.len() * 20;
-    assert!(least as u64 <= survey.head_bytes, "estimated {} bytes, holds {least}", survey.head_bytes);
+    assert!(least as u64 <= validation.head_bytes, "estimated {} bytes, holds {least}", validation.head_bytes);
 }
 
-fn check_decodes_metrics(body: &[u8], survey: &Survey, rejected: &[u32]) {
+fn check_decodes_metrics(body: &[u8], validation: &Validation, rejected: &[u32]) {
     let batch = decode_metrics(body, rejected).expect("what was surveyed is decoded");
-    assert_eq!(batch.len() + rejected.len(), survey.received as usize);
+    assert_eq!(batch.len() + rejected.len(), validation.received as usize);
     assert_eq!(batch.attributes.ends.len(), batch.len());
     assert_eq!([batch.value.len(), batch.time_unix_nano.len(), batch.start_unix_nano.len()], [batch.len(); 3]);
     let (attribute_text, _) = batch.attributes.text.as_parts();
     let lists: usize = batch.value.iter().map(items_of).sum();
     let least = attribute_text.len() + batch.len() * 40 + batch.attributes.key.len() * 20 + lists * 8;
-    assert!(least as u64 <= survey.head_bytes, "estimated {} bytes, holds {least}", survey.head_bytes);
+    assert!(least as u64 <= validation.head_bytes, "estimated {} bytes, holds {least}", validation.head_bytes);
 }
 
 fn items_of(value: &PointValue) -> usize {
@@ -156,7 +165,7 @@ fn items_of(value: &PointValue) -> usize {
     }
 }
 
-/// A masked request holds exactly the records that the survey accepted. The first byte chooses the form of the request.
+/// A masked request holds exactly the records that validation accepted. The first byte chooses the form of the request.
 pub fn mask(input: &[u8]) {
     static RULE: LazyLock<MaskRule> =
         LazyLock::new(|| MaskRule::new(&Preset::ALL, &["a.b"], &[r#"x":\S+"#]).expect("the rule is constant"));
@@ -167,11 +176,11 @@ pub fn mask(input: &[u8]) {
         return;
     }
     let limits = RecordLimits { attributes_max: 16, ..limits(signal.unwrap_or(Telemetry::Metrics)) };
-    let survey_of = |body: &[u8]| match signal {
-        Some(_) => survey(body, &limits, RECEIVED),
-        None => crate::remote_write::survey(body, &limits),
+    let validation_of = |body: &[u8]| match signal {
+        Some(_) => validate(body, &limits, RECEIVED),
+        None => crate::remote_write::validate(body, &limits),
     };
-    let Ok(before) = survey_of(body) else { return };
+    let Ok(before) = validation_of(body) else { return };
     let left_out: Vec<u32> = before.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let form = signal.map_or(RequestForm::RemoteWrite, RequestForm::Otlp);
     // Tags keep the names of labels distinct.
@@ -187,11 +196,11 @@ pub fn mask(input: &[u8]) {
     };
     let masked = mask_request(body, &job).expect("what was surveyed is masked");
     assert_eq!(masked.message.capacity(), job.bytes_max, "the output stays within what was reserved");
-    let after = survey_of(&masked.message).expect("a masked request is sound");
+    let after = validation_of(&masked.message).expect("a masked request is sound");
     assert_eq!((after.received as usize + left_out.len(), after.rejected.len()), (before.received as usize, 0));
 }
 
-/// Remote write: what is surveyed is read, also when it is masked. The first byte chooses the version.
+/// Remote write: what is validated is read, also when it is masked. The first byte chooses the version.
 pub fn remote_write(input: &[u8]) {
     let Some((first, mut body)) = input.split_first() else { return };
     let (limits, mut expanded) = (limits(Telemetry::Metrics), Vec::new());
@@ -201,8 +210,8 @@ pub fn remote_write(input: &[u8]) {
         assert!(expanded.len() as u64 <= bytes_max, "estimated {bytes_max} bytes, wrote {}", expanded.len());
         body = &expanded;
     }
-    let Ok(survey) = crate::remote_write::survey(body, &limits) else { return };
-    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+    let Ok(validation) = crate::remote_write::validate(body, &limits) else { return };
+    let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let (mut records, mut exemplars, mut bytes) = (rejected.len(), 0, 0);
     let metadata = crate::remote_write::read(body, &rejected, &limits, |_, samples, of_series| {
         (records, exemplars) = (records + samples.len(), exemplars + of_series.len());
@@ -213,9 +222,9 @@ pub fn remote_write(input: &[u8]) {
             bytes += histogram.bytes() as u64;
         }
     });
-    assert_eq!(metadata.expect("what was surveyed is read").is_empty(), !survey.has_metadata);
-    assert_eq!((records, exemplars), (survey.received as usize, survey.written.exemplars as usize));
-    assert!(bytes <= survey.head_bytes, "estimated {} bytes, holds {bytes}", survey.head_bytes);
+    assert_eq!(metadata.expect("what was surveyed is read").is_empty(), !validation.has_metadata);
+    assert_eq!((records, exemplars), (validation.received as usize, validation.written.exemplars as usize));
+    assert!(bytes <= validation.head_bytes, "estimated {} bytes, holds {bytes}", validation.head_bytes);
     mask(&[&[3], body].concat());
 }
 
@@ -232,6 +241,6 @@ pub fn inflate(input: &[u8]) {
             return;
         }
     }
-    carry_on(inflater.finish(&mut out), "a body that ends too early is refused, which is all that is asked");
+    ignore_error(inflater.finish(&mut out), "a body that ends too early is refused, which is all that is asked");
     assert!(out.len() as u64 <= INFLATED_BYTES_MAX);
 }

@@ -8,7 +8,7 @@
 //! it, is one block that begins with its decompressed length: once the caller has the whole block, it calls
 //! [`snappy_bytes`], charges its budget, and calls [`unsnap`].
 
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::{GZIP_MEMBERS_MAX, INFLATE_STEP_BYTES, ZSTD_WINDOW_LOG_MAX};
 use flate2::{Decompress, FlushDecompress, Status};
 use std::fmt;
@@ -110,7 +110,7 @@ impl Inflater {
     }
 
     /// Decompresses a piece of the body and appends all of its output to `out`.
-    pub fn push(&mut self, chunk: &[u8], out: &mut Vec<u8>) -> Result<(), WireError> {
+    pub fn push(&mut self, chunk: &[u8], out: &mut Vec<u8>) -> Result<(), CodecError> {
         let mut input = chunk;
         while self.step(&mut input, out)? == InflateStep::More {}
         Ok(())
@@ -118,7 +118,7 @@ impl Inflater {
 
     /// Decompresses the front of `input`, which is shortened by what was used, and appends at most
     /// [`INFLATE_STEP_BYTES`] to `out`.
-    pub fn step(&mut self, input: &mut &[u8], out: &mut Vec<u8>) -> Result<InflateStep, WireError> {
+    pub fn step(&mut self, input: &mut &[u8], out: &mut Vec<u8>) -> Result<InflateStep, CodecError> {
         let start = out.len();
         let left = self.limit_bytes.saturating_sub(self.produced_bytes);
         // One byte more than allowed, to see whether the body exceeds the limit.
@@ -133,7 +133,7 @@ impl Inflater {
         *input = input.get(run.consumed..).unwrap_or_default();
         if written as u64 > left {
             out.truncate(start);
-            return Err(WireError::BodyTooLarge { limit_bytes: self.limit_bytes });
+            return Err(CodecError::BodyTooLarge { limit_bytes: self.limit_bytes });
         }
         self.produced_bytes += written as u64;
         if run.consumed > 0 || run.written > 0 {
@@ -150,7 +150,7 @@ impl Inflater {
     }
 
     /// Checks that the body was whole. `out` is what the body was appended to.
-    pub fn finish(mut self, out: &mut Vec<u8>) -> Result<(), WireError> {
+    pub fn finish(mut self, out: &mut Vec<u8>) -> Result<(), CodecError> {
         if let Engine::Snappy(block) = &self.engine {
             out.extend_from_slice(&unsnap(block, self.limit_bytes)?);
             return Ok(());
@@ -159,7 +159,7 @@ impl Inflater {
         if self.is_at_end { Ok(()) } else { Err(self.broken("the data ends too early")) }
     }
 
-    fn run(&mut self, input: &[u8], space: &mut [u8]) -> Result<Run, WireError> {
+    fn run(&mut self, input: &[u8], space: &mut [u8]) -> Result<Run, CodecError> {
         match &mut self.engine {
             Engine::Identity => Ok(copy(input, space)),
             Engine::Gzip(decoder) => {
@@ -184,16 +184,16 @@ impl Inflater {
         }
     }
 
-    fn broken(&self, problem: &'static str) -> WireError {
-        WireError::Compression { coding: self.coding.name(), problem }
+    fn broken(&self, problem: &'static str) -> CodecError {
+        CodecError::Compression { coding: self.coding.name(), problem }
     }
 }
 
 /// The decompressed length that a block of snappy declares. [`unsnap`] enforces it.
-pub fn snappy_bytes(block: &[u8], limit_bytes: u64) -> Result<usize, WireError> {
+pub fn snappy_bytes(block: &[u8], limit_bytes: u64) -> Result<usize, CodecError> {
     let bytes = snap::raw::decompress_len(block).map_err(|_| no_snappy())?;
     if bytes as u64 > limit_bytes {
-        return Err(WireError::BodyTooLarge { limit_bytes });
+        return Err(CodecError::BodyTooLarge { limit_bytes });
     }
     // Two bytes can encode sixty-four, and no block does better: a higher claim is false and would only cost memory.
     if bytes / 32 > block.len() + 1 {
@@ -203,15 +203,15 @@ pub fn snappy_bytes(block: &[u8], limit_bytes: u64) -> Result<usize, WireError> 
 }
 
 /// Decompresses a block of snappy.
-pub fn unsnap(block: &[u8], limit_bytes: u64) -> Result<Vec<u8>, WireError> {
+pub fn unsnap(block: &[u8], limit_bytes: u64) -> Result<Vec<u8>, CodecError> {
     let mut plain = vec![0; snappy_bytes(block, limit_bytes)?];
     let written = snap::raw::Decoder::new().decompress(block, &mut plain).map_err(|_| no_snappy())?;
     plain.truncate(written);
     Ok(plain)
 }
 
-fn no_snappy() -> WireError {
-    WireError::Compression { coding: Coding::Snappy.name(), problem: "the data is damaged or not a snappy block" }
+fn no_snappy() -> CodecError {
+    CodecError::Compression { coding: Coding::Snappy.name(), problem: "the data is damaged or not a snappy block" }
 }
 
 impl fmt::Debug for Inflater {

@@ -4,11 +4,11 @@
 //! - pure: no socket, no clock, no thread; what depends on the time of day gets it as an argument;
 //! - bad input never panics, never recurses deeper than a stated limit and never allocates more than a stated multiple
 //!   of its own length; slices are never indexed here;
-//! - what a survey accepts, the decoder of the same format decodes, with the same count of records.
+//! - what validation accepts, the decoder of the same format decodes, with the same count of records.
 //!
 //! What is not here: reading bodies, charging the memory budget, choosing status codes, writing to any store.
 //!
-//! Start at [`otlp::records::survey`], or at [`remote_write::survey`] for what Prometheus sends; [`inflate::Inflater`]
+//! Start at [`otlp::records::validate`], or at [`remote_write::validate`] for what Prometheus sends; [`inflate::Inflater`]
 //! comes before it and [`otlp::response`] after it. [`mask`] rewrites a request without its secrets. [`log_line`]
 //! completes decoded log records.
 #![deny(clippy::indexing_slicing)]
@@ -31,7 +31,7 @@ pub mod remote_write;
 #[doc(hidden)]
 pub mod fuzz;
 
-pub use error::WireError;
+pub use error::CodecError;
 pub use protobuf::{Malformed, MessageWriter, OpenMessage};
 
 #[cfg(test)]

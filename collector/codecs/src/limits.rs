@@ -1,4 +1,4 @@
-//! The ceilings of this crate, and what happens at each.
+//! The limits of this crate, and what happens at each.
 
 use basics::{KIB, MIB};
 use std::time::Duration;
@@ -63,11 +63,11 @@ pub const ZSTD_WINDOW_LOG_MAX: u32 = 23;
 /// often make hundreds.
 pub const GZIP_MEMBERS_MAX: u32 = 16_384;
 
-/// Longest message in an answer; the rest is cut at a character. Keeps every answer far below the
+/// Longest message in a response; the rest is cut at a character. Keeps every response far below the
 /// 4 MiB that OTLP recommends as the limit for responses.
 pub const MESSAGE_BYTES_MAX: usize = 4 * 1024;
 
-/// Most field violations in one answer; more are left out.
+/// Most field violations in one response; more are left out.
 pub const VIOLATIONS_MAX: usize = 16;
 
 /// What a record is charged besides its texts and attributes: its columns decoded and in the head.
@@ -157,7 +157,7 @@ pub(crate) const MASK_REREADS_MAX: usize = 256;
 /// How much of the keys around a field counts when its path is matched.
 pub const MASK_PATH_BYTES_MAX: usize = 256;
 
-/// Largest compiled pattern; a larger one is a mistake in the configuration.
+/// Largest compiled pattern; a larger one is an error in the configuration.
 pub const MASK_REGEX_BYTES_MAX: usize = 2 * 1024 * 1024;
 
 /// The cache of a pattern on each thread. When it is too small, the pattern runs on a slower engine.

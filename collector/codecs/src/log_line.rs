@@ -10,7 +10,7 @@
 //!   `service.name=unknown_service`;
 //! - the result depends only on the records and the [`Bounds`], so a replay of the write-ahead log repeats it;
 //! - a line is read once, into buffers that serve the whole request;
-//! - the records stay within the memory that the survey estimated. An exception or a stream that would not fit is left
+//! - the records stay within the memory that validation estimated. An exception or a stream that would not fit is left
 //!   out, and its text is still in the record.
 //!
 //! Start at [`fill`]. [`names`] lists what loggers call their fields.
@@ -39,7 +39,7 @@ pub struct Bounds {
     pub received: Timestamp,
     /// The earliest time that the retention keeps.
     pub oldest: Timestamp,
-    /// The survey's estimate of the request's memory.
+    /// Validation's estimate of the request's memory.
     pub head_bytes: u64,
 }
 
@@ -99,7 +99,7 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
     resources.remove_unused(batch);
 }
 
-/// The bytes of the survey's estimate that are still free.
+/// The bytes of validation's estimate that are still free.
 struct Room(u64);
 
 impl Room {
@@ -109,7 +109,7 @@ impl Room {
     }
 }
 
-/// The memory of decoded records at the survey's prices, with a severity text for each record that may get one.
+/// The memory of decoded records at validation's prices, with a severity text for each record that may get one.
 pub(crate) fn charged_bytes(batch: &DecodedRecords) -> u64 {
     let attributes = &batch.attributes;
     let columns = [&batch.body, &batch.severity_text, &batch.event_name, &attributes.text];

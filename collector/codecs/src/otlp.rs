@@ -1,6 +1,6 @@
-//! OpenTelemetry's protocol, version 1.11: requests in protobuf, and the answers to them.
+//! OpenTelemetry's protocol, version 1.11: requests in protobuf, and the responses to them.
 //!
-//! Requests are walked twice. [`records::survey`] validates, counts and estimates memory without allocating for a
+//! Requests are walked twice. [`records::validate`] validates, counts and estimates memory without allocating for a
 //! record; only when that memory is reserved does [`records::decode`] build columns. The second walk costs less than
 //! keeping the first one's findings would.
 

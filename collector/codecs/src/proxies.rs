@@ -9,7 +9,7 @@
 //! - the result depends on this request alone, so a replay gives the same;
 //! - the work for a record does not grow with the size of its stream or its parent;
 //! - a stream belongs to one service and becomes at most three streams;
-//! - nothing is added to a request without one of the marks that make the survey charge for it.
+//! - nothing is added to a request without one of the marks that make validation charge for it.
 //!
 //! Start at [`recognise`].
 

@@ -9,9 +9,9 @@
 //! - a series whose labels break a rule loses its own samples and no other's;
 //! - exemplars and metadata are not records: a bad one is left out, and costs nothing else. A series whose samples are
 //!   all rejected loses its exemplars;
-//! - [`read`] returns everything that [`survey`] accepts.
+//! - [`read`] returns everything that [`validate`] accepts.
 //!
-//! Start at [`survey`].
+//! Start at [`validate`].
 
 mod histogram;
 mod metadata;
@@ -19,9 +19,9 @@ pub mod v2;
 
 pub use metadata::{MetricType, WrittenMetadata};
 
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::{HEAD_BYTES_MAX, RECORDS_MAX};
-use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Survey};
+use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Validation};
 use crate::protobuf::{Field, Fields, Malformed};
 use basics::Timestamp;
 use histogram::read_histogram;
@@ -127,35 +127,35 @@ pub struct WrittenCounts {
 }
 
 /// Validates a request, counts its samples and estimates their memory.
-pub fn survey(body: &[u8], limits: &RecordLimits) -> Result<Survey, WireError> {
-    let mut survey = Survey::default();
+pub fn validate(body: &[u8], limits: &RecordLimits) -> Result<Validation, CodecError> {
+    let mut validation = Validation::default();
     let (mut labels, mut samples) = (Labels::default(), Vec::new());
     let mut fields = Fields::new(body);
     while let Some(field) = fields.next()? {
         match field.number {
             write_request::TIMESERIES => {
-                survey_series(field.bytes()?, limits, (&mut labels, &mut samples), &mut survey)?
+                validate_series(field.bytes()?, limits, (&mut labels, &mut samples), &mut validation)?
             }
             write_request::METADATA if read_metadata(field).is_some() => {
-                survey.has_metadata = true;
-                survey.head_bytes += 2 * size_of::<WrittenMetadata<'_>>() as u64;
+                validation.has_metadata = true;
+                validation.head_bytes += 2 * size_of::<WrittenMetadata<'_>>() as u64;
             }
             _ => {}
         }
-        if survey.head_bytes > HEAD_BYTES_MAX {
-            return Err(WireError::TooMuchMemory { needed_bytes: survey.head_bytes, limit_bytes: HEAD_BYTES_MAX });
+        if validation.head_bytes > HEAD_BYTES_MAX {
+            return Err(CodecError::TooMuchMemory { needed_bytes: validation.head_bytes, limit_bytes: HEAD_BYTES_MAX });
         }
     }
-    Ok(survey)
+    Ok(validation)
 }
 
 /// `labels` and `samples` are buffers.
-fn survey_series<'a>(
+fn validate_series<'a>(
     message: &'a [u8],
     limits: &RecordLimits,
     (labels, samples): (&mut Labels<'a>, &mut Vec<Option<RejectReason>>),
-    survey: &mut Survey,
-) -> Result<(), WireError> {
+    validation: &mut Validation,
+) -> Result<(), CodecError> {
     labels.clear();
     samples.clear();
     let walked = walk(message, |part| match part {
@@ -166,41 +166,45 @@ fn survey_series<'a>(
         }
     })?;
     let fault = labels.fault(message, walked.key, limits);
-    let (first, rejected_before) = (survey.received, survey.rejected.len());
+    let (first, rejected_before) = (validation.received, validation.rejected.len());
     for of_time in samples {
-        count_record(survey, fault.or(*of_time), limits)?;
+        count_record(validation, fault.or(*of_time), limits)?;
     }
     let mut fields = Fields::new(walked.rest);
     while let Some(field) = fields.next_numbered(time_series::HISTOGRAMS)? {
         let read = fault.map_or_else(|| read_histogram(field).unwrap_or(Err(RejectReason::Unreadable)), Err);
         let read = read.and_then(|sample| fault_of_time(sample.time_ms, limits).map_or(Ok(sample), Err));
         if let Ok(sample) = &read {
-            survey.written.histograms += 1;
-            survey.head_bytes += sample.histogram.as_ref().map_or(0, |histogram| histogram.bytes() as u64);
+            validation.written.histograms += 1;
+            validation.head_bytes += sample.histogram.as_ref().map_or(0, |histogram| histogram.bytes() as u64);
         }
-        count_record(survey, read.err(), limits)?;
+        count_record(validation, read.err(), limits)?;
     }
-    let (records, rejected) = ((survey.received - first) as usize, survey.rejected.len() - rejected_before);
+    let (records, rejected) = ((validation.received - first) as usize, validation.rejected.len() - rejected_before);
     if fault.is_none() && (records == 0 || rejected < records) {
         each_exemplar(walked.rest, limits, |exemplar| {
-            survey.written.exemplars += 1;
-            survey.head_bytes += EXEMPLAR_CHARGE_BYTES * (1 + exemplar.labels.len() as u64);
+            validation.written.exemplars += 1;
+            validation.head_bytes += EXEMPLAR_CHARGE_BYTES * (1 + exemplar.labels.len() as u64);
         })?;
     }
     // It also covers texts and custom bounds.
-    survey.head_bytes += message.len() as u64;
+    validation.head_bytes += message.len() as u64;
     Ok(())
 }
 
 #[inline]
-fn count_record(survey: &mut Survey, fault: Option<RejectReason>, limits: &RecordLimits) -> Result<(), WireError> {
-    let (ordinal, limit) = (survey.received, limits.records_max.min(RECORDS_MAX));
+fn count_record(
+    validation: &mut Validation,
+    fault: Option<RejectReason>,
+    limits: &RecordLimits,
+) -> Result<(), CodecError> {
+    let (ordinal, limit) = (validation.received, limits.records_max.min(RECORDS_MAX));
     if ordinal >= limit {
-        return Err(WireError::TooManyRecords { limit });
+        return Err(CodecError::TooManyRecords { limit });
     }
-    survey.received += 1;
-    survey.rejected.extend(fault.map(|reason| Rejection { ordinal, reason }));
-    survey.head_bytes += SAMPLE_CHARGE_BYTES;
+    validation.received += 1;
+    validation.rejected.extend(fault.map(|reason| Rejection { ordinal, reason }));
+    validation.head_bytes += SAMPLE_CHARGE_BYTES;
     Ok(())
 }
 
@@ -211,7 +215,7 @@ pub fn read<'a>(
     rejected: &[u32],
     limits: &RecordLimits,
     mut each: impl FnMut(&WrittenSeries<'_>, &[WrittenSample], &[Exemplar]),
-) -> Result<Vec<WrittenMetadata<'a>>, WireError> {
+) -> Result<Vec<WrittenMetadata<'a>>, CodecError> {
     let mut verdicts = Verdicts { ordinal: 0, rejected };
     let (mut samples, mut exemplars, mut metadata) = (Vec::new(), Vec::new(), Vec::new());
     let mut fields = Fields::new(body);
@@ -236,7 +240,7 @@ pub fn read<'a>(
     Ok(metadata)
 }
 
-/// What a survey has decided about the records that are still to be read.
+/// What validation has decided about the records that are still to be read.
 struct Verdicts<'a> {
     ordinal: u32,
     rejected: &'a [u32],

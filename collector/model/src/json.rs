@@ -13,7 +13,7 @@ pub const WHITE: [char; 4] = [' ', '\t', '\n', '\r'];
 
 /// Passes each key (without its quotes) and value of an object to `show`, as they are written.
 ///
-/// `None` if the text turns out not to be exactly one object. The members before the mistake have been shown by then.
+/// `None` if the text turns out not to be exactly one object. The members before the error have been shown by then.
 pub fn members<'t>(text: &'t str, show: &mut dyn FnMut(&'t str, &'t str)) -> Option<()> {
     members_while(text, &mut |key, value| {
         show(key, value);

@@ -59,7 +59,7 @@ pub use proxy::{PROXY_KEYS, PROXY_REFUSAL_KEY, PROXY_ROLE_KEY, ProxyFacts, Proxy
 pub use record::{Record, RecordPosition};
 pub use regex_cost::regex_cost;
 pub use series::{
-    Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Sample, SampleValue,
+    Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, STALE, Sample, SampleValue,
     Samples, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource, is_stale,
 };
 pub use service::{PROXIED_SERVICE_KEY, ServiceId, ServiceNames, UNNAMED_SERVICE, is_placeholder_service};

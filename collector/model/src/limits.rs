@@ -1,4 +1,4 @@
-//! Ceilings of the vocabulary.
+//! Limits of the vocabulary.
 
 /// Deepest nesting of a value that is read back from its text form. Twice what admission accepts; each level is a stack
 /// frame, and a text from a damaged file must not exhaust the stack. Deeper text is refused.

@@ -11,7 +11,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
-/// Identifies a record, and gives its place in the exact order of answers: by time, then by arrival, then by collector.
+/// Identifies a record, and gives its place in the exact order of results: by time, then by arrival, then by collector.
 ///
 /// `sequence` is unique among the records that one collector took in for a tenant's signal. So the order is total, and a
 /// position stays valid across restarts, seals and merges. Its text, `TIME_SEQUENCE_COLLECTOR`, is the id of a record and the

@@ -271,7 +271,7 @@ pub enum SeriesError {
 }
 
 /// Can stop a query early. Called every few thousand samples, from every thread that works on the query.
-pub trait QuestionWatch: Sync {
+pub trait QueryWatch: Sync {
     /// Reports the samples that were read or calculated since the last call. With 0 it checks the limits at once, for
     /// use before work of unknown length. It may yield to other queries, so do not call it with a lock that they or
     /// writers need.
@@ -285,7 +285,7 @@ pub trait QuestionWatch: Sync {
 pub trait SeriesSource: Sync {
     /// The series that match and may have samples in the range, each label set once. Their order depends only on their
     /// labels; stores sort by them.
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError>;
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError>;
 
     /// Reads the samples of found series, passes them on in the order of `series`, and stops at the first error.
     /// Several threads may read different series of one [`SeriesSource::find`] at once. `selection` may cover a shorter
@@ -294,7 +294,7 @@ pub trait SeriesSource: Sync {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError>;
 }

@@ -1,4 +1,4 @@
-//! Which service a stream belongs to, and the name under which an answer shows it.
+//! Which service a stream belongs to, and the name under which a result shows it.
 //!
 //! A service has a name, and may have two namespaces: OpenTelemetry's `service.namespace` and that of Kubernetes. Its
 //! senders seldom state the same ones (an SDK may state none, and its sidecar only that of Kubernetes). A namespace
@@ -123,7 +123,7 @@ impl ServiceId {
     }
 }
 
-/// The services that an answer is about.
+/// The services that a result is about.
 #[derive(Debug, Clone, Default)]
 pub struct ServiceNames {
     by_name: HashMap<Box<str>, Namespaces>,

@@ -13,7 +13,7 @@ use crate::config::{BucketConfig, CollectorConfig};
 use crate::error::CollectorError;
 use crate::threads::Threads;
 use api::{AdoptedCollector, Adopter, AdoptionOutcome};
-use basics::{Disk, ErrorClass, OpenMode, carry_on, error_chain};
+use basics::{Disk, ErrorClass, OpenMode, error_chain, ignore_error};
 use bucket::Bucket;
 use parking_lot::{Mutex, MutexGuard};
 use pipeline::Telemetry;
@@ -144,7 +144,7 @@ impl AdoptedCollectors {
             shutdown: Shutdown::new(),
         };
         let listed = environment.disk.list(&environment.data_dir.join(ADOPTED_DIR));
-        for entry in carry_on(listed, "usually there is no such directory").unwrap_or_default() {
+        for entry in ignore_error(listed, "usually there is no such directory").unwrap_or_default() {
             if let Some(Err((_, error))) = Folder::new(&entry.name).map(|folder| adopted.spawn(folder, None)) {
                 tracing::error!(collector = entry.name, error, "an adopted collector cannot be started");
             }
@@ -195,7 +195,7 @@ impl AdoptedCollectors {
             if !is_adopted {
                 self.forget(folder);
             }
-            carry_on(answer.send(outcome).map_err(|_| "gone"), "the log has the outcome");
+            ignore_error(answer.send(outcome).map_err(|_| "gone"), "the log has the outcome");
             if !is_adopted {
                 return;
             }
@@ -305,9 +305,9 @@ impl AdoptedCollectors {
         let (disk, dir) = (&self.environment.disk, self.dir_of(folder));
         // Half a directory must not be taken for a collector. No name begins with a dot.
         let removed = dir.with_file_name(format!(".{}", folder.name()));
-        carry_on(disk.remove_dir_all(&removed), "usually there is none");
+        ignore_error(disk.remove_dir_all(&removed), "usually there is none");
         let outcome = disk.rename(&dir, &removed).and_then(|()| disk.remove_dir_all(&removed));
-        carry_on(outcome, "there may be none; otherwise the next start tries again");
+        ignore_error(outcome, "there may be none; otherwise the next start tries again");
         self.hosted().remove(folder);
     }
 

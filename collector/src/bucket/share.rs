@@ -6,8 +6,8 @@
 
 use super::{BucketUse, OpenBucket};
 use crate::components::{Components, Workers};
-use alerts::{Duty, DutyResources, RuleSource};
-use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, carry_on, error_chain};
+use alerts::{Leadership, LeadershipResources, RuleSource};
+use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, error_chain, ignore_error};
 use bucket::Bucket;
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -67,7 +67,7 @@ pub(crate) fn connect(
 ) {
     let Environment { disk, data_dir, clock, .. } = environment;
     let Some(open) = open else {
-        carry_on(disk.remove_file(&data_dir.join(TOKEN_FILE)), "usually there is none");
+        ignore_error(disk.remove_file(&data_dir.join(TOKEN_FILE)), "usually there is none");
         return;
     };
     let document = |name| Document::new(open.bucket.clone(), name, clock.clone());
@@ -79,7 +79,7 @@ pub(crate) fn connect(
         (shared, local)
     });
     let entries = EntryFollower(open.bucket.clone(), files.collect());
-    let resources = Arc::new(DutyResources {
+    let resources = Arc::new(LeadershipResources {
         book: components.book.clone(),
         missing: components.missing.clone(),
         clock: clock.clone(),
@@ -87,12 +87,12 @@ pub(crate) fn connect(
     });
     let (of_files, _, of_saved) = &mut workers.rules;
     let duties = [
-        ("alerts", RuleSource::Files, &mut of_files.duty),
-        ("saved-rule-alerts", RuleSource::Saved, &mut of_saved.duty),
+        ("alerts", RuleSource::Files, &mut of_files.leadership),
+        ("saved-rule-alerts", RuleSource::Saved, &mut of_saved.leadership),
     ];
-    let keepers = duties.map(|(name, source, duty)| {
+    let keepers = duties.map(|(name, source, leadership)| {
         let (lease, keeper) = Lease::new(document(name), components.logs.store.collector());
-        *duty = Duty::leased(lease, source, resources.clone());
+        *leadership = Leadership::leased(lease, source, resources.clone());
         keeper
     });
     workers.sharing = Some(Sharing { entries, leases: LeaseKeepers(open.bucket.clone(), keepers) });
@@ -104,7 +104,10 @@ fn token(Environment { disk, data_dir, .. }: &Environment) -> u64 {
     let saved = TOKEN_FORMAT.read(&**disk, &path).ok().flatten().and_then(|bytes| ByteReader(&bytes).u64());
     saved.unwrap_or_else(|| {
         let token = service::clock::random_u64();
-        carry_on(TOKEN_FORMAT.write(&**disk, &path, &[&token.to_le_bytes()]), "the next start adds its entries again");
+        ignore_error(
+            TOKEN_FORMAT.write(&**disk, &path, &[&token.to_le_bytes()]),
+            "the next start adds its entries again",
+        );
         token
     })
 }
@@ -130,7 +133,7 @@ impl EntryFollower {
                 }
             }
             let pause = bucket.wait(async { tokio::time::timeout(POLL_INTERVAL, stop.requested()).await });
-            carry_on(pause, "the pause is over");
+            ignore_error(pause, "the pause is over");
         }
     }
 }

@@ -8,7 +8,7 @@ use crate::components::check_log_covers;
 use crate::error::CollectorError;
 use basics::{Clock, Disk, TenantId};
 use engine::retention::{RetentionRules, RetentionSettings};
-use live_series::{FamilyView, FleetMetrics, FleetSettings, PeerFamilies};
+use live_series::{FamilyView, LiveSeries, LiveSeriesSettings, PeerFamilies};
 use maintenance::{MaintainedMetrics, Sealing, StorePlan};
 use metric_store::{MetricStore, MetricStoreSettings};
 use pipeline::{Ingest, Telemetry};
@@ -22,14 +22,14 @@ pub(crate) const STORE_DIR: &str = "metrics";
 #[derive(Clone)]
 pub(crate) struct MetricComponents {
     pub(crate) ingest: Arc<Ingest>,
-    pub(crate) fleet: Arc<FleetMetrics>,
+    pub(crate) fleet: Arc<LiveSeries>,
     pub(crate) history: Arc<MetricStore>,
 }
 
 /// The settings they are built from.
 pub(crate) struct MetricsSettings<'a> {
     pub(crate) data_dir: &'a Path,
-    pub(crate) fleet: FleetSettings,
+    pub(crate) fleet: LiveSeriesSettings,
     pub(crate) retention: RetentionSettings,
     pub(crate) rules: RetentionRules,
     pub(crate) memory_bytes: u64,
@@ -58,7 +58,7 @@ pub(crate) fn open(
     let budget = admission.budget();
     let sizes = MetricStoreSettings::default().fit_into(budget.limit_bytes());
     let history = Arc::new(MetricStore::open(disk.clone(), &settings.data_dir.join(STORE_DIR), sizes, budget)?);
-    let fleet = Arc::new(FleetMetrics::new(settings.fleet.clone(), budget.clone(), settings.salt_seed));
+    let fleet = Arc::new(LiveSeries::new(settings.fleet.clone(), budget.clone(), settings.salt_seed));
     if let Some(newest) = history.read_newest()? {
         fleet.restore(&newest).map_err(CollectorError::NewestMetrics)?;
     }

@@ -54,12 +54,12 @@ fn yes() -> bool {
     true
 }
 
-/// The key with a mistake, what is wrong, and what is allowed.
-pub(super) type ChatMistake = (&'static str, String, &'static str);
+/// The key with an error, what is wrong, and what is allowed.
+pub(super) type ChatError = (&'static str, String, &'static str);
 
 impl ChatConfig {
-    /// The checked settings, or the mistakes in its address and in its body. No mistake shows the address.
-    pub(super) fn settings(&self) -> Result<Chat, Vec<ChatMistake>> {
+    /// The checked settings, or the errors in its address and in its body. No error shows the address.
+    pub(super) fn settings(&self) -> Result<Chat, Vec<ChatError>> {
         let (labels, repeat_interval) = (LabelSet::new(self.label_pairs().collect()), self.repeat_interval.0);
         match (self.url(), self.body()) {
             (Ok(url), Ok(body)) => Ok(Chat { url, body, labels, repeat_interval, send_resolved: self.send_resolved }),
@@ -67,7 +67,7 @@ impl ChatConfig {
         }
     }
 
-    /// Why its template fails for a sample alert. That is not a mistake, because it may work with the labels of real ones.
+    /// Why its template fails for a sample alert. That is not an error, because it may work with the labels of real ones.
     pub(super) fn warning(&self) -> Option<String> {
         let reason = self.sample_body(&Template::parse(self.template.as_ref()?).ok()?).err()?;
         Some(format!("it fails for a sample alert: {reason}"))
@@ -92,7 +92,7 @@ impl ChatConfig {
     }
 
     /// Refuses a template whose body for a sample alert cannot be what was meant.
-    fn try_out(&self, template: &Template) -> Result<(), ChatMistake> {
+    fn try_out(&self, template: &Template) -> Result<(), ChatError> {
         const NO_VALUE: &str = "<no value>";
         let body = self.sample_body(template).unwrap_or_default();
         if body.contains(NO_VALUE) && !template.text().contains(NO_VALUE) {
@@ -113,7 +113,7 @@ impl ChatConfig {
         Ok(())
     }
 
-    fn url(&self) -> Result<Secret<String>, ChatMistake> {
+    fn url(&self) -> Result<Secret<String>, ChatError> {
         const ALLOWED: &str = "one address that begins with http:// or https://, without a user";
         let (key, url) = match (&self.url, &self.url_file) {
             (Some(url), None) => ("url", url.clone()),
@@ -130,7 +130,7 @@ impl ChatConfig {
         }
     }
 
-    fn body(&self) -> Result<ChatBody, ChatMistake> {
+    fn body(&self) -> Result<ChatBody, ChatError> {
         let mistake = |key, message: &str, allowed| Err((key, message.to_owned(), allowed));
         if self.chat_id.is_some() != (self.format == Some(ChatFormat::Telegram)) {
             let allowed = "with `format: telegram`, an id such as \"-1001234567890\"";

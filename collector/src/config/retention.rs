@@ -126,7 +126,7 @@ pub(super) fn check(section: &str, rules: &[RetentionRuleConfig], check: &mut Ch
             );
         }
         let is_before = |(place, earlier): &(usize, &RetentionRuleConfig)| {
-            !check.is_mistaken(&key_of(*place)) && earlier.covers(rule)
+            !check.is_invalid(&key_of(*place)) && earlier.covers(rule)
         };
         if let Some((place, _)) = rules[..index].iter().enumerate().find(is_before) {
             let message =

@@ -92,7 +92,7 @@ impl RulesConfig {
         }
     }
 
-    /// Reports missing rule files and invalid addresses. Mistakes inside of a rule file do not prevent a start.
+    /// Reports missing rule files and invalid addresses. Errors inside of a rule file do not prevent a start.
     pub(super) fn check(&self, check: &mut Check<'_>) {
         for (index, file) in self.files.iter().enumerate().filter(|(_, file)| !rule_files::is_pattern(file)) {
             if let Err(reason) = rule_files::open(file) {
@@ -107,7 +107,7 @@ impl RulesConfig {
                 allowed,
             );
         }
-        // The address of a webhook is a secret, even with a mistake in it.
+        // The address of a webhook is a secret, even with an error in it.
         for (index, _) in self.webhooks.iter().enumerate().filter(|(_, url)| !is_webhook_address(url)) {
             check.refuse(&[&format!("{KEY}.webhooks[{index}]")], "this is not a valid address", allowed);
         }

@@ -13,7 +13,7 @@ use service::{Guard, Registry, Server, ServerSettings, SystemClock};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use testkit::http_client::{HttpAnswer, HttpConnection, get};
+use testkit::http_client::{HttpConnection, HttpResponse, get};
 use testkit::{DEADLINE, NEVER, eventually_async, reserve_address};
 use tokio::task::spawn_blocking;
 
@@ -56,7 +56,7 @@ async fn started(dir: &Path) -> Collector {
     Collector::start(&config(), environment(dir)).await.unwrap()
 }
 
-async fn send(address: SocketAddr) -> std::io::Result<HttpAnswer> {
+async fn send(address: SocketAddr) -> std::io::Result<HttpResponse> {
     let post = move || {
         let headers = [("content-type", "application/json")];
         HttpConnection::connect(address, DEADLINE)?.request("POST", "/v1/logs", &headers, ONE_RECORD.as_bytes())
@@ -64,16 +64,16 @@ async fn send(address: SocketAddr) -> std::io::Result<HttpAnswer> {
     spawn_blocking(post).await.unwrap()
 }
 
-async fn ask(address: SocketAddr, path: &'static str) -> HttpAnswer {
+async fn ask(address: SocketAddr, path: &'static str) -> HttpResponse {
     spawn_blocking(move || get(address, path, DEADLINE)).await.unwrap().unwrap()
 }
 
 /// How many records a search of everything finds, once the replay is done.
 async fn found(address: SocketAddr) -> usize {
     eventually_async("a search is whole", async || {
-        let answer = ask(address, "/api/v1/logs/search?q=front&limit=5000").await;
-        assert_eq!(answer.status, 200, "{}", answer.text());
-        let page = answer.json().unwrap();
+        let response = ask(address, "/api/v1/logs/search?q=front&limit=5000").await;
+        assert_eq!(response.status, 200, "{}", response.text());
+        let page = response.json().unwrap();
         if page["cut_short"].is_null() { Ok(page["records"].as_array().unwrap().len()) } else { Err(page) }
     })
     .await
@@ -89,8 +89,8 @@ async fn what_was_acknowledged_is_there_after_a_stop_and_a_start() {
     let dir = tempfile::tempdir().unwrap();
     for run in 1..=3 {
         let collector = started(dir.path()).await;
-        let answer = send(collector.addresses().otlp_http).await.unwrap();
-        assert_eq!((answer.status, answer.text().as_str()), (200, "{}"));
+        let response = send(collector.addresses().otlp_http).await.unwrap();
+        assert_eq!((response.status, response.text().as_str()), (200, "{}"));
         let web = collector.addresses().web;
         eventually_async(&format!("{run} records are found"), async || found(web).await == run).await;
         stopped_whole(collector).await;
@@ -155,8 +155,8 @@ async fn stop_in_the_middle_of_requests(deadline: Duration) -> Duration {
     let sender = async {
         let mut acknowledged = 0;
         // Connecting fails once the listener is closed.
-        while let Ok(answer) = send(address).await {
-            acknowledged += usize::from(answer.status == 200);
+        while let Ok(response) = send(address).await {
+            acknowledged += usize::from(response.status == 200);
         }
         acknowledged
     };
@@ -220,9 +220,9 @@ async fn readiness_says_no_while_the_collector_stops() {
     let collector = started(dir.path()).await;
     let (web, health) = (collector.addresses().web, collector.health.clone());
     health.wait_for("collector", "stopping");
-    let answer = ask(web, "/readyz").await;
-    assert_eq!(answer.status, 503);
-    assert_eq!(answer.json().unwrap()["waiting_for"]["collector"], "stopping");
+    let response = ask(web, "/readyz").await;
+    assert_eq!(response.status, 503);
+    assert_eq!(response.json().unwrap()["waiting_for"]["collector"], "stopping");
     assert_eq!(ask(web, "/healthz").await.status, 200, "a process that stops is alive");
     stopped_whole(collector).await;
     assert!(!health.is_ready());

@@ -19,8 +19,8 @@ fn nanos(ago_ms: i64) -> String {
 }
 
 async fn send(collector: &Harness, path: &str, body: &Value) {
-    let answer = collector.otlp(post(path, &[("content-type", JSON)], body.to_string())).await;
-    assert_eq!((answer.status.as_u16(), answer.json()), (200, json!({})));
+    let response = collector.otlp(post(path, &[("content-type", JSON)], body.to_string())).await;
+    assert_eq!((response.status.as_u16(), response.json()), (200, json!({})));
     collector.wait_until_stored().await;
 }
 
@@ -52,14 +52,14 @@ fn problems(advice: &Value) -> Vec<String> {
 }
 
 async fn advice(collector: &Harness) -> Vec<String> {
-    let (status, answer) = collector.get("/api/v1/ingest/advice").await;
-    assert_eq!((status.as_u16(), &answer["cut_short"]), (200, &Value::Null), "{answer}");
-    problems(&answer["advice"])
+    let (status, response) = collector.get("/api/v1/ingest/advice").await;
+    assert_eq!((status.as_u16(), &response["cut_short"]), (200, &Value::Null), "{response}");
+    problems(&response["advice"])
 }
 
 async fn why(collector: &Harness, signal: &str, query: &str) -> Vec<String> {
-    let (_, answer) = collector.get(&format!("/api/v1/{signal}/search?why=true&q={}", encoded(query))).await;
-    problems(&answer["nothing"]["advice"])
+    let (_, response) = collector.get(&format!("/api/v1/{signal}/search?why=true&q={}", encoded(query))).await;
+    problems(&response["nothing"]["advice"])
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -141,9 +141,10 @@ async fn a_metric_that_is_asked_for_by_its_scraped_name_points_to_the_name_it_ha
         ("traefik_open_connections_ratio{job='other'}", None),
         ("traefik_open", None),
     ] {
-        let (_, answer) = collector.get(&format!("/api/v1/query?query={}", encoded(query))).await;
-        let named = answer["infos"][0].as_str().and_then(|info| info.strip_prefix("did you mean ")?.split('?').next());
-        assert_eq!(named, meant, "{answer}");
+        let (_, response) = collector.get(&format!("/api/v1/query?query={}", encoded(query))).await;
+        let named =
+            response["infos"][0].as_str().and_then(|info| info.strip_prefix("did you mean ")?.split('?').next());
+        assert_eq!(named, meant, "{response}");
     }
     assert_eq!(advice(&collector).await, ["failed_counts_all  0"]);
 }

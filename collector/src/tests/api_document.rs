@@ -10,7 +10,7 @@ use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use serde_json::{Map, Value, json};
 use service::SystemClock;
 use std::fmt::Write;
-use testkit::openapi::{mistakes, resolved};
+use testkit::openapi::{errors, resolved};
 
 const TRACE_ID: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 
@@ -127,7 +127,7 @@ async fn every_example_is_answered_as_it_says() {
     for (path, methods) in document["paths"].as_object().unwrap() {
         for operation in methods.as_object().unwrap().values() {
             let ok = &operation["responses"]["200"];
-            // What is only begun has no answer yet.
+            // What is only begun has no response yet.
             for (kind, content) in ok["content"].as_object().into_iter().flatten() {
                 for (name, example) in content["examples"].as_object().into_iter().flatten() {
                     asked += 1;
@@ -137,16 +137,16 @@ async fn every_example_is_answered_as_it_says() {
                     assert!(target.starts_with(path.as_str()), "{label} is an example of another path");
                     match kind.as_str() {
                         "application/json" => {
-                            let (status, answer) = match example.get("x-body") {
+                            let (status, response) = match example.get("x-body") {
                                 Some(body) => collector.ask_by_post(&target, body).await,
                                 None => collector.get(&target).await,
                             };
-                            assert_eq!(status, 200, "{label}: {answer}");
-                            for mistake in mistakes(&document, &content["schema"], &answer, &label) {
-                                writeln!(wrong, "{mistake}").unwrap();
+                            assert_eq!(status, 200, "{label}: {response}");
+                            for error in errors(&document, &content["schema"], &response, &label) {
+                                writeln!(wrong, "{error}").unwrap();
                             }
-                            if steady("", &answer) != steady("", &example["value"]) {
-                                writeln!(wrong, "EXAMPLE\t{path}\t{name}\t{answer}").unwrap();
+                            if steady("", &response) != steady("", &example["value"]) {
+                                writeln!(wrong, "EXAMPLE\t{path}\t{name}\t{response}").unwrap();
                             }
                         }
                         "text/event-stream" => {
@@ -178,7 +178,7 @@ async fn every_example_is_answered_as_it_says() {
     assert!(asked >= 18 && without.is_empty(), "{asked} examples, none of {without:?}");
 }
 
-/// The query strings with which a path is asked. Together they reach each form of the answers that are streamed.
+/// The query strings with which a path is asked. Together they reach each form of the responses that are streamed.
 fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
     let now = prometheus::now_ms() / 1_000;
     let range = format!("query=up&start={}&end={now}", now - 600);
@@ -221,7 +221,7 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
         let response = resolved(&document, &document["paths"][path][method]["responses"][status.as_str()]);
         let schema = &response["content"]["application/json"]["schema"];
         assert!(!schema.is_null(), "{method} {path} does not declare {status}");
-        assert_eq!(mistakes(&document, schema, &answer, path), [""; 0]);
+        assert_eq!(errors(&document, schema, &answer, path), [""; 0]);
     };
     let view = json!({ "name": "errors", "path": "/ui/logs?q=level:error" });
     check("post", "/api/v1/views", 200, collector.ask_by_post("/api/v1/views", &view).await);

@@ -6,7 +6,7 @@ use super::harness::{Harness, Setup};
 use super::prometheus::now_ms;
 use basics::{TenantId, Timestamp};
 use engine::MergeOutcome;
-use live_series::{Arrival, FleetMetrics, Format};
+use live_series::{Arrival, Format, LiveSeries};
 use model::{DecodedRecords, Stream, Value};
 use std::ops::Range;
 use testkit::http_client::percent_encoded;
@@ -40,7 +40,7 @@ impl Past {
         Past { collector, begin: now_ms() / 1_000 / DAY * DAY - DAY - HOUR / 4, now: 0, requests: 0 }
     }
 
-    fn fleet(&self) -> &FleetMetrics {
+    fn fleet(&self) -> &LiveSeries {
         &self.collector.components.metrics.fleet
     }
 
@@ -107,10 +107,10 @@ impl Past {
     }
 
     async fn ask(&self, query: &str, parameters: &str) -> serde_json::Value {
-        let (status, answer) =
+        let (status, response) =
             self.collector.get(&format!("/api/v1/{parameters}&query={}", percent_encoded(query))).await;
-        assert!(status == 200 && answer.get("warnings").is_none(), "{query}: {answer}");
-        answer["data"]["result"][0].clone()
+        assert!(status == 200 && response.get("warnings").is_none(), "{query}: {response}");
+        response["data"]["result"][0].clone()
     }
 
     /// NaN where there is no value.

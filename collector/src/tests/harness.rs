@@ -16,7 +16,7 @@ use opentelemetry_proto::tonic::logs::v1::{LogRecord, ResourceLogs, ScopeLogs};
 use opentelemetry_proto::tonic::resource::v1::Resource;
 use pipeline::IngestSettings;
 use prost::Message;
-use scheduler::ApiSettings;
+use scheduler::QuerySettings;
 use service::auth::{Auth, TokenFile, TokenRequest, new_token};
 use service::{Body, Caller, ConnectionInfo, Registry, ResponseBody, Scope, SystemClock};
 use std::io::Write;
@@ -47,9 +47,9 @@ pub(super) struct Setup {
     pub(super) place: Place,
     pub(super) memory_bytes: u64,
     pub(super) wal_budget_bytes: u64,
-    pub(super) metrics: live_series::FleetSettings,
+    pub(super) metrics: live_series::LiveSeriesSettings,
     pub(super) ingest: IngestSettings,
-    pub(super) api: ApiSettings,
+    pub(super) api: QuerySettings,
     /// Nothing is sealed but by [`Harness::seal`].
     pub(super) sealing: Sealing,
 }
@@ -68,7 +68,7 @@ impl Default for Setup {
             place: Place::Directory(Arc::new(tempfile::tempdir().unwrap())),
             memory_bytes: GIB,
             wal_budget_bytes: 64 * MIB,
-            metrics: live_series::FleetSettings::default(),
+            metrics: live_series::LiveSeriesSettings::default(),
             ingest: IngestSettings::default(),
             api: api_settings(),
             sealing: Sealing::default(),
@@ -106,8 +106,8 @@ impl Setup {
 }
 
 /// The defaults, with a timeout that no query of a test reaches.
-pub(super) fn api_settings() -> ApiSettings {
-    ApiSettings { query_timeout: DEADLINE, ..ApiSettings::default() }
+pub(super) fn api_settings() -> QuerySettings {
+    QuerySettings { query_timeout: DEADLINE, ..QuerySettings::default() }
 }
 
 fn copy_dir(from: &Path, to: &Path) {
@@ -124,7 +124,7 @@ fn copy_dir(from: &Path, to: &Path) {
     }
 }
 
-/// An answer, read whole.
+/// A response, read whole.
 pub(super) struct Answer {
     pub(super) status: StatusCode,
     pub(super) headers: HeaderMap,
@@ -220,7 +220,7 @@ impl Harness {
         self.components.log.stop_admission();
     }
 
-    /// Bytes in use of the whole memory budget, searches and their answers included.
+    /// Bytes in use of the whole memory budget, searches and their responses included.
     pub(super) fn used_memory_in_all(&self) -> u64 {
         self.budget.used_bytes()
     }
@@ -242,9 +242,9 @@ impl Harness {
     pub(super) async fn get_as(&self, caller: Caller, path_and_query: &str) -> (StatusCode, serde_json::Value) {
         let mut request = Request::get(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller);
-        let answer = read(self.components.api.handle(request).await).await;
-        let json = serde_json::from_slice(&answer.body).unwrap_or(serde_json::Value::Null);
-        (answer.status, json)
+        let response = read(self.components.api.handle(request).await).await;
+        let json = serde_json::from_slice(&response.body).unwrap_or(serde_json::Value::Null);
+        (response.status, json)
     }
 
     pub(super) async fn otlp(&self, request: Request<Full<Bytes>>) -> Answer {
@@ -277,16 +277,16 @@ impl Harness {
     ) -> (StatusCode, serde_json::Value) {
         let mut request = post(path, &[("content-type", content_type)], body);
         request.extensions_mut().insert(caller);
-        let answer = read(self.components.api.handle(request).await).await;
-        (answer.status, answer.json())
+        let response = read(self.components.api.handle(request).await).await;
+        (response.status, response.json())
     }
 
     /// Sends a DELETE to the API.
     pub(super) async fn delete(&self, path_and_query: &str) -> (u16, serde_json::Value) {
         let mut request = Request::delete(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.components.api.handle(request).await).await;
-        (answer.status.as_u16(), answer.json())
+        let response = read(self.components.api.handle(request).await).await;
+        (response.status.as_u16(), response.json())
     }
 
     /// Refuses a request to the ports for telemetry, as the front of the server does.
@@ -317,8 +317,8 @@ impl Harness {
     pub(super) async fn get_text(&self, path_and_query: &str) -> String {
         let mut request = Request::get(path_and_query).body(Full::new(Bytes::new())).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.components.api.handle(request).await).await;
-        String::from_utf8(answer.body.to_vec()).unwrap()
+        let response = read(self.components.api.handle(request).await).await;
+        String::from_utf8(response.body.to_vec()).unwrap()
     }
 
     /// Saves the newest metrics, after which their log is trimmed.
@@ -358,7 +358,7 @@ impl Harness {
         assert!(self.components.spans.store.seal().unwrap().is_some());
     }
 
-    /// Ends the answers that go on for as long as their readers like, as the first step of a stop does.
+    /// Ends the responses that go on for as long as their readers like, as the first step of a stop does.
     pub(super) fn end_streams(&self) {
         self.components.api.end_streams();
     }
@@ -368,11 +368,11 @@ impl Harness {
         let request = Request::post(path).header("content-type", JSON);
         let mut request = request.body(Full::new(Bytes::from(body.to_string()))).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.components.api.handle(request).await).await;
-        (answer.status, answer.json())
+        let response = read(self.components.api.handle(request).await).await;
+        (response.status, response.json())
     }
 
-    /// The first pieces of an answer that does not end.
+    /// The first pieces of a response that does not end.
     pub(super) async fn first_frames(&self, path_and_query: &str, count: usize) -> String {
         let mut body = self.get_unread(path_and_query).await.into_body();
         let mut text = String::new();
@@ -395,25 +395,25 @@ impl Harness {
         let request = Request::post("/api/v1/logs/search").header("content-type", JSON);
         let mut request = request.body(Full::new(Bytes::from(search.to_string()))).unwrap();
         request.extensions_mut().insert(caller());
-        let answer = read(self.components.api.handle(request).await).await;
-        (answer.status, answer.json())
+        let response = read(self.components.api.handle(request).await).await;
+        (response.status, response.json())
     }
 
-    /// Bodies of the records that a question finds among all, once everything acknowledged is searchable.
-    pub(super) async fn found(&self, question: &str) -> Vec<String> {
+    /// Bodies of the records that a query finds among all, once everything acknowledged is searchable.
+    pub(super) async fn found(&self, query: &str) -> Vec<String> {
         self.wait_until_stored().await;
-        let (status, answer) = self.get(&format!("/api/v1/logs/search?start=0&q={}", encoded(question))).await;
-        assert_eq!(status, 200, "{answer}");
-        assert_eq!(answer["cut_short"], serde_json::Value::Null);
-        let records = answer["records"].as_array().unwrap();
+        let (status, response) = self.get(&format!("/api/v1/logs/search?start=0&q={}", encoded(query))).await;
+        assert_eq!(status, 200, "{response}");
+        assert_eq!(response["cut_short"], serde_json::Value::Null);
+        let records = response["records"].as_array().unwrap();
         records.iter().map(|record| record["body"].as_str().unwrap_or_default().to_owned()).collect()
     }
 
-    pub(super) async fn record(&self, question: &str) -> serde_json::Value {
+    pub(super) async fn record(&self, query: &str) -> serde_json::Value {
         self.wait_until_stored().await;
-        let (_, mut answer) = self.get(&format!("/api/v1/logs/search?start=0&q={}", encoded(question))).await;
-        assert_eq!(answer["records"].as_array().map(Vec::len), Some(1), "{answer}");
-        answer["records"][0].take()
+        let (_, mut response) = self.get(&format!("/api/v1/logs/search?start=0&q={}", encoded(query))).await;
+        assert_eq!(response["records"].as_array().map(Vec::len), Some(1), "{response}");
+        response["records"][0].take()
     }
 
     /// The account of the default tenant; checks the equation of every account.
@@ -440,9 +440,9 @@ impl Harness {
     pub(super) async fn wait_until_stored(&self) {
         eventually_async("no record is in flight", async || {
             let view = self.components.logs.ingest.ledger().view();
-            let (_, answer) = self.get("/api/v1/logs/search?limit=1").await;
+            let (_, response) = self.get("/api/v1/logs/search?limit=1").await;
             let is_stored = view.values().all(|account| account.in_flight + account.doubtful == 0);
-            if is_stored && answer["cut_short"].is_null() { Ok(()) } else { Err(view) }
+            if is_stored && response["cut_short"].is_null() { Ok(()) } else { Err(view) }
         })
         .await;
     }

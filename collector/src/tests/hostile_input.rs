@@ -81,8 +81,8 @@ fn over_long_ids_are_dropped_and_their_records_kept() {
     let json = format!(
         r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{{"traceId":"{long}"}},{{"spanId":"{long}"}},{{}}]}}]}}]}}"#
     );
-    let answer = attack.http(JSON, "identity", json.into_bytes()).json();
-    assert!(answer["partialSuccess"]["errorMessage"].to_string().contains("1 trace ids"), "{answer}");
+    let response = attack.http(JSON, "identity", json.into_bytes()).json();
+    assert!(response["partialSuccess"]["errorMessage"].to_string().contains("1 trace ids"), "{response}");
     attack.runtime.block_on(async {
         assert_eq!(attack.collector.found("odd").await.len(), 5);
         let account = attack.collector.account().await;
@@ -188,8 +188,8 @@ mod suite_proofs {
         assert!(partial.error_message.contains("nested"), "{partial:?}");
         assert_eq!(attack.grpc(&deep, None), "0");
         for opener in ["[", "{\"a\":", "{\"resourceLogs\":[", "{\"resourceLogs\":[{\"scopeLogs\":["] {
-            let answer = attack.http(JSON, "gzip", gzip(format!("{{\"a\":{}", opener.repeat(500_000)).as_bytes()));
-            assert_eq!(answer.status, 400, "{opener}");
+            let response = attack.http(JSON, "gzip", gzip(format!("{{\"a\":{}", opener.repeat(500_000)).as_bytes()));
+            assert_eq!(response.status, 400, "{opener}");
         }
         let groups = vec![0x0b; 1_000_000];
         assert_eq!(attack.http(PROTOBUF, "gzip", gzip(&groups)).status, 400);
@@ -207,10 +207,10 @@ mod suite_proofs {
             ("envelopes", [0x0a, 0x00].repeat(1_000_000)),
             ("attributes", around(&attributes)),
         ] {
-            let answer = attack.runtime.block_on(
+            let response = attack.runtime.block_on(
                 attack.collector.post(&[("content-type", PROTOBUF), ("content-encoding", "gzip")], gzip(&body)),
             );
-            assert_eq!(answer.status, 413, "{what}");
+            assert_eq!(response.status, 413, "{what}");
         }
         attack.end();
     }
@@ -223,8 +223,8 @@ mod suite_proofs {
         let zeroes = vec![0; 200 << 20];
         for (coding, bomb) in [("gzip", gzip(&zeroes)), ("zstd", zstd::encode_all(&zeroes[..], 3).unwrap())] {
             let headers = [("content-type", PROTOBUF), ("content-encoding", coding)];
-            let (answer, taken) = measure(|| runtime.block_on(collector.post(&headers, bomb)));
-            assert_eq!(answer.status, 413, "{coding}");
+            let (response, taken) = measure(|| runtime.block_on(collector.post(&headers, bomb)));
+            assert_eq!(response.status, 413, "{coding}");
             assert!(taken.peak_bytes < 20 * MIB, "{coding}: {taken:?}");
         }
         assert_eq!(collector.used_memory(), 0);

@@ -29,9 +29,9 @@ fn sent_now(request: &[u8]) -> Vec<u8> {
 /// What a scraper sees of a request, without help texts and buckets.
 async fn seen(content_type: &str, request: Vec<u8>) -> Vec<String> {
     let collector = Harness::start();
-    let answer = collector.otlp(post("/v1/metrics", &[("content-type", content_type)], request)).await;
-    assert_eq!(answer.status.as_u16(), 200);
-    assert!(matches!(&*answer.body, b"" | b"{}"), "{:?}", answer.body);
+    let response = collector.otlp(post("/v1/metrics", &[("content-type", content_type)], request)).await;
+    assert_eq!(response.status.as_u16(), 200);
+    assert!(matches!(&*response.body, b"" | b"{}"), "{:?}", response.body);
     let text = collector.get_text("/metrics/fleet").await;
     let samples = text.lines().filter(|line| !line.starts_with("# ") && !line.contains("_bucket{"));
     samples.filter(|line| !line.starts_with("target_info")).map(str::to_owned).collect()
@@ -86,12 +86,12 @@ async fn a_timer_of_micrometer_has_a_mean_and_one_bucket_for_everything() {
 async fn the_first_requests_of_an_envoy_are_growth_though_it_gives_its_start_in_microseconds() {
     let collector = Harness::start();
     let send = async |request: &[u8]| {
-        let answer = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], sent_now(request))).await;
-        assert_eq!(answer.status.as_u16(), 200);
+        let response = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], sent_now(request))).await;
+        assert_eq!(response.status.as_u16(), 200);
     };
     let scrape = async || {
-        let answer = collector.get_with("/metrics/fleet", "x-prometheus-scrape-timeout-seconds", "10").await;
-        String::from_utf8_lossy(&read(answer).await.body).into_owned()
+        let response = collector.get_with("/metrics/fleet", "x-prometheus-scrape-timeout-seconds", "10").await;
+        String::from_utf8_lossy(&read(response).await.body).into_owned()
     };
     send(include_bytes!("metric_senders/micrometer.bin")).await;
     scrape().await;

@@ -38,8 +38,8 @@ fn now() -> u64 {
 }
 
 async fn send(collector: &Harness, body: Vec<u8>) {
-    let answer = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
-    assert_eq!((answer.status.as_u16(), answer.body.len()), (200, 0));
+    let response = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
+    assert_eq!((response.status.as_u16(), response.body.len()), (200, 0));
 }
 
 /// Waits until a sample is served.
@@ -57,11 +57,11 @@ async fn metrics_are_served_to_scrapers_as_soon_as_their_sender_hears_yes() {
     send(&collector, request(vec![step("orders", 3, now())])).await;
     let text = collector.get_text("/metrics/fleet").await;
     assert!(text.contains("# TYPE orders_total counter\norders_total{job=\"shop\"} 3\n"), "{text}");
-    let answer = collector.get_with("/metrics/fleet", "accept", "application/openmetrics-text").await;
-    assert!(answer.headers()["content-type"].to_str().unwrap().starts_with("application/openmetrics-text"));
+    let response = collector.get_with("/metrics/fleet", "accept", "application/openmetrics-text").await;
+    assert!(response.headers()["content-type"].to_str().unwrap().starts_with("application/openmetrics-text"));
     let frame = grpc_frame(&request(vec![step("orders", 4, now())]), false);
-    let answer = collector.otlp(post(EXPORT, &[("content-type", "application/grpc")], frame)).await;
-    assert_eq!(answer.grpc_status(), "0");
+    let response = collector.otlp(post(EXPORT, &[("content-type", "application/grpc")], frame)).await;
+    assert_eq!(response.grpc_status(), "0");
     see(&collector, "orders_total{job=\"shop\"} 7\n").await;
 }
 
@@ -71,14 +71,17 @@ async fn each_point_is_judged_alone_and_stands_in_the_ledger() {
     let nameless = step("", 1, now());
     let old = step("orders", 1, 5);
     let body = request(vec![step("orders", 3, now()), nameless, old]);
-    let answer = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
-    let text = String::from_utf8_lossy(&answer.body).into_owned();
+    let response = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
+    let text = String::from_utf8_lossy(&response.body).into_owned();
     assert!(text.contains("1 of 3 points rejected: metric has no name"), "{text}");
     let json =
         br#"{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"load","gauge":{"dataPoints":[{"asDouble":0.5}]}},
         {"name":"h","histogram":{"dataPoints":[{"count":"2","bucketCounts":["1","1"],"explicitBounds":[]}]}}]}]}]}"#;
-    let answer = collector.otlp(post("/v1/metrics", &[("content-type", JSON)], &json[..])).await;
-    assert_eq!((answer.status.as_u16(), &answer.json()["partialSuccess"]["rejectedDataPoints"]), (200, &"1".into()));
+    let response = collector.otlp(post("/v1/metrics", &[("content-type", JSON)], &json[..])).await;
+    assert_eq!(
+        (response.status.as_u16(), &response.json()["partialSuccess"]["rejectedDataPoints"]),
+        (200, &"1".into())
+    );
     let (_, page) = collector.get("/api/v1/ingest").await;
     let accounts = page["accounts"].as_array().unwrap();
     let account = accounts.iter().find(|account| account["signal"] == "metrics").unwrap();
@@ -115,9 +118,9 @@ async fn logs_sent_to_the_path_of_metrics_are_told_where_they_belong() {
     let collector = Harness::start();
     let record = LogRecord { time_unix_nano: now(), ..super::harness::record("hello") };
     let body = super::harness::encoded_request(vec![record]);
-    let answer = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
-    let text = String::from_utf8_lossy(&answer.body).into_owned();
-    assert!(answer.status == 400 && text.contains("logs go to /v1/logs"), "{text}");
+    let response = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
+    let text = String::from_utf8_lossy(&response.body).into_owned();
+    assert!(response.status == 400 && text.contains("logs go to /v1/logs"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -48,9 +48,9 @@ async fn send_series(collector: &Harness, sender: Caller, name: &str, count: usi
     };
     let metrics = json!([{ "name": name, "gauge": { "dataPoints": (0..count).map(point).collect::<Vec<_>>() } }]);
     let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": metrics }] }] }).to_string();
-    let answer = collector.otlp_as(Some(sender), post("/v1/metrics", &[("content-type", JSON)], body)).await;
+    let response = collector.otlp_as(Some(sender), post("/v1/metrics", &[("content-type", JSON)], body)).await;
     collector.wait_until_stored().await;
-    answer.status.as_u16()
+    response.status.as_u16()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -64,7 +64,7 @@ async fn telemetry_that_one_tenant_never_finishes_leaves_memory_for_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unfinished_questions_and_unread_answers_are_charged() {
+async fn unfinished_queries_and_unread_answers_are_charged() {
     let collector = Harness::start();
     let mut held = Vec::new();
     for (path, content_type) in [("/api/v1/query", FORM), ("/api/v1/logs/query", JSON), ("/api/v1/views", JSON)] {
@@ -81,7 +81,7 @@ async fn unfinished_questions_and_unread_answers_are_charged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn forms_marks_and_error_messages_have_ceilings() {
+async fn forms_marks_and_error_messages_have_limits() {
     let collector = Harness::start();
     let ask = |form: String| collector.post_as(caller(), "/api/v1/query", FORM, form);
     assert_eq!(ask(format!("query=1{}", "&a".repeat(5_000))).await.1["error"], "a request has at most 1000 parameters");
@@ -96,8 +96,8 @@ async fn regular_expressions_of_searches_are_charged() {
     let collector = Harness::with_memory(32 * MIB);
     let (large, parsing) = (r"/\w{8}/ ".repeat(8), format!("*{}", r" | parse regex /(?P<a>\w{8})/".repeat(8)));
     for (route, text) in [("search", &large), ("histogram", &large), ("tail", &large), ("query", &parsing)] {
-        let answer = collector.get_unread(&format!("/api/v1/logs/{route}?q={}", encoded(text))).await;
-        assert_eq!(answer.status(), 503, "{route}");
+        let response = collector.get_unread(&format!("/api/v1/logs/{route}?q={}", encoded(text))).await;
+        assert_eq!(response.status(), 503, "{route}");
     }
     assert_eq!(collector.get(&format!("/api/v1/logs/search?q={}", encoded(r"/\w+ \d+/"))).await.0, 200);
 }
@@ -135,7 +135,7 @@ mod suite_proofs {
         }
         assert!(collector.used_memory() < 18 * MIB, "{} of 24 MiB", collector.used_memory() / MIB);
         assert_eq!(send_series(&collector, caller(), "few", 20).await, 200);
-        let (_, answer) = collector.get("/api/v1/query?query=count(few)").await;
-        assert_eq!(answer["data"]["result"][0]["value"][1], "20", "{answer}");
+        let (_, response) = collector.get("/api/v1/query?query=count(few)").await;
+        assert_eq!(response["data"]["result"][0]["value"][1], "20", "{response}");
     }
 }

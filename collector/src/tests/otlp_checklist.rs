@@ -15,10 +15,10 @@ const ONE_JSON: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":
 #[tokio::test(flavor = "multi_thread")]
 async fn point_1_logs_are_exported_by_a_unary_grpc_call() {
     let collector = Harness::start();
-    let answer = collector.export(&encoded_request(vec![record("by grpc")]), None).await;
-    assert_eq!((answer.status.as_u16(), answer.grpc_status()), (200, "0"));
-    assert_eq!(answer.header("content-type"), "application/grpc");
-    assert_eq!(answer.body, Bytes::from_static(&[0, 0, 0, 0, 0]), "an empty message in its frame");
+    let response = collector.export(&encoded_request(vec![record("by grpc")]), None).await;
+    assert_eq!((response.status.as_u16(), response.grpc_status()), (200, "0"));
+    assert_eq!(response.header("content-type"), "application/grpc");
+    assert_eq!(response.body, Bytes::from_static(&[0, 0, 0, 0, 0]), "an empty message in its frame");
     assert_eq!(collector.found("by grpc").await, ["by grpc"]);
 }
 
@@ -26,8 +26,8 @@ async fn point_1_logs_are_exported_by_a_unary_grpc_call() {
 async fn point_2_logs_are_posted_to_v1_logs_and_its_aliases() {
     let collector = Harness::start();
     for path in ["/v1/logs", "/otlp/v1/logs"] {
-        let answer = collector.otlp(post(path, &[("content-type", JSON)], ONE_JSON)).await;
-        assert_eq!(answer.status, 200, "{path}");
+        let response = collector.otlp(post(path, &[("content-type", JSON)], ONE_JSON)).await;
+        assert_eq!(response.status, 200, "{path}");
     }
     assert_eq!(collector.found("hello").await.len(), 2);
 }
@@ -40,8 +40,8 @@ async fn point_3_bodies_are_taken_plain_gzipped_and_zstd_compressed_on_both_tran
     for (coding, body) in
         [("identity", message.clone()), ("gzip", gzip(&message)), ("zstd", zstd.clone()), ("GZIP", gzip(&message))]
     {
-        let answer = collector.post(&[("content-type", PROTOBUF), ("content-encoding", coding)], body).await;
-        assert_eq!(answer.status, 200, "{coding}");
+        let response = collector.post(&[("content-type", PROTOBUF), ("content-encoding", coding)], body).await;
+        assert_eq!(response.status, 200, "{coding}");
     }
     for (coding, body) in [("gzip", gzip(&message)), ("zstd", zstd)] {
         assert_eq!(collector.export(&body, Some(coding)).await.grpc_status(), "0", "{coding}");
@@ -53,13 +53,13 @@ async fn point_3_bodies_are_taken_plain_gzipped_and_zstd_compressed_on_both_tran
 async fn point_4_the_content_type_is_parsed_not_compared() {
     let collector = Harness::start();
     for kind in [JSON, "application/json; charset=utf-8", "APPLICATION/JSON", "application/json;charset=UTF-8 "] {
-        let answer = collector.post(&[("content-type", kind)], ONE_JSON).await;
-        assert_eq!(answer.status, 200, "{kind}");
-        assert_eq!(answer.header("content-type"), JSON);
+        let response = collector.post(&[("content-type", kind)], ONE_JSON).await;
+        assert_eq!(response.status, 200, "{kind}");
+        assert_eq!(response.header("content-type"), JSON);
     }
-    let answer =
+    let response =
         collector.post(&[("content-type", "Application/X-Protobuf")], encoded_request(vec![record("x")])).await;
-    assert_eq!((answer.status.as_u16(), answer.header("content-type")), (200, PROTOBUF));
+    assert_eq!((response.status.as_u16(), response.header("content-type")), (200, PROTOBUF));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -73,7 +73,7 @@ async fn point_5_grpc_and_http_share_a_port_by_content_type() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn point_6_an_answer_has_the_type_of_its_request_and_json_when_there_is_none() {
+async fn point_6_a_response_has_the_type_of_its_request_and_json_when_there_is_none() {
     let collector = Harness::start();
     let bad = collector.post(&[("content-type", PROTOBUF)], "not protobuf at all").await;
     assert_eq!((bad.status.as_u16(), bad.header("content-type")), (400, PROTOBUF));
@@ -86,10 +86,10 @@ async fn point_6_an_answer_has_the_type_of_its_request_and_json_when_there_is_no
 #[tokio::test(flavor = "multi_thread")]
 async fn point_7_full_success_has_no_partial_success() {
     let collector = Harness::start();
-    let answer = collector.post(&[("content-type", PROTOBUF)], encoded_request(vec![record("x")])).await;
-    assert_eq!((answer.status.as_u16(), answer.body.len()), (200, 0));
-    let answer = collector.post(&[("content-type", JSON)], ONE_JSON).await;
-    assert_eq!(answer.json(), json!({}));
+    let response = collector.post(&[("content-type", PROTOBUF)], encoded_request(vec![record("x")])).await;
+    assert_eq!((response.status.as_u16(), response.body.len()), (200, 0));
+    let response = collector.post(&[("content-type", JSON)], ONE_JSON).await;
+    assert_eq!(response.json(), json!({}));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -105,8 +105,8 @@ async fn point_8_one_bad_record_is_rejected_alone_with_its_reason() {
     assert_eq!(by_grpc.grpc_status(), "0");
     let json =
         r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"good"}},{"timeUnixNano":"5"}]}]}]}"#;
-    let answer = collector.post(&[("content-type", JSON)], json).await;
-    assert_eq!(answer.json()["partialSuccess"]["rejectedLogRecords"], "1");
+    let response = collector.post(&[("content-type", JSON)], json).await;
+    assert_eq!(response.json()["partialSuccess"]["rejectedLogRecords"], "1");
     assert_eq!(collector.found("first OR third OR bad OR good").await, ["good", "third", "first", "third", "first"]);
     let account = collector.account().await;
     assert_eq!(account["rejected"], json!({ "too_old": 3 }));
@@ -129,22 +129,22 @@ async fn point_10_a_request_over_the_limit_is_too_large_and_not_retried() {
     let long = encoded_request((0..6).map(|_| record(&"x".repeat(900_000))).collect());
     let plain = collector.post(&[("content-type", PROTOBUF)], long.clone()).await;
     let packed = collector.post(&[("content-type", PROTOBUF), ("content-encoding", "gzip")], gzip(&long)).await;
-    for answer in [plain, packed] {
-        assert_eq!((answer.status.as_u16(), answer.header("retry-after")), (413, ""));
+    for response in [plain, packed] {
+        assert_eq!((response.status.as_u16(), response.header("retry-after")), (413, ""));
     }
-    for answer in [collector.export(&long, None).await, collector.export(&gzip(&long), Some("gzip")).await] {
-        assert_eq!((answer.grpc_status(), answer.header("grpc-status-details-bin")), ("8", ""));
+    for response in [collector.export(&long, None).await, collector.export(&gzip(&long), Some("gzip")).await] {
+        assert_eq!((response.grpc_status(), response.header("grpc-status-details-bin")), ("8", ""));
     }
     assert_eq!(collector.account().await["refused"]["too_large"]["requests"], 4);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn point_11_an_answer_stays_small_however_much_is_rejected() {
+async fn point_11_a_response_stays_small_however_much_is_rejected() {
     let collector = Harness::start();
     let bad = |index: usize| LogRecord { time_unix_nano: 1 + index as u64, ..record("") };
-    let answer = collector.post(&[("content-type", PROTOBUF)], encoded_request((0..50_000).map(bad).collect())).await;
-    assert_eq!(answer.protobuf().partial_success.unwrap().rejected_log_records, 50_000);
-    assert!(answer.body.len() < 5_000, "{} bytes", answer.body.len());
+    let response = collector.post(&[("content-type", PROTOBUF)], encoded_request((0..50_000).map(bad).collect())).await;
+    assert_eq!(response.protobuf().partial_success.unwrap().rejected_log_records, 50_000);
+    assert!(response.body.len() < 5_000, "{} bytes", response.body.len());
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -161,9 +161,13 @@ async fn point_12_every_error_carries_a_status_in_the_format_of_the_request() {
         (collector.post(&[("content-type", JSON)], vec![b' '; 65 << 20]).await, 413),
         (collector.otlp_as(None, post("/v1/logs", &[("content-type", JSON)], "{}")).await, 403),
     ];
-    for (answer, want) in cases {
-        assert_eq!(answer.status.as_u16(), want);
-        assert!(answer.json()["message"].as_str().is_some_and(|message| !message.is_empty()), "{:?}", answer.json());
+    for (response, want) in cases {
+        assert_eq!(response.status.as_u16(), want);
+        assert!(
+            response.json()["message"].as_str().is_some_and(|message| !message.is_empty()),
+            "{:?}",
+            response.json()
+        );
     }
     let bad = collector.post(&[("content-type", PROTOBUF)], vec![0xFF; 20]).await;
     let status = codecs::otlp::response::Status::from_protobuf(&bad.body).unwrap();
@@ -197,39 +201,39 @@ fn hopeless() -> Vec<(&'static str, Vec<u8>)> {
 #[tokio::test(flavor = "multi_thread")]
 async fn point_14_no_http_status_asks_for_a_retry_that_cannot_help() {
     let collector = Harness::start();
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for (what, body) in hopeless() {
-        answers.push((what, collector.post(&[("content-type", PROTOBUF)], body).await));
+        responses.push((what, collector.post(&[("content-type", PROTOBUF)], body).await));
     }
     let json = [("content-type", JSON)];
-    answers.push(("no such path", collector.otlp(post("/v1/nothing", &json, "{}")).await));
-    answers.push(("a signal not taken", collector.otlp(post("/v1development/profiles", &json, "{}")).await));
-    answers.push(("no content type", collector.post(&[], "{}").await));
-    answers
+    responses.push(("no such path", collector.otlp(post("/v1/nothing", &json, "{}")).await));
+    responses.push(("a signal not taken", collector.otlp(post("/v1development/profiles", &json, "{}")).await));
+    responses.push(("no content type", collector.post(&[], "{}").await));
+    responses
         .push(("an unknown coding", collector.post(&[("content-type", JSON), ("content-encoding", "br")], "{}").await));
-    answers.push(("no caller", collector.otlp_as(None, post("/v1/logs", &json, "{}")).await));
-    for (what, answer) in answers {
-        assert!(!matches!(answer.status.as_u16(), 429 | 502 | 503 | 504), "{what}: {}", answer.status);
-        assert_eq!(answer.header("retry-after"), "", "{what}");
+    responses.push(("no caller", collector.otlp_as(None, post("/v1/logs", &json, "{}")).await));
+    for (what, response) in responses {
+        assert!(!matches!(response.status.as_u16(), 429 | 502 | 503 | 504), "{what}: {}", response.status);
+        assert_eq!(response.header("retry-after"), "", "{what}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn point_15_no_grpc_code_asks_for_a_retry_that_cannot_help() {
     let collector = Harness::start();
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for (what, body) in hopeless() {
-        answers.push((what, collector.export(&body, None).await));
+        responses.push((what, collector.export(&body, None).await));
     }
     let grpc = [("content-type", "application/grpc")];
-    answers.push(("no such call", collector.otlp(post("/x.Y/Z", &grpc, "")).await));
-    answers.push(("no message", collector.otlp(post(EXPORT, &grpc, "")).await));
-    answers.push(("an unknown coding", collector.export(b"", Some("snappy")).await));
-    answers.push(("no caller", collector.otlp_as(None, post(EXPORT, &grpc, "")).await));
-    for (what, answer) in answers {
-        assert!(!matches!(answer.grpc_status(), "1" | "4" | "10" | "11" | "14" | "15" | "none"), "{what}");
-        if answer.grpc_status() == "8" {
-            assert_eq!(answer.header("grpc-status-details-bin"), "", "{what}: RetryInfo would make it retryable");
+    responses.push(("no such call", collector.otlp(post("/x.Y/Z", &grpc, "")).await));
+    responses.push(("no message", collector.otlp(post(EXPORT, &grpc, "")).await));
+    responses.push(("an unknown coding", collector.export(b"", Some("snappy")).await));
+    responses.push(("no caller", collector.otlp_as(None, post(EXPORT, &grpc, "")).await));
+    for (what, response) in responses {
+        assert!(!matches!(response.grpc_status(), "1" | "4" | "10" | "11" | "14" | "15" | "none"), "{what}");
+        if response.grpc_status() == "8" {
+            assert_eq!(response.header("grpc-status-details-bin"), "", "{what}: RetryInfo would make it retryable");
         }
     }
 }
@@ -240,9 +244,9 @@ async fn point_16_overload_is_retryable_with_a_hint_of_whole_seconds() {
     let big = encoded_request((0..8).map(|_| record(&"filler ".repeat(10_000))).collect());
     let mut refused = None;
     for _ in 0..40 {
-        let answer = collector.post(&[("content-type", PROTOBUF)], big.clone()).await;
-        if answer.status != 200 {
-            refused = Some(answer);
+        let response = collector.post(&[("content-type", PROTOBUF)], big.clone()).await;
+        if response.status != 200 {
+            refused = Some(response);
             break;
         }
     }
@@ -277,8 +281,8 @@ async fn point_18_json_follows_the_mapping_of_otlp() {
         "attributes":[{"key":"big","value":{"intValue":"9007199254740993"}},{"key":"small","value":{"intValue":7}},
                       {"key":"odd","value":{"doubleValue":"NaN"}},{"key":"raw","value":{"bytesValue":"AQI"}}]}]}]}]}"#;
     let now = basics::Clock::now(&service::SystemClock::new()).0.to_string();
-    let answer = collector.post(&[("content-type", JSON)], json.replace("REPLACED", &now)).await;
-    assert_eq!(answer.json(), json!({}));
+    let response = collector.post(&[("content-type", JSON)], json.replace("REPLACED", &now)).await;
+    assert_eq!(response.json(), json!({}));
     let record = collector.record("trace_id:5b8efff798038103d269b633813fc60c").await;
     assert_eq!(record["time_unix_nano"], json!(now));
     assert_eq!((&record["level"], &record["flags"]), (&json!("error"), &json!(1)));
@@ -332,9 +336,9 @@ async fn point_22_a_request_repeated_after_a_lost_answer_is_stored_once() {
     let now = basics::Clock::now(&service::SystemClock::new()).0.cast_unsigned();
     let timed = |body: &str| LogRecord { time_unix_nano: now, ..record(body) };
     let message = encoded_request(vec![timed("repeated"), LogRecord { span_id: vec![1; 3], ..timed("repeated") }]);
-    let answers = [collector.export(&message, None).await, collector.export(&message, None).await];
-    assert_eq!(answers[0].grpc_status(), "0");
-    assert_eq!(answers[0].body, answers[1].body, "the first verdict");
+    let responses = [collector.export(&message, None).await, collector.export(&message, None).await];
+    assert_eq!(responses[0].grpc_status(), "0");
+    assert_eq!(responses[0].body, responses[1].body, "the first verdict");
     // Over HTTP and compressed it is the same request.
     let headers = [("content-type", PROTOBUF), ("content-encoding", "gzip")];
     assert_eq!(collector.post(&headers, gzip(&message)).await.status, 200);
@@ -355,28 +359,28 @@ async fn records_can_be_searched_when_their_sender_hears_yes() {
     for number in 0..200 {
         let json = ONE_JSON.replace("stringValue\":\"", &format!("stringValue\":\"n{number}x "));
         assert_eq!(collector.post(&[("content-type", JSON)], json).await.status, 200);
-        let (_, answer) = collector.get(&format!("/api/v1/logs/search?start=0&q=n{number}x")).await;
-        assert_eq!(answer["records"].as_array().map(Vec::len), Some(1), "request {number}: {answer}");
+        let (_, response) = collector.get(&format!("/api/v1/logs/search?start=0&q=n{number}x")).await;
+        assert_eq!(response["records"].as_array().map(Vec::len), Some(1), "request {number}: {response}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn point_23_an_answer_is_plain_for_clients_that_would_take_it_compressed() {
+async fn point_23_a_response_is_plain_for_clients_that_would_take_it_compressed() {
     let collector = Harness::start();
-    let answer = collector.post(&[("content-type", JSON), ("accept-encoding", "gzip")], ONE_JSON).await;
-    assert_eq!((answer.header("content-encoding"), answer.json()), ("", json!({})));
+    let response = collector.post(&[("content-type", JSON), ("accept-encoding", "gzip")], ONE_JSON).await;
+    assert_eq!((response.header("content-encoding"), response.json()), ("", json!({})));
     let headers = [("content-type", "application/grpc"), ("grpc-accept-encoding", "gzip")];
     let message = encoded_request(vec![record("x")]);
-    let answer = collector.otlp(post(EXPORT, &headers, super::harness::grpc_frame(&message, false))).await;
-    assert_eq!((answer.header("grpc-encoding"), answer.body[0]), ("", 0));
+    let response = collector.otlp(post(EXPORT, &headers, super::harness::grpc_frame(&message, false))).await;
+    assert_eq!((response.header("grpc-encoding"), response.body[0]), ("", 0));
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_payload_in_snake_case_is_not_lost_in_silence() {
     let collector = Harness::start();
     let json = r#"{"resource_logs":[{"scope_logs":[{"log_records":[{"body":{"string_value":"lost?"}}]}]}]}"#;
-    let answer = collector.post(&[("content-type", JSON)], json).await;
-    let warning = answer.json()["partialSuccess"]["errorMessage"].as_str().unwrap_or_default().to_owned();
+    let response = collector.post(&[("content-type", JSON)], json).await;
+    let warning = response.json()["partialSuccess"]["errorMessage"].as_str().unwrap_or_default().to_owned();
     assert!(warning.contains("resource_logs") || warning.contains("resourceLogs"), "{warning:?}");
 }
 

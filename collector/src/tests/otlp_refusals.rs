@@ -27,12 +27,12 @@ async fn by_http(collector: &Harness, protobuf: Vec<u8>, json: &str) -> [Answer;
 
 /// A refusal over HTTP: its status, a Status in the format of the request, a hint exactly when one is due.
 #[track_caller]
-fn check_http(answer: &Answer, status: u16, code: i32, has_hint: bool) -> Status {
-    assert_eq!(answer.status.as_u16(), status);
-    let body = match answer.header("content-type") {
-        PROTOBUF => Status::from_protobuf(&answer.body).unwrap(),
+fn check_http(response: &Answer, status: u16, code: i32, has_hint: bool) -> Status {
+    assert_eq!(response.status.as_u16(), status);
+    let body = match response.header("content-type") {
+        PROTOBUF => Status::from_protobuf(&response.body).unwrap(),
         JSON => {
-            let json = answer.json();
+            let json = response.json();
             Status {
                 code: i32::try_from(json["code"].as_i64().unwrap()).unwrap(),
                 message: json["message"].as_str().unwrap().to_owned(),
@@ -43,7 +43,7 @@ fn check_http(answer: &Answer, status: u16, code: i32, has_hint: bool) -> Status
     };
     assert_eq!(body.code, code, "{body:?}");
     assert!(!body.message.is_empty());
-    let hint = answer.headers.get("retry-after").map(|value| value.to_str().unwrap().parse::<u64>().unwrap());
+    let hint = response.headers.get("retry-after").map(|value| value.to_str().unwrap().parse::<u64>().unwrap());
     assert_eq!(hint.is_some(), has_hint, "Retry-After");
     assert!(hint.is_none_or(|seconds| (1..=5).contains(&seconds)), "{hint:?} seconds");
     body
@@ -51,11 +51,11 @@ fn check_http(answer: &Answer, status: u16, code: i32, has_hint: bool) -> Status
 
 /// A refusal over gRPC: its code, and RetryInfo of at least a second exactly when a retry helps.
 #[track_caller]
-fn check_grpc(answer: &Answer, code: i32, has_hint: bool) -> Option<Status> {
-    assert_eq!((answer.status.as_u16(), answer.header("content-type")), (200, "application/grpc"));
-    assert_eq!(answer.grpc_status(), code.to_string());
-    assert!(!answer.header("grpc-message").is_empty());
-    let details = answer.headers.get("grpc-status-details-bin").map(|value| {
+fn check_grpc(response: &Answer, code: i32, has_hint: bool) -> Option<Status> {
+    assert_eq!((response.status.as_u16(), response.header("content-type")), (200, "application/grpc"));
+    assert_eq!(response.grpc_status(), code.to_string());
+    assert!(!response.header("grpc-message").is_empty());
+    let details = response.headers.get("grpc-status-details-bin").map(|value| {
         let bytes = STANDARD_NO_PAD.decode(value.to_str().unwrap()).unwrap();
         Status::from_protobuf(&bytes).unwrap()
     });
@@ -140,8 +140,8 @@ async fn too_large_on_the_wire_is_final() {
     let long = encoded_request((0..6).map(|_| record(&"x".repeat(900_000))).collect());
     check_grpc(&collector.export(&long, None).await, 8, false);
     let json = format!(r#"{{"x":"{}"}}"#, "x".repeat(5 << 20));
-    for answer in by_http(&collector, long, &json).await {
-        check_http(&answer, 413, 8, false);
+    for response in by_http(&collector, long, &json).await {
+        check_http(&response, 413, 8, false);
     }
     assert_eq!(refused(&collector, "too_large").await, 3);
     assert_eq!(collector.used_memory(), 0);
@@ -154,8 +154,8 @@ async fn more_records_than_a_request_may_hold_are_too_large_and_final() {
     check_grpc(&collector.export(&message, None).await, 8, false);
     let json =
         format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{}]}}]}}]}}"#, vec!["{}"; 262_145].join(","));
-    for answer in by_http(&collector, message, &json).await {
-        assert!(check_http(&answer, 413, 8, false).message.contains("262144 records"));
+    for response in by_http(&collector, message, &json).await {
+        assert!(check_http(&response, 413, 8, false).message.contains("262144 records"));
     }
 }
 
@@ -163,9 +163,9 @@ async fn more_records_than_a_request_may_hold_are_too_large_and_final() {
 async fn an_unknown_content_type_is_415_in_json() {
     let collector = Harness::start();
     for kind in ["text/plain", "application/xml", "application/x-protobuf2", ""] {
-        let answer = collector.post(&[("content-type", kind)], GOOD_JSON).await;
-        check_http(&answer, 415, 3, false);
-        assert_eq!(answer.header("content-type"), JSON, "{kind:?}");
+        let response = collector.post(&[("content-type", kind)], GOOD_JSON).await;
+        check_http(&response, 415, 3, false);
+        assert_eq!(response.header("content-type"), JSON, "{kind:?}");
     }
     check_http(&collector.post(&[], GOOD_JSON).await, 415, 3, false);
     assert_eq!(refused(&collector, "unsupported").await, 5);
@@ -174,13 +174,13 @@ async fn an_unknown_content_type_is_415_in_json() {
 #[tokio::test(flavor = "multi_thread")]
 async fn an_unknown_coding_is_unimplemented_with_the_known_ones_and_415() {
     let collector = Harness::start();
-    let answer = collector.export(b"", Some("snappy")).await;
-    check_grpc(&answer, 12, false);
-    assert_eq!(answer.header("grpc-accept-encoding"), "identity,gzip,zstd");
+    let response = collector.export(b"", Some("snappy")).await;
+    check_grpc(&response, 12, false);
+    assert_eq!(response.header("grpc-accept-encoding"), "identity,gzip,zstd");
     for (kind, coding) in [(PROTOBUF, "br"), (JSON, "snappy"), (JSON, "gzip, gzip")] {
-        let answer = collector.post(&[("content-type", kind), ("content-encoding", coding)], GOOD_JSON).await;
-        check_http(&answer, 415, 3, false);
-        assert_eq!(answer.header("content-type"), kind);
+        let response = collector.post(&[("content-type", kind), ("content-encoding", coding)], GOOD_JSON).await;
+        check_http(&response, 415, 3, false);
+        assert_eq!(response.header("content-type"), kind);
     }
     assert_eq!(refused(&collector, "unsupported").await, 4);
 }
@@ -211,8 +211,8 @@ async fn check_overloaded(collector: &Harness, reason: &str) {
     let message = encoded_request(vec![record(&"pressing ".repeat(8_000))]);
     check_grpc(&collector.export(&message, None).await, 14, true);
     let json = GOOD_JSON.replace("good", &"pressing ".repeat(8_000));
-    for answer in by_http(collector, message, &json).await {
-        check_http(&answer, 503, 14, true);
+    for response in by_http(collector, message, &json).await {
+        check_http(&response, 503, 14, true);
     }
     assert_eq!(refused(collector, reason).await, before + 3);
 }
@@ -222,8 +222,9 @@ async fn a_full_log_is_unavailable_with_a_hint_and_searches_go_on() {
     let collector = Harness::with_wal_budget(4 * MIB);
     fill(&collector).await;
     check_overloaded(&collector, "log_full").await;
-    let answer = collector.post(&[("content-type", JSON)], GOOD_JSON.replace("good", &"pressing ".repeat(8_000))).await;
-    assert!(answer.json()["message"].to_string().contains("raise collector.wal.budget"), "{}", answer.json());
+    let response =
+        collector.post(&[("content-type", JSON)], GOOD_JSON.replace("good", &"pressing ".repeat(8_000))).await;
+    assert!(response.json()["message"].to_string().contains("raise collector.wal.budget"), "{}", response.json());
     let found = collector.found("filler").await;
     assert!(found.len() > 8, "{}", found.len());
 }
@@ -233,9 +234,9 @@ async fn a_full_memory_is_unavailable_with_a_hint_and_searches_go_on() {
     let collector = Harness::with_memory(24 * MIB);
     fill(&collector).await;
     check_overloaded(&collector, "memory").await;
-    let (status, answer) = collector.get("/api/v1/logs/search?q=filler&limit=10&start=0").await;
-    assert_eq!((status.as_u16(), &answer["cut_short"]), (200, &serde_json::Value::Null), "{}", answer["cut_short"]);
-    assert_eq!(answer["records"].as_array().unwrap().len(), 10);
+    let (status, response) = collector.get("/api/v1/logs/search?q=filler&limit=10&start=0").await;
+    assert_eq!((status.as_u16(), &response["cut_short"]), (200, &serde_json::Value::Null), "{}", response["cut_short"]);
+    assert_eq!(response["records"].as_array().unwrap().len(), 10);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -272,13 +273,13 @@ async fn a_tenant_over_its_quota_is_exhausted_with_a_hint_and_another_is_served(
     let message = encoded_request(vec![record(&"x".repeat(3_000))]);
     assert_eq!(collector.export(&message, None).await.grpc_status(), "0");
     check_grpc(&collector.export(&message, None).await, 8, true);
-    for answer in by_http(&collector, message.clone(), GOOD_JSON).await {
-        let status = check_http(&answer, 429, 8, true);
+    for response in by_http(&collector, message.clone(), GOOD_JSON).await {
+        let status = check_http(&response, 429, 8, true);
         assert!(status.message.contains("quota of 1000 bytes a second"), "{}", status.message);
     }
     let other = Caller { tenant: "other".parse().unwrap(), ..caller() };
-    let answer = collector.otlp_as(Some(other), post("/v1/logs", &[("content-type", PROTOBUF)], message)).await;
-    assert_eq!(answer.status, 200);
+    let response = collector.otlp_as(Some(other), post("/v1/logs", &[("content-type", PROTOBUF)], message)).await;
+    assert_eq!(response.status, 200);
     assert_eq!(refused(&collector, "quota").await, 3);
     assert_eq!(collector.account().await["received"], 1);
 }
@@ -297,8 +298,8 @@ async fn who_may_not_send_is_told_so_and_gets_nothing_in() {
         let grpc = collector.otlp_as(caller.clone(), post(EXPORT, &headers, grpc_frame(&message, false))).await;
         check_grpc(&grpc, 7, false);
         for (kind, body) in [(PROTOBUF, message.clone()), (JSON, GOOD_JSON.into())] {
-            let answer = collector.otlp_as(caller.clone(), post("/v1/logs", &[("content-type", kind)], body)).await;
-            check_http(&answer, 403, 7, false);
+            let response = collector.otlp_as(caller.clone(), post("/v1/logs", &[("content-type", kind)], body)).await;
+            check_http(&response, 403, 7, false);
         }
     }
     assert_eq!(collector.found("forbidden OR good").await, [""; 0]);
@@ -314,12 +315,12 @@ async fn who_is_unknown_hears_unauthenticated_and_401() {
     ] {
         for (kind, path) in [(PROTOBUF, "/v1/logs"), (JSON, "/v1/logs"), ("application/grpc", EXPORT)] {
             let (parts, _) = post(path, &[("content-type", kind)], "").into_parts();
-            let answer = super::harness::read(receivers::refuse(&refusal, &parts)).await;
+            let response = super::harness::read(receivers::refuse(&refusal, &parts)).await;
             if path == EXPORT {
-                check_grpc(&answer, code, false);
+                check_grpc(&response, code, false);
             } else {
-                check_http(&answer, http_status, code, false);
-                assert_eq!(answer.header("content-type"), kind);
+                check_http(&response, http_status, code, false);
+                assert_eq!(response.header("content-type"), kind);
             }
         }
     }
@@ -329,13 +330,13 @@ async fn who_is_unknown_hears_unauthenticated_and_401() {
 async fn profiles_hear_that_they_are_not_taken() {
     let collector = Harness::start();
     let headers = [("content-type", "application/grpc")];
-    let answer = collector.otlp(post(PROFILES, &headers, grpc_frame(&[], false))).await;
-    check_grpc(&answer, 12, false);
-    assert!(answer.header("grpc-message").contains("there is no call"), "{}", answer.header("grpc-message"));
+    let response = collector.otlp(post(PROFILES, &headers, grpc_frame(&[], false))).await;
+    check_grpc(&response, 12, false);
+    assert!(response.header("grpc-message").contains("there is no call"), "{}", response.header("grpc-message"));
     for kind in [PROTOBUF, JSON] {
-        let answer = collector.otlp(post("/v1development/profiles", &[("content-type", kind)], "")).await;
-        let status = check_http(&answer, 404, 12, false);
-        assert_eq!(answer.header("content-type"), kind);
+        let response = collector.otlp(post("/v1development/profiles", &[("content-type", kind)], "")).await;
+        let status = check_http(&response, 404, 12, false);
+        assert_eq!(response.header("content-type"), kind);
         assert!(status.message.contains("does not take"), "{}", status.message);
     }
     check_grpc(&collector.otlp(post("/x.Y/Z", &[("content-type", "application/grpc")], "")).await, 12, false);
@@ -348,8 +349,8 @@ async fn a_stranger_learns_nothing_about_files_from_a_refusal() {
     collector.export(&encoded_request(vec![record("x")]), None).await;
     collector.wait_until_stored().await;
     disk.fail_from(disk.call_count(), Fault::Eio);
-    let answer = collector.post(&[("content-type", JSON)], GOOD_JSON).await;
-    let text = String::from_utf8(answer.body.to_vec()).unwrap();
+    let response = collector.post(&[("content-type", JSON)], GOOD_JSON).await;
+    let text = String::from_utf8(response.body.to_vec()).unwrap();
     assert!(!text.contains("/data") && !text.contains(".wal"), "{text}");
     disk.fail_no_more();
 }
@@ -357,7 +358,7 @@ async fn a_stranger_learns_nothing_about_files_from_a_refusal() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_at_the_port_for_telemetry_is_told_what_to_do() {
     let collector = Harness::start();
-    let told = |answer: Answer, status, code| check_http(&answer, status, code, false).message;
+    let told = |response: Answer, status, code| check_http(&response, status, code, false).message;
     let mut visit = post("/", &[], "");
     *visit.method_mut() = http::Method::GET;
     let browser = told(collector.otlp(visit).await, 404, 12);
@@ -383,8 +384,8 @@ mod suite_proofs {
             assert!(message.len() < 100_000);
             check_grpc(&collector.export(&message, Some(coding)).await, 8, false);
             for (kind, body) in [(PROTOBUF, message), (JSON, json)] {
-                let answer = collector.post(&[("content-type", kind), ("content-encoding", coding)], body).await;
-                check_http(&answer, 413, 8, false);
+                let response = collector.post(&[("content-type", kind), ("content-encoding", coding)], body).await;
+                check_http(&response, 413, 8, false);
             }
         }
         assert_eq!((refused(&collector, "too_large").await, collector.used_memory()), (6, 0));

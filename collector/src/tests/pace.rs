@@ -33,8 +33,8 @@ async fn a_sender_waits_while_one_head_is_sealed_and_the_next_is_full() {
         tokio::time::sleep(Duration::from_millis(50)).await;
         collector.seal();
     };
-    let (answer, ()) = tokio::join!(send(&collector, "waited"), sealed_later);
-    assert_eq!(answer.status, 200);
+    let (response, ()) = tokio::join!(send(&collector, "waited"), sealed_later);
+    assert_eq!(response.status, 200);
     assert_eq!(collector.found("waited").await, ["waited"]);
     assert_eq!(collector.account().await["refused"], json!({}));
 }
@@ -42,12 +42,12 @@ async fn a_sender_waits_while_one_head_is_sealed_and_the_next_is_full() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_sender_that_waited_in_vain_is_turned_away_with_a_hint_and_counted() {
     let collector = behind().await;
-    let answer = send(&collector, "too much").await;
-    assert_eq!(answer.status, 503);
-    assert!(answer.headers["retry-after"].to_str().unwrap().parse::<u64>().unwrap() >= 1);
-    let answer = collector.export(&encoded_request(vec![record("too much")]), None).await;
-    assert_eq!(answer.headers["grpc-status"], "14");
-    assert!(answer.headers.contains_key("grpc-status-details-bin"), "a hint when to come back");
+    let response = send(&collector, "too much").await;
+    assert_eq!(response.status, 503);
+    assert!(response.headers["retry-after"].to_str().unwrap().parse::<u64>().unwrap() >= 1);
+    let response = collector.export(&encoded_request(vec![record("too much")]), None).await;
+    assert_eq!(response.headers["grpc-status"], "14");
+    assert!(response.headers.contains_key("grpc-status-details-bin"), "a hint when to come back");
     assert_eq!(collector.account().await["refused"]["store_busy"]["requests"], 2);
     collector.seal();
     assert_eq!(send(&collector, "room again").await.status, 200);

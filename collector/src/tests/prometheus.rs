@@ -44,17 +44,17 @@ pub(super) fn series(labels: &[(&str, &str)], samples: &[(i64, f64)]) -> Vec<u8>
 pub(super) async fn write(collector: &Harness, body: &[u8]) -> (u16, String) {
     let packed = snap::raw::Encoder::new().compress_vec(body).unwrap();
     let headers = [("content-type", "application/x-protobuf"), ("content-encoding", "snappy")];
-    let answer = collector.otlp(post("/api/v1/write", &headers, packed)).await;
-    (answer.status.as_u16(), String::from_utf8_lossy(&answer.body).into_owned())
+    let response = collector.otlp(post("/api/v1/write", &headers, packed)).await;
+    (response.status.as_u16(), String::from_utf8_lossy(&response.body).into_owned())
 }
 
-/// The series of an answer with their values; waits until there are some.
+/// The series of a response with their values; waits until there are some.
 pub(super) async fn ask(collector: &Harness, query: &str) -> Value {
     eventually_async(&format!("{query} finds something"), async || {
-        let (status, answer) =
+        let (status, response) =
             collector.get(&format!("/api/v1/query?query={}", testkit::http_client::percent_encoded(query))).await;
-        assert_eq!(status, 200, "{answer}");
-        let result = &answer["data"]["result"];
+        assert_eq!(status, 200, "{response}");
+        let result = &response["data"]["result"];
         result.as_array().is_some_and(|series| !series.is_empty()).then(|| result.clone())
     })
     .await
@@ -102,8 +102,8 @@ async fn a_bad_sample_is_told_and_costs_no_other() {
     assert!(text.contains("older than the retention"), "{text}");
     assert_eq!(ask(&collector, "count(up)").await[0]["value"][1], "1");
     // No sender is answered with a 429, after which Prometheus drops what it has.
-    let answer = collector.otlp(post("/api/v1/write", &[("content-type", JSON)], "{}")).await;
-    assert_eq!(answer.status, 415);
+    let response = collector.otlp(post("/api/v1/write", &[("content-type", JSON)], "{}")).await;
+    assert_eq!(response.status, 415);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -117,30 +117,30 @@ async fn answers_have_the_frame_that_grafana_reads() {
     }
     ask(&collector, "orders_total{job=\"stock\"}").await;
     let get = async |path: &str| {
-        let (status, answer) = collector.get(path).await;
-        (status.as_u16(), answer)
+        let (status, response) = collector.get(path).await;
+        (status.as_u16(), response)
     };
     let seconds = (now - MINUTE_MS) / 1_000;
-    let (status, answer) = get(&format!(
+    let (status, response) = get(&format!(
         "/api/v1/query_range?query=sum(rate(orders_total%5B2m%5D))&start={seconds}&end={seconds}&step=15"
     ))
     .await;
-    assert_eq!(status, 200, "{answer}");
-    assert_eq!((&answer["status"], &answer["data"]["resultType"]), (&json!("success"), &json!("matrix")));
-    assert_eq!(answer["data"]["result"][0]["metric"], json!({}));
+    assert_eq!(status, 200, "{response}");
+    assert_eq!((&response["status"], &response["data"]["resultType"]), (&json!("success"), &json!("matrix")));
+    assert_eq!(response["data"]["result"][0]["metric"], json!({}));
     let listed = [
         ("/api/v1/label/job/values", json!(["cart", "stock"])),
         ("/api/v1/label/__name__/values", json!(["orders_total"])),
         ("/prometheus/api/v1/labels", json!(["__name__", "job"])),
-        // Grafana's cache ends its questions at the last full hour.
+        // Grafana's cache ends its queries at the last full hour.
         ("/api/v1/label/job/values?start=1&end=2", json!(["cart", "stock"])),
         ("/api/v1/label/job/values?match%5B%5D=orders_total%7Bjob!%3D%22cart%22%7D", json!(["stock"])),
         ("/api/v1/series?match%5B%5D=%7Bjob%3D%22cart%22%7D", json!([{"__name__": "orders_total", "job": "cart"}])),
         ("/api/v1/rules", json!({"groups": []})),
     ];
     for (path, expected) in listed {
-        let (status, answer) = get(path).await;
-        assert_eq!((status, &answer["data"]), (200, &expected), "{path}: {answer}");
+        let (status, response) = get(path).await;
+        assert_eq!((status, &response["data"]), (200, &expected), "{path}: {response}");
     }
     let refused = [
         ("/api/v1/query?query=sum(", 400, "bad_data", "invalid parameter \"query\""),
@@ -150,9 +150,9 @@ async fn answers_have_the_frame_that_grafana_reads() {
         ("/api/v1/series", 400, "bad_data", "match[]"),
     ];
     for (path, expected, kind, text) in refused {
-        let (status, answer) = get(path).await;
-        assert_eq!((status, &answer["errorType"]), (expected, &json!(kind)), "{path}: {answer}");
-        assert!(answer["error"].as_str().unwrap().contains(text), "{path}: {answer}");
+        let (status, response) = get(path).await;
+        assert_eq!((status, &response["errorType"]), (expected, &json!(kind)), "{path}: {response}");
+        assert!(response["error"].as_str().unwrap().contains(text), "{path}: {response}");
     }
 }
 
@@ -166,9 +166,9 @@ async fn a_tenant_that_never_sent_anything_sees_no_series_of_others() {
         ["/api/v1/query?query=up", "/api/v1/series?match%5B%5D=up", "/api/v1/labels", "/api/v1/label/job/values"]
     {
         let stranger = Caller { tenant: "stranger".parse().unwrap(), ..caller() };
-        let (status, answer) = collector.get_as(stranger, path).await;
-        let found = answer["data"].get("result").unwrap_or(&answer["data"]);
-        assert_eq!((status.as_u16(), found), (200, &json!([])), "{path}: {answer}");
+        let (status, response) = collector.get_as(stranger, path).await;
+        let found = response["data"].get("result").unwrap_or(&response["data"]);
+        assert_eq!((status.as_u16(), found), (200, &json!([])), "{path}: {response}");
     }
 }
 

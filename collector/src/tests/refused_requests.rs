@@ -11,9 +11,9 @@ use service::{Caller, ConnectionInfo, Proof, Scope, Scopes};
 const REFUSED: &str = "/api/v1/ingest/refused";
 
 async fn lines(collector: &Harness) -> Vec<Value> {
-    let (status, mut answer) = collector.get(REFUSED).await;
+    let (status, mut response) = collector.get(REFUSED).await;
     assert_eq!(status, 200);
-    answer["refused"].as_array_mut().map(std::mem::take).unwrap()
+    response["refused"].as_array_mut().map(std::mem::take).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -25,17 +25,17 @@ async fn send(
     collector: &Harness,
     records: Vec<LogRecord>,
 ) -> opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceResponse {
-    let answer = collector.post(&[("content-type", PROTOBUF)], encoded_request(records)).await;
-    assert_eq!(answer.status, 200);
-    answer.protobuf()
+    let response = collector.post(&[("content-type", PROTOBUF)], encoded_request(records)).await;
+    assert_eq!(response.status, 200);
+    response.protobuf()
 }
 
 /// Every record as the API shows it, newest first.
 async fn everything(collector: &Harness) -> Vec<Value> {
     collector.wait_until_stored().await;
-    let (status, mut answer) = collector.get("/api/v1/logs/search?start=0&limit=5000").await;
-    assert_eq!((status.as_u16(), &answer["next"]), (200, &Value::Null));
-    answer["records"].as_array_mut().map(std::mem::take).unwrap()
+    let (status, mut response) = collector.get("/api/v1/logs/search?start=0&limit=5000").await;
+    assert_eq!((status.as_u16(), &response["next"]), (200, &Value::Null));
+    response["records"].as_array_mut().map(std::mem::take).unwrap()
 }
 
 /// Requests of every format and coding, with bad records among the good ones.
@@ -49,8 +49,8 @@ async fn send_variously(collector: &Harness) {
         for (coding, packed) in
             [("identity", body.to_vec()), ("gzip", gzip(body)), ("zstd", zstd::encode_all(body, 3).unwrap())]
         {
-            let answer = collector.post(&[("content-type", kind), ("content-encoding", coding)], packed).await;
-            assert_eq!(answer.status, 200, "{kind} {coding}");
+            let response = collector.post(&[("content-type", kind), ("content-encoding", coding)], packed).await;
+            assert_eq!(response.status, 200, "{kind} {coding}");
         }
     }
     let mut message = request(vec![LogRecord { time_unix_nano: days_ago(1), ..record("other scope") }]);
@@ -243,9 +243,9 @@ async fn tenants_find_their_own_again() {
     let collector = Harness::open(collector.stop());
     collector.wait_until_stored().await;
     for name in names {
-        let (_, answer) = collector.get_as(tenant(name), &format!("/api/v1/logs/search?q={}", encoded("of"))).await;
-        assert_eq!(answer["records"].as_array().unwrap().len(), 1);
-        assert_eq!(answer["records"][0]["body"], format!("of {name}"));
+        let (_, response) = collector.get_as(tenant(name), &format!("/api/v1/logs/search?q={}", encoded("of"))).await;
+        assert_eq!(response["records"].as_array().unwrap().len(), 1);
+        assert_eq!(response["records"][0]["body"], format!("of {name}"));
     }
 }
 
@@ -260,8 +260,8 @@ mod suite_proofs {
             // Small requests, whose estimate is the furthest from what they take.
             let body = format!("number {}", taken.load(Ordering::Relaxed));
             let filler = LogRecord { severity_text: "x".repeat(20_000), ..record(&body) };
-            let answer = collector.post(&[("content-type", PROTOBUF)], encoded_request(vec![filler])).await;
-            if answer.status != 200 {
+            let response = collector.post(&[("content-type", PROTOBUF)], encoded_request(vec![filler])).await;
+            if response.status != 200 {
                 break;
             }
             taken.fetch_add(1, Ordering::Relaxed);

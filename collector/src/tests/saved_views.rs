@@ -11,8 +11,8 @@ fn of_tenant(name: &str, scope: Scope) -> Caller {
 }
 
 async fn save(collector: &Harness, view: Value) -> (u16, Value) {
-    let (status, answer) = collector.ask_by_post(VIEWS, &view).await;
-    (status.as_u16(), answer)
+    let (status, response) = collector.ask_by_post(VIEWS, &view).await;
+    (status.as_u16(), response)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -21,9 +21,9 @@ async fn a_view_is_saved_replaced_renamed_and_deleted_for_all_of_a_tenant() {
     let view = |name: &str, path: &str| json!({ "name": name, "path": path });
     let first = view("결제 오류", "/ui/logs?q=level%3Aerror&since=1h");
     assert_eq!(save(&collector, first.clone()).await, (200, json!({ "views": [first] })));
-    let (status, answer) = save(&collector, view("결제 오류", "/ui/traces")).await;
+    let (status, response) = save(&collector, view("결제 오류", "/ui/traces")).await;
     assert_eq!(status, 400);
-    assert!(answer["error"]["message"].as_str().unwrap().contains("replace that view"), "{answer}");
+    assert!(response["error"]["message"].as_str().unwrap().contains("replace that view"), "{response}");
 
     let mut replaced = view("결제 오류", "/ui/traces");
     replaced["replaces"] = json!("결제 오류");
@@ -52,9 +52,9 @@ async fn what_is_no_view_is_refused_with_the_reason() {
         (json!({ "name": "x" }), Value::Null, "missing field `path`"),
         (json!({ "name": "x", "path": "/ui/logs", "colour": "red" }), Value::Null, "unknown field `colour`"),
     ] {
-        let (status, answer) = save(&collector, body).await;
-        assert_eq!((status, &answer["error"]["parameter"]), (400, &parameter), "{answer}");
-        assert!(answer["error"]["message"].as_str().unwrap().contains(want), "{answer}");
+        let (status, response) = save(&collector, body).await;
+        assert_eq!((status, &response["error"]["parameter"]), (400, &parameter), "{response}");
+        assert!(response["error"]["message"].as_str().unwrap().contains(want), "{response}");
     }
     let as_text = collector.post_as(caller(), VIEWS, "text/plain", "{}".to_owned()).await;
     assert_eq!(as_text.0, 400, "a form of another page cannot save one");

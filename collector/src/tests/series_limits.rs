@@ -3,7 +3,7 @@
 use super::harness::{Harness, JSON, Setup, post};
 use super::prometheus::{ask, now_ms, series, write};
 use basics::{GIB, MIB};
-use live_series::FleetSettings;
+use live_series::LiveSeriesSettings;
 use pipeline::{AccountView, Telemetry};
 use serde_json::{Value, json};
 use std::ops::Range;
@@ -51,9 +51,9 @@ impl Form {
             }
         };
         let body = json!({ "resourceMetrics": [{ "scopeMetrics": [{ "metrics": [metric] }] }] }).to_string();
-        let answer = collector.otlp(post("/v1/metrics", &[("content-type", JSON)], body)).await;
-        assert_eq!(answer.status, 200, "{:?}", answer.body);
-        answer.json()["partialSuccess"]["rejectedDataPoints"].as_str().map_or(0, |count| count.parse().unwrap())
+        let response = collector.otlp(post("/v1/metrics", &[("content-type", JSON)], body)).await;
+        assert_eq!(response.status, 200, "{:?}", response.body);
+        response.json()["partialSuccess"]["rejectedDataPoints"].as_str().map_or(0, |count| count.parse().unwrap())
     }
 
     /// The sum of the newest values in the history.
@@ -73,7 +73,7 @@ async fn stored_and_dropped(collector: &Harness) -> (u64, u64) {
 }
 
 fn with_series_max(series_max: u32, setup: Setup) -> Setup {
-    Setup { metrics: FleetSettings { series_max, ..FleetSettings::default() }, ..setup }
+    Setup { metrics: LiveSeriesSettings { series_max, ..LiveSeriesSettings::default() }, ..setup }
 }
 
 #[tokio::test(flavor = "multi_thread")]

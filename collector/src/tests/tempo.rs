@@ -1,4 +1,4 @@
-//! Tempo's API gives the answers of our own.
+//! Tempo's API gives the responses of our own.
 
 use super::harness::{encoded, read};
 use super::traces_as_sent::{CLIENT, SERVER, Sender, each, trace_id};
@@ -23,17 +23,17 @@ async fn shop() -> Sender {
             { "key": "app/cached", "value": { "boolValue": number == 7 } },
         ]);
         let callee = if number.is_multiple_of(2) { "pay" } else { "stock" };
-        let mut answer =
+        let mut response =
             with(sender.span(callee, SERVER, (number, 3, 2), start + 2, millis - 4), "attributes", &attributes);
         if fails {
             let kind = json!([{ "key": "exception.type", "value": { "stringValue": "Timeout" } }]);
-            answer["status"] = json!({ "code": 2, "message": "too late" });
-            answer["events"] =
-                json!([{ "timeUnixNano": answer["startTimeUnixNano"], "name": "exception", "attributes": kind }]);
-            answer["links"] = json!([{ "traceId": trace_id(1), "spanId": "0000000000000001" }]);
+            response["status"] = json!({ "code": 2, "message": "too late" });
+            response["events"] =
+                json!([{ "timeUnixNano": response["startTimeUnixNano"], "name": "exception", "attributes": kind }]);
+            response["links"] = json!([{ "traceId": trace_id(1), "spanId": "0000000000000001" }]);
         }
         let call = with(sender.span("shop", CLIENT, (number, 2, 1), start + 1, millis - 2), "name", &json!("call"));
-        [sender.span("shop", SERVER, (number, 1, 0), start, millis), call, answer]
+        [sender.span("shop", SERVER, (number, 1, 0), start, millis), call, response]
     };
     sender.send(&(1..=40).flat_map(trace).collect::<Vec<_>>()).await;
     sender
@@ -146,9 +146,9 @@ struct TraceById {
 async fn a_trace_comes_as_protobuf_and_as_json_in_both_versions() {
     let shop = shop().await;
     let protobuf = async |path: &str| {
-        let answer = read(shop.collector.get_with(path, "accept", "application/protobuf").await).await;
-        assert_eq!((answer.status.as_u16(), answer.header("content-type")), (200, "application/protobuf"));
-        answer.body
+        let response = read(shop.collector.get_with(path, "accept", "application/protobuf").await).await;
+        assert_eq!((response.status.as_u16(), response.header("content-type")), (200, "application/protobuf"));
+        response.body
     };
     let check = async || {
         let ours = shop.get("/api/v1/traces/a").await;
@@ -236,7 +236,7 @@ async fn the_connection_is_tested_and_what_is_not_understood_leads_to_our_own_se
         ("search?tags=a".to_owned(), "name=value"),
         ("search?start=yesterday".to_owned(), "seconds"),
     ] {
-        let (status, answer) = sender.collector.get(&format!("/tempo/api/{target}")).await;
-        assert!(status == 400 && answer["error"]["message"].as_str().unwrap().contains(part), "{target}: {answer}");
+        let (status, response) = sender.collector.get(&format!("/tempo/api/{target}")).await;
+        assert!(status == 400 && response["error"]["message"].as_str().unwrap().contains(part), "{target}: {response}");
     }
 }

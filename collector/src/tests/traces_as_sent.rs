@@ -52,9 +52,9 @@ impl Sender {
     }
 
     pub(super) async fn get(&self, target: &str) -> Value {
-        let (status, answer) = self.collector.get(target).await;
-        assert_eq!(status, 200, "{target}: {answer}");
-        answer
+        let (status, response) = self.collector.get(target).await;
+        assert_eq!(status, 200, "{target}: {response}");
+        response
     }
 
     /// Checks with the spans in memory, then in parts.
@@ -73,9 +73,10 @@ pub(super) fn each(list: &Value, pointer: &str) -> Value {
 #[tokio::test(flavor = "multi_thread")]
 async fn every_api_shows_copies_once_and_a_shared_id_as_two_spans() {
     let sender = Sender::start();
-    let (call, answer) = (sender.span("shop", CLIENT, (1, 1, 0), 0, 90), sender.span("pay", SERVER, (1, 1, 0), 5, 80));
-    sender.send(&[call, answer.clone()]).await;
-    sender.send(&[answer, sender.span("pay", CLIENT, (1, 2, 1), 10, 20)]).await;
+    let (call, response) =
+        (sender.span("shop", CLIENT, (1, 1, 0), 0, 90), sender.span("pay", SERVER, (1, 1, 0), 5, 80));
+    sender.send(&[call, response.clone()]).await;
+    sender.send(&[response, sender.span("pay", CLIENT, (1, 2, 1), 10, 20)]).await;
     let id = trace_id(1);
     let check = async || {
         let native = sender.get(&format!("/api/v1/traces/{id}")).await;

@@ -59,7 +59,7 @@ pub async fn purge_above(budget_bytes: u64, shutdown: Shutdown) {
         mi_option_set(PURGE_DELAY, step.delay_ms);
         SHORT_CHECKS.fetch_add(u64::from(step.delay_ms == 0), Ordering::Relaxed);
         if step.collects {
-            basics::carry_on(tokio::task::spawn_blocking(|| mi_collect(true)).await, "the next round tries again");
+            basics::ignore_error(tokio::task::spawn_blocking(|| mi_collect(true)).await, "the next round tries again");
             rule.note_collected(resident_bytes().unwrap_or(0));
         }
         tokio::select! {

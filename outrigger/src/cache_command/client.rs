@@ -14,7 +14,7 @@ const CACHE_PROXY: ServiceKind = ServiceKind {
     url_examples: super::URL_DEFAULT,
     scopes: "cache",
     // The longest string that a cache holds, with its escapes.
-    answer_bytes_max: 1024 * 1024 * 1024,
+    response_bytes_max: 1024 * 1024 * 1024,
 };
 /// Longest line of a streamed answer.
 const LINE_BYTES_MAX: usize = 64 * 1024;
@@ -27,7 +27,7 @@ impl CacheClient {
         Endpoint::new(&CACHE_PROXY, connection).map(CacheClient)
     }
 
-    /// Sends parameters to a path, and returns the answer if the request succeeded.
+    /// Sends parameters to a path, and returns the response if the request succeeded.
     pub(super) async fn ask(&self, path: &str, body: &Value) -> Result<Value, Failure> {
         let response = self.0.post(path, body.to_string()).await?;
         self.0.json(self.0.accepted(response).await?).await

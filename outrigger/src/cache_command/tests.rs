@@ -14,8 +14,8 @@ fn the_state_of_a_cache_is_read_at_a_glance() {
 
 #[test]
 fn a_key_cannot_write_to_the_terminal_what_it_likes() {
-    let answer = json!({ "keys": [{ "key": "a\u{1b}[2J", "type": "string", "frequency": 7, "bytes": 10 }] });
-    assert!(!hot_text(&answer).contains('\u{1b}'));
+    let response = json!({ "keys": [{ "key": "a\u{1b}[2J", "type": "string", "frequency": 7, "bytes": 10 }] });
+    assert!(!hot_text(&response).contains('\u{1b}'));
 }
 
 #[test]

@@ -9,7 +9,7 @@ fn checked(text: &str) -> Result<String, Failure> {
 }
 
 #[test]
-fn a_mistake_in_a_rule_fails_the_check_and_a_warning_does_not() {
+fn an_error_in_a_rule_fails_the_check_and_a_warning_does_not() {
     let rule = |rest| format!("groups: [{{ name: g, rules: [{{ alert: A, expr: up, {rest} }}] }}]");
     assert!(checked(&rule("for: 1m, labels: { now: '{{ $value }}' }")).unwrap().contains("may never fire"));
     let failure = checked(&rule("for: soon")).unwrap_err();

@@ -1,20 +1,20 @@
 use super::*;
-use service::config::{Mistakes, default_yaml, parse};
+use service::config::{ValidationErrors, default_yaml, parse};
 
 fn env(name: &str) -> Option<String> {
     (name == "PORT").then(|| "14317".to_owned())
 }
 
-fn read(text: &str) -> Result<OutriggerConfig, Mistakes> {
+fn read(text: &str) -> Result<OutriggerConfig, ValidationErrors> {
     parse("outrigger.yaml", text, &env)
 }
 
-/// Holds the mistakes of a text against beginnings of lines.
+/// Holds the errors of a text against beginnings of lines.
 #[track_caller]
 fn check(text: &str, wanted: &[&str]) {
-    let mistakes = read(text).expect_err("the text has mistakes").to_string();
-    let found: Vec<&str> = mistakes.lines().collect();
-    assert_eq!(found.len(), wanted.len(), "{mistakes}");
+    let errors = read(text).expect_err("the text has mistakes").to_string();
+    let found: Vec<&str> = errors.lines().collect();
+    assert_eq!(found.len(), wanted.len(), "{errors}");
     for (found, wanted) in found.iter().zip(wanted) {
         assert!(found.starts_with(wanted), "{wanted:?} does not begin {found:?}");
     }
@@ -23,7 +23,7 @@ fn check(text: &str, wanted: &[&str]) {
 #[test]
 fn the_printed_defaults_are_the_defaults() {
     let text = default_yaml::<OutriggerConfig>();
-    let config = read(&text).unwrap_or_else(|mistakes| panic!("{mistakes}\nin\n{text}"));
+    let config = read(&text).unwrap_or_else(|errors| panic!("{errors}\nin\n{text}"));
     let as_json = |config: &OutriggerConfig| serde_json::to_value(config).unwrap();
     assert_eq!(as_json(&config), as_json(&OutriggerConfig::default()), "{text}");
     for key in
@@ -47,14 +47,14 @@ fn a_file_of_every_section_is_read() {
          telemetry: {{ self_logs: false, log: {{ level: warn, format: json }} }}\n\
          collector:\n  otlp: {{ grpc: {{ listen: \"0.0.0.0:${{env:PORT}}\" }}, request_size: 8MiB }}\n  wal: {{ budget: 8GiB }}\n"
     );
-    let config = read(&text).unwrap_or_else(|mistakes| panic!("{mistakes}"));
+    let config = read(&text).unwrap_or_else(|errors| panic!("{errors}"));
     assert_eq!(config.memory.budget, MemorySize::Bytes(2 << 30));
     assert_eq!(config.collector.otlp.grpc.listen.to_string(), "0.0.0.0:14317");
     assert!(config.has_credentials() && !config.telemetry.self_logs);
 }
 
 #[test]
-fn twelve_mistakes_of_different_kinds_are_reported_at_once_each_with_its_place() {
+fn twelve_errors_of_different_kinds_are_reported_at_once_each_with_its_place() {
     let text = "\
 data_dir: ''
 memory: { budget: 1MiB }
@@ -95,15 +95,15 @@ collector:
 #[test]
 fn a_listener_that_is_open_to_the_network_is_refused_with_the_line_to_add() {
     let text = "collector:\n  otlp:\n    grpc: { listen: \"0.0.0.0:4317\" }\n  http: { listen: \"[::]:7070\" }\n";
-    let mistakes = read(text).unwrap_err().to_string();
-    let lines: Vec<&str> = mistakes.lines().collect();
-    assert_eq!(lines.len(), 2, "{mistakes}");
+    let errors = read(text).unwrap_err().to_string();
+    let lines: Vec<&str> = errors.lines().collect();
+    assert_eq!(lines.len(), 2, "{errors}");
     assert!(
         lines[0].starts_with("outrigger.yaml:3:13: collector.otlp.grpc.listen: 0.0.0.0:4317 can be reached"),
-        "{mistakes}"
+        "{errors}"
     );
-    assert!(lines[0].contains("security: { token_file: /etc/outrigger/tokens.yaml }"), "{mistakes}");
-    assert!(lines[1].contains("collector.http.listen") && lines[1].contains("127.0.0.1:7070, or"), "{mistakes}");
+    assert!(lines[0].contains("security: { token_file: /etc/outrigger/tokens.yaml }"), "{errors}");
+    assert!(lines[1].contains("collector.http.listen") && lines[1].contains("127.0.0.1:7070, or"), "{errors}");
 }
 
 #[test]
@@ -135,7 +135,7 @@ fn halves_of_pairs_are_refused() {
 }
 
 #[test]
-fn quotas_are_off_until_they_are_set_and_mistakes_in_them_are_told() {
+fn quotas_are_off_until_they_are_set_and_errors_in_them_are_told() {
     assert!(default_yaml::<OutriggerConfig>().contains("    tenants: {}\n"));
     let text = "\
 collector:
@@ -143,7 +143,7 @@ collector:
     each_tenant: { bytes_per_second: 1MiB }
     tenants: { shop: { records_per_second: 500, burst_records: 5000 }, gateway: {}, bank: }
 ";
-    let quotas = read(text).unwrap_or_else(|mistakes| panic!("{mistakes}")).collector.quotas;
+    let quotas = read(text).unwrap_or_else(|errors| panic!("{errors}")).collector.quotas;
     assert_eq!(quotas.each_tenant.bytes_per_second.map(|size| size.0), Some(MIB));
     assert_eq!(quotas.tenants["shop"].burst_records, Some(5_000));
     assert!(quotas.tenants["gateway"].bytes_per_second.is_none() && quotas.tenants["bank"].burst_bytes.is_none());
@@ -208,8 +208,8 @@ fn a_retention_rule_behind_a_wildcard_for_all_is_refused() {
         ("services: [shop, '*']", "levels: [error]"),
         ("resource: { shard: '*' }", "resource: { shard: 7, audit: true }"),
     ] {
-        let mistakes = read(&text(first, second)).unwrap_err().to_string();
-        assert!(mistakes.contains("retention_rules[0] matches all its records first"), "{mistakes}");
+        let errors = read(&text(first, second)).unwrap_err().to_string();
+        assert!(errors.contains("retention_rules[0] matches all its records first"), "{errors}");
     }
     assert!(read(&text("services: ['*'], levels: [debug]", "services: [audit]")).is_ok());
     let config = read(&text("resource: { shard: 7, audit: true }", "services: ['*']")).unwrap();
@@ -222,8 +222,8 @@ fn an_external_url_without_a_scheme_and_a_pattern_of_resource_labels_are_refused
         ("rules: { external_url: 'outrigger.example:7070' }", "such as https://outrigger.example"),
         ("metrics: { resource_labels: [service.name, 'k8s.*'] }", "resource_labels[1]"),
     ] {
-        let mistakes = read(&format!("collector: {{ {section} }}")).unwrap_err().to_string();
-        assert!(mistakes.contains(expected), "{mistakes}");
+        let errors = read(&format!("collector: {{ {section} }}")).unwrap_err().to_string();
+        assert!(errors.contains(expected), "{errors}");
     }
     read("collector: { rules: { external_url: 'https://example.org/outrigger/' } }").unwrap();
 }

@@ -79,7 +79,7 @@ fn cannot(to: &Path, error: &io::Error) -> Failure {
 fn warn_of_evicted(collector_dir: &Path, place: &str) {
     let disk: Arc<dyn Disk> = Arc::new(OsDisk);
     let evicted = Telemetry::ALL.into_iter().filter_map(|signal| {
-        basics::carry_on(
+        basics::ignore_error(
             collector::evicted_parts(&disk, collector_dir, signal),
             "`data check` reports a damaged manifest",
         )
@@ -128,7 +128,7 @@ fn write_directory(entries: &[files::Entry], to: &Path) -> Result<(), Failure> {
         files::sync(&to.join(".."))
     };
     write().map_err(|error| {
-        basics::carry_on(fs::remove_dir_all(to), "the error is reported, and names the directory");
+        basics::ignore_error(fs::remove_dir_all(to), "the error is reported, and names the directory");
         cannot(to, &error)
     })
 }

@@ -63,7 +63,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     }
     let unpacked = dir.join(BACKUPS).join("restoring");
     let restored = unpack(&mut *input, &unpacked).and_then(|contents| Ok((contents, install(&unpacked, &dir)?)));
-    basics::carry_on(fs::remove_dir_all(&unpacked), "the next restore empties it");
+    basics::ignore_error(fs::remove_dir_all(&unpacked), "the next restore empties it");
     let (contents, replaced) = restored.map_err(failed)?;
     let replaced = replaced.map(|path| format!("; the earlier data is in {}", path.display())).unwrap_or_default();
     crate::print(&format!("restored into {}: {contents}{replaced}\n", dir.display()))

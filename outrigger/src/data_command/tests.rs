@@ -36,7 +36,7 @@ fn a_disk_that_does_not_answer_is_no_damage() {
 }
 
 #[test]
-fn a_directory_without_data_is_fine_and_one_that_is_missing_is_a_mistake() {
+fn a_directory_without_data_is_fine_and_one_that_is_missing_is_an_error() {
     let dir = tempfile::tempdir().unwrap();
     let args = |dir: PathBuf| CheckDataArgs { dir: Some(dir), config: ConfigArgs { config: None } };
     assert!(check(&args(dir.path().to_owned())).is_ok());

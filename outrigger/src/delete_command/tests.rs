@@ -34,7 +34,7 @@ fn the_request_says_what_the_words_say() {
 }
 
 #[test]
-fn a_count_that_is_too_low_is_no_answer() {
+fn a_count_that_is_too_low_is_no_response() {
     let dry_run = |fields| response(completed(json!({ "deleted": 0, "dry_run": true }), fields));
     let whole = dry_run(json!({ "matched": 3, "oldest": TIME, "newest": "2026-12-22T11:00:00Z" }));
     assert_eq!(

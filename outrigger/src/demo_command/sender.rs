@@ -15,10 +15,10 @@ const OTLP_RECEIVER: ServiceKind = ServiceKind {
     url_option: "--otlp",
     url_examples: super::OTLP_DEFAULT,
     scopes: "ingest,query",
-    answer_bytes_max: 1024 * 1024,
+    response_bytes_max: 1024 * 1024,
 };
 /// How long one request is retried before it counts as refused.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// The default pause before a retry, and the longest one.
 const PAUSE: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
@@ -76,7 +76,7 @@ impl Sender {
             return Ok(Counts::default());
         }
         let body = Bytes::from(body.to_string());
-        let patience = Instant::now() + PATIENCE;
+        let timeout = Instant::now() + TIMEOUT;
         loop {
             let response = self.0.post(path.text(), body.clone()).await?;
             let (status, pause) = (response.status(), pause(response.headers()));
@@ -86,7 +86,7 @@ impl Sender {
                     return Ok(Counts { taken: count - refused, refused });
                 }
                 StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => {
-                    if Instant::now() + pause > patience {
+                    if Instant::now() + pause > timeout {
                         return Ok(Counts { taken: 0, refused: count });
                     }
                     sleep(pause).await;
@@ -103,8 +103,8 @@ impl Sender {
 }
 
 /// How many records of a request the server rejected. 64-bit integers are strings in OTLP/JSON.
-fn rejected(path: Path, answer: &Value) -> u64 {
-    let count = &answer["partialSuccess"][path.rejected()];
+fn rejected(path: Path, response: &Value) -> u64 {
+    let count = &response["partialSuccess"][path.rejected()];
     count.as_u64().or_else(|| count.as_str()?.parse().ok()).unwrap_or(0)
 }
 

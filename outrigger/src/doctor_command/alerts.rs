@@ -15,7 +15,7 @@ use serde_json::Value;
 const RULES_SHOWN_MAX: usize = 10;
 
 /// Leaves out what the collector does not answer, or the token may not read.
-pub(super) async fn look(config: &OutriggerConfig, connection: &Connection) -> Vec<Finding> {
+pub(super) async fn check(config: &OutriggerConfig, connection: &Connection) -> Vec<Finding> {
     let warnings = Credentials::open(config).map(|credentials| config.collector.rules.warnings(&credentials.auth));
     let mut found: Vec<_> = warnings.unwrap_or_default().into_iter().map(|what| Finding::weak(what, "")).collect();
     let rules = get(connection, "/api/v1/rules", &[("exclude_alerts", "true".to_owned())], "").await;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use serde_json::Value;
 
 /// Nothing when no collector answers, or its readiness does not mention the bucket.
-pub(super) async fn look(connection: &Connection) -> Vec<Finding> {
+pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
     let readiness = readiness(connection).await.unwrap_or_default();
     let reason = ["waiting_for", "degraded"].iter().find_map(|section| readiness[section]["bucket"].as_str());
     let advice = "check the store and the way to it; the collector catches up by itself, and `outrigger_unpublished_bytes` shows how far";

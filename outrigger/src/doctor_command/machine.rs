@@ -19,7 +19,7 @@ const FILES_LEAST: u64 = 4_096;
 const FREE_LEAST: u64 = 5 * GIB;
 const CONNECT_DEADLINE: Duration = Duration::from_secs(2);
 
-pub(super) fn look(config: &OutriggerConfig) -> Vec<Finding> {
+pub(super) fn check(config: &OutriggerConfig) -> Vec<Finding> {
     let memory = service::machine::memory_bytes();
     let budget = config.memory.budget.bytes(memory);
     let processors = std::thread::available_parallelism().map_or(0, usize::from);
@@ -88,7 +88,10 @@ fn sync_time(dir: &Path) -> io::Result<Duration> {
         Ok(times[SYNCS / 2])
     };
     let time = timed();
-    basics::carry_on(OsDisk.remove_file(&path), "it is only a few kilobytes, and its name shows where it came from");
+    basics::ignore_error(
+        OsDisk.remove_file(&path),
+        "it is only a few kilobytes, and its name shows where it came from",
+    );
     time
 }
 

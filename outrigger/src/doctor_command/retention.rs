@@ -8,7 +8,7 @@ use crate::traces_command::get;
 use api_types::ingestion::{IngestPage, Retention};
 
 /// One line for each rule, in the order in which they apply. None when no collector answers.
-pub(super) async fn look(connection: &Connection) -> Vec<Finding> {
+pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
     let Ok(IngestPage { retention, .. }) = get(connection, "/api/v1/ingest", &[], "").await.and_then(decode) else {
         return Vec::new();
     };

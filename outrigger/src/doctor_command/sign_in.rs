@@ -5,7 +5,7 @@ use crate::config::OutriggerConfig;
 use service::escape::escaped;
 
 /// Finds nothing without `collector.sign_in.oidc`.
-pub(super) async fn look(config: &OutriggerConfig) -> Vec<Finding> {
+pub(super) async fn check(config: &OutriggerConfig) -> Vec<Finding> {
     let Some(oidc) = &config.collector.sign_in.oidc else { return Vec::new() };
     let (name, mut found) = (oidc.shown_name(), Vec::new());
     match collector::probe_provider(oidc).await {

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 /// An event loop that has stalled for more seconds than this is reported.
 const STALL_REPORTED_S: f64 = 0.5;
 
-pub(super) async fn look(connection: &Connection, since: &str) -> Vec<Finding> {
+pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> {
     let all = match counts(connection, "/api/v1/logs/query", since).await {
         Ok(all) => all,
         Err(problem) => {
@@ -78,10 +78,10 @@ async fn advice(connection: &Connection, since: &str) -> Vec<Finding> {
 /// Finds senders whose SDK has hit its cardinality limit.
 async fn overflow(connection: &Connection) -> Vec<Finding> {
     let query = "count by (job) ({otel_metric_overflow=\"true\"})";
-    let Ok(answer) = get(connection, "/api/v1/query", &[("query", query.to_owned())], query).await else {
+    let Ok(response) = get(connection, "/api/v1/query", &[("query", query.to_owned())], query).await else {
         return Vec::new();
     };
-    let jobs = list(&answer["data"], "result")
+    let jobs = list(&response["data"], "result")
         .iter()
         .map(|series| escaped(series["metric"]["job"].as_str().unwrap_or("a service")));
     let finding = |job| {
@@ -98,8 +98,8 @@ async fn stalls(connection: &Connection, since: &str) -> Vec<Finding> {
     let query =
         format!("sum by (job, loop) (increase(outrigger_event_loop_stall_seconds_sum[{since}])) > {STALL_REPORTED_S}");
     let own = Connection { tenant: Some("_self".to_owned()), ..connection.clone() };
-    let Ok(answer) = get(&own, "/api/v1/query", &[("query", query.clone())], &query).await else { return Vec::new() };
-    list(&answer["data"], "result").iter().map(|series| stall(series, since)).collect()
+    let Ok(response) = get(&own, "/api/v1/query", &[("query", query.clone())], &query).await else { return Vec::new() };
+    list(&response["data"], "result").iter().map(|series| stall(series, since)).collect()
 }
 
 fn stall(series: &Value, since: &str) -> Finding {

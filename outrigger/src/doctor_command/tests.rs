@@ -24,7 +24,7 @@ fn a_backend_that_does_not_answer_is_told_without_its_password() {
 fn a_disk_is_timed_and_left_as_it_was() {
     let dir = tempfile::tempdir().unwrap();
     let config = OutriggerConfig { data_dir: dir.path().join("not/there/yet"), ..OutriggerConfig::default() };
-    let found = machine::look(&config);
+    let found = machine::check(&config);
     assert!(found.iter().any(|finding| finding.what.contains("a sync takes")), "{found:?}");
     assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
 }

@@ -33,7 +33,7 @@ struct Line {
     link: String,
 }
 
-/// A side of an answer, and the collector that it came from.
+/// A side of a response, and the collector that it came from.
 pub(crate) type Source<'a> = (&'a Side, &'a Connection);
 
 fn plain(text: &str) -> String {
@@ -41,9 +41,9 @@ fn plain(text: &str) -> String {
     escaped(text).replace("##[", "# #[").replace("##vso[", "# #vso[")
 }
 
-/// The answer as a line of JSON in which the runner of a CI job finds no command.
-pub(crate) fn json(answer: &Value) -> String {
-    json_line(answer, true).replace('#', "\\u0023")
+/// The response as a line of JSON in which the runner of a CI job finds no command.
+pub(crate) fn json(response: &Value) -> String {
+    json_line(response, true).replace('#', "\\u0023")
 }
 
 impl Report {

@@ -22,7 +22,7 @@ pub(crate) const COLLECTOR: ServiceKind = ServiceKind {
     url_examples: "http://127.0.0.1:7070, https://collector.example:7070",
     scopes: "query",
     // 5,000 records of 64 KiB are beyond any use in a terminal.
-    answer_bytes_max: 256 * 1024 * 1024,
+    response_bytes_max: 256 * 1024 * 1024,
 };
 
 /// A client for one path of a collector's API.
@@ -112,7 +112,7 @@ impl ApiClient {
         self.ask(&body, call.query).await.and_then(decode).map(page_of)
     }
 
-    /// Sends parameters, and returns the answer if the request succeeded.
+    /// Sends parameters, and returns the response if the request succeeded.
     pub(crate) async fn ask(&self, body: &Value, query: &str) -> Result<Value, Failure> {
         let response = self.endpoint.post(&self.path, body.to_string()).await?;
         self.endpoint.json(self.accepted(response, query).await?).await
@@ -123,7 +123,7 @@ impl ApiClient {
         self.start_get(query).await.map(Response::into_body)
     }
 
-    /// Returns the answer to a request whose parameters are in the path.
+    /// Returns the response to a request whose parameters are in the path.
     pub(crate) async fn get(&self, query: &str) -> Result<Value, Failure> {
         self.endpoint.json(self.start_get(query).await?).await
     }
@@ -142,8 +142,8 @@ impl ApiClient {
     }
 
     /// Turns a refusal into a message, with a mark under the place in the query that the collector names.
-    fn refusal(&self, status: StatusCode, answer: &Value, query: &str) -> Failure {
-        if is_of_otlp(answer) {
+    fn refusal(&self, status: StatusCode, response: &Value, query: &str) -> Failure {
+        if is_of_otlp(response) {
             let (host, scheme) = (self.endpoint.host(), self.endpoint.url().split(':').next().unwrap_or("http"));
             return Failure::usage(format!(
                 "{host} takes OTLP and answers no searches ({})\n  searches are answered where the collector has \
@@ -151,19 +151,19 @@ impl ApiClient {
                 status.as_u16()
             ));
         }
-        let error = ErrorBody::deserialize(answer).map(|body| (body.error.span, body.error.suggestion));
+        let error = ErrorBody::deserialize(response).map(|body| (body.error.span, body.error.suggestion));
         let (span, suggestion) = error.unwrap_or_default();
         let mut more = span.map(|span| marked(query, span.start, span.end)).unwrap_or_default();
         if let Some(suggestion) = &suggestion {
             more.push_str(&format!("\n  did you mean: {}", escaped(suggestion)));
         }
-        self.endpoint.refusal(status, answer, &more)
+        self.endpoint.refusal(status, response, &more)
     }
 }
 
 /// The OTLP ports answer in the form of a gRPC status.
-fn is_of_otlp(answer: &Value) -> bool {
-    answer["code"].is_u64() && answer["message"].is_string() && answer["error"].is_null()
+fn is_of_otlp(response: &Value) -> bool {
+    response["code"].is_u64() && response["message"].is_string() && response["error"].is_null()
 }
 
 fn page_of(SearchResponse { records, summary }: SearchResponse) -> Page {

@@ -140,7 +140,7 @@ pub(super) fn is_replaying(page: &Page) -> bool {
     page.cut_short.as_deref() == Some("replaying")
 }
 
-/// What an answer lacks, and what helps; `None` when it is complete.
+/// What a response lacks, and what helps; `None` when it is complete.
 pub(crate) fn incomplete_text(completeness: &Completeness) -> Option<String> {
     Some(cut_short_text(completeness.reason()?, &completeness.missing))
 }

@@ -18,7 +18,7 @@ fn args(words: &[&str]) -> LogsArgs {
 }
 
 /// Gives these answers in turn, the last one again and again, and tells what it was asked.
-fn collector(answers: Vec<&'static str>) -> (SocketAddr, Receiver<serde_json::Value>) {
+fn collector(responses: Vec<&'static str>) -> (SocketAddr, Receiver<serde_json::Value>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let (sender, asked) = sync_channel(100);
@@ -35,14 +35,14 @@ fn collector(answers: Vec<&'static str>) -> (SocketAddr, Receiver<serde_json::Va
             }
             let mut body = vec![0; length];
             reader.read_exact(&mut body).unwrap();
-            let text = answers[number.min(answers.len() - 1)];
-            let answer =
+            let text = responses[number.min(responses.len() - 1)];
+            let response =
                 format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{text}", text.len());
-            // Before the answer, because the client may check as soon as it has it.
+            // Before the response, because the client may check as soon as it has it.
             if sender.try_send(serde_json::from_slice(&body).unwrap()).is_err() {
                 return;
             }
-            reader.get_mut().write_all(answer.as_bytes()).unwrap();
+            reader.get_mut().write_all(response.as_bytes()).unwrap();
         }
     });
     (address, asked)
@@ -58,8 +58,8 @@ fn no_records_are_only_asked_for_before_following() {
     }
 }
 
-async fn fetched(answers: Vec<&'static str>, limit: usize) -> (Page, Vec<serde_json::Value>) {
-    let (address, asked) = collector(answers);
+async fn fetched(responses: Vec<&'static str>, limit: usize) -> (Page, Vec<serde_json::Value>) {
+    let (address, asked) = collector(responses);
     let client = ApiClient::new(&Connection { url: format!("http://{address}"), ..Connection::default() }).unwrap();
     let page = tokio::time::timeout(testkit::DEADLINE, fetch(&client, &args(&[]), limit)).await;
     let page = page.expect("no asking without end").map_err(|failure| failure.message).unwrap();

@@ -22,10 +22,10 @@ pub(super) fn percentiles_query(query: &str) -> String {
     format!("histogram_quantiles({named}, '{SHARE_LABEL}', {})", SHARES.join(", "))
 }
 
-/// `percentiles` is the answer to [`percentiles_query`]. Empty if `answer` has no histograms.
-pub(super) fn drawn(answer: &Value, percentiles: &Value, columns: usize) -> String {
+/// `percentiles` is the response to [`percentiles_query`]. Empty if `answer` has no histograms.
+pub(super) fn drawn(response: &Value, percentiles: &Value, columns: usize) -> String {
     let (mut lines, mut rows) = (Vec::<Line>::new(), Vec::new());
-    let all: Vec<&Value> = list(&answer["data"], "result").iter().filter(|series| is_one(series)).collect();
+    let all: Vec<&Value> = list(&response["data"], "result").iter().filter(|series| is_one(series)).collect();
     let shared = shared_labels(&all);
     for series in all.into_iter().take(SERIES_MAX) {
         let Some(last) = list(series, "histograms").last() else { continue };

@@ -5,8 +5,9 @@ use serde_json::json;
 fn a_curve_has_its_scale_its_times_and_its_figures() {
     let values: Vec<_> =
         (0..60).map(|minute| json!([1_800_000_000 + minute * 60, (minute * 20).to_string()])).collect();
-    let answer = json!({ "data": { "result": [{ "metric": { "__name__": "up", "job": "shop" }, "values": values }] } });
-    let text = drawn(&answer, 80);
+    let response =
+        json!({ "data": { "result": [{ "metric": { "__name__": "up", "job": "shop" }, "values": values }] } });
+    let text = drawn(&response, 80);
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[0].trim_start().starts_with("1200 "), "{text}");
     assert!(lines[12].trim_start().starts_with("0 "), "{text}");
@@ -38,8 +39,8 @@ fn a_scale_has_round_numbers() {
 #[test]
 fn a_curve_is_one_line_but_where_values_are_missing() {
     let values = [0, 1, 2, 6, 7, 8].map(|minute| json!([minute * 60, "1"]));
-    let answer = json!({ "data": { "result": [{ "metric": {}, "values": values }] } });
-    let text = drawn(&answer, 60);
+    let response = json!({ "data": { "result": [{ "metric": {}, "values": values }] } });
+    let text = drawn(&response, 60);
     let curve = text.lines().next().unwrap();
     let curve: Vec<char> = curve.chars().skip(10).collect();
     assert_eq!(curve.len(), 50, "{text}");
@@ -50,15 +51,15 @@ fn a_curve_is_one_line_but_where_values_are_missing() {
 
 #[test]
 fn a_label_cannot_move_the_cursor() {
-    let answer = json!({ "data": { "result": [{ "metric": { "a": "\u{1b}[2J" }, "values": [[1, "1"]] }] } });
-    assert!(!drawn(&answer, 80).contains('\u{1b}'));
+    let response = json!({ "data": { "result": [{ "metric": { "a": "\u{1b}[2J" }, "values": [[1, "1"]] }] } });
+    assert!(!drawn(&response, 80).contains('\u{1b}'));
 }
 
 #[test]
 fn a_histogram_is_drawn_by_its_percentiles_and_listed_with_its_last_value() {
     let histograms = |count: &str| json!([[0, { "count": "1", "sum": "1" }], [60, { "count": count, "sum": "4.5" }]]);
     let series = |job: &str, count: &str| json!({ "metric": { "job": job }, "histograms": histograms(count) });
-    let answer = json!({ "data": { "result": [series("busy", "30"), series("idle", "0")] } });
+    let response = json!({ "data": { "result": [series("busy", "30"), series("idle", "0")] } });
     let percentile = |job: &str, share: &str, last: &str| json!({ "metric": { "job": job, "__quantile__": share }, "values": [[0, "1"], [60, last]] });
     let result = [
         percentile("idle", "0.5", "NaN"),
@@ -66,8 +67,8 @@ fn a_histogram_is_drawn_by_its_percentiles_and_listed_with_its_last_value() {
         percentile("busy", "0.5", "0.1"),
         percentile("busy", "0.95", "2"),
     ];
-    assert_eq!(drawn(&answer, 80), "");
-    let text = super::histograms::drawn(&answer, &json!({ "data": { "result": result } }), 80);
+    assert_eq!(drawn(&response, 80), "");
+    let text = super::histograms::drawn(&response, &json!({ "data": { "result": result } }), 80);
     let lines: Vec<String> = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
     assert!(lines[1].starts_with("3 "), "{text}");
     let want =

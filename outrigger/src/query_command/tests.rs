@@ -9,8 +9,8 @@ fn check(answer: Value, columns: Option<usize>, want: &[&str]) {
 
 #[test]
 fn a_table_is_aligned_with_numbers_at_the_right() {
-    let answer = json!({ "columns": ["service", "n"], "rows": [["shop", 12], [null, 3]] });
-    check(answer, None, &["service   n", "shop     12", "-         3"]);
+    let response = json!({ "columns": ["service", "n"], "rows": [["shop", 12], [null, 3]] });
+    check(response, None, &["service   n", "shop     12", "-         3"]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ const QUEUE_BRIDGE: ServiceKind = ServiceKind {
     url_examples: super::URL_DEFAULT,
     scopes: "queue",
     // More than a full page of messages in base64.
-    answer_bytes_max: 64 * 1024 * 1024,
+    response_bytes_max: 64 * 1024 * 1024,
 };
 const PREFIX: &str = "/api/v1/queue";
 
@@ -43,7 +43,7 @@ impl QueueClient {
         Endpoint::new(&QUEUE_BRIDGE, connection).map(QueueClient)
     }
 
-    /// Sends a request, and returns the answer if it succeeded.
+    /// Sends a request, and returns the response if it succeeded.
     pub(super) async fn call(&self, call: Call<'_>) -> Result<Value, Failure> {
         let mut request = self.0.request(call.method, &format!("{PREFIX}{}", call.path));
         for (name, text) in call.headers {

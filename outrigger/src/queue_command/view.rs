@@ -6,9 +6,9 @@ use serde_json::Value;
 /// Longest error text of a dead letter in a table.
 const ERROR_CHARACTERS_MAX: usize = 80;
 
-/// A list in an answer; empty when there is none.
-pub(super) fn list<'a>(answer: &'a Value, name: &str) -> &'a [Value] {
-    answer[name].as_array().map(Vec::as_slice).unwrap_or_default()
+/// A list in a response; empty when there is none.
+pub(super) fn list<'a>(response: &'a Value, name: &str) -> &'a [Value] {
+    response[name].as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
 /// A text, escaped for a terminal.

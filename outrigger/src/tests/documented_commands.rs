@@ -41,7 +41,7 @@ fn every_command_line_of_the_documentation_parses() {
     let paths = FOLDERS.iter().flat_map(|folder| fs::read_dir(root.join(folder)).unwrap());
     let pages = paths.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_some_and(|end| end == "md"));
     let mut parsed_count = 0;
-    let mut mistakes = Vec::new();
+    let mut errors = Vec::new();
     for page in pages {
         for words in scripts(&fs::read_to_string(&page).unwrap()).flat_map(shell_commands) {
             let words: Vec<&String> = words.iter().skip_while(|word| word.contains('=') || *word == "sudo").collect();
@@ -49,12 +49,12 @@ fn every_command_line_of_the_documentation_parses() {
                 continue;
             }
             match CommandLine::try_parse_from(&words) {
-                Err(error) if error.use_stderr() => mistakes.push(format!("{}: {words:?}\n{error}", page.display())),
+                Err(error) if error.use_stderr() => errors.push(format!("{}: {words:?}\n{error}", page.display())),
                 Ok(_) | Err(_) => parsed_count += 1,
             }
         }
     }
-    assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
     assert!(parsed_count >= 80, "only {parsed_count} command lines were found");
 }
 

@@ -85,10 +85,10 @@ fn names_of_operation(document: &Value, operation: &Value) -> BTreeSet<String> {
     let parameters = items(&operation["parameters"]).filter(|parameter| parameter["in"] != "path");
     let mut names: BTreeSet<String> =
         parameters.map(|parameter| format!("?{}", parameter["name"].as_str().unwrap())).collect();
-    let answers = members(&operation["responses"])
-        .map(|(status, answer)| (if status.starts_with('2') { "answer" } else { "error" }, answer));
+    let responses = members(&operation["responses"])
+        .map(|(status, response)| (if status.starts_with('2') { "answer" } else { "error" }, response));
     let mut fields = Fields { document, followed: Vec::new(), found: &mut names };
-    for (place, message) in answers.chain([("body", &operation["requestBody"])]) {
+    for (place, message) in responses.chain([("body", &operation["requestBody"])]) {
         members(&message["content"]).for_each(|(_, content)| fields.add(place, &content["schema"]));
     }
     names

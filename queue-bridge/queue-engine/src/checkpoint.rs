@@ -29,7 +29,7 @@ use crate::part::{Part, PartWriter, path_of};
 use crate::snapshot;
 use crate::state::{QueueState, Remains};
 use crate::state_file::{self, Positions};
-use basics::carry_on;
+use basics::ignore_error;
 use parking_lot::Mutex;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -114,8 +114,8 @@ impl Engine {
         drop(remains);
         self.limit_ids();
         // A log that refuses them may need this very checkpoint.
-        carry_on(self.store_clocks(), "the next maintenance pass retries");
-        carry_on(self.end_expired(&mut maintenance), "the next maintenance pass retries");
+        ignore_error(self.store_clocks(), "the next maintenance pass retries");
+        ignore_error(self.end_expired(&mut maintenance), "the next maintenance pass retries");
         if let Ok(free) = self.shared.disk.free_bytes(&self.shared.settings.dir) {
             self.shared.is_disk_full.store(free < FREE_BYTES_MIN, Ordering::Relaxed);
         }
@@ -273,7 +273,7 @@ impl Engine {
 
     fn remove_begun(&self, begun: &[PathBuf]) {
         for path in begun {
-            carry_on(self.shared.disk.remove_file(path), "the next start removes it");
+            ignore_error(self.shared.disk.remove_file(path), "the next start removes it");
         }
     }
 
@@ -330,9 +330,9 @@ impl Engine {
             match name {
                 Some(name) => {
                     let moved = disk.create_dir_all(&kept).and_then(|()| disk.rename(&path, &name));
-                    carry_on(moved, "the next start removes it, and says so");
+                    ignore_error(moved, "the next start removes it, and says so");
                 }
-                None => drop(carry_on(disk.remove_file(&path), "the next start removes it")),
+                None => drop(ignore_error(disk.remove_file(&path), "the next start removes it")),
             }
         }
     }
@@ -355,7 +355,7 @@ impl EngineShared {
     fn mark(self: &Arc<Self>, state: &mut QueueState) -> Result<Mark, QueueError> {
         let (sender, receiver) = sync_channel(1);
         let done = Box::new(move |outcome: Result<Position, WalError>| {
-            carry_on(sender.send(outcome).map_err(|_| "gone"), "the checkpoint was given up");
+            ignore_error(sender.send(outcome).map_err(|_| "gone"), "the checkpoint was given up");
         });
         self.log(state, NewEntry { kind: ENTRY_MARK, slices: Vec::new() }, done)?;
         Ok(receiver)

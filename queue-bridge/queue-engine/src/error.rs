@@ -45,7 +45,7 @@ pub enum QueueError {
     Full {
         /// Bytes stored.
         used_bytes: u64,
-        /// The ceiling.
+        /// The limit.
         limit_bytes: u64,
         /// The setting that raises it.
         key: &'static str,

@@ -13,7 +13,7 @@ use crate::limits::{CHANGED_AT_ONCE, CHUNKS_EXPIRED_AT_ONCE, ID_BYTES, IDS_PER_T
 use crate::pull::release_key;
 use crate::shares::fair_cut;
 use crate::state::QueueState;
-use basics::{TenantName, carry_on};
+use basics::{TenantName, ignore_error};
 use std::collections::{BTreeSet, HashMap};
 
 /// Subscriptions scanned per call. The next call resumes after them.
@@ -39,7 +39,7 @@ impl Engine {
             for subscription in found {
                 while self.end_expired_of(subscription, now)? >= CHANGED_AT_ONCE {}
                 for cause in Cause::ALL {
-                    carry_on(self.end_deferred_of(subscription, cause, now), "the next maintenance pass retries");
+                    ignore_error(self.end_deferred_of(subscription, cause, now), "the next maintenance pass retries");
                 }
             }
             maintenance.expiry_from = next.unwrap_or(0);

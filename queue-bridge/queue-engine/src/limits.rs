@@ -1,4 +1,4 @@
-//! Ceilings of the queue engine, and what happens at each of them.
+//! Limits of the queue engine, and what happens at each of them.
 
 use basics::{KIB, MIB};
 use std::time::Duration;
@@ -22,20 +22,20 @@ pub const FIELD_BYTES_MAX: usize = 1024;
 pub const NAME_BYTES_MAX: usize = 128;
 
 /// What a topic or a subscription counts against [`crate::EngineSettings::table_bytes_max`], without its filter and note. Most of it
-/// is for its metrics. At the ceiling a new one is refused.
+/// is for its metrics. At the limit a new one is refused.
 pub const DEFINITION_BYTES: u64 = 8 * KIB;
-/// What an open message counts. At the ceiling the subscriptions of a tenant that is beyond its share hand out no new messages.
+/// What an open message counts. At the limit the subscriptions of a tenant that is beyond its share hand out no new messages.
 pub const OPEN_MESSAGE_BYTES: u64 = 256;
-/// What an idempotency key counts. At the ceiling the tenants and topics with the most keys forget their oldest early.
+/// What an idempotency key counts. At the limit the tenants and topics with the most keys forget their oldest early.
 pub const ID_BYTES: u64 = 160;
 /// Largest size of each of these three tables, however much memory there is: every checkpoint writes them.
 pub const TABLE_BYTES_MAX: u64 = 512 * MIB;
 /// The last fraction of the disk space and of the memory for recent messages, reserved for tenants that hold little.
 pub const SPARE_SHARE: u64 = 16;
-/// Subscriptions of one topic. At the ceiling a new one is refused.
+/// Subscriptions of one topic. At the limit a new one is refused.
 pub const SUBSCRIPTIONS_PER_TOPIC_MAX: usize = 100;
 /// Open messages of one subscription: in flight, waiting, dead. A chunk of deferred messages counts as one, and so does
-/// an ordering key that has some. At the ceiling the subscription hands out no new message until some are settled or deleted.
+/// an ordering key that has some. At the limit the subscription hands out no new message until some are settled or deleted.
 pub const OPEN_PER_SUBSCRIPTION_MAX: usize = 100_000;
 /// The fraction of the limits on open messages from which delayed and blocked messages are deferred instead of opened.
 pub const WAITING_SHARE: u64 = 4;
@@ -58,7 +58,7 @@ pub const NOTE_BYTES_MAX: usize = 4 * 1024;
 
 /// How long an idempotency key is remembered.
 pub const IDS_WINDOW: Duration = Duration::from_secs(600);
-/// Idempotency keys that are remembered of one topic. At the ceiling the oldest are forgotten before their time.
+/// Idempotency keys that are remembered of one topic. At the limit the oldest are forgotten before their time.
 pub const IDS_PER_TOPIC_MAX: usize = 200_000;
 
 /// Messages of one pull.

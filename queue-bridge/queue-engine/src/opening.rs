@@ -12,7 +12,7 @@ use crate::message::Message;
 use crate::settings::EngineSettings;
 use crate::state::QueueState;
 use crate::state_file::{self, Positions};
-use basics::{Clock, Disk, MemoryBudget, carry_on};
+use basics::{Clock, Disk, MemoryBudget, ignore_error};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet};
@@ -166,7 +166,7 @@ fn compare_parts(state: &QueueState, disk: &dyn Disk, dir: &Path) -> Result<Vec<
         named.insert(name);
     }
     for name in files.keys().filter(|name| !named.contains(**name)) {
-        carry_on(disk.remove_file(&dir.join(name)), "it is harmless, and a later start removes it");
+        ignore_error(disk.remove_file(&dir.join(name)), "it is harmless, and a later start removes it");
     }
     Ok(damaged)
 }

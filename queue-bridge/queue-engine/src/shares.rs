@@ -1,7 +1,7 @@
-//! Ceilings that tenants share, so that one tenant at a ceiling does not stop the others.
+//! Limits that tenants share, so that one tenant at a limit does not stop the others.
 //!
-//! Always true: a tenant may use an equal share of a ceiling, whatever the others hold. Nothing is taken away from those that came
-//! first, so the total can exceed the ceiling: by half with two tenants, and it stays below three times with ten.
+//! Always true: a tenant may use an equal share of a limit, whatever the others hold. Nothing is taken away from those that came
+//! first, so the total can exceed the limit: by half with two tenants, and it stays below three times with ten.
 
 use basics::TenantName;
 use std::collections::HashMap;

@@ -34,7 +34,7 @@ pub struct SubscriptionCounts {
     pub dead_expired: DeadExpired,
 }
 
-/// Dead letters that were given up, by the ceiling that they were beyond.
+/// Dead letters that were given up, by the limit that they were beyond.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DeadExpired {
     /// Older than the subscription keeps them.

@@ -143,7 +143,7 @@ impl Inbound<'_> {
             if has_ended {
                 // If we cancelled the consumer, everything it delivered has been stored, so the order is preserved.
                 let closed = within("close a channel", channel.close(200, "OK".into())).await;
-                basics::carry_on(closed, "it has done its work");
+                basics::ignore_error(closed, "it has done its work");
                 return better.map(Some).ok_or(RouteError::Cancelled);
             }
             let wanted = prefetch_for(largest);

@@ -92,7 +92,7 @@ pub(super) async fn retake(routes: &BrokerRoutes, queue: &str) -> Result<u64, Ro
     let connection = connect(&routes.config.url, "outrigger retake").await?;
     let outcome = retake_over(&connection, routes, queue).await;
     let closed = tokio::time::timeout(super::CLOSE_DEADLINE, connection.close(200, "OK".into())).await;
-    basics::carry_on(closed, "the broker notices by its heartbeat");
+    basics::ignore_error(closed, "the broker notices by its heartbeat");
     outcome
 }
 

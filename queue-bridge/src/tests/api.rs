@@ -26,9 +26,9 @@ fn an_order_is_published_pulled_and_settled() {
 fn a_percent_encoded_topic_is_the_same_topic_and_ids_are_version_7_uuids() {
     let bridge = Harness::new();
     for (sequence, topic) in [(1, "orders"), (2, "%6frders")] {
-        let answer = bridge.request("POST", &format!("/api/v1/queue/topics/{topic}/messages"), &[], b"x");
-        assert_eq!((answer.status, answer.header("content-type")), (201, Some("application/json")));
-        let stored = answer.json().unwrap();
+        let response = bridge.request("POST", &format!("/api/v1/queue/topics/{topic}/messages"), &[], b"x");
+        assert_eq!((response.status, response.header("content-type")), (201, Some("application/json")));
+        let stored = response.json().unwrap();
         assert_eq!(stored["sequence"], sequence);
         let groups: Vec<&str> = stored["id"].as_str().unwrap().split('-').collect();
         assert_eq!(groups.iter().map(|group| group.len()).collect::<Vec<_>>(), [8, 4, 4, 4, 12]);
@@ -104,14 +104,14 @@ fn a_bad_message_of_a_batch_is_refused_alone() {
     let long = "x".repeat(2_000);
     let messages = json!({ "messages": [{ "data": 1 }, { "data": 2, "ordering_key": long }, { "data": 3 }] });
     let path = "/api/v1/queue/topics/orders/messages/batch";
-    let answer = bridge.request("POST", path, &[], messages.to_string().as_bytes()).json().unwrap();
-    let results = &answer["results"];
+    let response = bridge.request("POST", path, &[], messages.to_string().as_bytes()).json().unwrap();
+    let results = &response["results"];
     assert_eq!((&results[0]["sequence"], &results[2]["sequence"]), (&json!(1), &json!(2)));
-    assert_eq!(results[1]["error"]["class"], "invalid", "{answer}");
+    assert_eq!(results[1]["error"]["class"], "invalid", "{response}");
 }
 
 #[test]
-fn a_mistake_of_the_caller_is_told_with_what_to_do() {
+fn an_error_of_the_caller_is_told_with_what_to_do() {
     let bridge = Harness::new();
     bridge.publish(&[], "a");
     let of_topic = "/api/v1/queue/topics/orders";
@@ -129,14 +129,18 @@ fn a_mistake_of_the_caller_is_told_with_what_to_do() {
         ("GET", "/messages?limit=0", vec![], "", 400, "from 1 to 1000"),
         ("DELETE", "/messages", vec![], "", 400, "does not take that method"),
     ] {
-        let answer = bridge.request(method, &format!("{of_topic}{path}"), &headers, body.as_bytes());
-        let message = answer.json().unwrap()["error"]["message"].as_str().unwrap_or_default().to_owned();
-        assert!(answer.status == status && message.contains(wanted), "{method} {path}: {} {message}", answer.status);
+        let response = bridge.request(method, &format!("{of_topic}{path}"), &headers, body.as_bytes());
+        let message = response.json().unwrap()["error"]["message"].as_str().unwrap_or_default().to_owned();
+        assert!(
+            response.status == status && message.contains(wanted),
+            "{method} {path}: {} {message}",
+            response.status
+        );
     }
     for path in ["/", "/topics/orders/messages"] {
-        let answer = bridge.request("POST", path, &[], b"x");
-        let code = &answer.json().unwrap()["error"]["code"];
-        assert_eq!((answer.status, code), (404, &json!("page_not_found")), "{path}");
+        let response = bridge.request("POST", path, &[], b"x");
+        let code = &response.json().unwrap()["error"]["code"];
+        assert_eq!((response.status, code), (404, &json!("page_not_found")), "{path}");
     }
     let missing = bridge.request("GET", "/api/v1/queue/topics/none", &[], &[]);
     assert_eq!((missing.status, &missing.json().unwrap()["error"]["code"]), (404, &json!("topic_not_found")));
@@ -145,8 +149,8 @@ fn a_mistake_of_the_caller_is_told_with_what_to_do() {
 #[test]
 fn a_message_that_is_too_large_is_refused_and_the_connection_lives() {
     let bridge = Harness::new();
-    let answer = bridge.publish(&[], &"x".repeat(17 << 20));
-    assert_eq!((answer.status, &answer.json().unwrap()["error"]["class"]), (413, &json!("too_large")));
+    let response = bridge.publish(&[], &"x".repeat(17 << 20));
+    assert_eq!((response.status, &response.json().unwrap()["error"]["class"]), (413, &json!("too_large")));
     assert_eq!(bridge.publish(&[], "small").status, 201);
 }
 
@@ -231,9 +235,9 @@ fn a_setting_that_is_not_named_stays_as_it_is() {
     let bridge = Harness::new();
     let put = |path: &str, body: Value| {
         let path = format!("/api/v1/queue/topics/orders{path}");
-        let answer = bridge.request("PUT", &path, &[], body.to_string().as_bytes());
-        assert_eq!(answer.status, 200, "{}", answer.text());
-        answer.json().unwrap()
+        let response = bridge.request("PUT", &path, &[], body.to_string().as_bytes());
+        assert_eq!(response.status, 200, "{}", response.text());
+        response.json().unwrap()
     };
     // A subscription makes its topic, as a pull does.
     let filter = json!({ "exact": { "type": "order.paid" } });
@@ -253,8 +257,8 @@ fn sending_a_dead_letter_back_says_that_its_time_to_live_is_removed() {
     bridge.publish(&[("outrigger-ttl", "1h")], "a");
     let message = bridge.pull(json!({})).remove(0);
     assert_eq!(bridge.settle(&message, "reject"), "done");
-    let answer = bridge.ask("/dead-letters/redrive", json!({ "all": true }));
-    assert_eq!(answer, json!({ "count": 1, "ttl_removed": 1 }));
+    let response = bridge.ask("/dead-letters/redrive", json!({ "all": true }));
+    assert_eq!(response, json!({ "count": 1, "ttl_removed": 1 }));
     assert_eq!(bridge.pull(json!({}))[0]["data"], "a");
 }
 
@@ -293,8 +297,8 @@ fn a_receipt_of_another_replica_is_refused_and_one_from_before_a_restart_is_not(
         bridge.publish(&[], "order");
         bridge.pull(json!({})).remove(0)
     });
-    let answer = other.ask("/settle", json!([{ "receipt": foreign["receipt"], "action": "ack" }]));
-    let result = &answer["results"][0];
-    assert!(result["result"] == "foreign_receipt" && result["error"]["message"].is_string(), "{answer}");
+    let response = other.ask("/settle", json!([{ "receipt": foreign["receipt"], "action": "ack" }]));
+    let result = &response["results"][0];
+    assert!(result["result"] == "foreign_receipt" && result["error"]["message"].is_string(), "{response}");
     assert_eq!(other.restarted().settle(&own, "ack"), "done");
 }

@@ -49,8 +49,8 @@ fn a_batch_of_events_is_stored_as_one_message_each() {
     let event =
         |id: &str| json!({ "specversion": "1.0", "id": id, "source": "/shop", "type": "t", "data_base64": "AAE=" });
     let batch = ("content-type", "application/cloudevents-batch+json");
-    let answer = bridge.publish(&[batch], &json!([event("1"), event("2"), event("1")]).to_string()).json().unwrap();
-    assert_eq!((&answer["results"][1]["sequence"], &answer["results"][2]["duplicate"]), (&json!(2), &json!(true)));
+    let response = bridge.publish(&[batch], &json!([event("1"), event("2"), event("1")]).to_string()).json().unwrap();
+    assert_eq!((&response["results"][1]["sequence"], &response["results"][2]["duplicate"]), (&json!(2), &json!(true)));
     assert_eq!(bridge.pull(json!({}))[0]["data_base64"], "AAE=");
 }
 

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 use tempfile::TempDir;
 use testkit::DEADLINE;
-use testkit::http_client::{HttpAnswer, HttpConnection};
+use testkit::http_client::{HttpConnection, HttpResponse};
 use tokio::runtime::Runtime;
 
 pub(super) struct Harness {
@@ -71,7 +71,7 @@ impl Harness {
         }
     }
 
-    pub(super) fn request(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> HttpAnswer {
+    pub(super) fn request(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &[u8]) -> HttpResponse {
         HttpConnection::connect(self.address, DEADLINE).unwrap().request(method, path, headers, body).unwrap()
     }
 
@@ -82,7 +82,7 @@ impl Harness {
     }
 
     /// Publishes to `orders`.
-    pub(super) fn publish(&self, headers: &[(&str, &str)], body: &str) -> HttpAnswer {
+    pub(super) fn publish(&self, headers: &[(&str, &str)], body: &str) -> HttpResponse {
         self.request("POST", "/api/v1/queue/topics/orders/messages", headers, body.as_bytes())
     }
 
@@ -92,9 +92,9 @@ impl Harness {
         let path = format!("/api/v1/queue/topics/orders/subscriptions/billing{what}");
         let method = if body.is_null() { "GET" } else { "POST" };
         let text = if body.is_null() { String::new() } else { body.to_string() };
-        let answer = self.request(method, &path, &[], text.as_bytes());
-        assert_eq!(answer.status, 200, "{}", answer.text());
-        answer.json().unwrap()
+        let response = self.request(method, &path, &[], text.as_bytes());
+        assert_eq!(response.status, 200, "{}", response.text());
+        response.json().unwrap()
     }
 
     /// The messages of a pull.

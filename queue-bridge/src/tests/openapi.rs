@@ -3,7 +3,7 @@
 use super::harness::Harness;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
-use testkit::openapi::{mistakes, resolved};
+use testkit::openapi::{errors, resolved};
 
 const TOPIC: &str = "/api/v1/queue/topics/{topic}";
 const SUBSCRIPTION: &str = "/api/v1/queue/topics/{topic}/subscriptions/{subscription}";
@@ -42,7 +42,7 @@ fn check(bridge: &Harness, document: &Value, (method, path): (&str, &str), body:
     let content = contents.find(|content| content.get("example").is_some());
     let text = content.map_or_else(String::new, |content| {
         let body = body.unwrap_or(&content["example"]);
-        assert_eq!(mistakes(document, &content["schema"], body, &place), [""; 0]);
+        assert_eq!(errors(document, &content["schema"], body, &place), [""; 0]);
         body.to_string()
     });
     let target = path.replace("{topic}", "orders").replace("{subscription}", "billing");
@@ -53,7 +53,7 @@ fn check(bridge: &Harness, document: &Value, (method, path): (&str, &str), body:
     assert!(response.is_object(), "{place} does not declare {status}");
     match &response["content"]["application/json"]["schema"] {
         Value::Null => assert_eq!(answer.text(), "", "{place}"),
-        schema => assert_eq!(mistakes(document, schema, &answer.json().unwrap(), &place), [""; 0]),
+        schema => assert_eq!(errors(document, schema, &answer.json().unwrap(), &place), [""; 0]),
     }
 }
 
@@ -78,7 +78,7 @@ fn every_operation_of_the_document_answers_as_it_says() {
     let nowhere = bridge.request("GET", "/api/v1/queue/nothing", &[], &[]);
     assert_eq!(nowhere.status, 404);
     let schema = &document["components"]["schemas"]["Error"];
-    assert_eq!(mistakes(&document, schema, &nowhere.json().unwrap(), "an error"), [""; 0]);
+    assert_eq!(errors(&document, schema, &nowhere.json().unwrap(), "an error"), [""; 0]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Webhooks: what they are sent, and what becomes of a message by their answer.
+//! Webhooks: what they are sent, and what becomes of a message by their response.
 
 use super::harness::Harness;
 use crate::QueueBridgeConfig;
@@ -25,21 +25,21 @@ impl Received {
 }
 
 /// A service that answers each request with the next of these answers, and the last of them from then on.
-fn service(answers: &'static [&'static str]) -> (SocketAddr, Receiver<Received>) {
-    let mut rest = answers.iter();
-    service_with(move |_| rest.next().or(answers.last()).unwrap())
+fn service(responses: &'static [&'static str]) -> (SocketAddr, Receiver<Received>) {
+    let mut rest = responses.iter();
+    service_with(move |_| rest.next().or(responses.last()).unwrap())
 }
 
 /// A service that answers each request as `answer` says.
 fn service_with(
-    mut answer: impl FnMut(&Received) -> &'static str + Send + 'static,
+    mut response: impl FnMut(&Received) -> &'static str + Send + 'static,
 ) -> (SocketAddr, Receiver<Received>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
     let (sender, receiver) = sync_channel(10_000);
     std::thread::spawn(move || {
         for stream in listener.incoming() {
-            if answer_one(stream.unwrap(), &mut answer, &sender).is_none() {
+            if answer_one(stream.unwrap(), &mut response, &sender).is_none() {
                 return;
             }
         }
@@ -49,7 +49,7 @@ fn service_with(
 
 fn answer_one(
     stream: TcpStream,
-    answer: &mut dyn FnMut(&Received) -> &'static str,
+    response: &mut dyn FnMut(&Received) -> &'static str,
     sender: &SyncSender<Received>,
 ) -> Option<()> {
     let mut reader = BufReader::new(stream);
@@ -67,9 +67,9 @@ fn answer_one(
     let length = received.header("content-length").and_then(|text| text.parse().ok()).unwrap_or(0);
     received.body = vec![0; length];
     reader.read_exact(&mut received.body).ok()?;
-    let answer = answer(&received);
-    let answered = reader.get_mut().write_all(format!("HTTP/1.1 {answer}\r\nconnection: close\r\n\r\n").as_bytes());
-    basics::carry_on(answered, "the bridge has gone");
+    let response = response(&received);
+    let answered = reader.get_mut().write_all(format!("HTTP/1.1 {response}\r\nconnection: close\r\n\r\n").as_bytes());
+    basics::ignore_error(answered, "the bridge has gone");
     sender.send(received).ok()
 }
 
@@ -196,7 +196,7 @@ fn many_bad_messages_in_a_row_hold_up_no_others_and_become_dead_letters() {
 }
 
 #[test]
-fn a_service_that_stalls_within_its_answer_does_not_hold_up_the_next_message() {
+fn a_service_that_stalls_within_its_response_does_not_hold_up_the_next_message() {
     let bridge = bridge(true);
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -206,7 +206,7 @@ fn a_service_that_stalls_within_its_answer_does_not_hold_up_the_next_message() {
             let mut stream = stream.unwrap();
             assert!(stream.read(&mut [0; 4096]).unwrap() > 0);
             let begun = stream.write_all(b"HTTP/1.1 500 Internal Server Error\r\ncontent-length: 100\r\n\r\nno stock");
-            basics::carry_on(begun, "the bridge has gone");
+            basics::ignore_error(begun, "the bridge has gone");
             stalled.push(stream);
         }
     });

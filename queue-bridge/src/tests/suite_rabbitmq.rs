@@ -71,8 +71,8 @@ fn routes(url: String) -> QueueBridgeConfig {
 fn publish(bridge: &Harness, topic: &str, from: u32, to: u32) {
     let messages: Vec<Value> = (from..to).map(|number| json!({ "data": number })).collect();
     let path = format!("/api/v1/queue/topics/{topic}/messages/batch");
-    let answer = bridge.request("POST", &path, &[], json!({ "messages": messages }).to_string().as_bytes());
-    assert_eq!(answer.status, 200, "{}", answer.text());
+    let response = bridge.request("POST", &path, &[], json!({ "messages": messages }).to_string().as_bytes());
+    assert_eq!(response.status, 200, "{}", response.text());
 }
 
 #[test]
@@ -101,8 +101,8 @@ fn check_both_ways(mut broker: Broker) {
         bridge.request("GET", "/metrics", &[], &[]).text().contains(gauge)
     });
     let json = [("content-type", "application/json")];
-    let answer = bridge.request("POST", "/api/v1/queue/topics/mails/messages", &json, b"2100");
-    assert_eq!((answer.status, &answer.json().unwrap()["spooled"]), (202, &json!(true)));
+    let response = bridge.request("POST", "/api/v1/queue/topics/mails/messages", &json, b"2100");
+    assert_eq!((response.status, &response.json().unwrap()["spooled"]), (202, &json!(true)));
     broker.run().unwrap();
     eventually("what was published meanwhile is forwarded", || count(&broker, "out") >= 2_101);
     let numbers = on_channel(&broker, async |channel| {

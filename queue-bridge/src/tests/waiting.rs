@@ -21,9 +21,9 @@ use testkit::{DEADLINE, eventually};
 fn pull(address: std::net::SocketAddr, body: &Value) -> Vec<Value> {
     let path = "/api/v1/queue/topics/orders/subscriptions/billing/pull";
     let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
-    let answer = connection.request("POST", path, &[], body.to_string().as_bytes()).unwrap();
-    assert_eq!(answer.status, 200, "{}", answer.text());
-    answer.json().unwrap()["messages"].as_array().unwrap().clone()
+    let response = connection.request("POST", path, &[], body.to_string().as_bytes()).unwrap();
+    assert_eq!(response.status, 200, "{}", response.text());
+    response.json().unwrap()["messages"].as_array().unwrap().clone()
 }
 
 #[track_caller]

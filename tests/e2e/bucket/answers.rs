@@ -47,14 +47,14 @@ fn call_as(at: SocketAddr, token: Option<&Token>, path: &str, body: &Value) -> V
     let bearer = token.map(|token| format!("Bearer {}", token.secret));
     let mut headers = vec![("content-type", "application/json")];
     headers.extend(bearer.as_deref().map(|bearer| ("authorization", bearer)));
-    let answer = testkit::eventually(&format!("{path} is available"), || {
+    let response = testkit::eventually(&format!("{path} is available"), || {
         let mut connection = HttpConnection::connect(at, DEADLINE).unwrap();
-        let answer = connection.request(method, path, &headers, body.as_bytes()).unwrap();
+        let response = connection.request(method, path, &headers, body.as_bytes()).unwrap();
         // On a busy machine a replica falls behind now and then, and a delete is refused meanwhile.
-        if answer.status == 503 { Err(answer.text()) } else { Ok(answer) }
+        if response.status == 503 { Err(response.text()) } else { Ok(response) }
     });
-    assert_eq!(answer.status, 200, "{path}: {}", answer.text());
-    answer.json().unwrap()
+    assert_eq!(response.status, 200, "{path}: {}", response.text());
+    response.json().unwrap()
 }
 
 #[track_caller]
@@ -65,19 +65,23 @@ pub(super) fn post(process: &OutriggerProcess, path: &str, body: &Value) -> Valu
 /// The first value of a PromQL query; empty if there is none.
 #[track_caller]
 fn value(process: &OutriggerProcess, token: Option<&Token>, query: &str) -> String {
-    let answer = call_as(process.web, token, &format!("/api/v1/query?query={}", percent_encoded(query)), &Value::Null);
-    answer["data"]["result"][0]["value"][1].as_str().unwrap_or_default().to_owned()
+    let response =
+        call_as(process.web, token, &format!("/api/v1/query?query={}", percent_encoded(query)), &Value::Null);
+    response["data"]["result"][0]["value"][1].as_str().unwrap_or_default().to_owned()
 }
 
-fn bodies(answer: &Value) -> Vec<String> {
-    answer["records"].as_array().unwrap().iter().map(|one| one["body"].as_str().unwrap().to_owned()).collect()
+fn bodies(response: &Value) -> Vec<String> {
+    response["records"].as_array().unwrap().iter().map(|one| one["body"].as_str().unwrap().to_owned()).collect()
 }
 
-/// The names in `missing`, or `null` for a complete answer.
+/// The names in `missing`, or `null` for a complete response.
 pub(super) fn missing(process: &OutriggerProcess) -> Value {
-    let answer = ask(process, "/api/v1/logs/search?limit=1");
-    assert!(answer["missing"].is_null() || answer["cut_short"].is_string(), "{answer}");
-    answer["missing"].as_array().map(|all| all.iter().map(|one| one["collector"].clone()).collect()).unwrap_or_default()
+    let response = ask(process, "/api/v1/logs/search?limit=1");
+    assert!(response["missing"].is_null() || response["cut_short"].is_string(), "{response}");
+    response["missing"]
+        .as_array()
+        .map(|all| all.iter().map(|one| one["collector"].clone()).collect())
+        .unwrap_or_default()
 }
 
 /// Waits until the process finds so many records, and says that nothing is missing.
@@ -167,7 +171,7 @@ mod suite_bucket {
         let [a, b] = ["a", "b"].map(|name| {
             let more_yaml = format!("security: {{ token_file: {} }}\n", json!(file));
             let process = OutriggerProcess::start(&ProcessPlan { more_yaml, ..fleet.plan(name, "") }).unwrap();
-            let is_ready = || get(process.web, "/readyz", DEADLINE).is_ok_and(|answer| answer.status == 200);
+            let is_ready = || get(process.web, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200);
             eventually(&process, "become ready", is_ready);
             process
         });
@@ -230,10 +234,10 @@ mod suite_bucket {
         let health = || ask(&a, "/api/v1/rules")["data"]["groups"][0]["rules"][0]["lastError"].to_string();
         eventually(&a, "said that the rule lacks data", || health().contains("killed may be missing: no alert ends"));
         for list in ["services", "operations?service=shop", "traces?query.service_name=shop"] {
-            let answer = ask(&a, &format!("/api/v3/{list}"));
+            let response = ask(&a, &format!("/api/v3/{list}"));
             assert!(
-                answer["warnings"].to_string().contains("collector killed") && answer["error"].is_null(),
-                "{answer}"
+                response["warnings"].to_string().contains("collector killed") && response["error"].is_null(),
+                "{response}"
             );
         }
         eventually(&a, "said that names are missing", || ask(&a, "/api/v1/names?q=shop")["cut_short"] == "missing");
@@ -285,8 +289,8 @@ mod suite_bucket {
 
         stopped_cleanly(b);
         sees(&a, "b", "stopped");
-        let answer = post(&a, "/api/v1/logs/delete", &json!({ "q": "service=shop late" }));
-        assert_eq!((&answer["deleted"], &answer["pending"]), (&json!(2), &json!(["b"])));
+        let response = post(&a, "/api/v1/logs/delete", &json!({ "q": "service=shop late" }));
+        assert_eq!((&response["deleted"], &response["pending"]), (&json!(2), &json!(["b"])));
         assert_eq!(count(&a, "service=shop late"), 0);
         assert_eq!(post(&a, "/api/v1/metrics/delete", &json!({ "q": "late" }))["pending"], json!(["b"]));
         assert_eq!(sum(&a, "late"), "");

@@ -31,7 +31,7 @@ use witness::{Load, Witness};
 const NAMES: [&str; 3] = ["a", "b", "c"];
 /// Each machine has its own loopback, so this port is free on all.
 const OTLP: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCALHOST), 4318);
-/// An exporter waits this long for an answer. A collector that cannot reach the bucket refuses only later.
+/// An exporter waits this long for a response. A collector that cannot reach the bucket refuses only later.
 const EXPORT_TIMEOUT: Duration = Duration::from_millis(1_500);
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 const SOAK_FAULTS: u64 = 40;

@@ -2,7 +2,7 @@
 
 use super::answers::post;
 use super::{Fleet, ask, eventually, start};
-use crate::boards::{BUCKET_ROW, answer, questions};
+use crate::dashboards::{BUCKET_ROW, answer, questions};
 use crate::endings::stopped_cleanly;
 use serde_json::{Value, json};
 use std::fs;
@@ -44,9 +44,9 @@ mod suite_bucket {
         fs::write(fleet.machine("b").work_dir.join("rules.yml"), RULES).unwrap();
 
         let mut panels = questions(&repository().join("dashboards/collector.json"));
-        panels.retain(|question| question.row == BUCKET_ROW);
+        panels.retain(|query| query.row == BUCKET_ROW);
         assert!(panels.len() >= 6);
-        panels.iter().for_each(|question| drop(answer(&Prometheus::at(b.web, Some("_self")), question)));
+        panels.iter().for_each(|query| drop(answer(&Prometheus::at(b.web, Some("_self")), query)));
         eventually(&b, "ended the warning", || problems(&b) == "[]");
     }
 

@@ -1,4 +1,4 @@
-//! Every request of the bucket's client gets the same answer from the lying bucket and, in a soak, from real stores.
+//! Every request of the bucket's client gets the same response from the lying bucket and, in a soak, from real stores.
 
 use basics::{Disk, ErrorClass, MIB};
 use bucket::{Bucket, BucketError, BucketSettings, Created, Key};
@@ -94,7 +94,7 @@ mod suite_network {
     use super::*;
 
     #[test]
-    fn every_request_of_the_client_gets_the_same_answer_from_every_store() {
+    fn every_request_of_the_client_gets_the_same_response_from_every_store() {
         for kind in StoreKind::wanted() {
             println!("the requests of the client against {kind:?}");
             let network = Network::enter(0);

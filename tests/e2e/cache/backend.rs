@@ -1,7 +1,7 @@
 //! The cache-proxy before a real `redis-server`, which is stopped, killed and started again; and the embedded cache held against
 //! such a server, command by command.
 
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use super::{ask, check_bounds, check_http, run_client};
 use rustix::process::{Pid, Signal, kill_process};
 use std::io::ErrorKind;
@@ -41,14 +41,14 @@ impl RedisServer {
     }
 
     /// A Sentinel that knows the primary as `shop`, and replaces it after it has been silent for `patience`.
-    pub(super) fn sentinel(address: SocketAddr, primary: SocketAddr, dir: &Path, patience: Duration) -> RedisServer {
+    pub(super) fn sentinel(address: SocketAddr, primary: SocketAddr, dir: &Path, timeout: Duration) -> RedisServer {
         let file = dir.join("sentinel.conf");
         let config = format!(
             "port {}\nbind 127.0.0.1\nsentinel monitor shop 127.0.0.1 {} 1\nsentinel down-after-milliseconds shop {}\n\
              sentinel failover-timeout shop 2000\n",
             address.port(),
             primary.port(),
-            patience.as_millis()
+            timeout.as_millis()
         );
         std::fs::write(&file, config).unwrap();
         RedisServer::spawn(Command::new("redis-server").arg(&file).arg("--sentinel"), address)
@@ -89,8 +89,8 @@ impl RedisServer {
 
 impl Drop for RedisServer {
     fn drop(&mut self) {
-        basics::carry_on(self.0.kill(), "it has ended already");
-        basics::carry_on(self.0.wait(), "it has been waited for already");
+        basics::ignore_error(self.0.kill(), "it has ended already");
+        basics::ignore_error(self.0.wait(), "it has been waited for already");
     }
 }
 
@@ -209,7 +209,7 @@ mod suite_redis {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &["--requirepass", "behind", "--enable-debug-command", "yes"]);
         let (_dir, cache) = before(address);
-        let (mut client, mut control) = (cache.open(), Typist::to(address));
+        let (mut client, mut control) = (cache.open(), RespClient::to(address));
         assert_eq!([client.say("set a 1"), control.say("auth behind")], ["OK", "OK"]);
         // The first read of a client uses another connection than its later ones.
         assert_eq!(client.say("get a"), "1");
@@ -286,9 +286,9 @@ mod suite_redis {
         drop(server);
         let _server = RedisServer::with(address, &user);
         eventually("the server is used again", || client.say("acl whoami") == "default");
-        basics::carry_on(other.write_all(b"acl whoami\r\n"), "it is closed already");
+        basics::ignore_error(other.write_all(b"acl whoami\r\n"), "it is closed already");
         let mut rest = Vec::new();
-        basics::carry_on(other.read_to_end(&mut rest), "it is closed already");
+        basics::ignore_error(other.read_to_end(&mut rest), "it is closed already");
         assert!(!String::from_utf8_lossy(&rest).contains("default"), "{}", String::from_utf8_lossy(&rest));
         cache.stop();
     }
@@ -350,8 +350,10 @@ mod suite_redis {
         });
         assert_eq!(ask(&cache, "POST", "/v1/cache/n/1", &[], ""), (200, "1".to_owned()));
         // Sentinels learn of replicas from the primary, every ten seconds.
-        eventually("the Sentinel knows the replica", || Typist::to(sentinel).say("info sentinel").contains("slaves=1"));
-        eventually("the replica has the last write", || Typist::to(second).say("get n:1") == "1");
+        eventually("the Sentinel knows the replica", || {
+            RespClient::to(sentinel).say("info sentinel").contains("slaves=1")
+        });
+        eventually("the replica has the last write", || RespClient::to(second).say("get n:1") == "1");
         drop(primary);
         eventually("a new primary is found", || client.say("set b 2") == "OK");
         assert_eq!(client.say("get a"), "1");

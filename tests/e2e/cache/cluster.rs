@@ -1,7 +1,7 @@
 //! The cache-proxy before a cluster of real `redis-server`s, which looks like one server: slots that move, and a primary that dies.
 
 use super::backend::{RedisServer, check_script_leads_nowhere};
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use super::{ask, run_client};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
@@ -31,8 +31,8 @@ impl Cluster {
                 let file = format!("{}/nodes-{}.conf", dir.path().display(), address.port());
                 let bus = bus.port().to_string();
                 let settings = ["--cluster-enabled", "yes", "--cluster-config-file", &file, "--cluster-port", &bus];
-                let patience = ["--cluster-node-timeout", "1000", "--cluster-require-full-coverage", "no"];
-                (*address, Some(RedisServer::with(*address, &[settings.as_slice(), &patience].concat())))
+                let timeout = ["--cluster-node-timeout", "1000", "--cluster-require-full-coverage", "no"];
+                (*address, Some(RedisServer::with(*address, &[settings.as_slice(), &timeout].concat())))
             })
             .collect();
         let cluster = Cluster { servers, _dir: dir };
@@ -61,12 +61,12 @@ impl Cluster {
         cluster
     }
 
-    fn server(&self, place: usize) -> Typist {
-        Typist::to(self.servers[place].0)
+    fn server(&self, place: usize) -> RespClient {
+        RespClient::to(self.servers[place].0)
     }
 
     #[track_caller]
-    fn wait(&self, is_so: impl Fn(&mut Typist) -> bool) {
+    fn wait(&self, is_so: impl Fn(&mut RespClient) -> bool) {
         eventually("all servers of the cluster agree", || {
             (0..self.servers.len()).all(|place| is_so(&mut self.server(place)))
         });

@@ -2,7 +2,7 @@
 
 use super::ask;
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use std::io;
 use std::net::{Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
@@ -18,7 +18,7 @@ struct Setup {
     cache: CacheProcess,
     primary: RedisServer,
     replica: SocketAddr,
-    sentinel: Typist,
+    sentinel: RespClient,
     _others: [RedisServer; 2],
     _dir: TempDir,
 }
@@ -31,24 +31,24 @@ impl Setup {
         let replica = RedisServer::with(second, &["--replicaof", "127.0.0.1", &first.port().to_string()]);
         // A Sentinel that starts after the replica learns of it at once.
         eventually("the replica is in sync", || {
-            Typist::to(second).say("info replication").contains("master_link_status:up")
+            RespClient::to(second).say("info replication").contains("master_link_status:up")
         });
         let others = [replica, RedisServer::sentinel(sentinel, first, dir.path(), DEADLINE)];
         let config = format!(
             "backend: {{ url: \"redis://shop\", sentinels: [\"{sentinel}\"] }}\n  namespaces: [{{ name: near, near: true }}]"
         );
         let cache = CacheProcess::start_in(dir.path(), &config, "");
-        Setup { cache, primary, replica: second, sentinel: Typist::to(sentinel), _others: others, _dir: dir }
+        Setup { cache, primary, replica: second, sentinel: RespClient::to(sentinel), _others: others, _dir: dir }
     }
 
     /// Returns once the Sentinel names the replica as the primary.
-    fn fail_over(&mut self) -> Typist {
+    fn fail_over(&mut self) -> RespClient {
         eventually("the failover begins", || self.sentinel.say("sentinel failover shop") == "OK");
         eventually("the replica is the primary", || {
             self.sentinel.send("sentinel get-master-addr-by-name shop");
             [(); 3].map(|()| self.sentinel.hear())[2] == self.replica.port().to_string()
         });
-        Typist::to(self.replica)
+        RespClient::to(self.replica)
     }
 }
 
@@ -75,7 +75,7 @@ fn movable_address(target: Arc<Mutex<SocketAddr>>) -> SocketAddr {
 }
 
 /// Points the backend's address at a second server. `settings` are those of both servers, and `demotion` goes to the first.
-fn check_repointed(settings: &[&str], demotion: &str, check: impl FnOnce(&CacheProcess, Typist)) {
+fn check_repointed(settings: &[&str], demotion: &str, check: impl FnOnce(&CacheProcess, RespClient)) {
     let ([old, new], dir) = ([(); 2].map(|()| reserve_address().unwrap()), tempfile::tempdir().unwrap());
     let (_servers, target) =
         ([old, new].map(|address| RedisServer::with(address, settings)), Arc::new(Mutex::new(old)));
@@ -92,8 +92,8 @@ fn check_repointed(settings: &[&str], demotion: &str, check: impl FnOnce(&CacheP
     subscriber.send("subscribe news");
     assert_eq!([(); 4].map(|()| subscriber.hear()), ["3", "subscribe", "news", "1"]);
     *target.lock().unwrap() = new;
-    Typist::to(old).say(demotion);
-    let mut new_primary = Typist::to(new);
+    RespClient::to(old).say(demotion);
+    let mut new_primary = RespClient::to(new);
     eventually("writes reach the new server", || {
         write("new");
         ["get a:1", "get a:2", "get a:3"].map(|line| new_primary.say(line)) == ["new"; 3]

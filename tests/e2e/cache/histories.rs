@@ -5,7 +5,7 @@
 //! to find.
 
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -75,7 +75,7 @@ struct Versions {
 }
 
 /// Writes one version after the other.
-fn write(group: &str, mut client: Typist, known: &Versions, is_over: &AtomicBool) {
+fn write(group: &str, mut client: RespClient, known: &Versions, is_over: &AtomicBool) {
     let mut version = 0;
     while !is_over.load(Ordering::Relaxed) {
         version += 1;
@@ -92,12 +92,12 @@ fn write(group: &str, mut client: Typist, known: &Versions, is_over: &AtomicBool
 }
 
 /// Lets clients read and write for a while; returns what they were told and must not have been.
-fn mistakes(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<String> {
+fn errors(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<String> {
     let (own, foreign) = (Versions::default(), Versions::default());
     let (is_over, reads) = (AtomicBool::new(false), AtomicUsize::new(0));
     let found: Vec<String> = std::thread::scope(|threads| {
         threads.spawn(|| write("own", cache.open(), &own, &is_over));
-        threads.spawn(|| write("foreign", Typist::to(server), &foreign, &is_over));
+        threads.spawn(|| write("foreign", RespClient::to(server), &foreign, &is_over));
         let reader = || {
             let (mut client, mut found) = (cache.open(), Vec::new());
             while !is_over.load(Ordering::Relaxed) && found.len() < 10 {
@@ -138,14 +138,14 @@ fn mistakes(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<Str
     found
 }
 
-fn mistakes_with(fault: Fault, namespace: &str, time: Duration) -> Vec<String> {
+fn errors_with(fault: Fault, namespace: &str, time: Duration) -> Vec<String> {
     let address = reserve_address().unwrap();
     let _server = RedisServer::with(address, &[]);
     let dir = tempfile::tempdir().unwrap();
     let between = if fault == Fault::None { address } else { stand_between(address, fault) };
     let yaml = format!("backend: {{ url: \"redis://{between}\", timeout: 1s }}\n  namespaces: [{namespace}]");
     let cache = CacheProcess::start_in(dir.path(), &yaml, "");
-    mistakes(&cache, address, time)
+    errors(&cache, address, time)
 }
 
 mod suite_limits {
@@ -155,7 +155,7 @@ mod suite_limits {
     fn concurrent_clients_are_told_nothing_old_and_nothing_of_others() {
         let seconds = u64::try_from(rounds(3, 60)).unwrap();
         for namespace in ["{ name: near, near: true }", "{ name: near }"] {
-            let found = mistakes_with(Fault::None, namespace, Duration::from_secs(seconds));
+            let found = errors_with(Fault::None, namespace, Duration::from_secs(seconds));
             assert!(found.is_empty(), "{namespace}: {found:#?}");
         }
     }
@@ -164,7 +164,7 @@ mod suite_limits {
     fn the_checker_of_histories_finds_the_faults_that_are_planted() {
         // Reads and writes share a connection where nothing is kept near, so one gets the reply of the other.
         for (fault, namespace) in [(Fault::NoNews, "{ name: near, near: true }"), (Fault::Shifted, "{ name: near }")] {
-            let found = mistakes_with(fault, namespace, Duration::from_secs(4));
+            let found = errors_with(fault, namespace, Duration::from_secs(4));
             assert!(!found.is_empty(), "{fault:?} was not found");
         }
     }

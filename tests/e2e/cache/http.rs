@@ -1,7 +1,7 @@
 //! One table of HTTP requests, answered alike by the embedded engine, by a `redis-server` and by a cluster.
 
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use testkit::http_client::HttpConnection;
 use testkit::{DEADLINE, reserve_address};
 
@@ -61,7 +61,7 @@ const CASES: &[(&str, &str, &str, u16, &str)] = &[
     ("GET /v1/key?key=%7Bb%7D:1", "", "", 200, "ttl_ms"),
     ("POST /v1/batch", "", r#"{"delete": ["{b}:1"], "put": [{"key": "{b}:3", "value": "", "ttl": "0s"}]}"#, 400, "ttl"),
     ("RESP", "", "exists {b}:1", 0, "1"),
-    // Mistakes.
+    // Errors.
     ("GET /v1/cache/a/1?leese=1s", "", "", 400, "`lease`"),
     ("PUT /v1/cache/a/1?ttl=soon", "", "", 400, "examples: 500ms"),
     ("GET /v1/cache/a", "", "", 400, "NAMESPACE/KEY"),
@@ -119,7 +119,7 @@ mod suite_redis {
         let cache =
             CacheProcess::start_in(dir.path(), &format!("backend: {{ url: \"redis://kim:secret@{address}/3\" }}"), "");
         check_cases(&cache);
-        let mut direct = Typist::to(address);
+        let mut direct = RespClient::to(address);
         assert_eq!(["auth other", "select 3", "get l:1"].map(|line| direct.say(line)), ["OK", "OK", "page"]);
         // The pooled connections are closed while they are idle.
         assert_ne!(direct.say("client kill user kim"), "0");

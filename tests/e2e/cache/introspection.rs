@@ -1,11 +1,11 @@
 //! What the embedded cache says about itself: what it lacks, its commands, their counts, and the slow ones.
 
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use testkit::reserve_address;
 
 /// All replies to the lines, on a connection of their own, with blanks for line ends.
-fn replies(mut client: Typist, lines: &str) -> String {
+fn replies(mut client: RespClient, lines: &str) -> String {
     client.send(&format!("{lines}\nclient reply on\nquit").replace('\n', "\r\n"));
     client.hear_to_end().replace("\r\n", " ").strip_suffix(" +OK +OK ").unwrap().to_owned()
 }
@@ -104,7 +104,7 @@ mod suite_redis {
         let flags = requests.split(',').map(|request| format!("command getkeysandflags {request}"));
         let lists = ["pattern get", "pattern slowlog|g*", "aclcat nothing", "module x", "colour red"];
         for line in flags.chain(lists.map(|filter| format!("command list filterby {filter}"))) {
-            assert_eq!(replies(cache.open(), &line), replies(Typist::to(address), &line), "{line}");
+            assert_eq!(replies(cache.open(), &line), replies(RespClient::to(address), &line), "{line}");
         }
         assert!(replies(cache.open(), "command list filterby aclcat scripting").contains(" script|kill "));
         assert_eq!(replies(cache.open(), "slowlog help").split_once(": ").unwrap().1, "+GET +LEN +RESET");

@@ -27,8 +27,8 @@ struct Role(Child);
 
 impl Drop for Role {
     fn drop(&mut self) {
-        basics::carry_on(self.0.kill(), "it has ended already");
-        basics::carry_on(self.0.wait(), "it has been waited for already");
+        basics::ignore_error(self.0.kill(), "it has ended already");
+        basics::ignore_error(self.0.wait(), "it has been waited for already");
     }
 }
 

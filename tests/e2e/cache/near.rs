@@ -1,7 +1,7 @@
 //! Values of a backend that are kept in the cache-proxy: right while the server is there, and allowed to be old while it is not.
 
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
@@ -18,7 +18,7 @@ fn before(address: SocketAddr) -> (TempDir, CacheProcess) {
 }
 
 /// How often a server has run GET.
-fn gets(server: &mut Typist) -> usize {
+fn gets(server: &mut RespClient) -> usize {
     let told = server.say("info commandstats");
     let line = told.lines().find_map(|line| line.strip_prefix("cmdstat_get:calls="));
     line.map_or(0, |line| line.split(',').next().unwrap().parse().unwrap())
@@ -32,14 +32,14 @@ mod suite_redis {
         let address = reserve_address().unwrap();
         let _server = RedisServer::with(address, &[]);
         let (_dir, cache) = before(address);
-        let (mut client, mut server) = (cache.open(), Typist::to(address));
+        let (mut client, mut server) = (cache.open(), RespClient::to(address));
         assert_eq!(client.say("set page:home one"), "OK");
         assert!((0..100).all(|_| client.say("get page:home") == "one"));
         // The first fetch may still be on its way when the second read comes.
         assert!(gets(&mut server) <= 3, "{}", gets(&mut server));
         assert_eq!(client.say("get page:nothing"), "");
         assert_eq!(server.say("set page:nothing now"), "OK");
-        let changed = |client: &mut Typist, key: &str, wanted: &str| {
+        let changed = |client: &mut RespClient, key: &str, wanted: &str| {
             eventually(&format!("{key} is {wanted:?}"), || client.say(&format!("get {key}")) == wanted);
         };
         changed(&mut client, "page:nothing", "now");
@@ -97,11 +97,11 @@ mod suite_redis {
         let address = reserve_address().unwrap();
         let server = RedisServer::with(address, &[]);
         let (_dir, cache) = before(address);
-        let mut control = Typist::to(address);
+        let mut control = RespClient::to(address);
         control.say("set page:home one");
         assert_eq!(cache.say("get page:other"), "");
         let known = gets(&mut control);
-        let mut clients: Vec<Typist> = (0..30).map(|_| cache.open()).collect();
+        let mut clients: Vec<RespClient> = (0..30).map(|_| cache.open()).collect();
         clients.iter_mut().for_each(|client| assert_eq!(client.say("ping"), "PONG"));
         server.freeze();
         std::thread::scope(|threads| {

@@ -3,7 +3,7 @@
 
 use super::ask;
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist, request};
+use super::process::{CacheProcess, RespClient, request};
 use super::services::{security, token};
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -206,7 +206,7 @@ mod suite_limits {
         let wait_for = |method: &str, path: &str, body: &str, status: u16| {
             let ask = || HttpConnection::connect(cache.http, DEADLINE)?.request(method, path, &[], body.as_bytes());
             let begun = Instant::now();
-            eventually(&format!("{method} {path} succeeds"), || ask().is_ok_and(|answer| answer.status == status));
+            eventually(&format!("{method} {path} succeeds"), || ask().is_ok_and(|response| response.status == status));
             assert!(begun.elapsed() < Duration::from_secs(10), "{method} {path}");
         };
         wait_for("GET", "/v1/cache/big/1", "", 200);
@@ -282,7 +282,7 @@ mod suite_redis {
         });
         assert_eq!(cache.say("function kill"), "OK");
         assert!(caller.hear().contains("killed"));
-        Typist::to(address).say("client pause 3600000 write");
+        RespClient::to(address).say("client pause 3600000 write");
         let mut writer = cache.open();
         writer.send("set a 2");
         std::thread::sleep(Duration::from_millis(50));

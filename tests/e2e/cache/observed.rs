@@ -2,7 +2,7 @@
 
 use super::ask;
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -75,8 +75,8 @@ fn search(process: &mut OutriggerProcess, query: &str) -> Vec<Value> {
     let path = format!("/api/v1/spans/search?q={query}");
     let mut found = Vec::new();
     let look = || {
-        let answer = get(address, &path, DEADLINE)?.json()?;
-        found = answer["records"].as_array().cloned().unwrap_or_default();
+        let response = get(address, &path, DEADLINE)?.json()?;
+        found = response["records"].as_array().cloned().unwrap_or_default();
         Ok(!found.is_empty())
     };
     process.wait_until("found spans of the cache", DEADLINE, look).unwrap_or_else(|error| panic!("{query}: {error}"));
@@ -90,7 +90,7 @@ fn the_collector_has_spans_of_the_cache_and_shows_it_among_what_services_call() 
     let (resp, http) = (process.cache_resp(), process.cache_http());
 
     // A command that fails always has a span, and one in many others.
-    let mut client = Typist::to(resp);
+    let mut client = RespClient::to(resp);
     assert_eq!([client.say("client setname shop"), client.say("set user:7 kim")], ["OK", "OK"]);
     assert!(client.say("lpush user:7 x").starts_with("WRONGTYPE"));
     let failed = search(&mut process, "db.response.status_code:WRONGTYPE");
@@ -104,8 +104,8 @@ fn the_collector_has_spans_of_the_cache_and_shows_it_among_what_services_call() 
     let trace = "0af7651916cd43dd8448eb211c80319c";
     let mut connection = HttpConnection::connect(http, DEADLINE).unwrap();
     let parent = format!("00-{trace}-b7ad6b7169203331-01");
-    let answer = connection.request("GET", "/v1/cache/page/home", &[("traceparent", &parent)], &[]).unwrap();
-    assert_eq!(answer.status, 404);
+    let response = connection.request("GET", "/v1/cache/page/home", &[("traceparent", &parent)], &[]).unwrap();
+    assert_eq!(response.status, 404);
     let found = search(&mut process, &format!("trace_id:{trace}%20db.namespace:page"));
     assert!(found.len() == 1 && found[0].to_string().contains("\"miss\""), "{found:#?}");
 
@@ -145,7 +145,7 @@ mod suite_redis {
             .output()
             .unwrap();
         assert!(String::from_utf8_lossy(&output.stdout).lines().nth(1).unwrap().ends_with("hot:list"), "{output:?}");
-        // The other questions are answered too.
+        // The other queries are answered too.
         let key = ask(&cache, "GET", "/v1/key?key=hot:list", &[], "").1;
         let key: Value = serde_json::from_str(&key).unwrap();
         assert_eq!([&key["type"], &key["elements"]], [&json!("list"), &json!(3)], "{key}");

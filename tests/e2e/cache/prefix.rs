@@ -2,7 +2,7 @@
 
 use super::ask;
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use super::services::{security, token};
 use testkit::{eventually, reserve_address};
 
@@ -10,13 +10,13 @@ const RULES: &str = "services:\n    - { name: shop, prefix: \"shop:\" }\n    - {
 
 /// Says a line, and hears a list of texts.
 #[track_caller]
-fn check(client: &mut Typist, line: &str, want: &[&str]) {
+fn check(client: &mut RespClient, line: &str, want: &[&str]) {
     client.send(line);
     hears(client, line, want);
 }
 
 #[track_caller]
-fn hears(client: &mut Typist, line: &str, want: &[&str]) {
+fn hears(client: &mut RespClient, line: &str, want: &[&str]) {
     let told: Vec<String> = want.iter().map(|_| client.hear()).collect();
     assert_eq!(told, want, "{line}");
 }
@@ -101,7 +101,7 @@ fn check_prefixes(cache: &CacheProcess, [shop, cart, all]: [&str; 3]) {
 }
 
 /// How many clients wait for data.
-fn cache_waits(client: &mut Typist) -> u32 {
+fn cache_waits(client: &mut RespClient) -> u32 {
     let told = client.say("info clients");
     let line = told.lines().find_map(|line| line.strip_prefix("blocked_clients:"));
     line.unwrap().trim().parse().unwrap()

@@ -80,8 +80,8 @@ impl CacheProcess {
     }
 
     /// A connection to type on.
-    pub(crate) fn open(&self) -> Typist {
-        Typist(BufReader::new(self.connect()))
+    pub(crate) fn open(&self) -> RespClient {
+        RespClient(BufReader::new(self.connect()))
     }
 
     /// What it holds in memory.
@@ -124,14 +124,14 @@ pub(crate) fn request(words: &[&[u8]]) -> Vec<u8> {
 }
 
 /// A connection that is spoken to line by line.
-pub(crate) struct Typist(BufReader<TcpStream>);
+pub(crate) struct RespClient(BufReader<TcpStream>);
 
-impl Typist {
+impl RespClient {
     /// A connection to any server that speaks the protocol of Redis.
-    pub(crate) fn to(address: SocketAddr) -> Typist {
+    pub(crate) fn to(address: SocketAddr) -> RespClient {
         let stream = TcpStream::connect(address).unwrap();
         stream.set_read_timeout(Some(DEADLINE)).unwrap();
-        Typist(BufReader::new(stream))
+        RespClient(BufReader::new(stream))
     }
 
     /// What a line is answered with: a text, a number, or an error. Nothing is an empty text.
@@ -153,16 +153,16 @@ impl Typist {
         self.0.get_mut().write_all(format!("{line}\r\n").as_bytes()).unwrap();
     }
 
-    /// Like [`Typist::send`], on a connection that the other side may have closed.
+    /// Like [`RespClient::send`], on a connection that the other side may have closed.
     pub(crate) fn send_unless_closed(&mut self, line: &str) {
-        basics::carry_on(self.0.get_mut().write_all(format!("{line}\r\n").as_bytes()), "it may be closed");
+        basics::ignore_error(self.0.get_mut().write_all(format!("{line}\r\n").as_bytes()), "it may be closed");
     }
 
     /// All that is still said, when there is nothing more to come from here.
     pub(crate) fn hear_all(&mut self) -> String {
-        basics::carry_on(self.0.get_ref().shutdown(Shutdown::Write), "the other side may have ended it");
+        basics::ignore_error(self.0.get_ref().shutdown(Shutdown::Write), "the other side may have ended it");
         let mut told = Vec::new();
-        basics::carry_on(self.0.read_to_end(&mut told), "it may end with a reset");
+        basics::ignore_error(self.0.read_to_end(&mut told), "it may end with a reset");
         String::from_utf8_lossy(&told).into_owned()
     }
 
@@ -199,7 +199,7 @@ impl Typist {
 
 impl Drop for CacheProcess {
     fn drop(&mut self) {
-        basics::carry_on(self.child.kill(), "it has ended already");
-        basics::carry_on(self.child.wait(), "it has been waited for already");
+        basics::ignore_error(self.child.kill(), "it has ended already");
+        basics::ignore_error(self.child.wait(), "it has been waited for already");
     }
 }

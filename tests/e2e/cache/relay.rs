@@ -2,7 +2,7 @@
 
 use super::ask;
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
@@ -12,7 +12,7 @@ use testkit::{eventually, reserve_address};
 /// A proxy in front of a server, and a direct connection to that server.
 struct Setup {
     cache: CacheProcess,
-    direct: Typist,
+    direct: RespClient,
     _server: RedisServer,
     _dir: TempDir,
 }
@@ -35,7 +35,7 @@ impl Setup {
             &format!("backend: {{ url: \"redis://:behind@{}\" }}", link(address)),
             more_yaml,
         );
-        let mut direct = Typist::to(address);
+        let mut direct = RespClient::to(address);
         assert_eq!(direct.say("auth behind"), "OK");
         Setup { cache, direct, _server: server, _dir: dir }
     }
@@ -49,7 +49,7 @@ impl Setup {
 
 /// Sends commands in one write. Commands and replies are separated by `|`; an array is its length and then its elements.
 #[track_caller]
-fn check(client: &mut Typist, commands: &str, replies: &str) {
+fn check(client: &mut RespClient, commands: &str, replies: &str) {
     client.send(&commands.replace('|', "\r\n"));
     let heard: Vec<String> = replies.split('|').map(|_| client.hear()).collect();
     assert_eq!(heard.join("|"), replies, "{commands}");

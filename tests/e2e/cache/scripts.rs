@@ -1,7 +1,7 @@
 //! Lua scripts in the embedded cache: they answer as on Redis, obey their client's rules, and change nothing when they are stopped.
 
 use super::backend::RedisServer;
-use super::process::{CacheProcess, Typist};
+use super::process::{CacheProcess, RespClient};
 use super::services::{security, token};
 use std::process::Command;
 use testkit::{eventually, reserve_address};
@@ -12,7 +12,7 @@ fn eval(script: &str) -> String {
 }
 
 #[track_caller]
-fn check(client: &mut Typist, line: &str, begins: &str) {
+fn check(client: &mut RespClient, line: &str, begins: &str) {
     let told = client.say(line);
     assert!(told.starts_with(begins) && told.is_empty() == begins.is_empty(), "{line}: {told}");
 }
@@ -23,7 +23,7 @@ pub(super) fn wait_until_busy(mut ping: impl FnMut() -> String) {
 }
 
 #[test]
-fn a_script_that_is_stopped_at_a_ceiling_has_changed_nothing_also_after_a_restart() {
+fn a_script_that_is_stopped_at_a_limit_has_changed_nothing_also_after_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let settings =
         "memory: 8MiB\n  namespaces: [{ name: job, durable: true }]\n  scripts: { timeout: 2s, memory: 2MiB }";

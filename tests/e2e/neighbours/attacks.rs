@@ -1,6 +1,6 @@
 //! What a caller may do with the least scope that allows it: valid requests that nest, repeat and enlarge ordinary requests.
 //!
-//! Each attack is one round that its threads repeat until the time is over. Their answers are counted by status, which
+//! Each attack is one round that its threads repeat until the time is over. Their responses are counted by status, which
 //! shows that an attack reached what it aims at.
 
 use super::{Place, generated};
@@ -57,7 +57,7 @@ pub(super) const ATTACKS: &[(&str, usize, Attack)] = &[
     ("queue: generated", 3, |place, _| queue_generated(place)),
 ];
 
-/// One request whose answer is awaited only until the attack ends.
+/// One request whose response is awaited only until the attack ends.
 fn send(place: &Place, at: SocketAddr, token: &str, method: &str, path: &str, body: &[u8]) {
     let Ok(mut stream) = TcpStream::connect_timeout(&at, Duration::from_secs(2)) else {
         return thread::sleep(Duration::from_millis(20));
@@ -75,7 +75,7 @@ fn send(place: &Place, at: SocketAddr, token: &str, method: &str, path: &str, bo
 }
 
 fn read_until_over(place: &Place, stream: &mut TcpStream) {
-    basics::carry_on(stream.set_read_timeout(Some(Duration::from_millis(100))), "it then ends with its connection");
+    basics::ignore_error(stream.set_read_timeout(Some(Duration::from_millis(100))), "it then ends with its connection");
     let mut bytes = vec![0; 64 * 1024];
     let mut is_first = true;
     while !place.is_over() {
@@ -311,7 +311,7 @@ fn flood(place: &Place, number: usize) {
     let mut load = LogLoad::new(&format!("flood-{number}"), number as u64, start_time());
     while !place.is_over() {
         let body = load.request(2_000).body;
-        basics::carry_on(ask_protobuf(place, &body), "who is refused sends the next one");
+        basics::ignore_error(ask_protobuf(place, &body), "who is refused sends the next one");
     }
 }
 
@@ -319,5 +319,7 @@ fn ask_protobuf(place: &Place, body: &[u8]) -> std::io::Result<()> {
     let mut connection = testkit::http_client::HttpConnection::connect(place.otlp_http, Duration::from_secs(10))?;
     let bearer = format!("Bearer {}", place.ingest);
     let headers = [("content-type", "application/x-protobuf"), ("authorization", bearer.as_str())];
-    connection.request("POST", "/v1/logs", &headers, body).map(|answer| place.count_answer(answer.status.to_string()))
+    connection
+        .request("POST", "/v1/logs", &headers, body)
+        .map(|response| place.count_answer(response.status.to_string()))
 }

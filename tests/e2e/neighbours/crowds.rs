@@ -1,12 +1,12 @@
 //! Callers that mean no harm and come all at once. None of them may be refused.
 
 use super::{Place, ask, ask_on};
-use crate::boards::questions;
+use crate::dashboards::questions;
 use std::sync::Barrier;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use testkit::DEADLINE;
-use testkit::http_client::{HttpAnswer, HttpConnection, percent_encoded};
+use testkit::http_client::{HttpConnection, HttpResponse, percent_encoded};
 use testkit::log_load::LogLoad;
 use tests::environment::repository;
 use tests::senders::start_time;
@@ -29,21 +29,21 @@ pub(super) struct Served {
 pub(super) fn send_spans(place: &Place) {
     let mut load = SpanLoad::new("board", start_time());
     for _ in 0..20 {
-        let answer = ask(place.otlp_http, &place.ingest, "POST", "/v1/traces", &load.request(100).body).unwrap();
-        assert_eq!(answer.status, 200, "{}", answer.text());
+        let response = ask(place.otlp_http, &place.ingest, "POST", "/v1/traces", &load.request(100).body).unwrap();
+        assert_eq!(response.status, 200, "{}", response.text());
     }
 }
 
-/// Twenty people open the charts of the board of services. Their time ranges differ, so they share no answer.
+/// Twenty people open the charts of the board of services. Their time ranges differ, so they share no response.
 pub(super) fn open_board(place: &Place) -> Served {
-    let mut questions = questions(&repository().join("dashboards/services.json"));
-    questions.retain(|question| !question.is_of_logs());
+    let mut queries = questions(&repository().join("dashboards/services.json"));
+    queries.retain(|query| !query.is_of_logs());
     let now = UNIX_EPOCH.elapsed().unwrap().as_secs();
     let bodies = (0..PEOPLE * CONNECTIONS_PER_PERSON).map(|number| {
         let start = now - 3_600 - 15 * (number / CONNECTIONS_PER_PERSON) as u64;
-        let own = questions.iter().skip(number % CONNECTIONS_PER_PERSON).step_by(CONNECTIONS_PER_PERSON);
-        own.map(move |question| {
-            format!("query={}&start={start}&end={now}&step=15", percent_encoded(&question.expression)).into_bytes()
+        let own = queries.iter().skip(number % CONNECTIONS_PER_PERSON).step_by(CONNECTIONS_PER_PERSON);
+        own.map(move |query| {
+            format!("query={}&start={start}&end={now}&step=15", percent_encoded(&query.expression)).into_bytes()
         })
     });
     at_once(place.web, bodies.collect(), |connection, body| {
@@ -70,7 +70,7 @@ pub(super) fn send_records(place: &Place, record_count: u64) -> Served {
 fn at_once(
     address: std::net::SocketAddr,
     lists: Vec<impl IntoIterator<Item = Vec<u8>> + Send>,
-    send: impl Fn(&mut HttpConnection, &[u8]) -> std::io::Result<HttpAnswer> + Sync,
+    send: impl Fn(&mut HttpConnection, &[u8]) -> std::io::Result<HttpResponse> + Sync,
 ) -> Served {
     let served = std::sync::Mutex::new(Served { requests: 0, worst_wait: Duration::ZERO, refusals: Vec::new() });
     let start = Barrier::new(lists.len());
@@ -81,13 +81,13 @@ fn at_once(
                 let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
                 for body in bodies {
                     let begun = Instant::now();
-                    let answer = send(&mut connection, &body);
+                    let response = send(&mut connection, &body);
                     let mut served = served.lock().unwrap();
                     served.requests += 1;
                     served.worst_wait = served.worst_wait.max(begun.elapsed());
-                    match answer {
-                        Ok(answer) if answer.status == 200 => {}
-                        Ok(answer) => served.refusals.push(format!("{} {}", answer.status, answer.text())),
+                    match response {
+                        Ok(response) if response.status == 200 => {}
+                        Ok(response) => served.refusals.push(format!("{} {}", response.status, response.text())),
                         Err(error) => served.refusals.push(error.to_string()),
                     }
                 }

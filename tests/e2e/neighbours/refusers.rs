@@ -84,8 +84,8 @@ impl Refusers {
             ("PUT", format!("{TOPIC}/subscriptions/hook"), push.to_string()),
         ];
         for (method, path, body) in calls {
-            let answer = ask(place.queue, &place.witness, method, &path, body.as_bytes()).unwrap();
-            assert!(answer.status < 300, "{path}: {}", answer.text());
+            let response = ask(place.queue, &place.witness, method, &path, body.as_bytes()).unwrap();
+            assert!(response.status < 300, "{path}: {}", response.text());
         }
     }
 

@@ -67,7 +67,7 @@ impl Witnesses {
         Witnesses { waits, is_over, threads }
     }
 
-    /// What was seen since the last call. Who waits at this moment is noted when it has its answer.
+    /// What was seen since the last call. Who waits at this moment is noted when it has its response.
     pub(super) fn take(&self) -> Seen {
         Seen(std::array::from_fn(|number| std::mem::take(&mut *self.waits[number].lock().unwrap())))
     }
@@ -106,12 +106,12 @@ impl fmt::Display for Seen {
 /// One call on a connection of its own, as a new client makes it.
 fn call(number: usize, place: &Place) -> io::Result<()> {
     let http = |at, method, path: &str, body: &str| {
-        let answer = reconnecting(|| {
+        let response = reconnecting(|| {
             ask_on(&mut HttpConnection::connect(at, WAIT_MAX)?, &place.witness, method, path, body.as_bytes())
         })?;
-        match answer.status {
+        match response.status {
             200..=299 => Ok(()),
-            status => Err(io::Error::other(format!("{status} {}", answer.text()))),
+            status => Err(io::Error::other(format!("{status} {}", response.text()))),
         }
     };
     match number {
@@ -131,7 +131,7 @@ fn call(number: usize, place: &Place) -> io::Result<()> {
     }
 }
 
-/// Connects again, twice at most, when a connection is closed without an answer; that time counts as waiting. Witnesses and
+/// Connects again, twice at most, when a connection is closed without a response; that time counts as waiting. Witnesses and
 /// attackers have one address, so a witness that has not sent its first byte yet cannot be told from a flood of silent connections.
 fn reconnecting<T>(call: impl Fn() -> io::Result<T>) -> io::Result<T> {
     use io::ErrorKind::{BrokenPipe, ConnectionReset, UnexpectedEof};
@@ -149,14 +149,14 @@ fn cache(place: &Place) -> io::Result<()> {
     stream.set_read_timeout(Some(WAIT_MAX))?;
     let token = &place.witness;
     write!(stream, "*2\r\n$4\r\nAUTH\r\n${}\r\n{token}\r\n*2\r\n$3\r\nGET\r\n$1\r\nk\r\n", token.len())?;
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     let want = b"+OK\r\n$-1\r\n";
-    while answer.len() < want.len() {
+    while response.len() < want.len() {
         let mut bytes = [0; 64];
         match stream.read(&mut bytes)? {
             0 => return Err(io::ErrorKind::UnexpectedEof.into()),
-            count => answer.extend_from_slice(&bytes[..count]),
+            count => response.extend_from_slice(&bytes[..count]),
         }
     }
-    if answer == want { Ok(()) } else { Err(io::Error::other(String::from_utf8_lossy(&answer).into_owned())) }
+    if response == want { Ok(()) } else { Err(io::Error::other(String::from_utf8_lossy(&response).into_owned())) }
 }

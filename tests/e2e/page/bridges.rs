@@ -31,14 +31,14 @@ fn whole_with_namespaces(dir: &Path, namespaces: &str, more_yaml: &str) -> Whole
     Whole { cache: process.cache_http(), queue: process.queue_http(), process }
 }
 
-/// A question to the API of a collector: status and answer.
+/// A query to the API of a collector: status and answer.
 #[track_caller]
 fn ask(web: SocketAddr, path: &str, token: &str) -> (u16, Value) {
     let bearer = format!("Bearer {token}");
     let headers = [("authorization", bearer.as_str())];
     let headers = if token.is_empty() { &[][..] } else { &headers[..] };
-    let answer = HttpConnection::connect(web, DEADLINE).unwrap().request("GET", path, headers, &[]).unwrap();
-    (answer.status, answer.json().unwrap())
+    let response = HttpConnection::connect(web, DEADLINE).unwrap().request("GET", path, headers, &[]).unwrap();
+    (response.status, response.json().unwrap())
 }
 
 #[test]
@@ -126,8 +126,8 @@ fn bridges_elsewhere_know_the_token_that_the_page_was_asked_with() {
     );
     let process = start_ready(&plan);
     for path in ["/api/v1/caches/shop/overview", "/api/v1/queues/shop/topics"] {
-        let (status, answer) = ask(process.web, path, &operator.secret);
-        assert_eq!(status, 200, "{path}: {answer}");
+        let (status, response) = ask(process.web, path, &operator.secret);
+        assert_eq!(status, 200, "{path}: {response}");
         assert_eq!(ask(process.web, path, &searcher.secret).0, 403, "{path}");
     }
     for process in [process, other.process] {
@@ -147,8 +147,8 @@ fn a_bridge_without_credentials_shows_a_caller_no_more_than_their_scopes_allow()
     plan.collector_yaml = format!("  bridges: {{ caches: [{{ name: far, url: \"http://{}\" }}] }}\n", other.cache);
     let process = start_ready(&plan);
     for (token, sees_all) in [(&admin, true), (&user, false)] {
-        let (status, answer) = ask(process.web, "/api/v1/caches/far/overview", &token.secret);
-        assert_eq!((status, answer.to_string().contains("secret-of-bank")), (200, sees_all), "{answer}");
+        let (status, response) = ask(process.web, "/api/v1/caches/far/overview", &token.secret);
+        assert_eq!((status, response.to_string().contains("secret-of-bank")), (200, sees_all), "{response}");
     }
     for process in [process, other.process] {
         assert_eq!(process.terminate(DEADLINE).unwrap().code(), Some(0));

@@ -20,9 +20,9 @@ fn post(queue: SocketAddr, path: &str, trace_parent: &str, body: &Value) -> Valu
     let mut connection = HttpConnection::connect(queue, DEADLINE).unwrap();
     let path = format!("/api/v1/queue/topics/orders/{path}");
     let headers = [("traceparent", trace_parent), ("content-type", "application/json")];
-    let answer = connection.request("POST", &path, &headers, body.to_string().as_bytes()).unwrap();
-    assert!(answer.status < 300, "{}", answer.text());
-    answer.json().unwrap()
+    let response = connection.request("POST", &path, &headers, body.to_string().as_bytes()).unwrap();
+    assert!(response.status < 300, "{}", response.text());
+    response.json().unwrap()
 }
 
 fn start(dir: &Path) -> OutriggerProcess {
@@ -116,8 +116,8 @@ fn the_trace_of_a_publisher_shows_how_long_its_message_waited_and_what_the_consu
     let web = process.web;
     // The consumer's own request is in the consumer's trace, and what was not to be kept is nowhere.
     let settled = eventually("the consumer's trace is stored", || {
-        let answer = get(web, &format!("/api/v1/traces/{}", &consumer[3..35]), DEADLINE).unwrap();
-        (answer.status == 200).then(|| answer.json().unwrap())
+        let response = get(web, &format!("/api/v1/traces/{}", &consumer[3..35]), DEADLINE).unwrap();
+        (response.status == 200).then(|| response.json().unwrap())
     });
     assert_eq!(settled["spans"][0]["parent_span_id"], consumer[36..52], "{settled:#}");
     for unkept in [&unsampled[3..35], "1af7651916cd43dd8448eb211c80319c"] {

@@ -142,7 +142,7 @@ impl std::fmt::Display for Running {
 
 impl Drop for Running {
     fn drop(&mut self) {
-        basics::carry_on(self.child.kill(), "the command has ended already");
-        basics::carry_on(self.child.wait(), "the command has been waited for already");
+        basics::ignore_error(self.child.kill(), "the command has ended already");
+        basics::ignore_error(self.child.wait(), "the command has been waited for already");
     }
 }

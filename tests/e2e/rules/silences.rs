@@ -29,8 +29,8 @@ fn call(at: SocketAddr, token: Option<&Token>, path: &str, body: &Value) -> (u16
         [("content-type", "application/json")].into_iter().chain(bearer.as_deref().map(|it| ("authorization", it)));
     let (method, body) = if body.is_null() { ("GET", String::new()) } else { ("POST", body.to_string()) };
     let mut connection = HttpConnection::connect(at, DEADLINE).unwrap();
-    let answer = connection.request(method, path, &headers.collect::<Vec<_>>(), body.as_bytes()).unwrap();
-    (answer.status, answer.json().unwrap_or_default())
+    let response = connection.request(method, path, &headers.collect::<Vec<_>>(), body.as_bytes()).unwrap();
+    (response.status, response.json().unwrap_or_default())
 }
 
 fn read(at: SocketAddr, path: &str) -> Value {

@@ -1,4 +1,4 @@
-//! A PromQL query: an answer over a few series, or a mistake with a place inside the text.
+//! A PromQL query: a response over a few series, or an error with a place inside the text.
 #![no_main]
 
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {

@@ -36,9 +36,13 @@ fn with_word(files: &[RustFile], word: &str, message: &str) -> Vec<Finding> {
     findings
 }
 
-/// A result is passed on, matched, or given to `carry_on` with the reason.
+/// A result is passed on, matched, or given to `ignore_error` with the reason.
 pub(super) fn no_let_underscore(tree: &Tree) -> Vec<Finding> {
-    with_word(&tree.rust_files(), "let _ =", "pass it on, match it, or give it to `basics::carry_on` with the reason")
+    with_word(
+        &tree.rust_files(),
+        "let _ =",
+        "pass it on, match it, or give it to `basics::ignore_error` with the reason",
+    )
 }
 
 /// A test runs and asserts.

@@ -437,21 +437,21 @@ fn a_sound_repository_breaks_no_rule() {
 
 #[test]
 fn one_planted_violation_of_each_rule_is_refused_by_that_rule_alone() {
-    let mut mistakes = Vec::new();
+    let mut errors = Vec::new();
     for (index, (name, violation, path)) in PLANTS.iter().enumerate() {
         let tree = plant(violation);
         for rule in RULES {
             let findings = (rule.check)(&tree);
             let is_refused = findings.iter().any(|finding| finding.path == *path);
             if rule.name == *name && !is_refused {
-                mistakes.push(format!("plant {index} is not refused by `{name}`"));
+                errors.push(format!("plant {index} is not refused by `{name}`"));
             }
             if rule.name != *name && !findings.is_empty() {
-                mistakes.push(format!("plant {index} for `{name}` also breaks `{}`: {findings:?}", rule.name));
+                errors.push(format!("plant {index} for `{name}` also breaks `{}`: {findings:?}", rule.name));
             }
         }
     }
-    assert!(mistakes.is_empty(), "{}", mistakes.join("\n"));
+    assert!(errors.is_empty(), "{}", errors.join("\n"));
 }
 
 #[test]

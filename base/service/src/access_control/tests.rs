@@ -126,7 +126,7 @@ async fn paths_that_can_be_read_in_two_ways_are_refused_before_any_route_is_look
 }
 
 #[test]
-fn every_answer_forbids_guessing_and_every_page_carries_its_policy() {
+fn every_response_forbids_guessing_and_every_page_carries_its_policy() {
     let access_control = access_control(None);
     let finished = |content_type: &str| {
         let mut response = Response::new(full("x"));

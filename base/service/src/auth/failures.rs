@@ -1,4 +1,4 @@
-//! Slows down guessing: after ten wrong credentials in a minute, the answer to each further one is delayed.
+//! Slows down guessing: after ten wrong credentials in a minute, the response to each further one is delayed.
 
 use parking_lot::Mutex;
 use std::collections::HashMap;

@@ -18,7 +18,7 @@ use subtle::ConstantTimeEq;
 use super::parse_tenant;
 use crate::caller::Tenants;
 use crate::clock::fill_random;
-use crate::config::{self, Check, Config, Mistake, Mistakes};
+use crate::config::{self, Check, Config, ValidationError, ValidationErrors};
 use crate::limits::{TOKEN_HASHES_MAX, TOKENS_MAX};
 use crate::reload::Reload;
 use crate::scope::{Scope, Scopes};
@@ -147,22 +147,25 @@ impl TokenFile {
     /// Reads the file.
     ///
     /// # Errors
-    /// Every mistake in it.
-    pub fn open(path: &Path) -> Result<TokenFile, Mistakes> {
+    /// Every error in it.
+    pub fn open(path: &Path) -> Result<TokenFile, ValidationErrors> {
         let (entries, reload) = Reload::first(&[path], || read(path))?;
         Ok(TokenFile { path: path.to_owned(), entries: ArcSwap::from_pointee(entries), reload })
     }
 
     /// Re-reads the file if it has changed. A missing or invalid file changes nothing: existing tokens stay valid, and
-    /// the mistakes are returned for logging. It is tried again at the next call.
+    /// the errors are returned for logging. It is tried again at the next call.
     ///
     /// # Errors
-    /// Every mistake in the changed file; reported once per change.
-    pub fn reload_if_changed(&self) -> Result<bool, Mistakes> {
+    /// Every error in the changed file; reported once per change.
+    pub fn reload_if_changed(&self) -> Result<bool, ValidationErrors> {
         self.reload_with(read)
     }
 
-    fn reload_with(&self, read: impl FnOnce(&Path) -> Result<Vec<Entry>, Mistakes>) -> Result<bool, Mistakes> {
+    fn reload_with(
+        &self,
+        read: impl FnOnce(&Path) -> Result<Vec<Entry>, ValidationErrors>,
+    ) -> Result<bool, ValidationErrors> {
         let Some(entries) = self.reload.look(&[&self.path], || read(&self.path))? else { return Ok(false) };
         self.entries.store(Arc::new(entries));
         Ok(true)
@@ -198,10 +201,10 @@ impl TokenFile {
     }
 }
 
-fn read(path: &Path) -> Result<Vec<Entry>, Mistakes> {
+fn read(path: &Path) -> Result<Vec<Entry>, ValidationErrors> {
     refuse_if_public(path)?;
     let config: TokensConfig =
-        config::load_edited(path, with_one_heading).map_err(|mistakes| mistakes.reworded(told_of_tokens))?;
+        config::load_edited(path, with_one_heading).map_err(|errors| errors.reworded(told_of_tokens))?;
     let entries = config.tokens.into_iter().map(|token| Entry {
         name: token.name.into(),
         hashes: token.hashes.iter().take(TOKEN_HASHES_MAX).filter_map(|hash| parse_hash(hash)).collect(),
@@ -225,18 +228,18 @@ fn with_one_heading(text: String) -> String {
     if content.eq(["tokens:"]) { "tokens: []".to_owned() } else { joined }
 }
 
-/// Adds the form of an entry to a mistake, and hides a token that was written in place of its hash: mistakes go to
+/// Adds the form of an entry to an error, and hides a token that was written in place of its hash: errors go to
 /// consoles and to the log.
-fn told_of_tokens(mistake: &mut Mistake) {
-    match mistake.key.rsplit_once('.').map_or(mistake.key.as_str(), |(_, last)| last) {
-        "hashes" => HASHES_ALLOWED.clone_into(&mut mistake.allowed),
-        last if last.starts_with("hashes[") => HASH_ALLOWED.clone_into(&mut mistake.allowed),
+fn told_of_tokens(error: &mut ValidationError) {
+    match error.key.rsplit_once('.').map_or(error.key.as_str(), |(_, last)| last) {
+        "hashes" => HASHES_ALLOWED.clone_into(&mut error.allowed),
+        last if last.starts_with("hashes[") => HASH_ALLOWED.clone_into(&mut error.allowed),
         // A file that cannot be read has no location.
-        "" if mistake.place.is_some() => FILE_ALLOWED.clone_into(&mut mistake.allowed),
+        "" if error.place.is_some() => FILE_ALLOWED.clone_into(&mut error.allowed),
         _ => {}
     }
-    mistake.message = without_tokens(&mistake.message);
-    mistake.key = without_tokens(&mistake.key);
+    error.message = without_tokens(&error.message);
+    error.key = without_tokens(&error.key);
 }
 
 /// Cuts each token in a text off after its prefix.
@@ -248,7 +251,7 @@ fn without_tokens(text: &str) -> String {
 }
 
 /// Refuses a file that every user of the machine may write: each of them could give themselves a token.
-fn refuse_if_public(path: &Path) -> Result<(), Mistakes> {
+fn refuse_if_public(path: &Path) -> Result<(), ValidationErrors> {
     use std::os::unix::fs::PermissionsExt;
     const WRITABLE_BY_OTHERS: u32 = 0o002;
     // If the metadata cannot be read, opening the file reports the error.
@@ -257,7 +260,11 @@ fn refuse_if_public(path: &Path) -> Result<(), Mistakes> {
         return Ok(());
     }
     let message = format!("every user of this machine may write the file (mode {:03o})", mode & 0o777);
-    Err(Mistakes::of_file(&path.display().to_string(), message, "a file that only its owner may write: chmod go-w"))
+    Err(ValidationErrors::of_file(
+        &path.display().to_string(),
+        message,
+        "a file that only its owner may write: chmod go-w",
+    ))
 }
 
 /// The tenants of a rule that has been checked.

@@ -32,7 +32,7 @@ fn everything_else_is_refused_without_credentials_with_the_line_to_add() {
 }
 
 #[test]
-fn a_name_without_an_address_is_a_mistake_in_the_configuration() {
+fn a_name_without_an_address_is_an_error_in_the_configuration() {
     let error = judged("no-such-host.invalid:1", true).unwrap_err();
     assert_eq!(error.class(), ErrorClass::Invalid);
     assert!(error.to_string().contains("no-such-host.invalid:1"), "{error}");

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde_json::{Map, Value};
 
-use super::mistakes::{Location, Mistakes};
+use super::errors::{Location, ValidationErrors};
 use super::schema::{describe, has_type, join, nearest, resolve, words};
 use super::tree::{Content, Entry, Node};
 use super::types;
@@ -14,22 +14,22 @@ use super::types;
 /// The location of each key in the file.
 pub(crate) type Locations = BTreeMap<String, Location>;
 
-/// Collects mistakes that a schema cannot express; passed to [`Config::check`](super::Config::check).
+/// Collects errors that a schema cannot express; passed to [`Config::check`](super::Config::check).
 pub struct Check<'a> {
     places: &'a Locations,
-    mistakes: &'a mut Mistakes,
+    errors: &'a mut ValidationErrors,
 }
 
 impl<'a> Check<'a> {
-    pub(crate) fn new(places: &'a Locations, mistakes: &'a mut Mistakes) -> Check<'a> {
-        Check { places, mistakes }
+    pub(crate) fn new(places: &'a Locations, errors: &'a mut ValidationErrors) -> Check<'a> {
+        Check { places, errors }
     }
 
-    /// Reports a mistake about `keys`, at the first of them that is in the file.
+    /// Reports an error about `keys`, at the first of them that is in the file.
     ///
-    /// Reports nothing if one of them already has a mistake: its value is then not what was written.
+    /// Reports nothing if one of them already has an error: its value is then not what was written.
     pub fn refuse(&mut self, keys: &[&str], message: impl Into<String>, allowed: impl Into<String>) {
-        let is_known = keys.iter().any(|key| self.mistakes.is_mistaken(key));
+        let is_known = keys.iter().any(|key| self.errors.is_invalid(key));
         if is_known {
             return;
         }
@@ -43,10 +43,10 @@ impl<'a> Check<'a> {
         for (other, other_place) in written.iter().filter(|(other, _)| *other != key) {
             message.push_str(&format!(" (with {other} in line {})", other_place.line));
         }
-        self.mistakes.note(place, key, message, allowed);
+        self.errors.note(place, key, message, allowed);
     }
 
-    /// Reports a mistake about `key` if this process cannot open the file.
+    /// Reports an error about `key` if this process cannot open the file.
     pub fn require_readable(&mut self, key: &str, file: &Path) {
         if let Err(error) = std::fs::File::open(file) {
             let message = format!("cannot read {}: {}", file.display(), explained(&error));
@@ -54,9 +54,9 @@ impl<'a> Check<'a> {
         }
     }
 
-    /// Tells whether a key, or one below it, has a mistake, so that its value is not what was written.
-    pub fn is_mistaken(&self, key: &str) -> bool {
-        self.mistakes.is_mistaken(key)
+    /// Tells whether a key, or one below it, has an error, so that its value is not what was written.
+    pub fn is_invalid(&self, key: &str) -> bool {
+        self.errors.is_invalid(key)
     }
 
     /// Tells whether a key is in the file.
@@ -92,13 +92,13 @@ pub(super) fn explained(error: &io::Error) -> String {
 /// Walks a tree and a schema side by side.
 pub(crate) struct Walker<'a> {
     root: &'a Value,
-    mistakes: &'a mut Mistakes,
+    errors: &'a mut ValidationErrors,
     places: Locations,
 }
 
 impl<'a> Walker<'a> {
-    pub(crate) fn new(root: &'a Value, mistakes: &'a mut Mistakes) -> Walker<'a> {
-        Walker { root, mistakes, places: Locations::new() }
+    pub(crate) fn new(root: &'a Value, errors: &'a mut ValidationErrors) -> Walker<'a> {
+        Walker { root, errors, places: Locations::new() }
     }
 
     pub(crate) fn into_places(self) -> Locations {
@@ -135,7 +135,7 @@ impl<'a> Walker<'a> {
         if has_type(schema, "object") {
             return Some(Value::Object(Map::new()));
         }
-        self.mistakes.note(node.at, key, "the key has no value", describe(schema));
+        self.errors.note(node.at, key, "the key has no value", describe(schema));
         None
     }
 
@@ -143,7 +143,7 @@ impl<'a> Walker<'a> {
         match scalar_value(text, is_plain, schema) {
             Ok(value) => Some(value),
             Err(message) => {
-                self.mistakes.note(at, key, message, describe(schema));
+                self.errors.note(at, key, message, describe(schema));
                 None
             }
         }
@@ -151,17 +151,17 @@ impl<'a> Walker<'a> {
 
     fn list(&mut self, at: Location, nodes: &[Node], schema: &'a Value, key: &str) -> Option<Value> {
         if !has_type(schema, "array") {
-            self.mistakes.note(at, key, "a list is not allowed here", describe(schema));
+            self.errors.note(at, key, "a list is not allowed here", describe(schema));
             return None;
         }
         let count = u64::try_from(nodes.len()).unwrap_or(u64::MAX);
         if schema["minItems"].as_u64().is_some_and(|least| count < least) {
-            self.mistakes.note(at, key, "the list is too short", describe(schema));
+            self.errors.note(at, key, "the list is too short", describe(schema));
             return None;
         }
         if schema["maxItems"].as_u64().is_some_and(|most| count > most) {
             let allowed = format!("at most {} entries", schema["maxItems"]);
-            self.mistakes.note(at, key, "the list is too long", allowed);
+            self.errors.note(at, key, "the list is too long", allowed);
             return None;
         }
         let items = schema.get("items").unwrap_or(&Value::Null);
@@ -180,7 +180,7 @@ impl<'a> Walker<'a> {
 
     fn map(&mut self, at: Location, entries: &[Entry], schema: &'a Value, key: &str) -> Option<Value> {
         if !has_type(schema, "object") {
-            self.mistakes.note(at, key, "a mapping is not allowed here", describe(schema));
+            self.errors.note(at, key, "a mapping is not allowed here", describe(schema));
             return None;
         }
         let mut values = Map::new();
@@ -199,19 +199,19 @@ impl<'a> Walker<'a> {
             if !entries.iter().any(|entry| entry.key == name) {
                 let missing = schema["properties"].get(name).unwrap_or(&Value::Null);
                 let allowed = describe(resolve(self.root, missing).schema);
-                self.mistakes.note(at, &join(key, name), "the key is missing", allowed);
+                self.errors.note(at, &join(key, name), "the key is missing", allowed);
             }
         }
-        // An incomplete mapping would prevent the rest from being deserialized, and its mistakes from being reported.
+        // An incomplete mapping would prevent the rest from being deserialized, and its errors from being reported.
         is_whole.then_some(Value::Object(values))
     }
 
-    /// The schema of a key, or `None` and a mistake.
+    /// The schema of a key, or `None` and an error.
     fn entry_schema(&mut self, entry: &Entry, schema: &'a Value, path: &str) -> Option<&'a Value> {
         let properties = schema["properties"].as_object();
         if let Some(known) = properties.and_then(|properties| properties.get(&entry.key)) {
             if known["deprecated"] == true {
-                self.mistakes.note(entry.key_at, path, "the key has no effect", "remove it");
+                self.errors.note(entry.key_at, path, "the key has no effect", "remove it");
                 return None;
             }
             return Some(known);
@@ -225,7 +225,7 @@ impl<'a> Walker<'a> {
             message.push_str(&format!(", did you mean `{meant}`?"));
         }
         let allowed: Vec<&str> = names().collect();
-        self.mistakes.note(entry.key_at, path, message, allowed.join(", "));
+        self.errors.note(entry.key_at, path, message, allowed.join(", "));
         None
     }
 }

@@ -1,4 +1,4 @@
-//! Configuration texts in, settings or the list of mistakes out.
+//! Configuration texts in, settings or the list of errors out.
 
 use serde::{Deserialize, Serialize};
 
@@ -134,19 +134,19 @@ fn env(name: &str) -> Option<String> {
     }
 }
 
-fn read(text: &str) -> Result<TestConfig, Mistakes> {
+fn read(text: &str) -> Result<TestConfig, ValidationErrors> {
     parse("service.yaml", text, &env)
 }
 
-/// The mistakes as `line:column key: message; allowed`.
-fn mistakes(text: &str) -> Vec<String> {
+/// The errors as `line:column key: message; allowed`.
+fn errors(text: &str) -> Vec<String> {
     let found = read(text).expect_err("the text has mistakes");
     found.to_string().lines().map(|line| line.trim_start_matches("service.yaml:").to_owned()).collect()
 }
 
 #[track_caller]
 fn check(text: &str, want: &str) {
-    assert_eq!(mistakes(text).join("\n"), want, "input:\n{text}");
+    assert_eq!(errors(text).join("\n"), want, "input:\n{text}");
 }
 
 #[test]
@@ -178,9 +178,9 @@ fn every_kind_of_value_is_read() {
     assert_eq!(config.password.unwrap().expose(), "${x} none!");
 }
 
-/// Twelve mistakes of twelve kinds, each reported with its place and what is allowed.
+/// Twelve errors of twelve kinds, each reported with its place and what is allowed.
 #[test]
-fn twelve_planted_mistakes_are_reported_all_at_once() {
+fn twelve_planted_errors_are_reported_all_at_once() {
     check(
         concat!(
             "data_dir: \"\"\n",            // 1 empty where a text is owed
@@ -217,21 +217,21 @@ fn twelve_planted_mistakes_are_reported_all_at_once() {
 
 #[test]
 fn a_tab_is_named_as_what_it_is() {
-    let found = mistakes("http:\n\tlisten: 127.0.0.1:1\n");
+    let found = errors("http:\n\tlisten: 127.0.0.1:1\n");
     assert_eq!(found.len(), 1);
     assert!(found[0].starts_with("2:2: this is not YAML"), "{}", found[0]);
     assert!(found[0].ends_with("allowed: spaces for indentation, never tabs"), "{}", found[0]);
 }
 
 #[test]
-fn a_text_that_is_no_yaml_is_one_mistake_with_a_place() {
-    let found = mistakes("http: [1, 2\nwal: }\n");
+fn a_text_that_is_no_yaml_is_one_error_with_a_place() {
+    let found = errors("http: [1, 2\nwal: }\n");
     assert_eq!(found.len(), 1);
     assert!(found[0].starts_with("2:"), "{}", found[0]);
 }
 
 #[test]
-fn a_file_that_is_missing_or_too_large_is_one_mistake() {
+fn a_file_that_is_missing_or_too_large_is_one_error() {
     let folder = tempfile::tempdir().unwrap();
     let missing = load::<TestConfig>(&folder.path().join("none.yaml"), &env).unwrap_err();
     assert!(missing.to_string().contains("none.yaml: cannot read the file: No such file"), "{missing}");
@@ -250,7 +250,7 @@ fn a_variable_cannot_add_keys() {
 }
 
 #[test]
-fn no_mistake_repeats_a_secret() {
+fn no_error_repeats_a_secret() {
     let found = [
         "http: { listen: \"http://user:AMSECRET@127.0.0.1\" }\n",
         "http: { listen: \"https://hooks.example/AMSECRET?token=AMSECRET\" }\n",
@@ -336,7 +336,7 @@ fn a_pair_is_not_blamed_when_one_of_it_is_mistaken_already() {
 }
 
 #[test]
-fn a_broken_entry_of_a_list_does_not_hide_the_mistakes_elsewhere() {
+fn a_broken_entry_of_a_list_does_not_hide_the_errors_elsewhere() {
     check(
         "rules:\n  - name: a\n    levels: [info, loud]\n  - levels: [info]\n  - name: c\n    levels: [warn]\nwal:\n  segment_size: 3GiB\n",
         "3:20: rules[0].levels[1]: \"loud\" is not one of the allowed values; allowed: error, warn, info\n\
@@ -357,12 +357,12 @@ fn a_hostile_text_does_not_reach_the_console_raw() {
 #[test]
 fn depth_and_size_are_bounded() {
     let deep = format!("{}1{}", "[".repeat(200), "]".repeat(200));
-    let found = mistakes(&format!("allowed_hosts: {deep}"));
+    let found = errors(&format!("allowed_hosts: {deep}"));
     assert_eq!(found.len(), 1, "{found:?}");
     let many = "x: 1\n";
     let unknown: String = (0..500).map(|number| format!("k{number}{many}")).collect();
     let found = read(&unknown).unwrap_err();
-    assert_eq!(found.list().len(), crate::limits::CONFIG_MISTAKES_MAX);
+    assert_eq!(found.list().len(), crate::limits::CONFIG_ERRORS_MAX);
     assert!(found.to_string().ends_with("service.yaml: and 400 more"));
 }
 

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use yaml::{Settings, YamlError};
 
 use super::environment::{substitute, without_defaults};
-use super::mistakes::{Location, Mistakes};
+use super::errors::{Location, ValidationErrors};
 use super::{Lookup, schema};
 use crate::limits::{CONFIG_DEPTH_MAX, CONFIG_NODES_MAX};
 use crate::secret::shown;
@@ -29,7 +29,7 @@ pub(crate) enum Content {
     },
     List(Vec<Node>),
     Map(Vec<Entry>),
-    /// A mistake that is already noted.
+    /// An error that is already noted.
     Broken,
 }
 
@@ -40,8 +40,8 @@ pub(crate) struct Entry {
     pub(crate) value: Node,
 }
 
-/// Reads a text; `None` if it is not YAML, which is then the only mistake that can be reported.
-pub(crate) fn read(text: &str, env: Lookup<'_>, mistakes: &mut Mistakes) -> Option<Node> {
+/// Reads a text; `None` if it is not YAML, which is then the only error that can be reported.
+pub(crate) fn read(text: &str, env: Lookup<'_>, errors: &mut ValidationErrors) -> Option<Node> {
     // Without aliases, the size of the file already limits the bytes.
     let settings = Settings {
         expands_aliases: false,
@@ -50,18 +50,18 @@ pub(crate) fn read(text: &str, env: Lookup<'_>, mistakes: &mut Mistakes) -> Opti
         depth_max: CONFIG_DEPTH_MAX,
     };
     match yaml::documents(text, settings) {
-        Ok(documents) => Some(TreeReader { env, mistakes }.root(&documents)),
+        Ok(documents) => Some(TreeReader { env, errors }.root(&documents)),
         Err(YamlError::Syntax(error) | YamlError::Expansion(error)) => {
             let place = Location { line: error.line, column: error.column };
             let line = text.lines().nth(place.line.saturating_sub(1)).unwrap_or_default();
             let has_tab = line.trim_start_matches(' ').starts_with('\t');
             let allowed = if has_tab { "spaces for indentation, never tabs" } else { "valid YAML 1.2" };
-            mistakes.note(place, "", error.message, allowed);
+            errors.note(place, "", error.message, allowed);
             None
         }
         Err(YamlError::TooLarge(error)) => {
             let allowed = format!("{CONFIG_DEPTH_MAX} levels and {CONFIG_NODES_MAX} values");
-            mistakes.note(Location { line: error.line, column: error.column }, "", error.message, allowed);
+            errors.note(Location { line: error.line, column: error.column }, "", error.message, allowed);
             None
         }
     }
@@ -69,7 +69,7 @@ pub(crate) fn read(text: &str, env: Lookup<'_>, mistakes: &mut Mistakes) -> Opti
 
 struct TreeReader<'a> {
     env: Lookup<'a>,
-    mistakes: &'a mut Mistakes,
+    errors: &'a mut ValidationErrors,
 }
 
 impl TreeReader<'_> {
@@ -77,7 +77,7 @@ impl TreeReader<'_> {
         let root = documents.first().map(|first| self.node(&first.root, ""));
         if let Some(second) = documents.get(1) {
             let at = Location { line: second.line, column: 1 };
-            self.mistakes.note(at, "", "a second document begins here", "one document per file");
+            self.errors.note(at, "", "a second document begins here", "one document per file");
         }
         root.unwrap_or(Node { at: Location { line: 1, column: 1 }, content: Content::Map(Vec::new()) })
     }
@@ -86,7 +86,7 @@ impl TreeReader<'_> {
     fn node(&mut self, node: &yaml::Node, key: &str) -> Node {
         let at = place_of(node);
         if let Some(message) = unsupported(node) {
-            self.mistakes.note(at, key, message, "plain values, lists and mappings");
+            self.errors.note(at, key, message, "plain values, lists and mappings");
         }
         let content = match node.content() {
             yaml::Content::Scalar { text, is_plain } => {
@@ -109,7 +109,7 @@ impl TreeReader<'_> {
                 Some(value)
             }
             Err((message, allowed)) => {
-                self.mistakes.note(at, key, message, allowed);
+                self.errors.note(at, key, message, allowed);
                 None
             }
         }
@@ -120,9 +120,9 @@ impl TreeReader<'_> {
         // A wrong port or size should be visible, and a value this short is not a secret.
         let is_plain = value.len() < 4 || value.bytes().all(|byte| byte.is_ascii_digit());
         if written != value && !is_plain {
-            self.mistakes.hide(value, &shown(&without_defaults(written)));
+            self.errors.hide(value, &shown(&without_defaults(written)));
         } else if let Cow::Owned(shown) = shown(value) {
-            self.mistakes.hide(value, &shown);
+            self.errors.hide(value, &shown);
         }
     }
 
@@ -133,7 +133,7 @@ impl TreeReader<'_> {
             let name = match name.content() {
                 yaml::Content::Scalar { text, .. } => text.clone(),
                 yaml::Content::List(_) | yaml::Content::Map(_) | yaml::Content::Alias => {
-                    self.mistakes.note(key_at, key, "a key must be a word", "a mapping of words to values");
+                    self.errors.note(key_at, key, "a key must be a word", "a mapping of words to values");
                     self.node(name, key);
                     String::new()
                 }
@@ -143,7 +143,7 @@ impl TreeReader<'_> {
             let first = entries.iter().find(|entry| entry.key == name);
             if let Some(first) = first {
                 let message = format!("the key appears twice, first in line {}", first.key_at.line);
-                self.mistakes.note(key_at, &path, message, "each key once");
+                self.errors.note(key_at, &path, message, "each key once");
             } else if !name.is_empty() {
                 entries.push(Entry { key: name, key_at, value });
             }

@@ -1,4 +1,4 @@
-//! Ceilings, and who makes room.
+//! Limits, and who makes room.
 
 use std::future::Future;
 use std::pin::pin;
@@ -44,7 +44,7 @@ fn a_peer_on_this_machine_may_speak_for_many_but_not_for_all() {
 }
 
 #[test]
-fn at_the_ceiling_the_longest_silent_one_of_the_peer_with_most_makes_room() {
+fn at_the_limit_the_longest_silent_one_of_the_peer_with_most_makes_room() {
     let connections = Connections::new(4, 2);
     let first_of_one = of(&connections, 1).unwrap();
     let [one, two] = [of(&connections, 2).unwrap(), of(&connections, 2).unwrap()];
@@ -58,7 +58,7 @@ fn at_the_ceiling_the_longest_silent_one_of_the_peer_with_most_makes_room() {
 }
 
 #[test]
-fn a_peer_at_its_ceiling_makes_room_for_itself() {
+fn a_peer_at_its_limit_makes_room_for_itself() {
     let connections = Connections::new(100, 2);
     let other = of(&connections, 9).unwrap();
     let silent = of(&connections, 1).unwrap();
@@ -90,7 +90,7 @@ fn a_request_that_has_just_paused_is_spared() {
     standing.note(Activity::Stalled);
     let now = standing.began.elapsed();
     assert_eq!(standing.waits_since(now), None);
-    assert!(standing.waits_since(now + REQUEST_PATIENCE).is_some());
+    assert!(standing.waits_since(now + STALLED_REQUEST_GRACE).is_some());
 }
 
 #[test]

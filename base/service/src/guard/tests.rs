@@ -210,7 +210,7 @@ fn only_plain_paths_pass() {
 }
 
 #[test]
-fn a_header_block_has_a_ceiling() {
+fn a_header_block_has_a_limit() {
     let limit = usize::try_from(crate::limits::HEADER_BYTES_MAX).unwrap();
     let overhead = "x-a".len() + 32;
     let fits = "v".repeat(limit - overhead);

@@ -28,7 +28,7 @@ pub struct Operation {
     pub(super) errors: Vec<u16>,
 }
 
-/// A request and its answer. The document gives the request as `x-target` and `x-body`, so tests can replay it.
+/// A request and its response. The document gives the request as `x-target` and `x-body`, so tests can replay it.
 #[derive(Debug, Clone, Copy)]
 pub struct Example {
     /// Unique within its response.

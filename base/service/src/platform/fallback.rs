@@ -8,7 +8,7 @@ pub fn disable_huge_pages() {}
 /// Keeps the memory of this process out of core dumps.
 pub fn forbid_core_dumps() {
     let forbidden = setrlimit(Resource::Core, Rlimit { current: Some(0), maximum: Some(0) });
-    basics::carry_on(forbidden, "where it cannot be forbidden, the machine decides about core dumps");
+    basics::ignore_error(forbidden, "where it cannot be forbidden, the machine decides about core dumps");
 }
 
 /// Does nothing: in POSIX the nice value belongs to the whole process.

@@ -14,13 +14,13 @@ pub(crate) use port_owner::port_owner;
 /// of 200 ms at half speed, against 10 ms without them, which costs 15 % more processor time.
 pub fn disable_huge_pages() {
     let disabled = rustix::thread::disable_transparent_huge_pages(true);
-    basics::carry_on(disabled, "a kernel that refuses has no huge pages, or is only slower");
+    basics::ignore_error(disabled, "a kernel that refuses has no huge pages, or is only slower");
 }
 
 /// Keeps the memory of this process out of core dumps.
 pub fn forbid_core_dumps() {
     let forbidden = set_dumpable_behavior(DumpableBehavior::NotDumpable);
-    basics::carry_on(forbidden, "where it cannot be forbidden, the machine decides about core dumps");
+    basics::ignore_error(forbidden, "where it cannot be forbidden, the machine decides about core dumps");
 }
 
 /// Sets the nice value of the calling thread. Linux keeps one for each thread.

@@ -8,8 +8,8 @@ fn written(text: &str) -> (tempfile::TempDir, std::path::PathBuf) {
 }
 
 /// A reader that says what it is told to.
-fn says(answer: Result<&'static str, &'static str>) -> impl FnOnce() -> Result<&'static str, &'static str> {
-    move || answer
+fn says(response: Result<&'static str, &'static str>) -> impl FnOnce() -> Result<&'static str, &'static str> {
+    move || response
 }
 
 #[test]

@@ -14,7 +14,7 @@ fn check_class(status: u16, grpc_status: Option<&'static str>, want: &str) {
 }
 
 #[test]
-fn an_answer_is_counted_by_what_it_means_in_its_protocol() {
+fn a_response_is_counted_by_what_it_means_in_its_protocol() {
     check_class(200, None, "2xx");
     check_class(200, Some("0"), "2xx");
     check_class(302, None, "3xx");

@@ -67,7 +67,7 @@ impl Listener {
         match self.tcp.accept().await {
             Ok((stream, peer)) => {
                 // Answers are small and written whole; waiting to fill a packet only delays them.
-                basics::carry_on(stream.set_nodelay(true), "slower, not wrong");
+                basics::ignore_error(stream.set_nodelay(true), "slower, not wrong");
                 Arrival::Connection { stream, peer }
             }
             Err(error) => {
@@ -99,7 +99,7 @@ impl Listener {
 }
 
 fn open_spare() -> Option<File> {
-    basics::carry_on(File::open("/dev/null"), "without a spare descriptor, waiting connections wait longer")
+    basics::ignore_error(File::open("/dev/null"), "without a spare descriptor, waiting connections wait longer")
 }
 
 fn after(error: &io::Error) -> AfterError {

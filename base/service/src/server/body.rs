@@ -19,7 +19,7 @@ use crate::response_body::BoxError;
 /// Why the body of a request ended early.
 #[derive(Debug, thiserror::Error)]
 pub enum BodyError {
-    /// The sender is too slow; its connection is closed after the answer.
+    /// The sender is too slow; its connection is closed after the response.
     #[error("the request body came too slowly: {received_bytes} bytes in {waited_ms} ms")]
     TooSlow {
         /// Bytes received.

@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::limits::{MEMORY_LOOK_INTERVAL, MEMORY_WAIT};
 
-/// The two ceilings of a body.
+/// The two limits of a body.
 #[derive(Debug, Clone)]
 pub struct BodyLimits {
     /// The memory that it is charged to.
@@ -27,10 +27,10 @@ pub struct BodyLimits {
 /// Why a body was not read to its end.
 #[derive(Debug, thiserror::Error)]
 pub enum CollectError {
-    /// It is longer than its ceiling.
+    /// It is longer than its limit.
     #[error("the request body is larger than {limit_bytes} bytes; send smaller batches")]
     TooLarge {
-        /// The ceiling.
+        /// The limit.
         limit_bytes: u64,
     },
     /// No memory was free within [`MEMORY_WAIT`].
@@ -199,7 +199,7 @@ impl Pieces {
     }
 }
 
-/// Bytes of an answer and the memory that was reserved for them.
+/// Bytes of a response and the memory that was reserved for them.
 struct Paid {
     bytes: Bytes,
     _memory: Reservation,
@@ -211,7 +211,7 @@ impl AsRef<[u8]> for Paid {
     }
 }
 
-/// Ties a reservation to the bytes of an answer: it is given back when the last copy of them is dropped, which is when the
+/// Ties a reservation to the bytes of a response: it is given back when the last copy of them is dropped, which is when the
 /// socket has taken them.
 pub fn paid(bytes: Bytes, memory: Reservation) -> Bytes {
     Bytes::from_owner(Paid { bytes, _memory: memory })

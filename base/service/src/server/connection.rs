@@ -108,7 +108,7 @@ impl Connection {
                 if watch.has_spoken_and_rests() {
                     // The peer may be about to send another request, and is told not to.
                     connection.as_mut().graceful_shutdown();
-                    basics::carry_on(timeout(limits::EVICTION_GRACE, connection).await, "it has had its time");
+                    basics::ignore_error(timeout(limits::EVICTION_GRACE, connection).await, "it has had its time");
                 }
                 return;
             }
@@ -172,11 +172,11 @@ impl Server {
         mut connection: Pin<&mut impl Future>,
         watch: &Watch,
         age_max: Duration,
-        patience: Duration,
+        timeout: Duration,
         shutdown: &Shutdown,
     ) {
         let settings = &self.settings;
-        let mut deadline = Instant::now() + patience;
+        let mut deadline = Instant::now() + timeout;
         let mut is_stopping = shutdown.is_requested();
         let leave = limits::CLOSE_GRACE.min(settings.drain) + watch.notes().resting;
         loop {
@@ -209,7 +209,7 @@ impl Server {
     }
 }
 
-/// HTTP/1.1 and HTTP/2 with their ceilings. hyper's own header deadline stays off: it also runs between
+/// HTTP/1.1 and HTTP/2 with their limits. hyper's own header deadline stays off: it also runs between
 /// requests, and `watch` tells the two apart. Its default of at most 100 header lines applies: setting one slows its parser.
 fn http_builder(settings: &ServerSettings) -> auto::Builder<TokioExecutor> {
     let mut builder = auto::Builder::new(TokioExecutor::new());

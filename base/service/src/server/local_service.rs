@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 /// Answers requests from another service of this process. That service has authenticated the caller, and the
 /// [`crate::Caller`] is in the request's extensions, as it is behind every listener.
-pub type LocalService = Arc<dyn Fn(Request<Body>) -> LocalAnswer + Send + Sync>;
+pub type LocalService = Arc<dyn Fn(Request<Body>) -> LocalResponse + Send + Sync>;
 
 /// A pending answer.
-pub type LocalAnswer = BoxFuture<'static, Response<ResponseBody>>;
+pub type LocalResponse = BoxFuture<'static, Response<ResponseBody>>;

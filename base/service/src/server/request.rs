@@ -42,7 +42,7 @@ pub(crate) struct RequestHandler {
     pub(crate) websocket: PendingUpgrade,
 }
 
-/// What is kept of a request for the answer to a panic of its handler. A copy of the whole head would cost several allocations.
+/// What is kept of a request for the response to a panic of its handler. A copy of the whole head would cost several allocations.
 struct RequestSummary {
     method: Method,
     uri: Uri,
@@ -54,7 +54,7 @@ struct RequestSummary {
 static SUMMARY_HEADERS: [HeaderName; 2] = [header::CONTENT_TYPE, header::USER_AGENT];
 
 impl RequestHandler {
-    /// Answers one request. The answer is in flight until the last byte of its body has been passed to the kernel.
+    /// Answers one request. The response is in flight until the last byte of its body has been passed to the kernel.
     pub(crate) fn answer(
         self: Arc<Self>,
         request: Request<Incoming>,
@@ -202,7 +202,7 @@ impl Drop for InFlightGuard {
     }
 }
 
-/// The body of an answer. While it is sent, it notes whether we or the peer are being waited for.
+/// The body of a response. While it is sent, it notes whether we or the peer are being waited for.
 ///
 /// It is sent in pieces that hold the mark, because hyper drops a body after taking its last frame, and then keeps
 /// writing for as long as the peer needs.

@@ -14,7 +14,7 @@ pub struct ServerSettings {
     pub first_byte: Duration,
     /// From the first byte of a request to the end of its header, and for the preface of HTTP/2.
     pub header: Duration,
-    /// From an answer to the next request.
+    /// From a response to the next request.
     pub idle: Duration,
     /// Longest wait for the next byte of a body.
     pub body_idle: Duration,
@@ -22,7 +22,7 @@ pub struct ServerSettings {
     pub body_grace: Duration,
     /// Bytes required for each second of waiting beyond the grace period.
     pub body_bytes_per_second_min: u64,
-    /// Longest wait for the peer to take an answer.
+    /// Longest wait for the peer to take a response.
     pub write_stalled: Duration,
     /// Age at which a connection is retired, so that load spreads again; up to a tenth is added at random.
     pub age_max: Duration,

@@ -17,7 +17,7 @@ use crate::access_control::AccessTable;
 use crate::auth::{Auth, CertificateRule};
 use crate::caller::{Access, Caller, Tenants};
 use crate::guard::Guard;
-use crate::limits::REQUEST_PATIENCE;
+use crate::limits::STALLED_REQUEST_GRACE;
 use crate::refusal::full;
 use crate::scope::Scope;
 use crate::tasks::Tasks;
@@ -152,11 +152,11 @@ async fn check_closed(settings: ServerSettings, bytes: &[u8], after: Duration) -
     stream.write_all(bytes).await.unwrap();
     let other = get(running.address, "/").await;
     assert!(other.ends_with("default 0 bytes"), "others are served: {other}");
-    let answer = read_to_end(&mut stream).await;
+    let response = read_to_end(&mut stream).await;
     let took = started.elapsed();
     // The server counts in whole milliseconds.
     assert!(took + Duration::from_millis(1) >= after, "closed too early, after {took:?}");
-    answer
+    response
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -204,17 +204,17 @@ async fn a_preface_of_http2_and_then_silence_is_closed_by_the_unanswered_ping_or
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_connection_is_closed_later_than_a_slow_header() {
     let settings = ServerSettings { header: SHORT, idle: SHORT * 2, ..patient() };
-    let answer = check_closed(settings, b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", SHORT * 2).await;
-    assert!(answer.starts_with(b"HTTP/1.1 200 OK"));
+    let response = check_closed(settings, b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", SHORT * 2).await;
+    assert!(response.starts_with(b"HTTP/1.1 200 OK"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stalled_body_is_answered_and_closed() {
     let request = b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 100\r\n\r\nabc";
-    let answer = check_closed(ServerSettings { body_idle: SHORT, ..patient() }, request, SHORT).await;
-    let answer = String::from_utf8_lossy(&answer);
-    assert!(answer.starts_with("HTTP/1.1 408"), "{answer}");
-    assert!(answer.contains("too slowly"), "{answer}");
+    let response = check_closed(ServerSettings { body_idle: SHORT, ..patient() }, request, SHORT).await;
+    let response = String::from_utf8_lossy(&response);
+    assert!(response.starts_with("HTTP/1.1 408"), "{response}");
+    assert!(response.contains("too slowly"), "{response}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -231,18 +231,18 @@ async fn a_dripped_body_is_closed_though_it_never_stops() {
             }
         }
     };
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     let read = async {
         let mut buffer = [0u8; 1024];
         while let Ok(count @ 1..) = reader.read(&mut buffer).await {
-            answer.extend_from_slice(&buffer[..count]);
+            response.extend_from_slice(&buffer[..count]);
         }
     };
     let closed = async {
         tokio::select! { () = drip => {}, () = read => {} }
     };
     timeout(DEADLINE, closed).await.expect("the connection is closed");
-    assert!(answer.starts_with(b"HTTP/1.1 408"), "{}", String::from_utf8_lossy(&answer));
+    assert!(response.starts_with(b"HTTP/1.1 408"), "{}", String::from_utf8_lossy(&response));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -258,8 +258,8 @@ async fn a_body_that_comes_slowly_but_fast_enough_is_served() {
         tokio::time::sleep(Duration::from_millis(60)).await;
         stream.write_all(&[b'x'; 300]).await.unwrap();
     }
-    let answer = read_to_end(&mut stream).await;
-    assert!(String::from_utf8_lossy(&answer).ends_with("default 3000 bytes"));
+    let response = read_to_end(&mut stream).await;
+    assert!(String::from_utf8_lossy(&response).ends_with("default 3000 bytes"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -293,12 +293,12 @@ async fn an_http2_peer_that_opens_no_window_is_closed() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_old_connection_takes_leave_between_two_requests() {
     let settings = ServerSettings { age_max: SHORT, ..patient() };
-    let answer = check_closed(settings, b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", SHORT).await;
-    assert!(answer.starts_with(b"HTTP/1.1 200 OK"));
+    let response = check_closed(settings, b"GET / HTTP/1.1\r\nhost: localhost\r\n\r\n", SHORT).await;
+    assert!(response.starts_with(b"HTTP/1.1 200 OK"));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answer_that_moves_is_sent_to_its_end_however_long_that_takes() {
+async fn a_response_that_moves_is_sent_to_its_end_however_long_that_takes() {
     let running = start(ServerSettings { idle: SHORT, write_stalled: SHORT, ..patient() }).await;
     let mut stream = TcpStream::connect(running.address).await.unwrap();
     stream.write_all(b"GET /flood HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n").await.unwrap();
@@ -316,7 +316,7 @@ async fn an_answer_that_moves_is_sent_to_its_end_however_long_that_takes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answer_over_http2_that_moves_is_sent_to_its_end_however_long_that_takes() {
+async fn a_response_over_http2_that_moves_is_sent_to_its_end_however_long_that_takes() {
     let running = start(ServerSettings { idle: SHORT, write_stalled: SHORT, ..patient() }).await;
     let stream = TcpStream::connect(running.address).await.unwrap();
     let (mut sender, connection) = hyper::client::conn::http2::Builder::new(TokioExecutor::new())
@@ -368,11 +368,11 @@ async fn a_panic_costs_only_its_request() {
     let two =
         "GET /panic HTTP/1.1\r\nhost: localhost\r\n\r\nGET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n";
     stream.write_all(two.as_bytes()).await.unwrap();
-    let answers = read_to_end(&mut stream).await;
-    let answers = String::from_utf8_lossy(&answers);
-    assert!(answers.starts_with("HTTP/1.1 500"), "{answers}");
-    assert!(answers.ends_with("default 0 bytes"), "{answers}");
-    assert!(!answers.contains("a bug"), "a panic's text stays here");
+    let responses = read_to_end(&mut stream).await;
+    let responses = String::from_utf8_lossy(&responses);
+    assert!(responses.starts_with("HTTP/1.1 500"), "{responses}");
+    assert!(responses.ends_with("default 0 bytes"), "{responses}");
+    assert!(!responses.contains("a bug"), "a panic's text stays here");
     assert_eq!(running.server.counts.panics.load(Ordering::Relaxed), 1);
 }
 
@@ -390,7 +390,7 @@ async fn silent_and_slow_connections_make_room_for_one_that_asks() {
         }
         if begun.ends_with(b"a") {
             reaches(&running.server.counts.requests, 30).await;
-            tokio::time::sleep(REQUEST_PATIENCE).await;
+            tokio::time::sleep(STALLED_REQUEST_GRACE).await;
         }
         assert!(get(running.address, "/").await.starts_with("HTTP/1.1 200"), "beside {begun:?}");
         assert_eq!(running.server.connections.evicted_count(), 1, "beside {begun:?}");
@@ -435,8 +435,8 @@ async fn stopping_finishes_what_runs_and_closes_what_rests() {
     busy.write_all(b"GET /slow HTTP/1.1\r\nhost: localhost\r\n\r\n").await.unwrap();
     reaches(&running.server.counts.requests, 2).await;
     running.shutdown.request();
-    let answer = read_to_end(&mut busy).await;
-    assert!(String::from_utf8_lossy(&answer).ends_with("slow"), "what runs is finished");
+    let response = read_to_end(&mut busy).await;
+    assert!(String::from_utf8_lossy(&response).ends_with("slow"), "what runs is finished");
     read_to_end(&mut resting).await;
     assert!(running.tasks.join(DEADLINE).await.is_empty(), "serve returns");
     assert!(TcpStream::connect(running.address).await.is_err(), "the port is closed");
@@ -469,8 +469,8 @@ async fn a_header_block_over_the_limit_is_refused() {
         let mut stream = TcpStream::connect(running.address).await.unwrap();
         let request = format!("GET / HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n{lines}\r\n");
         stream.write_all(request.as_bytes()).await.unwrap();
-        let answer = read_to_end(&mut stream).await;
-        assert!(answer.starts_with(b"HTTP/1.1 431"), "{}", String::from_utf8_lossy(&answer));
+        let response = read_to_end(&mut stream).await;
+        assert!(response.starts_with(b"HTTP/1.1 431"), "{}", String::from_utf8_lossy(&response));
     }
 }
 
@@ -478,8 +478,8 @@ async fn a_header_block_over_the_limit_is_refused() {
 async fn a_path_that_can_be_read_in_two_ways_never_reaches_a_handler() {
     let running = start(patient()).await;
     for path in ["//panic", "/./panic", "/x/../panic", "/%2e%2e/panic", "/x%2fpanic", "/x\\panic"] {
-        let answer = get(running.address, path).await;
-        assert!(answer.starts_with("HTTP/1.1 400"), "{path}: {answer}");
+        let response = get(running.address, path).await;
+        assert!(response.starts_with("HTTP/1.1 400"), "{path}: {response}");
     }
     assert_eq!(running.server.counts.panics.load(Ordering::Relaxed), 0);
 }
@@ -515,11 +515,11 @@ async fn a_client_certificate_is_a_credential() {
         let stream = TcpStream::connect(running.address).await.unwrap();
         let mut stream = connector.connect("localhost".try_into().unwrap(), stream).await.unwrap();
         stream.write_all(b"GET / HTTP/1.1\r\nhost: collector.test\r\nconnection: close\r\n\r\n").await.unwrap();
-        let mut answer = Vec::new();
-        timeout(DEADLINE, stream.read_to_end(&mut answer)).await.unwrap().unwrap();
-        let answer = String::from_utf8_lossy(&answer).into_owned();
-        assert!(answer.starts_with(want), "{name}: {answer}");
-        assert_eq!(answer.ends_with("acme 0 bytes"), name == "reader.test", "{answer}");
+        let mut response = Vec::new();
+        timeout(DEADLINE, stream.read_to_end(&mut response)).await.unwrap().unwrap();
+        let response = String::from_utf8_lossy(&response).into_owned();
+        assert!(response.starts_with(want), "{name}: {response}");
+        assert_eq!(response.ends_with("acme 0 bytes"), name == "reader.test", "{response}");
     }
 }
 
@@ -544,7 +544,7 @@ async fn a_retired_connection_ends_when_it_is_evicted() {
     let mut old = TcpStream::connect(running.address).await.unwrap();
     old.write_all(b"POST / HTTP/1.1\r\nhost: localhost\r\ncontent-length: 9\r\n\r\nx").await.unwrap();
     reaches(&running.server.counts.timed_out, 1).await;
-    tokio::time::sleep(REQUEST_PATIENCE).await;
+    tokio::time::sleep(STALLED_REQUEST_GRACE).await;
     let _newcomer = TcpStream::connect(running.address).await.unwrap();
     read_to_end(&mut old).await;
 }

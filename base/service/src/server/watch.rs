@@ -1,6 +1,6 @@
 //! Tracks one connection, and decides when it must close.
 //!
-//! The connection's stream, its requests and its answers note what happens in [`Watch`]; [`verdict`] examines the notes
+//! The connection's stream, its requests and its responses note what happens in [`Watch`]; [`verdict`] examines the notes
 //! once per tick. It only decides; the connection's task acts.
 
 use parking_lot::Mutex;
@@ -78,11 +78,11 @@ pub(crate) fn verdict(notes: &Notes, settings: &ServerSettings, age_max: Duratio
         return Verdict::Abort("silent");
     }
     if notes.is_stranger && notes.age >= settings.header {
-        // An answer under way, such as a file of the page, gets some time to end.
+        // A response under way, such as a file of the page, gets some time to end.
         let is_overdue = notes.age >= settings.header * 2;
         return if is_overdue { Verdict::Abort("stranger") } else { Verdict::Retire("stranger") };
     }
-    // Bytes that the peer has not read count as work, even if we have finished their answer.
+    // Bytes that the peer has not read count as work, even if we have finished their response.
     if notes.in_flight > 0 || notes.write_blocked.is_some() {
         return if notes.must_close || notes.age >= age_max { Verdict::Retire("old") } else { Verdict::Stay };
     }
@@ -186,14 +186,14 @@ impl Watch {
     }
 
     /// Updates the slot's activity. The connection is working while some request waits neither for the rest of its body
-    /// nor for the peer to read the answer.
+    /// nor for the peer to read the response.
     fn note_activity(&self, unsent: &[(u64, u64)]) {
         let in_flight = self.in_flight.load(Ordering::Relaxed);
-        let answers = u64::try_from(unsent.len()).unwrap_or(u64::MAX);
-        let held_up = answers.saturating_add(self.awaited_bodies.load(Ordering::Relaxed));
+        let responses = u64::try_from(unsent.len()).unwrap_or(u64::MAX);
+        let held_up = responses.saturating_add(self.awaited_bodies.load(Ordering::Relaxed));
         self.slot.note(match in_flight {
             0 => Activity::Resting,
-            // Otherwise requests with wrong credentials, whose answers are delayed, would hold every slot.
+            // Otherwise requests with wrong credentials, whose responses are delayed, would hold every slot.
             _ if self.is_stranger.load(Ordering::Relaxed) => Activity::Resting,
             _ if held_up >= in_flight => Activity::Stalled,
             _ => Activity::Working,
@@ -204,7 +204,7 @@ impl Watch {
         self.unsent.lock()
     }
 
-    /// Notes that the answer to request `number` waits for the peer to take it.
+    /// Notes that the response to request `number` waits for the peer to take it.
     pub(crate) fn note_answer_waits(&self, number: u64) {
         let now = self.moment();
         let mut unsent = self.unsent();
@@ -215,7 +215,7 @@ impl Watch {
         self.note_activity(&unsent);
     }
 
-    /// Notes that the peer took some of the answer to request `number`. What it has not taken goes on waiting.
+    /// Notes that the peer took some of the response to request `number`. What it has not taken goes on waiting.
     pub(crate) fn note_answer_taken(&self, number: u64) {
         let now = self.moment();
         let mut unsent = self.unsent();
@@ -225,7 +225,7 @@ impl Watch {
         self.note_activity(&unsent);
     }
 
-    /// Notes that the answer to request `number` waits for us, or is out.
+    /// Notes that the response to request `number` waits for us, or is out.
     pub(crate) fn note_answer_moves(&self, number: u64) {
         let mut unsent = self.unsent();
         unsent.retain(|(waiting, _)| *waiting != number);

@@ -79,7 +79,7 @@ impl PendingUpgrade {
         Some(async move {
             let Ok(stream) = upgrade.await else { return };
             let served = serve(TokioIo::new(stream), messages, settings).await;
-            basics::carry_on(served, "the peer has gone, or does not read");
+            basics::ignore_error(served, "the peer has gone, or does not read");
         })
     }
 }

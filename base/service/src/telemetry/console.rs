@@ -60,7 +60,7 @@ impl<S: Subscriber> Layer<S> for Console {
             LogFormat::Json => json::line(&record),
         };
         let mut sink = self.sink.lock();
-        basics::carry_on(
+        basics::ignore_error(
             sink.write_all(line.as_bytes()),
             "the console cannot be written, and there is nowhere else to report that",
         );

@@ -19,7 +19,7 @@ use tokio::time::{MissedTickBehavior, interval_at};
 
 use super::endpoint::Endpoint;
 use super::health::SendHealth;
-use crate::limits::{EXPORT_ANSWER_BYTES_MAX, EXPORT_TIMEOUT};
+use crate::limits::{EXPORT_RESPONSE_BYTES_MAX, EXPORT_TIMEOUT};
 use crate::metrics::{LabelValues, MetricDef, MetricKind, Registry, Samples, Value};
 
 /// Sends the registry of a process.
@@ -52,8 +52,8 @@ impl MetricSender {
         let resource_metrics =
             ResourceMetrics { resource: Some(self.resource.clone()), scope_metrics, schema_url: String::new() };
         let (channel, bearer) = self.endpoint.channel();
-        let mut client =
-            MetricsServiceClient::with_interceptor(channel, bearer).max_decoding_message_size(EXPORT_ANSWER_BYTES_MAX);
+        let mut client = MetricsServiceClient::with_interceptor(channel, bearer)
+            .max_decoding_message_size(EXPORT_RESPONSE_BYTES_MAX);
         let request = ExportMetricsServiceRequest { resource_metrics: vec![resource_metrics] };
         // Not retried: the next export supersedes these values.
         let outcome = match tokio::time::timeout(EXPORT_TIMEOUT, client.export(request)).await {

@@ -120,7 +120,7 @@ impl Counts {
     }
 }
 
-/// What cannot be read is left out: a wrong zero would look like an answer.
+/// What cannot be read is left out: a wrong zero would look like a response.
 fn read_process(samples: &mut Samples, started: SystemTime) {
     let whole = [
         (Metric::ResidentMemoryBytes, process::resident_bytes()),

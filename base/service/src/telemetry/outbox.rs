@@ -55,7 +55,7 @@ impl<T> Outbox<T> {
     pub(crate) async fn flush(&self) {
         let (done, is_done) = oneshot::channel();
         if self.queue.send(OutboxMessage::Flush(done)).await.is_ok() {
-            basics::carry_on(is_done.await, "the exporter ended, so there is nothing to wait for");
+            basics::ignore_error(is_done.await, "the exporter ended, so there is nothing to wait for");
         }
     }
 }
@@ -83,7 +83,7 @@ impl<T> Inbox<T> {
                 send(batch).await;
             }
             if let Some(done) = waiting {
-                basics::carry_on(done.send(()).map_err(|()| "unheard"), "the caller has stopped waiting");
+                basics::ignore_error(done.send(()).map_err(|()| "unheard"), "the caller has stopped waiting");
             }
         }
     }

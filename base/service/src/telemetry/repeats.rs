@@ -44,7 +44,7 @@ impl Repeats {
     /// Tells whether a record of `site` is written, and counts it when it is not.
     pub(crate) fn passes(&self, site: Site, now: Duration) -> bool {
         let mut windows = self.windows.lock();
-        // Sites are lines of code, so the ceiling is out of reach; beyond it nothing is suppressed.
+        // Sites are lines of code, so the limit is out of reach; beyond it nothing is suppressed.
         if windows.len() >= REPEAT_SITES_MAX && !windows.contains_key(&site) {
             return true;
         }

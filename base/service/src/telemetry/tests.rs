@@ -74,7 +74,7 @@ impl Service<Request<Body>> for Collector {
     }
 }
 
-/// The answer of gRPC to a call that went well: an empty message, and the status behind it.
+/// The response of gRPC to a call that went well: an empty message, and the status behind it.
 fn grpc_ok() -> Response<ResponseBody> {
     let mut frame = BytesMut::new();
     frame.put_u8(0);

@@ -1,11 +1,11 @@
 //! Answers are read as RFC 9112 frames them.
 
-use super::{percent_encoded, read_answer};
+use super::{percent_encoded, read_response};
 
 #[track_caller]
 fn check(sent: &str, want_status: u16, want_body: &str) {
-    let answer = read_answer(&mut sent.as_bytes()).unwrap();
-    assert_eq!((answer.status, answer.text().as_str()), (want_status, want_body), "sent: {sent:?}");
+    let response = read_response(&mut sent.as_bytes()).unwrap();
+    assert_eq!((response.status, response.text().as_str()), (want_status, want_body), "sent: {sent:?}");
 }
 
 #[test]
@@ -24,7 +24,7 @@ fn an_interim_answer_is_passed_over() {
 #[test]
 fn a_cut_answer_is_an_error() {
     for sent in ["", "HTTP/1.1 200", "HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nab", "SSH-2.0\r\n\r\n"] {
-        assert!(read_answer(&mut sent.as_bytes()).is_err(), "sent: {sent:?}");
+        assert!(read_response(&mut sent.as_bytes()).is_err(), "sent: {sent:?}");
     }
 }
 

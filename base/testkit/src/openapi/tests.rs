@@ -2,7 +2,7 @@ use super::*;
 use serde_json::json;
 
 #[test]
-fn each_kind_of_mistake_is_found_at_any_depth() {
+fn each_kind_of_error_is_found_at_any_depth() {
     let item = json!({
         "type": "object",
         "required": ["n"],
@@ -10,7 +10,7 @@ fn each_kind_of_mistake_is_found_at_any_depth() {
     });
     let document = json!({ "item": item });
     let schema = json!({ "type": "array", "items": { "anyOf": [{ "$ref": "#/item" }, { "type": "null" }] } });
-    let found = |value: Value| mistakes(&document, &schema, &value, "list").concat();
+    let found = |value: Value| errors(&document, &schema, &value, "list").concat();
     assert_eq!(found(json!([{ "n": 1, "kind": "a" }, null])), "");
     for (wrong, want) in [
         (json!({}), "list is {}"),

@@ -10,7 +10,7 @@ use crate::log::{Spare, is_spare_length};
 use crate::protection::{Protection, is_off};
 use crate::salvage::SalvageFile;
 use crate::{WalSettings, quarantine};
-use basics::{Disk, OpenMode, carry_on};
+use basics::{Disk, OpenMode, ignore_error};
 use std::path::{Path, PathBuf};
 
 /// A segment file as described by its first page or, if that is damaged, by its batches.
@@ -68,11 +68,11 @@ impl SegmentFiles {
                 Kind::Damaged(header) => files.candidates.push(file(header, true)),
                 Kind::Spare => files.spares.push(file(SegmentHeader::SPARE, false)),
                 Kind::Nothing => {
-                    carry_on(disk.remove_file(&path), "it is found to be empty again at the next start");
+                    ignore_error(disk.remove_file(&path), "it is found to be empty again at the next start");
                 }
                 Kind::Unknown => {
                     let moved = quarantine::set_aside(disk, dir, &path, number);
-                    carry_on(moved, "it is found again at the next start");
+                    ignore_error(moved, "it is found again at the next start");
                 }
             }
         }
@@ -133,9 +133,9 @@ impl SegmentFiles {
             let is_suspect = file.is_suspect && !is_off(Protection::SuspectFile);
             if file.is_damaged && !is_off(Protection::Quarantine) {
                 let moved = quarantine::set_aside(disk, &settings.dir, &file.path, file.header.id);
-                carry_on(moved, "it is found to be damaged again at the next start");
+                ignore_error(moved, "it is found to be damaged again at the next start");
             } else if is_suspect || kept.len() >= most || !is_spare_length(file.bytes, settings.segment_bytes) {
-                carry_on(disk.remove_file(&file.path), "it is found to be trimmed again at the next start");
+                ignore_error(disk.remove_file(&file.path), "it is found to be trimmed again at the next start");
             } else {
                 kept.push(Spare { path: file.path });
             }

@@ -175,13 +175,13 @@ fn a_second_failure_makes_the_log_read_only_until_a_probe_succeeds() {
     log.append(5, 8_100).unwrap();
     log.disk.fail_from(log.disk.call_count(), Fault::LostSync);
     log.step();
-    let answers = log.answers();
+    let responses = log.answers();
     assert_eq!(
-        answers.iter().map(|(number, _)| *number).collect::<Vec<_>>(),
+        responses.iter().map(|(number, _)| *number).collect::<Vec<_>>(),
         [2, 3, 4, 5],
         "all that waits is refused, in order"
     );
-    assert!(answers.iter().all(|(_, result)| result.is_err()), "{answers:?}");
+    assert!(responses.iter().all(|(_, result)| result.is_err()), "{responses:?}");
     assert_eq!(log.stats().state, WalState::ReadOnly);
     let error = log.append(6, 10).unwrap_err();
     assert!(matches!(error, WalError::ReadOnly) && error.class() == ErrorClass::Unavailable);

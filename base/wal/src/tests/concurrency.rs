@@ -17,7 +17,7 @@ fn settings_of_threads() -> WalSettings {
     WalSettings { segment_bytes, budget_bytes: 256 * segment_bytes, ..settings() }
 }
 
-/// Waits for the answer to one entry.
+/// Waits for the response to one entry.
 #[derive(Default)]
 struct Told {
     answer: Mutex<Option<Result<Position, WalError>>>,
@@ -26,13 +26,13 @@ struct Told {
 
 impl Told {
     fn wait(&self) -> Result<Position, WalError> {
-        let answer = self.answer.lock().unwrap();
-        self.bell.wait_while(answer, |answer| answer.is_none()).unwrap().take().unwrap()
+        let response = self.answer.lock().unwrap();
+        self.bell.wait_while(response, |response| response.is_none()).unwrap().take().unwrap()
     }
 }
 
-/// Appends one entry and waits for its answer. `answers` counts answers.
-fn append(wal: &Wal, number: usize, answers: &AtomicUsize) -> Result<Position, WalError> {
+/// Appends one entry and waits for its response. `answers` counts answers.
+fn append(wal: &Wal, number: usize, responses: &AtomicUsize) -> Result<Position, WalError> {
     let told = Arc::new(Told::default());
     let teller = told.clone();
     let entry = NewEntry { kind: kind(number), slices: vec![body(number, 20 + number * 37 % 3_000)] };
@@ -43,9 +43,9 @@ fn append(wal: &Wal, number: usize, answers: &AtomicUsize) -> Result<Position, W
             teller.bell.notify_one();
         }),
     )?;
-    let answer = told.wait();
-    answers.fetch_add(1, Ordering::AcqRel);
-    answer
+    let response = told.wait();
+    responses.fetch_add(1, Ordering::AcqRel);
+    response
 }
 
 /// Runs the two threads of a log beside `work`, closes it, and sees both end.
@@ -78,25 +78,25 @@ fn read_all(disk: &FaultyDisk) -> BTreeMap<u64, usize> {
 fn many_appenders_a_reader_and_a_trimmer_get_along() {
     const EACH: usize = 400;
     let disk = FaultyDisk::new(0);
-    let (answers, forgotten) = (AtomicUsize::new(0), AtomicU64::new(1));
+    let (responses, forgotten) = (AtomicUsize::new(0), AtomicU64::new(1));
     let acknowledged = Mutex::new(BTreeMap::new());
     beside_the_threads(&disk, |wal| {
         thread::scope(|scope| {
             for appender in 0..APPENDERS {
-                let (answers, acknowledged) = (&answers, &acknowledged);
+                let (responses, acknowledged) = (&responses, &acknowledged);
                 scope.spawn(move || {
                     let mut last = Position(0);
                     for number in (0..EACH).map(|index| appender * EACH + index) {
-                        let position = append(wal, number, answers).unwrap();
+                        let position = append(wal, number, responses).unwrap();
                         assert!(position > last, "the answers of one appender come in its order");
                         last = position;
                         acknowledged.lock().unwrap().insert(position.0, number);
                     }
                 });
             }
-            let (answers, forgotten) = (&answers, &forgotten);
+            let (responses, forgotten) = (&responses, &forgotten);
             scope.spawn(move || {
-                while answers.load(Ordering::Acquire) < APPENDERS * EACH {
+                while responses.load(Ordering::Acquire) < APPENDERS * EACH {
                     let from = Position(forgotten.load(Ordering::Acquire));
                     let mut reader = wal.reader(from);
                     let mut last = 0;
@@ -143,15 +143,15 @@ fn entries_are_answered_when_the_senders_of_a_burst_do_not_return() {
 #[test]
 fn a_log_that_is_closed_half_way_answers_everybody() {
     let disk = FaultyDisk::new(0);
-    let (answers, closed) = (AtomicUsize::new(0), AtomicUsize::new(0));
+    let (responses, closed) = (AtomicUsize::new(0), AtomicUsize::new(0));
     let acknowledged = Mutex::new(BTreeMap::new());
     beside_the_threads(&disk, |wal| {
         thread::scope(|scope| {
             for appender in 0..APPENDERS {
-                let (answers, closed, acknowledged) = (&answers, &closed, &acknowledged);
+                let (responses, closed, acknowledged) = (&responses, &closed, &acknowledged);
                 scope.spawn(move || {
                     for number in (0..).map(|index| appender + index * APPENDERS) {
-                        match append(wal, number, answers) {
+                        match append(wal, number, responses) {
                             Ok(position) => drop(acknowledged.lock().unwrap().insert(position.0, number)),
                             Err(WalError::Closed) => break,
                             Err(error) => panic!("{error}"),
@@ -160,7 +160,7 @@ fn a_log_that_is_closed_half_way_answers_everybody() {
                     closed.fetch_add(1, Ordering::AcqRel);
                 });
             }
-            eventually("500 entries are answered", || answers.load(Ordering::Acquire) >= 500);
+            eventually("500 entries are answered", || responses.load(Ordering::Acquire) >= 500);
             wal.close();
         });
     });
@@ -172,15 +172,15 @@ fn a_log_that_is_closed_half_way_answers_everybody() {
 fn a_copy_beside_appenders_has_all_that_was_acknowledged_before_it_and_no_gap() {
     let faulty = FaultyDisk::new(0);
     let disk: Arc<dyn basics::Disk> = Arc::new(faulty.clone());
-    let answers = AtomicUsize::new(0);
+    let responses = AtomicUsize::new(0);
     beside_the_threads(&faulty, |wal| {
         for round in 0..8 {
             // Trimmed files are reused during the copy.
-            let before = answers.load(Ordering::Acquire) as u64;
+            let before = responses.load(Ordering::Acquire) as u64;
             wal.trim(Position(before.saturating_sub(100))).unwrap();
             let dir = std::path::PathBuf::from(format!("/copy-{round}"));
             thread::scope(|scope| {
-                scope.spawn(|| (0..150).try_for_each(|number| append(wal, number, &answers).map(drop)).unwrap());
+                scope.spawn(|| (0..150).try_for_each(|number| append(wal, number, &responses).map(drop)).unwrap());
                 crate::copy(&disk, &settings().dir, &dir).unwrap();
             });
             let opened = crate::open(disk.clone(), WalSettings { dir, ..settings_of_threads() }, 4).unwrap();

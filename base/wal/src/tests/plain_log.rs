@@ -48,21 +48,21 @@ impl PlainLog {
     }
 
     pub(super) fn append(&self, number: usize, length: usize) -> Result<(), WalError> {
-        let answers = self.answers.clone();
+        let responses = self.answers.clone();
         let entry = NewEntry { kind: kind(number), slices: vec![body(number, length)] };
-        self.opened.wal.append(entry, Box::new(move |result| answers.lock().unwrap().push((number, result))))
+        self.opened.wal.append(entry, Box::new(move |result| responses.lock().unwrap().push((number, result))))
     }
 
     pub(super) fn step(&mut self) -> Step {
         self.opened.writer.step()
     }
 
-    /// Appends and steps; every answer must be yes.
+    /// Appends and steps; every response must be yes.
     pub(super) fn add(&mut self, number: usize, length: usize) -> u64 {
         self.append(number, length).unwrap();
         self.step();
-        let answers = self.answers();
-        let (answered, position) = answers.last().unwrap();
+        let responses = self.answers();
+        let (answered, position) = responses.last().unwrap();
         assert_eq!(*answered, number);
         *position.as_ref().unwrap()
     }

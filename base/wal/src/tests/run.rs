@@ -206,8 +206,8 @@ impl Run {
         let Some(log) = &self.log else { return Ok(()) };
         for _ in 0..count {
             let number = self.oracle.sends(bytes);
-            let answers = self.answers.clone();
-            let done = move |result| answers.lock().unwrap().push((number, result));
+            let responses = self.answers.clone();
+            let done = move |result| responses.lock().unwrap().push((number, result));
             let entry = NewEntry { kind: kind(number), slices: in_slices(body(number, bytes)) };
             if let Err(error) = log.wal.append(entry, Box::new(done)) {
                 if log.wal.stats().state == WalState::Ok {
@@ -282,7 +282,7 @@ impl Run {
         self.oracle.compare_running(&findings?, &self.oracle.known_now())?;
         if is_replay {
             self.coverage.replays += 1;
-            basics::carry_on(log.wal.end_replay(), "a replay that is not known to have ended is counted");
+            basics::ignore_error(log.wal.end_replay(), "a replay that is not known to have ended is counted");
         }
         Ok(())
     }

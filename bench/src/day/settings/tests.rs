@@ -15,9 +15,9 @@ fn ten_million_records_are_sent_unless_another_number_is_given() {
 }
 
 #[test]
-fn a_mistake_says_what_is_allowed() {
+fn an_error_says_what_is_allowed() {
     for line in ["--record 5", "--records", "--records many", "--records 10", "--sample 0"] {
-        let mistake = parse(line).unwrap_err();
-        assert!(mistake.contains("allowed: --records N"), "{mistake}");
+        let error = parse(line).unwrap_err();
+        assert!(error.contains("allowed: --records N"), "{error}");
     }
 }

@@ -8,7 +8,7 @@ fn parse(line: &str) -> Result<LineSettings, String> {
 fn lines_are_needed() {
     let settings = parse("--lines /lines --before /old --records 100000").unwrap();
     assert_eq!((settings.records, settings.dir), (100_000, None));
-    for mistake in ["", "--lines", "--before /old", "--lines /lines --before /old --records many", "--other 1"] {
-        assert!(parse(mistake).is_err(), "{mistake}");
+    for error in ["", "--lines", "--before /old", "--lines /lines --before /old --records many", "--other 1"] {
+        assert!(parse(error).is_err(), "{error}");
     }
 }

@@ -13,7 +13,7 @@ fn buckets_are_counted_in_the_minute_where_they_begin() {
 }
 
 #[test]
-fn a_bucket_of_another_day_is_no_answer() {
+fn a_bucket_of_another_day_is_no_response() {
     let page = json!({ "buckets": [{ "start": "2025-12-31T23:59:00Z", "count": 3 }] });
     assert!(counts_by_minute(&page, Timestamp::from_seconds(1_767_225_600), 4).is_err());
 }

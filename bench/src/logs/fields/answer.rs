@@ -8,7 +8,7 @@ use serde_json::Value;
 use std::collections::HashSet;
 use std::io;
 
-/// What an answer has to be.
+/// What a response has to be.
 #[derive(Debug)]
 pub(super) enum Right {
     /// A table with these groups, and the count of each in the last column. A count of all is that of the group without values.
@@ -38,7 +38,7 @@ impl Right {
         }
     }
 
-    /// Fails when `page`, the answer to `query`, is another one.
+    /// Fails when `page`, the response to `query`, is another one.
     pub(super) fn check(&self, query: &str, page: &Value) -> io::Result<()> {
         match self {
             Right::Groups(known) => {

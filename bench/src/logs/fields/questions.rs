@@ -1,6 +1,6 @@
-//! What is asked about fields, and what the answers have to be.
+//! What is asked about fields, and what the responses have to be.
 //!
-//! Start at [`KINDS`], the list of all kinds of questions.
+//! Start at [`KINDS`], the list of all kinds of queries.
 
 use super::answer::Right;
 use crate::logs::known::fields::{Field, KnownFields, Within};
@@ -8,21 +8,21 @@ use model::TimeRange;
 use std::time::Duration;
 use testkit::http_client::percent_encoded;
 
-/// Questions of a kind.
+/// Queries of a kind.
 const QUESTIONS: usize = 20;
 /// Values of a field that are asked for.
 const TOP: usize = 10;
 /// Records that the Logs page shows first.
 const PAGE: usize = 200;
-/// The first question of a kind is about all records; the second begins so much later,
+/// The first query of a kind is about all records; the second begins so much later,
 const SECOND_BEGINS: Duration = Duration::from_secs(7 * 60);
 /// and each further one so much later than the one before.
 const STEP: Duration = Duration::from_secs(3 * 60);
-/// The requests of one question begin so far apart.
+/// The requests of one query begin so far apart.
 const BETWEEN: Duration = Duration::from_secs(13);
 const HOUR: Duration = Duration::from_secs(3_600);
 
-/// Questions that one figure is about.
+/// Queries that one figure is about.
 pub(super) struct Kind {
     pub(super) name: &'static str,
     pub(super) measure: Measure,
@@ -59,7 +59,7 @@ pub(super) struct Question {
     pub(super) manner: Manner,
 }
 
-/// How the requests of a question are sent.
+/// How the requests of a query are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Manner {
     /// Each when the one before is answered.
@@ -164,7 +164,7 @@ fn first_pages(known: &KnownFields<'_>, range: TimeRange, interval: &str) -> Vec
     first_pages_of(known, interval, |number| later(range, number, 0))
 }
 
-/// What the Logs page asks when it is opened without a question: records, the chart, and the values beside them.
+/// What the Logs page asks when it is opened without a query: records, the chart, and the values beside them.
 fn first_pages_of(known: &KnownFields<'_>, interval: &str, range: impl Fn(usize) -> TimeRange) -> Vec<Question> {
     let page = |number| {
         let range = range(number);
@@ -189,11 +189,11 @@ fn facet(within: &Within<'_>, range: TimeRange, field: Field) -> Request {
 }
 
 fn in_turn<T>(about: impl IntoIterator<Item = T>, requests: impl Fn(usize, T) -> Vec<Request>) -> Vec<Question> {
-    let questions = about.into_iter().take(QUESTIONS).enumerate();
-    questions.map(|(number, about)| Question { requests: requests(number, about), manner: Manner::InTurn }).collect()
+    let queries = about.into_iter().take(QUESTIONS).enumerate();
+    queries.map(|(number, about)| Question { requests: requests(number, about), manner: Manner::InTurn }).collect()
 }
 
-/// The range of a question's request: no two of a kind begin at the same time, but for the first, which begin with the data.
+/// The range of a query's request: no two of a kind begin at the same time, but for the first, which begin with the data.
 fn later(range: TimeRange, number: usize, nth: usize) -> TimeRange {
     if number == 0 {
         return range;

@@ -5,7 +5,7 @@
 //! Start at [`Sides::plan`].
 
 use super::questions::{Manner, Question};
-use crate::day::{Asked, DayRun, PATIENCE, wake_machine, yesterday};
+use crate::day::{Asked, DayRun, TIMEOUT, wake_machine, yesterday};
 use crate::fleet::Fleet;
 use crate::logs::fleet_of;
 use crate::process::{cpu_of, syncs_of};
@@ -59,9 +59,9 @@ impl Sides {
                 return Err(io::Error::other(format!("{there} is there already; --stored uses what is in it")));
             }
             run.report.line(&format!("build {name}:"));
-            let process = OutriggerProcess::start_accepting(plan, PATIENCE).map_err(io::Error::other)?;
+            let process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
             run.store_in(&plan.data_dir, &process, &fleet)?;
-            process.terminate(PATIENCE).map_err(io::Error::other)?;
+            process.terminate(TIMEOUT).map_err(io::Error::other)?;
         }
         fs::write(&self.stored_path, format!("{records} {start}\n"))?;
         Ok(fleet)
@@ -97,39 +97,39 @@ fn read_stored(text: &str) -> Option<(u64, Timestamp)> {
 
 impl Side {
     fn start(plan: &ProcessPlan) -> io::Result<Side> {
-        let mut process = OutriggerProcess::start_accepting(plan, PATIENCE).map_err(io::Error::other)?;
-        process.wait_replayed(PATIENCE).map_err(io::Error::other)?;
+        let mut process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
+        process.wait_replayed(TIMEOUT).map_err(io::Error::other)?;
         Ok(Side { process })
     }
 
-    /// Asks a question and checks the answers: how long it took, and how long each of its requests. Connections are opened
+    /// Asks a query and checks the responses: how long it took, and how long each of its requests. Connections are opened
     /// for it beforehand, as one that waits for its turn too long is closed at the other end.
-    pub(super) fn ask(&self, question: &Question) -> io::Result<(Duration, Vec<Duration>)> {
-        let answers = match question.manner {
-            Manner::InTurn => self.ask_in_turn(question)?,
-            Manner::AtOnce => self.ask_at_once(question)?,
+    pub(super) fn ask(&self, query: &Question) -> io::Result<(Duration, Vec<Duration>)> {
+        let responses = match query.manner {
+            Manner::InTurn => self.ask_in_turn(query)?,
+            Manner::AtOnce => self.ask_at_once(query)?,
         };
-        for (request, (_, page)) in question.requests.iter().zip(&answers) {
+        for (request, (_, page)) in query.requests.iter().zip(&responses) {
             request.right.check(&request.query, page)?;
         }
-        let delays: Vec<Duration> = answers.iter().map(|(delay, _)| *delay).collect();
-        let took = match question.manner {
+        let delays: Vec<Duration> = responses.iter().map(|(delay, _)| *delay).collect();
+        let took = match query.manner {
             Manner::InTurn => delays.iter().sum(),
             Manner::AtOnce => delays.iter().copied().max().unwrap_or_default(),
         };
         Ok((took, delays))
     }
 
-    fn ask_in_turn(&self, question: &Question) -> io::Result<Vec<(Duration, Value)>> {
+    fn ask_in_turn(&self, query: &Question) -> io::Result<Vec<(Duration, Value)>> {
         let mut connection = Asked::connect(self.process.web)?;
-        question.requests.iter().map(|request| connection.ask(&request.query, &request.target)).collect()
+        query.requests.iter().map(|request| connection.ask(&request.query, &request.target)).collect()
     }
 
-    fn ask_at_once(&self, question: &Question) -> io::Result<Vec<(Duration, Value)>> {
+    fn ask_at_once(&self, query: &Question) -> io::Result<Vec<(Duration, Value)>> {
         let connect = |_| Asked::connect(self.process.web);
-        let mut connections = question.requests.iter().map(connect).collect::<io::Result<Vec<_>>>()?;
+        let mut connections = query.requests.iter().map(connect).collect::<io::Result<Vec<_>>>()?;
         thread::scope(|scope| {
-            let asked = connections.iter_mut().zip(&question.requests);
+            let asked = connections.iter_mut().zip(&query.requests);
             let asking: Vec<_> =
                 asked.map(|(one, request)| scope.spawn(|| one.ask(&request.query, &request.target))).collect();
             asking.into_iter().map(|asking| asking.join().expect("asking does not panic")).collect()
@@ -148,7 +148,7 @@ impl Side {
 
     /// Stops it.
     pub(super) fn end(self) -> io::Result<()> {
-        self.process.terminate(PATIENCE).map(drop).map_err(io::Error::other)
+        self.process.terminate(TIMEOUT).map(drop).map_err(io::Error::other)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Service, level, host, route and user of every record, from which the answer to any question about them can be counted.
+//! Service, level, host, route and user of every record, from which the response to any query about them can be counted.
 //!
 //! A record takes 16 bytes here: its time, its user, and the number of its cell. A cell is one combination of service,
 //! instance, route and level; there are few, so that counts of a range are made in one pass over plain numbers.
@@ -54,7 +54,7 @@ struct Cell {
 }
 
 impl Field {
-    /// As a question names it.
+    /// As a query names it.
     pub(in crate::logs) fn name(self) -> &'static str {
         match self {
             Field::Service => "service",

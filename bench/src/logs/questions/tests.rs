@@ -1,25 +1,23 @@
 use super::{Question, Questions};
 use regex::Regex;
 
-fn finds(question: &Question, text: &str) -> bool {
-    Regex::new(&question.pattern).unwrap().is_match(text)
+fn finds(query: &Question, text: &str) -> bool {
+    Regex::new(&query.pattern).unwrap().is_match(text)
 }
 
 #[test]
-fn fifty_questions_of_a_kind_are_fifty_and_always_the_same() {
-    let (questions, again) = (Questions::choose(50, 4), Questions::choose(50, 4));
-    for (kind, other) in [
-        (&questions.words, &again.words),
-        (&questions.substrings, &again.substrings),
-        (&questions.regexes, &again.regexes),
-    ] {
+fn fifty_queries_of_a_kind_are_fifty_and_always_the_same() {
+    let (queries, again) = (Questions::choose(50, 4), Questions::choose(50, 4));
+    for (kind, other) in
+        [(&queries.words, &again.words), (&queries.substrings, &again.substrings), (&queries.regexes, &again.regexes)]
+    {
         assert_eq!(kind.len(), 50);
         assert_eq!(kind, other);
     }
 }
 
 #[test]
-fn the_pattern_of_a_question_finds_what_the_language_finds() {
+fn the_pattern_of_a_query_finds_what_the_language_finds() {
     assert!(finds(&super::word("timeout"), "read-Timeout: 5"));
     assert!(!finds(&super::word("timeout"), "timeouts"));
     assert!(finds(&super::substring("imeou"), "timeouts"));

@@ -22,9 +22,9 @@ fn builds_are_compared_last_or_alone_or_on_what_is_stored() {
 }
 
 #[test]
-fn a_mistake_says_what_is_allowed() {
+fn an_error_says_what_is_allowed() {
     for line in ["--before", "--only-fields", "--stored --before old/outrigger", "--stored --dir kept", "--record 5"] {
-        let mistake = parse(line).unwrap_err();
-        assert!(mistake.contains("--before BINARY"), "{line}: {mistake}");
+        let error = parse(line).unwrap_err();
+        assert!(error.contains("--before BINARY"), "{line}: {error}");
     }
 }

@@ -84,16 +84,16 @@ pub(super) fn sort(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     }
     let (offset, most) = query.limit.unwrap_or((0, usize::MAX));
     let elements: Vec<Vec<u8>> = elements.into_iter().skip(offset).take(most).collect();
-    let answer = answers(call, &query, elements)?;
+    let response = answers(call, &query, elements)?;
     match query.store {
         None => {
-            call.reply.array(answer.len());
-            answer.iter().for_each(|value| call.reply.bulk_or_null(value.as_deref()));
+            call.reply.array(response.len());
+            response.iter().for_each(|value| call.reply.bulk_or_null(value.as_deref()));
         }
         Some(target) => {
-            let bytes = answer.iter().map(|value| value.as_ref().map_or(0, Vec::len) + size_of::<Box<[u8]>>() * 2);
+            let bytes = response.iter().map(|value| value.as_ref().map_or(0, Vec::len) + size_of::<Box<[u8]>>() * 2);
             call.ctx.borrow_memory(bytes.sum())?;
-            store(call, target, &answer);
+            store(call, target, &response);
         }
     }
     Ok(())

@@ -116,7 +116,7 @@ impl Hub {
         own.into_iter().flatten().filter(|(way, _)| *way == channel).map(|(_, name)| name.clone()).collect()
     }
 
-    /// Whether a client has any subscription. A RESP2 client gets messages only then; otherwise it would mistake them
+    /// Whether a client has any subscription. A RESP2 client gets messages only then; otherwise it would error them
     /// for replies.
     pub(crate) fn is_listening(&self, client: ClientId) -> bool {
         self.by_client.contains_key(&client)

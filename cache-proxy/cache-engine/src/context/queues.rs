@@ -48,7 +48,7 @@ impl Queues {
         }
     }
 
-    /// Notes a name that a client pops from without waiting. At the ceiling all are forgotten: a worker soon polls its queue again.
+    /// Notes a name that a client pops from without waiting. At the limit all are forgotten: a worker soon polls its queue again.
     pub(crate) fn note_polled(&mut self, id: DatabaseId, name: &[u8], sign: Sign) {
         if self.is_awaited(id, name) || bytes_of(name) > QUEUE_NAMES_BYTES_MAX {
             return;

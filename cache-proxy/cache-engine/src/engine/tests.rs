@@ -1,4 +1,4 @@
-mod ceilings;
+mod at_limits;
 mod defragment;
 mod details;
 mod journal;

@@ -1,4 +1,4 @@
-//! Runs several commands so that they can be undone together, as a script that is stopped at a ceiling must be.
+//! Runs several commands so that they can be undone together, as a script that is stopped at a limit must be.
 
 use super::Engine;
 use crate::journal::{self, Undo};

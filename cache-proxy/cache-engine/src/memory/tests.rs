@@ -15,7 +15,7 @@ fn who_holds_most_beyond_its_part_gives_way() {
 }
 
 #[test]
-fn all_together_never_hold_more_than_the_ceiling_and_the_overdraft() {
+fn all_together_never_hold_more_than_the_limit_and_the_overdraft() {
     let shared = SharedMemory::new(MemoryBudget::new(1 << 30), 800, true);
     let mut large = shared.join();
     assert!(large.try_grow_to(800));

@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn a_tenth_of_the_answers_may_be_retries() {
+fn a_tenth_of_the_responses_may_be_retries() {
     let (retries, start) = (RetryBudget::default(), Instant::now());
     let taken = |answered, now| (0..1000).filter(|_| retries.take(answered, now)).count();
     assert_eq!(

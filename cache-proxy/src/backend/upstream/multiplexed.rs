@@ -8,7 +8,7 @@ use super::connection::Unanswered;
 use super::{BackendConnection, Class, Closed, ConnectionUser, InFlight, Message, Multiplexer, Recipient, Reply};
 use crate::backend::{ConnectionSettings, Node, TOO_MANY_REDIRECTS, is_primary_role, not_carried_out, outcome_unknown};
 use crate::limits::{BACKLOG_BYTES, REDIRECTS_MAX};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use resp::{Command, Group, Parsed, Parser, Trust};
 use std::collections::{HashSet, VecDeque};
 use std::future::poll_fn;

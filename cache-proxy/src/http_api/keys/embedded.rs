@@ -13,7 +13,7 @@ use crate::http_api::context::{RequestContext, reserve};
 use crate::http_api::error::ApiError;
 use crate::http_api::key_description::{KeyDescription, LAST_SHOWN_INDEX, count_command};
 use crate::http_api::usage::{HotKey, Stats, counters, usage};
-use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_POLL_INTERVAL, LONG_REQUEST_BYTES};
+use crate::limits::{BATCH_RESPONSE_BYTES_MAX, LEASE_POLL_INTERVAL, LONG_REQUEST_BYTES};
 use crate::tenants::Turn;
 use bytes::Bytes;
 use cache_engine::limits::ARGUMENT_FRAME_BYTES;
@@ -143,7 +143,7 @@ impl Keys for EmbeddedKeys<'_> {
         self.step(footprint, move |turn| {
             // Moves the whole batch here, with its reservation.
             let batch = batch;
-            if batch.gets.iter().map(|key| turn.engine.text_bytes(0, key)).sum::<usize>() > BATCH_ANSWER_BYTES_MAX {
+            if batch.gets.iter().map(|key| turn.engine.text_bytes(0, key)).sum::<usize>() > BATCH_RESPONSE_BYTES_MAX {
                 return Err(ApiError::LongBatch);
             }
             batch.puts.iter().try_for_each(|entry| set(turn, entry))?;

@@ -9,7 +9,7 @@ use crate::http_api::context::{RequestContext, off_loop_if_long};
 use crate::http_api::error::ApiError;
 use crate::http_api::key_description::{KeyDescription, LAST_SHOWN_INDEX, count_command};
 use crate::http_api::usage::{HotKey, KeyCounts, NamespaceCounts, Stats, Usage};
-use crate::limits::{BATCH_ANSWER_BYTES_MAX, LEASE_BACKEND_POLL_INTERVAL_MAX};
+use crate::limits::{BATCH_RESPONSE_BYTES_MAX, LEASE_BACKEND_POLL_INTERVAL_MAX};
 use bytes::Bytes;
 use redis::{FromRedisValue, InfoDict, Value};
 use resp::slot_of;
@@ -120,7 +120,8 @@ impl<'c> RemoteKeys<'c> {
     }
 
     fn prepare_batch(&self, batch: Batch) -> Result<Call, ApiError> {
-        let numbers = [batch.puts.len(), batch.deletes.len(), BATCH_ANSWER_BYTES_MAX].map(|number| number.to_string());
+        let numbers =
+            [batch.puts.len(), batch.deletes.len(), BATCH_RESPONSE_BYTES_MAX].map(|number| number.to_string());
         let ttls: Vec<String> = batch.puts.iter().map(|entry| entry.ttl.map(millis).unwrap_or_default()).collect();
         let values = batch.puts.iter().zip(&ttls).flat_map(|(entry, ttl)| [&*entry.value, ttl.as_bytes()]);
         let arguments: Vec<&[u8]> = numbers.iter().map(String::as_bytes).chain(values).collect();

@@ -6,7 +6,7 @@
 //! - a receiver that permanently refuses one alert still gets the others. That alert is kept ([`refused`]);
 //! - a silenced alert reaches no webhook and no chat. Alertmanagers get it, and the silence too ([`silence_copies`]);
 //! - a message to a webhook or a chat has the alerts of one tenant;
-//! - the path and query of a receiver's URL are secret: they appear in no log and no answer.
+//! - the path and query of a receiver's URL are secret: they appear in no log and no response.
 //!
 //! The lists are in memory. After a restart, the rules send their firing and recently resolved alerts again.
 
@@ -43,7 +43,7 @@ pub use chat::{Chat, ChatBody};
 pub use formats::ChatFormat;
 pub use refused::AlertReceiver;
 
-/// Longest wait for an answer.
+/// Longest wait for a response.
 const DEADLINE: Duration = Duration::from_secs(10);
 /// The first and the longest pause before a failed delivery is retried.
 const PAUSE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
@@ -67,7 +67,7 @@ const STOP_GRACE: Duration = Duration::from_millis(500);
 
 /// Alerts to be sent.
 #[derive(Debug)]
-pub struct AlertNews {
+pub struct AlertBatch {
     /// Firing or resolved.
     pub alerts: Vec<Alert>,
     /// How long a firing alert stays valid without an update.
@@ -77,9 +77,9 @@ pub struct AlertNews {
 }
 
 /// The task that sends alerts.
-pub struct AlertSender {
+pub struct Notifier {
     receivers: Vec<Arc<Receiver>>,
-    news: mpsc::Receiver<AlertNews>,
+    news: mpsc::Receiver<AlertBatch>,
     silences: Arc<Silences>,
 }
 
@@ -174,7 +174,7 @@ impl UnsentAlerts {
     }
 
     /// Queues alerts, replacing older states of the same ones. Returns how many were dropped.
-    fn add(&mut self, news: &AlertNews, chat: Option<&Chat>) -> u64 {
+    fn add(&mut self, news: &AlertBatch, chat: Option<&Chat>) -> u64 {
         self.patience = news.patience;
         self.external_url.clone_from(&news.external_url);
         let mut dropped = 0;
@@ -193,7 +193,7 @@ impl UnsentAlerts {
     }
 
     /// Notes the silenced alerts of some news. An older state of them that still waits must not be sent later.
-    fn withhold(&mut self, silenced: &[Alert], news: &AlertNews) {
+    fn withhold(&mut self, silenced: &[Alert], news: &AlertBatch) {
         for alert in silenced {
             match self.alerts.remove(&alert.labels) {
                 Some(waiting) => self.heard.forget(&waiting),
@@ -252,15 +252,15 @@ enum SendOutcome {
     Failed(String),
 }
 
-impl AlertSender {
+impl Notifier {
     /// Creates a sender for these addresses.
     pub fn new(
         alertmanagers: &[String],
         webhooks: &[String],
         chats: &[Chat],
-        news: mpsc::Receiver<AlertNews>,
+        news: mpsc::Receiver<AlertBatch>,
         silences: Arc<Silences>,
-    ) -> AlertSender {
+    ) -> Notifier {
         let trimmed = |url: &str| url.trim_end_matches('/').to_owned();
         let managers = alertmanagers.iter().enumerate().map(|(index, url)| {
             (format!("alertmanagers[{index}]"), format!("{}/api/v2/alerts", trimmed(url)), ReceiverKind::Alertmanager)
@@ -275,7 +275,7 @@ impl AlertSender {
             let (client, unsent, changed) = (client(&url), Mutex::default(), Notify::new());
             Arc::new(Receiver { name: format!("{key} {}", origin_of(&url)), url, kind, client, unsent, changed })
         });
-        AlertSender { receivers: receivers.collect(), news, silences }
+        Notifier { receivers: receivers.collect(), news, silences }
     }
 
     /// Returns a shared view of its receivers.
@@ -294,7 +294,7 @@ impl AlertSender {
                 managers.zip(0..).map(|(manager, place)| manager.copy_silences(self.silences.clone(), place)).collect();
             while let Some(news) = self.news.recv().await {
                 let (silenced, alerts) = split_silenced(&self.silences, &news.alerts).await;
-                let audible = AlertNews { alerts, patience: news.patience, external_url: news.external_url.clone() };
+                let audible = AlertBatch { alerts, patience: news.patience, external_url: news.external_url.clone() };
                 for receiver in &self.receivers {
                     match receiver.kind {
                         ReceiverKind::Alertmanager => receiver.add(&news),
@@ -333,7 +333,7 @@ impl Receiver {
         if let ReceiverKind::Chat(chat) = &self.kind { Some(chat) } else { None }
     }
 
-    fn add(&self, news: &AlertNews) {
+    fn add(&self, news: &AlertBatch) {
         let dropped = self.unsent().add(news, self.chat());
         if dropped > 0 {
             let receiver = self.name.as_str();
@@ -349,7 +349,7 @@ impl Receiver {
     async fn run(self: Arc<Self>, silences: Arc<Silences>) {
         let mut pause = PAUSE.0;
         loop {
-            let (alerts, patience, is_last) = {
+            let (alerts, timeout, is_last) = {
                 let mut unsent = self.unsent();
                 let alerts = match self.kind {
                     ReceiverKind::Alertmanager => unsent.alerts.values().take(MESSAGE_ALERTS_MAX).cloned().collect(),
@@ -376,7 +376,7 @@ impl Receiver {
                 }
             }
             let receiver = self.name.as_str();
-            let told = self.tell(&alerts, patience).await;
+            let told = self.tell(&alerts, timeout).await;
             let was_away = std::mem::replace(&mut self.unsent().is_away, told.is_err());
             match told {
                 Ok(()) => {
@@ -406,25 +406,25 @@ impl Receiver {
     }
 
     /// Sends alerts, one by one if they are refused together. A chat never gets them one by one, which would flood it.
-    async fn tell(&self, alerts: &[Alert], patience: Duration) -> Result<(), String> {
-        match (self.send(alerts, patience).await, alerts) {
+    async fn tell(&self, alerts: &[Alert], timeout: Duration) -> Result<(), String> {
+        match (self.send(alerts, timeout).await, alerts) {
             (SendOutcome::Yes, _) => self.note_sent(alerts),
             (SendOutcome::Later(problem), _) | (SendOutcome::Failed(problem), [_]) => return Err(problem),
             (SendOutcome::Failed(problem), _) if self.chat().is_some() => return Err(problem),
             (SendOutcome::Refused(reason), _) if alerts.len() == 1 || self.chat().is_some() => {
                 self.keep(alerts, &reason)
             }
-            (SendOutcome::Refused(_) | SendOutcome::Failed(_), _) => return self.tell_each(alerts, patience).await,
+            (SendOutcome::Refused(_) | SendOutcome::Failed(_), _) => return self.tell_each(alerts, timeout).await,
         }
         Ok(())
     }
 
     /// An alert that fails while the receiver takes others counts as refused.
-    async fn tell_each(&self, alerts: &[Alert], patience: Duration) -> Result<(), String> {
+    async fn tell_each(&self, alerts: &[Alert], timeout: Duration) -> Result<(), String> {
         let (mut failed, mut is_well) = (Vec::new(), false);
         for alert in alerts {
             let one = std::slice::from_ref(alert);
-            match self.send(one, patience).await {
+            match self.send(one, timeout).await {
                 SendOutcome::Yes => {
                     self.note_sent(one);
                     is_well = true;
@@ -440,7 +440,7 @@ impl Receiver {
             }
             // An outage may have ended since this alert failed, so it gets one more attempt.
             let one = std::slice::from_ref(alert);
-            match self.send(one, patience).await {
+            match self.send(one, timeout).await {
                 SendOutcome::Yes => self.note_sent(one),
                 SendOutcome::Later(problem) => return Err(problem),
                 SendOutcome::Refused(reason) | SendOutcome::Failed(reason) => self.keep(one, &reason),
@@ -475,18 +475,18 @@ impl Receiver {
         }
     }
 
-    async fn send(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
-        let outcome = self.post(alerts, patience).await;
+    async fn send(&self, alerts: &[Alert], timeout: Duration) -> SendOutcome {
+        let outcome = self.post(alerts, timeout).await;
         if let SendOutcome::Later(reason) | SendOutcome::Refused(reason) | SendOutcome::Failed(reason) = &outcome {
             self.unsent().last_failure = Some((Instant::now(), without_secrets(reason.clone(), &self.url)));
         }
         outcome
     }
 
-    async fn post(&self, alerts: &[Alert], patience: Duration) -> SendOutcome {
+    async fn post(&self, alerts: &[Alert], timeout: Duration) -> SendOutcome {
         let external_url = self.unsent().external_url.clone();
         let body = match &self.kind {
-            ReceiverKind::Alertmanager => for_alertmanager(alerts, patience, &external_url).to_string(),
+            ReceiverKind::Alertmanager => for_alertmanager(alerts, timeout, &external_url).to_string(),
             ReceiverKind::Webhook => for_webhook(alerts, &external_url).to_string(),
             ReceiverKind::Chat(chat) => {
                 // A template over many alerts takes too long for the event loop.
@@ -507,8 +507,8 @@ impl Receiver {
             Err(error) => return SendOutcome::Later(error_chain(&error)),
         };
         match tokio::time::timeout(DEADLINE, self.client.request(request)).await {
-            Ok(Ok(answer)) => {
-                let (http::response::Parts { status, headers, .. }, mut body) = answer.into_parts();
+            Ok(Ok(response)) => {
+                let (http::response::Parts { status, headers, .. }, mut body) = response.into_parts();
                 let first = tokio::time::timeout(DEADLINE, body.frame()).await.ok().flatten();
                 let mut said = first.and_then(|frame| frame.ok()?.into_data().ok()).unwrap_or_default();
                 said.truncate(RESPONSE_BYTES_MAX);

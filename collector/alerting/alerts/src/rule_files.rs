@@ -13,10 +13,10 @@ const FILE_BYTES_MAX: u64 = 4 << 20;
 /// What `outrigger check` found in rule files and unit tests.
 #[derive(Debug, Default)]
 pub struct RulesReport {
-    /// A line for each file, each mistake, each warning and each failed test.
+    /// A line for each file, each error, each warning and each failed test.
     pub text: String,
-    /// Mistakes and failed tests.
-    pub mistakes: usize,
+    /// Errors and failed tests.
+    pub errors: usize,
     /// The files that the paths and patterns name.
     pub files: usize,
     /// The name and the text of each rule file that was read.
@@ -41,7 +41,7 @@ pub fn check_rules(patterns: &[PathBuf]) -> RulesReport {
         let outcome = tests.run(&files);
         report.text.extend(outcome.failures.iter().map(|failure| format!("{failure}\n")));
         report.text.push_str(&format!("{name}: tests: {} passed, {} failed\n", outcome.passed, outcome.failures.len()));
-        report.mistakes += outcome.failures.len();
+        report.errors += outcome.failures.len();
     }
     report
 }
@@ -53,7 +53,7 @@ impl RulesReport {
         }
         let (paths, unlisted) = expand(patterns);
         self.text.extend(unlisted.iter().map(|folder| format!("{}: the folder cannot be listed\n", folder.display())));
-        self.mistakes += unlisted.len();
+        self.errors += unlisted.len();
         paths
     }
 
@@ -62,7 +62,7 @@ impl RulesReport {
         let file = parse(path, text, Duration::from_secs(60));
         self.text.extend(file.problems.iter().map(|problem| format!("{problem}\n")));
         self.text.push_str(&format!("{}: valid rules: {}\n", file.name, file.rule_count()));
-        self.mistakes += file.problems.iter().filter(|problem| !problem.is_warning).count();
+        self.errors += file.problems.iter().filter(|problem| !problem.is_warning).count();
         file
     }
 }

@@ -3,27 +3,27 @@
 //! Always true: a change in the state of alerts is synced before its notification leaves. If the disk fails, the
 //! notification leaves anyway, because it may be the one about that disk.
 //!
-//! With a bucket, a [`Duty`] says which collector evaluates. It publishes the state before a notification leaves. The others
+//! With a bucket, a [`Leadership`] says which collector evaluates. It publishes the state before a notification leaves. The others
 //! show that state and save it, and the next one continues from it as after a restart.
 
-mod duty;
+mod leadership;
 mod published;
 mod saved;
 
-use crate::notifier::{AlertNews, AlertReceivers, AlertSender, Chat};
-use crate::rule_book::RuleBook;
+use crate::notifier::{AlertBatch, AlertReceivers, Chat, Notifier};
+use crate::registry::RuleRegistry;
 use crate::rule_files;
 use crate::search::StoredRecords;
 use basics::{Clock, Disk, MemoryBudget, StateFile, TenantId, TenantName, error_chain};
-use duty::HandOver;
 use executor::QueryGuard;
-use live_series::FleetMetrics;
+use leadership::HandOver;
+use live_series::LiveSeries;
 use metric_store::MetricStore;
 use pipeline::{Ingest, TenantDirectory};
-use promql::{Answer, Engine, PromqlError, Query, Settings};
+use promql::{Engine, PromqlError, Query, QueryOutput, Settings};
 use published::{FileText, Published};
 use record_store::RecordStore;
-use rules::{ALERT_STATE_FORMAT, Alert, Asker, External, Records, RuleFile, RuleSet};
+use rules::{ALERT_STATE_FORMAT, Alert, External, Querier, Records, RuleFile, RuleSet};
 use service::StopFlag;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use tokio::sync::mpsc;
 
-pub use duty::{Duty, DutyResources};
+pub use leadership::{Leadership, LeadershipResources};
 pub use saved::SavedRulesRunner;
 
 /// The file of alerts in the data directory.
@@ -47,7 +47,7 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// Rule files share this part of the memory budget, which queries cannot take. Saved rules have half as much.
 const MEMORY_SHARE_OF_BUDGET: u64 = 8;
 /// How long an alert of the quickest group stays valid at a receiver.
-const PATIENCE_MIN: Duration = Duration::from_secs(240);
+const TIMEOUT_MIN: Duration = Duration::from_secs(240);
 /// Notifications waiting to be sent. Further ones are dropped and repeated a minute later.
 const NEWS_MAX: usize = 256;
 
@@ -75,7 +75,7 @@ pub struct RulesSettings {
 /// Evaluates a group of any tenant, and passes its alerts on.
 #[derive(Clone)]
 struct Evaluator {
-    fleet: Arc<FleetMetrics>,
+    fleet: Arc<LiveSeries>,
     history: Arc<MetricStore>,
     ingest: Arc<Ingest>,
     logs: Arc<RecordStore>,
@@ -86,8 +86,8 @@ struct Evaluator {
     memory: MemoryBudget,
     search_timeout: Duration,
     external: External,
-    book: Arc<RuleBook>,
-    news: mpsc::Sender<AlertNews>,
+    book: Arc<RuleRegistry>,
+    news: mpsc::Sender<AlertBatch>,
 }
 
 /// A file that keeps the state of alerts.
@@ -116,7 +116,7 @@ pub struct RulesRunner {
     /// When the own files are next compared with those of the collector that evaluates, and whether they differed last time.
     comparison: (Duration, bool),
     /// Decides whether this process evaluates the rule files.
-    pub duty: Duty,
+    pub leadership: Leadership,
     /// The texts of the files in effect, which may be another collector's, and their rules. Empty without a bucket.
     texts: (Vec<FileText>, Vec<RuleFile>),
 }
@@ -128,7 +128,7 @@ pub struct RulesResources {
     /// The data directory on that disk.
     pub data_dir: PathBuf,
     /// The latest value of each series.
-    pub fleet: Arc<FleetMetrics>,
+    pub fleet: Arc<LiveSeries>,
     /// The samples that rules query and record.
     pub history: Arc<MetricStore>,
     /// The admission of metrics.
@@ -173,11 +173,11 @@ impl RulesRunner {
     pub fn new(
         settings: RulesSettings,
         resources: RulesResources,
-        book: Arc<RuleBook>,
-    ) -> (RulesRunner, AlertSender, SavedRulesRunner) {
+        book: Arc<RuleRegistry>,
+    ) -> (RulesRunner, Notifier, SavedRulesRunner) {
         let (news, receiver) = mpsc::channel(NEWS_MAX);
         let RulesSettings { alertmanagers, webhooks, chats, external, .. } = &settings;
-        let sender = AlertSender::new(alertmanagers, webhooks, chats, receiver, book.silences.clone());
+        let sender = Notifier::new(alertmanagers, webhooks, chats, receiver, book.silences.clone());
         if !chats.is_empty() && external.url.is_empty() {
             tracing::warn!("messages to chats have no links; set collector.rules.external_url");
         }
@@ -217,7 +217,7 @@ impl RulesRunner {
             is_changing: false,
             check_files_at: Duration::ZERO,
             comparison: (Duration::ZERO, false),
-            duty: Duty::default(),
+            leadership: Leadership::default(),
             texts: Default::default(),
         };
         (runner, sender, saved)
@@ -230,22 +230,23 @@ impl RulesRunner {
             let now = self.evaluator.clock.monotonic();
             // During the replay, missing data would raise false alerts and resolve true ones.
             let is_ready = !self.evaluator.ingest.is_replaying();
-            let has_work = !self.settings.files.is_empty() || (self.rules.has_state() && !self.duty.is_following());
-            if let Some(hand_over) = self.duty.poll(is_ready.then_some(has_work)) {
+            let has_work =
+                !self.settings.files.is_empty() || (self.rules.has_state() && !self.leadership.is_following());
+            if let Some(hand_over) = self.leadership.poll(is_ready.then_some(has_work)) {
                 self.follow(&hand_over);
             }
-            if now >= self.check_files_at && !self.duty.is_following() {
+            if now >= self.check_files_at && !self.leadership.is_following() {
                 self.check_files_at = now + FILES_INTERVAL;
                 self.read_files(now);
                 self.register_tenant();
             }
-            if now >= self.comparison.0 && self.duty.is_shared() {
+            if now >= self.comparison.0 && self.leadership.is_shared() {
                 self.compare_files(now);
             }
-            if is_ready && self.duty.is_evaluating() {
+            if is_ready && self.leadership.is_evaluating() {
                 self.evaluate(now, stop);
             }
-            if self.duty.is_publishing_due() && !stop.is_set() {
+            if self.leadership.is_publishing_due() && !stop.is_set() {
                 self.publish();
             }
         }
@@ -282,14 +283,14 @@ impl RulesRunner {
             paths.iter().map(|path| rule_files::read(path).ok()).collect::<BTreeSet<_>>()
         };
         let in_effect = || self.texts.0.iter().map(|(_, text)| text.clone().ok()).collect::<BTreeSet<_>>();
-        let do_differ = self.duty.is_held_by_another() && !self.settings.files.is_empty() && own() != in_effect();
+        let do_differ = self.leadership.is_held_by_another() && !self.settings.files.is_empty() && own() != in_effect();
         self.evaluator.book.set_files_differ(do_differ && self.comparison.1);
         self.comparison = (now + FILES_INTERVAL, do_differ);
     }
 
     fn publish(&mut self) {
         let tenants = [(&self.settings.tenant, &self.rules)];
-        self.duty.publish(published::encode(self.settings.interval, &self.texts.0, &tenants));
+        self.leadership.publish(published::encode(self.settings.interval, &self.texts.0, &tenants));
     }
 
     /// Reloads the files when one has changed, appeared or disappeared.
@@ -316,7 +317,7 @@ impl RulesRunner {
         let texts: Vec<FileText> =
             paths.iter().map(|path| (path.display().to_string(), rule_files::read(path))).collect();
         let files = parse_all(&texts, self.settings.interval);
-        if self.duty.is_shared() {
+        if self.leadership.is_shared() {
             self.texts = (texts, files.clone());
         }
         for problem in files.iter().flat_map(|file| &file.problems) {
@@ -336,7 +337,7 @@ impl RulesRunner {
         if let Some(first) = self.first_sequence.take() {
             self.rules.count_arrivals_after(self.evaluator.logs.collector(), first.saturating_sub(1));
         }
-        self.duty.touch(&mut self.rules);
+        self.leadership.touch(&mut self.rules);
         self.due = vec![now; self.rules.groups().len()];
         self.evaluator.book.set(&self.settings.tenant, self.rules.views());
     }
@@ -363,15 +364,15 @@ impl RulesRunner {
             while self.due[place] <= now {
                 self.due[place] += self.rules.groups()[place].interval;
             }
-            self.duty.prepare(&mut self.rules, place);
+            self.leadership.prepare(&mut self.rules, place);
             let evaluated = self.evaluator.evaluate(&mut self.rules, place, (&self.settings.tenant, tenant), stop);
             let Some((news, is_changed)) = evaluated else { break };
             if is_changed || self.alert_file.is_unsaved {
                 self.alert_file.save(&self.rules.encode());
             }
-            if !news.alerts.is_empty() && self.duty.is_shared() {
+            if !news.alerts.is_empty() && self.leadership.is_shared() {
                 self.publish();
-                if !self.duty.confirm() {
+                if !self.leadership.confirm() {
                     return;
                 }
             }
@@ -396,16 +397,16 @@ impl Evaluator {
         place: usize,
         (tenant_name, tenant): (&TenantName, TenantId),
         stop: &StopFlag,
-    ) -> Option<(AlertNews, bool)> {
+    ) -> Option<(AlertBatch, bool)> {
         let (fleet, history, clock, memory) = (&self.fleet, &self.history, &self.clock, &self.memory);
         let is_given_up = stop.flag();
         let guard =
             |within| QueryGuard::new(clock.clone(), clock.monotonic() + within, is_given_up.clone(), memory.clone());
         let (logs, spans) = (&*self.logs, &*self.spans);
         let records = StoredRecords { logs, spans, tenant: Some(tenant), guard: &|| guard(self.search_timeout) };
-        let asker = StoreAsker { history, tenant, clock, guard: &guard, records, receivers: &self.receivers };
+        let querier = StoreQuerier { history, tenant, clock, guard: &guard, records, receivers: &self.receivers };
         let begun = clock.monotonic();
-        let evaluated = rules.evaluate(place, clock.now().0.div_euclid(1_000_000), &asker, &mut |work| {
+        let evaluated = rules.evaluate(place, clock.now().0.div_euclid(1_000_000), &querier, &mut |work| {
             fleet.still(|| history.write(tenant, |sink| work(sink)));
         });
         // Cancelled queries are no failures, and their results are neither saved nor sent.
@@ -425,24 +426,24 @@ impl Evaluator {
             alert
         };
         let (alerts, external_url) = (evaluated.told.into_iter().map(labelled).collect(), self.external.url.clone());
-        Some((AlertNews { alerts, patience: group.patience(), external_url }, evaluated.is_changed))
+        Some((AlertBatch { alerts, patience: group.patience(), external_url }, evaluated.is_changed))
     }
 
     /// Ends the alerts of `own` that the collector with the rules `other` will never end.
     fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, own: &RuleSet, other: &RuleSet) {
         let mut alerts = hand_over.ends(own, other, self.clock.now().0.div_euclid(1_000_000));
         alerts.iter_mut().for_each(|alert| alert.labels = self.book.sent_labels(tenant, &alert.labels));
-        self.send(AlertNews { alerts, patience: PATIENCE_MIN, external_url: self.external.url.clone() });
+        self.send(AlertBatch { alerts, patience: TIMEOUT_MIN, external_url: self.external.url.clone() });
     }
 
-    fn send(&self, news: AlertNews) {
+    fn send(&self, news: AlertBatch) {
         if !news.alerts.is_empty() && self.news.try_send(news).is_err() {
             tracing::warn!("too many alerts are waiting for their receivers; they are sent again in a minute");
         }
     }
 }
 
-struct StoreAsker<'a> {
+struct StoreQuerier<'a> {
     history: &'a MetricStore,
     tenant: TenantId,
     clock: &'a Arc<dyn Clock>,
@@ -452,7 +453,7 @@ struct StoreAsker<'a> {
     receivers: &'a AlertReceivers,
 }
 
-impl Asker for StoreAsker<'_> {
+impl Querier for StoreQuerier<'_> {
     fn monotonic(&self) -> Duration {
         self.clock.monotonic()
     }
@@ -465,7 +466,7 @@ impl Asker for StoreAsker<'_> {
         self.receivers.is_any_away()
     }
 
-    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         let limits = (self.guard)(RULE_TIMEOUT).for_series();
         let settings = Settings::default();
         let stored = self.history.snapshot(self.tenant);

@@ -1,6 +1,6 @@
 //! Answers the searches of rules with the query engine: the other side of [`rules::Records`].
 //!
-//! Always true: an answer that is cut short is an error, and is never passed on. Data of another collector that has
+//! Always true: a response that is cut short is an error, and is never passed on. Data of another collector that has
 //! not arrived is no error: alerts must go on while a machine is down.
 
 use basics::{MemoryBudget, TenantId, Timestamp, error_chain};
@@ -66,14 +66,14 @@ impl Records for StoredRecords<'_> {
         let _regexes = guard.reserve(request.regex_bytes as u64).map_err(|_| incomplete(CutShort::Memory))?;
         let late_after =
             request.late_after.clone().map(|after| ArrivalCursor { after, since: Some(request.range.start) });
-        let answer = executor::pipeline_with_late(&snapshot, &pipeline_of(request), late_after.as_ref(), &guard);
-        let answer = answer.map_err(|error| error_chain(&error))?;
-        if let Some(reason) = answer.cut_short {
+        let response = executor::pipeline_with_late(&snapshot, &pipeline_of(request), late_after.as_ref(), &guard);
+        let response = response.map_err(|error| error_chain(&error))?;
+        if let Some(reason) = response.cut_short {
             return Err(incomplete(reason));
         }
         // `context` reads only around the newest matches.
-        let table = table_of(&answer.rows);
-        if answer.has_more && table.rows.len() <= SEARCH_ROWS_MAX {
+        let table = table_of(&response.rows);
+        if response.has_more && table.rows.len() <= SEARCH_ROWS_MAX {
             return Err("the search has more matches than `context` takes; remove that pipe".to_owned());
         }
         Ok(table)

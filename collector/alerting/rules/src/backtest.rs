@@ -1,6 +1,6 @@
 //! Runs alerting rules over stored data, to show when they would have fired. Nothing is sent or stored.
 //!
-//! The answers of many evaluations come from one range query or one scan ([`answers`]). They then go through the same
+//! The results of many evaluations come from one range query or one scan ([`answers`]). They then go through the same
 //! state machine as live answers.
 //!
 //! Always true:
@@ -14,7 +14,7 @@ mod answers;
 
 use crate::alert::{AlertState, millis};
 use crate::file::RuleFile;
-use crate::group::{Asker, Group, History, with};
+use crate::group::{Group, History, Querier, with};
 use crate::limits::BACKTEST_UNMATCHED_MAX;
 use crate::limits::{BACKTEST_ALERTS_BYTES_MAX, BACKTEST_SUMMARY_CHARS_MAX, BACKTEST_WINDOW_STEPS_MAX};
 use crate::limits::{BACKTEST_ALERTS_MAX, BACKTEST_CHUNK_STEPS, BACKTEST_QUERIES_MAX, BACKTEST_STEPS_MAX};
@@ -22,13 +22,13 @@ use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::search::{SearchRequest, Table};
 use crate::template::Expander;
 use answers::Answers;
-use model::{LabelSet, QuestionWatch};
+use model::{LabelSet, QueryWatch};
 use promql::{Engine, Point, Series, Steps};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// The stored data of a tenant.
-pub trait Archive: Asker + Sync {
+pub trait Archive: Querier + Sync {
     /// Lends an engine over the stored series. What its watch holds is released afterwards.
     ///
     /// # Errors
@@ -130,9 +130,9 @@ impl Backtest<'_> {
                 let last_ms = end_ms.min(first_ms.saturating_add(step_ms.saturating_mul(BACKTEST_CHUNK_STEPS - 1)));
                 let steps = Steps { first_ms, last_ms, step_ms };
                 let done = archive.with_engine(&mut |engine| {
-                    let mut answers = Answers::new(self.files, archive, engine);
-                    let series = answers.series(query, steps)?;
-                    for (selector, has_matched) in answers.into_selectors() {
+                    let mut results = Answers::new(self.files, archive, engine);
+                    let series = results.series(query, steps)?;
+                    for (selector, has_matched) in results.into_selectors() {
                         *selectors.entry(selector).or_default() |= has_matched;
                     }
                     run.follow(&series, steps, engine.watch)
@@ -200,8 +200,8 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    /// Evaluates the rule at each step, with these series as its answers.
-    fn follow(&mut self, series: &[Series], steps: Steps, watch: &dyn QuestionWatch) -> Result<(), String> {
+    /// Evaluates the rule at each step, with these series as its results.
+    fn follow(&mut self, series: &[Series], steps: Steps, watch: &dyn QueryWatch) -> Result<(), String> {
         let are_labels_fixed = self.rule.labels.iter().all(|(_, template)| template.is_fixed());
         let (mut read, mut present, mut before) = (vec![0; series.len()], Vec::new(), Vec::new());
         let (mut is_steady, mut held) = (false, 0);

@@ -1,6 +1,6 @@
 //! Rule files in the Prometheus format, and Kubernetes manifests of the kind `PrometheusRule`.
 //!
-//! Reading never fails. A rule with a mistake becomes an [`InvalidRule`], and so does a mistake in a group or in the
+//! Reading never fails. A rule with an error becomes an [`InvalidRule`], and so does an error in a group or in the
 //! file, under the name of that group or file. That is how the API lists all of them.
 //!
 //! Start at [`RuleFile::parse`].
@@ -15,14 +15,14 @@ use crate::search::{Records, Search};
 use crate::template::Template;
 use crate::unit_test::store::Unwatched;
 use language::LOGQL_EXAMPLE;
-use model::{QuestionWatch, Signal};
+use model::{QueryWatch, Signal};
 use promql::Query;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
-use yaml::{Mistake, Node};
+use yaml::{LocatedError, Node};
 
-/// The group that lists the mistakes of a file as a whole.
+/// The group that lists the errors of a file as a whole.
 pub(crate) const UNREADABLE_GROUP: &str = "(file)";
 /// Shorter intervals are raised to this.
 const INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -34,16 +34,16 @@ const WINDOW_DEFAULT: Duration = Duration::from_secs(300);
 pub struct RuleFile {
     /// Its path.
     pub name: String,
-    /// Its mistakes and warnings.
+    /// Its errors and warnings.
     pub problems: Vec<Problem>,
     pub(crate) groups: Vec<Group>,
     /// None of its rules are known.
     pub(crate) is_unreadable: bool,
-    /// A mistake hides the name of a rule, or all rules of a group.
+    /// An error hides the name of a rule, or all rules of a group.
     pub(crate) has_hidden_rules: bool,
 }
 
-/// A mistake or a warning.
+/// An error or a warning.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// `FILE:LINE:COLUMN`, or only the file.
@@ -58,11 +58,11 @@ pub struct Problem {
 struct Shared<'a> {
     labels: BTreeMap<&'a str, &'a Node>,
     interval: Duration,
-    watch: &'a dyn QuestionWatch,
+    watch: &'a dyn QueryWatch,
 }
 
 impl Problem {
-    pub(crate) fn of(file: &str, Mistake { line, column, message }: Mistake) -> Problem {
+    pub(crate) fn of(file: &str, LocatedError { line, column, message }: LocatedError) -> Problem {
         Problem { location: format!("{file}:{line}:{column}"), message, is_warning: false }
     }
 }
@@ -81,14 +81,14 @@ impl RuleFile {
 
     /// Like [`RuleFile::parse`], for a text from any caller. A file or rule whose time or memory `watch` refuses is
     /// invalid.
-    pub fn parse_under(name: &str, text: &str, interval: Duration, watch: &dyn QuestionWatch) -> RuleFile {
+    pub fn parse_under(name: &str, text: &str, interval: Duration, watch: &dyn QueryWatch) -> RuleFile {
         let groups = documents(text).and_then(|documents| {
             let mut groups = Vec::new();
             documents.iter().try_for_each(|document| collect_groups(document, &mut groups))?;
             // Texts become syntax trees, and each value may become a problem that repeats the name of the file.
             let bytes = expanded_bytes(&groups)?.saturating_mul(PARSED_BYTES_PER_BYTE + name.len() / 4);
             let held = watch.holds(isize::try_from(bytes).unwrap_or(isize::MAX));
-            held.map(|()| groups).map_err(|error| Mistake { line: 1, column: 1, message: error.to_string() })
+            held.map(|()| groups).map_err(|error| LocatedError { line: 1, column: 1, message: error.to_string() })
         });
         let groups = match groups {
             Ok(groups) => groups,
@@ -105,7 +105,7 @@ impl RuleFile {
             let mut names = std::collections::BTreeSet::new();
             for node in siblings {
                 let is_repeated = !names.insert(node.text_of("name").unwrap_or_default());
-                let repeated = is_repeated.then(|| node.mistake("another group in this file has the same name"));
+                let repeated = is_repeated.then(|| node.error("another group in this file has the same name"));
                 file.add_group(node, interval, repeated, watch);
             }
         }
@@ -128,7 +128,7 @@ impl RuleFile {
             let Some(search) = state.rule.search() else { continue };
             let Err(error) = search.request(0).and_then(|request| records.search(&request)) else { continue };
             let ((line, column), message) = (search.place, format!("rule {:?}: search: {error}", state.rule.name()));
-            let problem = Problem::of(&self.name, Mistake { line, column, message });
+            let problem = Problem::of(&self.name, LocatedError { line, column, message });
             *state = RuleState::new(invalid(state.rule.kind.clone(), search.text(), &problem));
             self.problems.push(problem);
         }
@@ -152,9 +152,9 @@ impl RuleFile {
         }
     }
 
-    fn note(&mut self, subject: &str, mistake: Mistake) -> &mut Problem {
-        let message = format!("{subject:.QUOTED_NAME_CHARS_MAX$}: {}", mistake.message);
-        self.problems.push(Problem::of(&self.name, Mistake { message, ..mistake }));
+    fn note(&mut self, subject: &str, error: LocatedError) -> &mut Problem {
+        let message = format!("{subject:.QUOTED_NAME_CHARS_MAX$}: {}", error.message);
+        self.problems.push(Problem::of(&self.name, LocatedError { message, ..error }));
         self.problems.last_mut().expect("it was pushed in the line above")
     }
 
@@ -163,30 +163,30 @@ impl RuleFile {
         &mut self,
         node: &Node,
         default_interval: Duration,
-        repeated: Option<Mistake>,
-        watch: &dyn QuestionWatch,
+        repeated: Option<LocatedError>,
+        watch: &dyn QueryWatch,
     ) {
-        fn or_default<T: Default>(result: Result<T, Mistake>, mistakes: &mut Vec<Mistake>) -> T {
-            result.map_err(|mistake| mistakes.push(mistake)).unwrap_or_default()
+        fn or_default<T: Default>(result: Result<T, LocatedError>, errors: &mut Vec<LocatedError>) -> T {
+            result.map_err(|error| errors.push(error)).unwrap_or_default()
         }
-        let mut mistakes = Vec::from_iter(repeated);
+        let mut errors = Vec::from_iter(repeated);
         // Thanos adds the last key, and the schema of PrometheusRule has it.
         let keys = ["name", "interval", "query_offset", "limit", "labels", "rules", "partial_response_strategy"];
-        or_default(node.allow_keys(&keys), &mut mistakes);
+        or_default(node.allow_keys(&keys), &mut errors);
         let name = node.text_of("name").unwrap_or_default();
-        mistakes.extend(name.is_empty().then(|| node.mistake("a group needs a name")));
+        errors.extend(name.is_empty().then(|| node.error("a group needs a name")));
         let interval =
-            Some(or_default(duration_of(node, "interval"), &mut mistakes)).filter(|interval| !interval.is_zero());
-        let offset = or_default(duration_of(node, "query_offset"), &mut mistakes);
+            Some(or_default(duration_of(node, "interval"), &mut errors)).filter(|interval| !interval.is_zero());
+        let offset = or_default(duration_of(node, "query_offset"), &mut errors);
         let limit = node.get("limit").map_or(Ok(0), |limit| {
-            limit.text()?.parse().map_err(|_| limit.mistake("limit: expected a number of series, or 0 for no limit"))
+            limit.text()?.parse().map_err(|_| limit.error("limit: expected a number of series, or 0 for no limit"))
         });
-        let (limit, labels) = (or_default(limit, &mut mistakes), or_default(node.map_of("labels"), &mut mistakes));
-        let nodes = or_default(node.list_of("rules"), &mut mistakes);
-        self.has_hidden_rules |= nodes.is_empty() && !mistakes.is_empty();
+        let (limit, labels) = (or_default(limit, &mut errors), or_default(node.map_of("labels"), &mut errors));
+        let nodes = or_default(node.list_of("rules"), &mut errors);
+        self.has_hidden_rules |= nodes.is_empty() && !errors.is_empty();
         let subject = format!("group {name:?}");
-        let mut rules: Vec<Rule> = (mistakes.into_iter())
-            .map(|mistake| invalid(RuleKind::Record(name.to_owned()), "", self.note(&subject, mistake)))
+        let mut rules: Vec<Rule> = (errors.into_iter())
+            .map(|error| invalid(RuleKind::Record(name.to_owned()), "", self.note(&subject, error)))
             .collect();
         let interval = interval.unwrap_or(default_interval).max(INTERVAL_MIN);
         let shared = Shared { labels, interval, watch };
@@ -212,20 +212,20 @@ impl RuleFile {
         };
         let rule = match valid_rule(node, kind.clone(), shared) {
             Ok(rule) => rule,
-            Err(mistake) => return invalid(kind, text("expr").max(text("search")), self.note(&subject, mistake)),
+            Err(error) => return invalid(kind, text("expr").max(text("search")), self.note(&subject, error)),
         };
         if matches!(&rule.query, Ok(RuleQuery::Metrics(query)) if query.has_range_without_name()) {
             let message = format!(
                 "a range without a metric name reads the samples of all metrics with these labels, not log records. \
                  For those use `search:`: {LOGQL_EXAMPLE}"
             );
-            self.note(&subject, node.get("expr").unwrap_or(node).mistake(message)).is_warning = true;
+            self.note(&subject, node.get("expr").unwrap_or(node).error(message)).is_warning = true;
         }
         let RuleKind::Alert(alert) = &rule.kind else { return rule };
         if rule.search().is_some_and(Search::looks_for_silence) {
             let message =
                 "a count of 0 raises no alert; to notice silence, `record` the search and alert on that metric";
-            self.note(&subject, node.get("search").unwrap_or(node).mistake(message)).is_warning = true;
+            self.note(&subject, node.get("search").unwrap_or(node).error(message)).is_warning = true;
         }
         for (name, _) in rule.labels.iter().filter(|(_, template)| template.prints_value()) {
             let result = if alert.hold.is_zero() {
@@ -237,7 +237,7 @@ impl RuleFile {
                 "the label {name:?} contains $value, so the alert {result} whenever the value changes; move it to the annotations"
             );
             let label = node.get("labels").and_then(|labels| labels.get(name)).unwrap_or(node);
-            self.note(&subject, label.mistake(message)).is_warning = true;
+            self.note(&subject, label.error(message)).is_warning = true;
         }
         rule
     }
@@ -248,7 +248,7 @@ fn invalid(kind: RuleKind, query: &str, problem: &Problem) -> Rule {
 }
 
 /// Adds the list of groups of a rule file, or of each `PrometheusRule` in a manifest. Other objects have none.
-fn collect_groups(document: &Node, lists: &mut Vec<Vec<Node>>) -> Result<(), Mistake> {
+fn collect_groups(document: &Node, lists: &mut Vec<Vec<Node>>) -> Result<(), LocatedError> {
     match document.text_of("kind")? {
         "" => {
             // Other keys may hold anchors, but without `groups` they are more likely a misspelling.
@@ -268,7 +268,7 @@ fn collect_groups(document: &Node, lists: &mut Vec<Vec<Node>>) -> Result<(), Mis
 }
 
 /// The size of groups with their aliases expanded, and with a copy of a group's name and labels in each of its rules.
-fn expanded_bytes(lists: &[Vec<Node>]) -> Result<usize, Mistake> {
+fn expanded_bytes(lists: &[Vec<Node>]) -> Result<usize, LocatedError> {
     let mut bytes = 0;
     for group in lists.iter().flatten() {
         let shared: usize = ["name", "labels"].iter().filter_map(|key| group.get(key)).map(Node::weight).sum();
@@ -276,30 +276,30 @@ fn expanded_bytes(lists: &[Vec<Node>]) -> Result<usize, Mistake> {
         if bytes > YAML_BYTES_MAX {
             let message =
                 format!("with a group's name and labels in each rule, the file exceeds {YAML_BYTES_MAX} bytes");
-            return Err(group.mistake(message));
+            return Err(group.error(message));
         }
     }
     Ok(bytes + lists.iter().flatten().map(Node::weight).sum::<usize>())
 }
 
-fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Rule, Mistake> {
-    shared.watch.worked(0).map_err(|error| node.mistake(error.to_string()))?;
+fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Rule, LocatedError> {
+    shared.watch.worked(0).map_err(|error| node.error(error.to_string()))?;
     #[rustfmt::skip]
     node.allow_keys(&["alert", "record", "expr", "for", "keep_firing_for", "labels", "annotations", "search", "signal", "window"])?;
     if node.text_of("alert")?.is_empty() == node.text_of("record")?.is_empty() {
-        return Err(node.mistake("a rule needs either `alert` or `record`"));
+        return Err(node.error("a rule needs either `alert` or `record`"));
     }
     let query = match (node.get("expr"), node.get("search")) {
         (Some(expr), None) => RuleQuery::Metrics(expr_of(node, expr, shared.watch)?),
         (None, Some(search)) => RuleQuery::Records(search_of(node, search, shared.interval)?),
-        (None, None) => return Err(node.mistake("a rule needs a query in `expr`, or a `search`")),
-        (Some(_), Some(search)) => return Err(search.mistake("a rule has either `expr` or `search`, not both")),
+        (None, None) => return Err(node.error("a rule needs a query in `expr`, or a `search`")),
+        (Some(_), Some(search)) => return Err(search.error("a rule has either `expr` or `search`, not both")),
     };
     let (hold, keep_firing) = (duration_of(node, "for")?, duration_of(node, "keep_firing_for")?);
     let (mut labels, annotations) = (shared.labels.clone(), node.map_of("annotations")?);
     labels.extend(node.map_of("labels")?);
     if let Some((name, label)) = labels.iter().find(|(name, _)| matches!(**name, "" | model::NAME_LABEL)) {
-        return Err(label.mistake(format!("labels: a rule cannot set the label {name:?}")));
+        return Err(label.error(format!("labels: a rule cannot set the label {name:?}")));
     }
     let labels = match &mut kind {
         RuleKind::Alert(alert) => {
@@ -308,58 +308,58 @@ fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Ru
             templates("labels", &labels)?
         }
         RuleKind::Record(name) if name.contains(['{', '}']) => {
-            return Err(node.mistake("`record` takes the name of a metric; its labels go under `labels`"));
+            return Err(node.error("`record` takes the name of a metric; its labels go under `labels`"));
         }
         RuleKind::Record(_) if !hold.is_zero() || !keep_firing.is_zero() || !annotations.is_empty() => {
-            return Err(node.mistake("`for`, `keep_firing_for` and `annotations` belong to alerts"));
+            return Err(node.error("`for`, `keep_firing_for` and `annotations` belong to alerts"));
         }
         RuleKind::Record(_) => {
             let literal = |(name, node): (&&str, &&Node)| Ok(((*name).to_owned(), Template::literal(node.text()?)));
-            labels.iter().map(literal).collect::<Result<_, Mistake>>()?
+            labels.iter().map(literal).collect::<Result<_, LocatedError>>()?
         }
     };
     Ok(Rule { query: Ok(query), labels, kind })
 }
 
-fn expr_of(rule: &Node, expr: &Node, watch: &dyn QuestionWatch) -> Result<Query, Mistake> {
+fn expr_of(rule: &Node, expr: &Node, watch: &dyn QueryWatch) -> Result<Query, LocatedError> {
     if let Some(key) = rule.get("window").or(rule.get("signal")) {
-        return Err(key.mistake("`window` and `signal` belong to a `search`"));
+        return Err(key.error("`window` and `signal` belong to a `search`"));
     }
     let text = expr.text()?;
     let query = Query::parse_under(text, watch);
-    let query = query.map_err(|error| expr.mistake(format!("expr: {error}{}", language::hint_for_expr(text))))?;
+    let query = query.map_err(|error| expr.error(format!("expr: {error}{}", language::hint_for_expr(text))))?;
     if !query.has_one_value_per_series() {
-        return Err(expr.mistake("expr: a rule needs a number or one value for each series, not a range or a string"));
+        return Err(expr.error("expr: a rule needs a number or one value for each series, not a range or a string"));
     }
     Ok(query)
 }
 
-fn search_of(rule: &Node, text: &Node, interval: Duration) -> Result<Search, Mistake> {
+fn search_of(rule: &Node, text: &Node, interval: Duration) -> Result<Search, LocatedError> {
     let at = |key| rule.get(key).unwrap_or(rule);
     let signal = match rule.text_of("signal")? {
         "" | "logs" => Signal::Logs,
         "spans" | "traces" => Signal::Spans,
-        other => return Err(at("signal").mistake(format!("signal: {other:?} is neither logs nor spans"))),
+        other => return Err(at("signal").error(format!("signal: {other:?} is neither logs nor spans"))),
     };
     let window = rule.get("window").map_or(Ok(WINDOW_DEFAULT), |_| duration_of(rule, "window"))?;
     if window.is_zero() || window > WINDOW_MAX {
-        return Err(at("window").mistake("window: expected more than 0 and at most 31d"));
+        return Err(at("window").error("window: expected more than 0 and at most 31d"));
     }
     if language::is_logql(text.text()?) {
-        return Err(text.mistake(format!("search: a search is not LogQL; {LOGQL_EXAMPLE}")));
+        return Err(text.error(format!("search: a search is not LogQL; {LOGQL_EXAMPLE}")));
     }
     // A shorter window would leave gaps between the evaluations.
     let search = Search::parse(text.text()?, signal, window.max(interval));
-    let mut search = search.map_err(|error| text.mistake(format!("search: {error}")))?;
-    let Mistake { line, column, .. } = text.mistake("");
+    let mut search = search.map_err(|error| text.error(format!("search: {error}")))?;
+    let LocatedError { line, column, .. } = text.error("");
     search.place = (line, column);
     Ok(search)
 }
 
-fn templates(key: &str, texts: &BTreeMap<&str, &Node>) -> Result<Vec<(String, Template)>, Mistake> {
+fn templates(key: &str, texts: &BTreeMap<&str, &Node>) -> Result<Vec<(String, Template)>, LocatedError> {
     let parse = |(name, node): (&&str, &&Node)| match Template::parse(node.text()?) {
         Ok(template) => Ok(((*name).to_owned(), template)),
-        Err(error) => Err(node.mistake(format!("{key}.{name}: {error}"))),
+        Err(error) => Err(node.error(format!("{key}.{name}: {error}"))),
     };
     texts.iter().map(parse).collect()
 }

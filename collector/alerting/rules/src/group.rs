@@ -8,7 +8,7 @@ use crate::search::{Arrivals, Records, Search, SearchRequest, Sequences};
 use crate::template::{Expander, External, Template};
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{LabelSet, NAME_LABEL, NativeHistogram, STALE, Sample, SampleValue, SeriesSink};
-use promql::{Answer, Point, PromqlError, Query, Value};
+use promql::{Point, PromqlError, Query, QueryOutput, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
@@ -23,9 +23,9 @@ const AWAY_MAX_MS: i64 = 3_600_000;
 const GRACE_MAX: Duration = Duration::from_secs(120);
 
 /// Answers queries.
-pub trait Asker {
+pub trait Querier {
     /// The value of a query at a time in milliseconds.
-    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError>;
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError>;
 
     /// A clock that never goes back, for the time limit of templates.
     fn monotonic(&self) -> Duration;
@@ -65,7 +65,7 @@ pub struct Group {
     /// For the templates of its alerts.
     pub external: External,
     pub(crate) rules: Vec<RuleState>,
-    /// Its rules are in no file any more, so their answers are empty.
+    /// Its rules are in no file any more, so their results are empty.
     pub(crate) is_removed: bool,
     /// Says which data of other collectors its last evaluation lacked.
     pub(crate) missing: Option<String>,
@@ -83,7 +83,7 @@ pub(crate) struct RuleState {
     error: Option<String>,
     /// Why a template failed in the last evaluation.
     template_error: Option<String>,
-    /// Its search was slow, and is not evaluated again before this time of [`Asker::monotonic`].
+    /// Its search was slow, and is not evaluated again before this time of [`Querier::monotonic`].
     rests_until: Duration,
     /// How long its last search took.
     search_took: Duration,
@@ -169,26 +169,26 @@ impl Group {
     }
 
     /// Evaluates all rules at one time, passes their samples to `sink`, and returns the alerts to send.
-    pub fn evaluate(&mut self, now_ms: i64, asker: &dyn Asker, sink: &mut LendSink<'_>) -> Evaluated {
+    pub fn evaluate(&mut self, now_ms: i64, querier: &dyn Querier, sink: &mut LendSink<'_>) -> Evaluated {
         let asked_ms = now_ms - millis(self.offset);
         let (mut evaluated, before) = (Evaluated::default(), self.digest());
-        let (mut rules, is_receiver_behind) = (std::mem::take(&mut self.rules), asker.is_receiver_behind());
+        let (mut rules, is_receiver_behind) = (std::mem::take(&mut self.rules), querier.is_receiver_behind());
         for state in &mut rules {
-            let late_after = state.note_arrivals(self, now_ms, asker);
-            if state.error.is_none() && state.is_resting(asker) {
+            let late_after = state.note_arrivals(self, now_ms, querier);
+            if state.error.is_none() && state.is_resting(querier) {
                 continue;
             }
             let points = match &state.rule.query {
                 _ if self.is_removed => Ok(Vec::new()),
                 Ok(RuleQuery::Metrics(query)) => {
-                    asker.ask(query, asked_ms).map_err(|error| error.to_string()).and_then(points_of)
+                    querier.ask(query, asked_ms).map_err(|error| error.to_string()).and_then(points_of)
                 }
                 Ok(RuleQuery::Records(search)) => {
-                    state.search(&search.clone(), self.interval, late_after.clone(), asked_ms, asker)
+                    state.search(&search.clone(), self.interval, late_after.clone(), asked_ms, querier)
                 }
                 Err(invalid) => Err(invalid.reason.clone()),
             };
-            let mut expander = Expander::new(asker, &self.external, asked_ms);
+            let mut expander = Expander::new(querier, &self.external, asked_ms);
             let samples = points.and_then(|points| {
                 self.check_limit(points.len())?;
                 if !self.is_removed {
@@ -203,7 +203,7 @@ impl Group {
             let error = samples.map(|samples| state.write(samples, asked_ms, sink)).err();
             state.history.alerts.retain(|_, alert| !alert.is_expired(now_ms, is_receiver_behind));
             state.history.forget_oldest_ends();
-            state.date_new_alerts(late_after, now_ms, asked_ms, asker);
+            state.date_new_alerts(late_after, now_ms, asked_ms, querier);
             let name = state.rule.name();
             if let Some(error) = error.as_ref().filter(|error| state.error.as_ref() != Some(error)) {
                 evaluated.failed.push((name.to_owned(), error.clone()));
@@ -288,8 +288,8 @@ impl Group {
     }
 }
 
-pub(crate) fn points_of(answer: Answer) -> Result<Vec<Point>, String> {
-    Ok(match answer.value {
+pub(crate) fn points_of(result: QueryOutput) -> Result<Vec<Point>, String> {
+    Ok(match result.value {
         Value::Vector(points) => points,
         Value::Scalar { time_ms, value } => {
             vec![Point { labels: LabelSet::default(), time_ms, value, histogram: None }]
@@ -402,17 +402,17 @@ impl RuleState {
 
     /// Returns the sequences after which late records count. Arrivals are noted even when the search fails, and forgotten
     /// while the rule is invalid, so that its next evaluation does not take all that came meanwhile for one window.
-    fn note_arrivals(&mut self, group: &Group, now_ms: i64, asker: &dyn Asker) -> Option<Sequences> {
+    fn note_arrivals(&mut self, group: &Group, now_ms: i64, querier: &dyn Querier) -> Option<Sequences> {
         let Some(search) = self.rule.search().filter(|_| !group.is_removed) else {
             self.history.arrivals = Arrivals::default();
             return None;
         };
-        let newest = asker.records()?.newest_sequences(search.signal)?;
+        let newest = querier.records()?.newest_sequences(search.signal)?;
         self.history.arrivals.note(now_ms, newest, search.window, group.interval)
     }
 
-    fn is_resting(&self, asker: &dyn Asker) -> bool {
-        !self.rests_until.is_zero() && asker.monotonic() < self.rests_until
+    fn is_resting(&self, querier: &dyn Querier) -> bool {
+        !self.rests_until.is_zero() && querier.monotonic() < self.rests_until
     }
 
     fn search(
@@ -421,14 +421,14 @@ impl RuleState {
         interval: Duration,
         late_after: Option<Sequences>,
         time_ms: i64,
-        asker: &dyn Asker,
+        querier: &dyn Querier,
     ) -> Result<Vec<Point>, String> {
-        let (Some(records), begun) = (asker.records(), asker.monotonic()) else { return Ok(Vec::new()) };
-        if let Some(error) = self.error.as_ref().filter(|_| self.is_resting(asker)) {
+        let (Some(records), begun) = (querier.records(), querier.monotonic()) else { return Ok(Vec::new()) };
+        if let Some(error) = self.error.as_ref().filter(|_| self.is_resting(querier)) {
             return Err(error.clone());
         }
         let table = records.search(&SearchRequest { late_after, ..search.request(time_ms)? });
-        let ended = asker.monotonic();
+        let ended = querier.monotonic();
         let took = ended.saturating_sub(begun);
         self.search_took = took;
         self.rests_until = if took > SLOW_SEARCH { ended + took * REST_FACTOR } else { Duration::ZERO };
@@ -442,8 +442,8 @@ impl RuleState {
     }
 
     /// Finds how far back the links of new alerts must reach to show records that arrived late.
-    fn date_new_alerts(&mut self, late_after: Option<Sequences>, now_ms: i64, asked_ms: i64, asker: &dyn Asker) {
-        let (Some(search), Some(records)) = (self.rule.search(), asker.records()) else { return };
+    fn date_new_alerts(&mut self, late_after: Option<Sequences>, now_ms: i64, asked_ms: i64, querier: &dyn Querier) {
+        let (Some(search), Some(records)) = (self.rule.search(), querier.records()) else { return };
         if self.search_took > LINK_SEARCH_MAX {
             return;
         }

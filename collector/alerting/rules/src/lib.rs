@@ -31,7 +31,7 @@ mod unit_test;
 pub use alert::{Alert, AlertState, fingerprint};
 pub use backtest::{Archive, Backtest, PastAlert, RuleOutcome};
 pub use file::{Problem, RuleFile};
-pub use group::{Asker, Evaluated, Group, GroupView, RuleView};
+pub use group::{Evaluated, Group, GroupView, Querier, RuleView};
 pub use limits::{SEARCH_LABEL_BYTES_MAX, SEARCH_ROWS_MAX};
 pub use missing::MissingCollectors;
 pub use rule::{AlertRule, InvalidRule, Rule, RuleKind, RuleQuery};

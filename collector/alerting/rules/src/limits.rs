@@ -1,4 +1,4 @@
-//! The ceilings of rules. A template that reaches one yields an error text, and its alert is still sent.
+//! The limits of rules. A template that reaches one yields an error text, and its alert is still sent.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ pub(crate) const DEPTH_MAX: usize = 64;
 pub(crate) const RULE_TEXT_BYTES_MAX: usize = 32 << 20;
 /// After this time in one evaluation of a rule, its templates may no longer query, compile patterns or loop for long.
 pub(crate) const RULE_TEXT_TIME_MAX: Duration = Duration::from_secs(10);
-/// Compiled patterns that are kept during one evaluation of a rule. At the ceiling all are dropped.
+/// Compiled patterns that are kept during one evaluation of a rule. At the limit all are dropped.
 pub(crate) const REGEXES_MAX: usize = 16;
 
 /// The size of a YAML file with its aliases expanded; each value counts its text and 16 bytes. A larger one is refused.
@@ -27,17 +27,17 @@ pub(crate) const PARSED_BYTES_PER_BYTE: usize = 64;
 pub(crate) const STATE_BYTES_MAX: u64 = 64 << 20;
 /// Resolved alerts that a rule keeps for resending, besides those of one evaluation. The oldest are forgotten.
 pub(crate) const ENDED_ALERTS_MAX: usize = 10_000;
-/// How long missing data of one collector keeps alerts from ending. Its series stay in the answers of PromQL for 5 minutes of
+/// How long missing data of one collector keeps alerts from ending. Its series stay in the results of PromQL for 5 minutes of
 /// that; the rest is for its senders to move, or for its return.
 pub(crate) const MISSING_HOLD_MAX: Duration = Duration::from_secs(15 * 60);
-/// Characters of a rule's name in each text about a mistake of it. The rest is cut off.
+/// Characters of a rule's name in each text about an error of it. The rest is cut off.
 pub(crate) const QUOTED_NAME_CHARS_MAX: usize = 200;
 /// Input samples of one unit test. A test with more fails.
 pub(crate) const TEST_SAMPLES_MAX: usize = 10_000_000;
 /// Evaluations of the rules in one unit test. A test that needs more fails.
 pub(crate) const TEST_EVALUATIONS_MAX: i64 = 1_000_000;
 
-/// Rows in the answer of a search rule. With more, the rule fails and its alerts stay as they were.
+/// Rows in the result of a search rule. With more, the rule fails and its alerts stay as they were.
 pub const SEARCH_ROWS_MAX: usize = 10_000;
 /// Bytes of a label that a search yields. The rest is cut off, and rows that become equal are merged.
 pub const SEARCH_LABEL_BYTES_MAX: usize = 1_024;
@@ -60,7 +60,7 @@ pub(crate) const BACKTEST_STEPS_MAX: i64 = 50_000;
 pub(crate) const BACKTEST_QUERIES_MAX: i64 = 1_500;
 /// Steps in the window of a search, whose counts are added up for each evaluation. For more, the step is raised.
 pub(crate) const BACKTEST_WINDOW_STEPS_MAX: i64 = 60;
-/// Evaluations whose answers are in memory together.
+/// Evaluations whose results are in memory together.
 pub(crate) const BACKTEST_CHUNK_STEPS: i64 = 2_880;
 /// Recording rules that build on each other. With more, the rule fails.
 pub(crate) const BACKTEST_DEPTH_MAX: usize = 16;

@@ -2,31 +2,31 @@
 
 use crate::limits::{DEPTH_MAX, YAML_BYTES_MAX};
 use std::time::Duration;
-use yaml::{Mistake, Node, Settings, YamlError};
+use yaml::{LocatedError, Node, Settings, YamlError};
 
 /// Reads all documents of a text.
-pub(crate) fn documents(text: &str) -> Result<Vec<Node>, Mistake> {
+pub(crate) fn documents(text: &str) -> Result<Vec<Node>, LocatedError> {
     let settings =
         Settings { expands_aliases: true, bytes_max: YAML_BYTES_MAX, values_max: usize::MAX, depth_max: DEPTH_MAX };
     match yaml::documents(text, settings) {
         Ok(documents) => Ok(documents.into_iter().map(|document| document.root).collect()),
         Err(YamlError::Syntax(error)) => {
-            Err(Mistake { message: error.message + quoting_tip(text, error.line), ..error })
+            Err(LocatedError { message: error.message + quoting_tip(text, error.line), ..error })
         }
         Err(YamlError::Expansion(error)) => Err(error),
         Err(YamlError::TooLarge(error)) => {
             let message = format!("with its aliases, the file exceeds {YAML_BYTES_MAX} bytes or {DEPTH_MAX} levels");
-            Err(Mistake { message, ..error })
+            Err(LocatedError { message, ..error })
         }
     }
 }
 
 /// The duration under a key; zero if it is missing.
-pub(crate) fn duration_of(parent: &Node, key: &str) -> Result<Duration, Mistake> {
+pub(crate) fn duration_of(parent: &Node, key: &str) -> Result<Duration, LocatedError> {
     let Some(node) = parent.get(key) else { return Ok(Duration::ZERO) };
     let text = node.text()?;
     let millis = promql::notation::duration_ms(text)
-        .ok_or_else(|| node.mistake(format!("{key}: {text:?} is not a duration such as 30s, 1h30m, 1w or 0")))?;
+        .ok_or_else(|| node.error(format!("{key}: {text:?} is not a duration such as 30s, 1h30m, 1w or 0")))?;
     Ok(Duration::from_millis(millis.unsigned_abs()))
 }
 

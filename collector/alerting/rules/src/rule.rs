@@ -12,9 +12,9 @@ use std::time::Duration;
 pub struct Rule {
     /// The query, or why the rule cannot be evaluated.
     pub query: Result<RuleQuery, InvalidRule>,
-    /// Added to each series of the answer.
+    /// Added to each series of the result.
     pub labels: Vec<(String, Template)>,
-    /// What is done with the answer.
+    /// What is done with the result.
     pub kind: RuleKind,
 }
 
@@ -27,16 +27,16 @@ pub enum RuleQuery {
     Records(Search),
 }
 
-/// A rule with a mistake. It is listed with its error, and keeps the alerts that it had before the mistake was made.
+/// A rule with an error. It is listed with its error, and keeps the alerts that it had before the error was made.
 #[derive(Debug, Clone)]
 pub struct InvalidRule {
     /// Its query as it was written.
     pub query: String,
-    /// The mistake and its location.
+    /// The error and its location.
     pub reason: String,
 }
 
-/// What is done with an answer.
+/// What is done with a result.
 #[derive(Debug, Clone)]
 pub enum RuleKind {
     /// Samples of a metric of this name.
@@ -78,7 +78,7 @@ impl Rule {
         Some(Links::of(self.query.as_ref().ok()?).path(alert, now_ms))
     }
 
-    /// Whether a series of the answer with this value is an alert.
+    /// Whether a series of the result with this value is an alert.
     pub(crate) fn raises_alert(&self, value: f64) -> bool {
         self.search().is_none_or(|search| search.raises_alert(value))
     }

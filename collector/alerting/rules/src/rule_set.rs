@@ -6,7 +6,7 @@
 //! Always true:
 //! - a rule takes over the alerts of the most similar old rule of its name, even from another group or file;
 //! - the alerts of a rule without a successor are resolved;
-//! - a file that cannot be read leaves its previous rules in effect, and a mistake that hides rules leaves those
+//! - a file that cannot be read leaves its previous rules in effect, and an error that hides rules leaves those
 //!   that have active alerts.
 //!
 //! Start at [`RuleSet::replace`].
@@ -15,7 +15,7 @@ mod saved;
 
 use crate::alert::{Alert, AlertState};
 use crate::file::{RuleFile, UNREADABLE_GROUP};
-use crate::group::{Asker, Evaluated, Group, GroupView, LendSink, RuleState};
+use crate::group::{Evaluated, Group, GroupView, LendSink, Querier, RuleState};
 use crate::rule::RuleKind;
 use crate::template::External;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -112,7 +112,7 @@ impl RuleSet {
     }
 
     /// Evaluates the group at a place of [`RuleSet::groups`].
-    pub fn evaluate(&mut self, place: usize, now_ms: i64, asker: &dyn Asker, sink: &mut LendSink<'_>) -> Evaluated {
+    pub fn evaluate(&mut self, place: usize, now_ms: i64, querier: &dyn Querier, sink: &mut LendSink<'_>) -> Evaluated {
         let (earlier, [group, ..]) = self.groups.split_at_mut(place) else { return Evaluated::default() };
         if group.is_removed {
             group.rules.retain(|state| !state.history.alerts.is_empty() || !state.history.written.is_empty());
@@ -126,7 +126,7 @@ impl RuleSet {
                 }
             }
         }
-        group.evaluate(now_ms, asker, sink)
+        group.evaluate(now_ms, querier, sink)
     }
 
     /// A snapshot of the groups in the files.

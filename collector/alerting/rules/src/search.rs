@@ -1,11 +1,11 @@
 //! Rules whose query is a search over log records or spans.
 //!
-//! Each row of the answer is one series: its groups are the labels, and its first figure is the value. The query engine
+//! Each row of the result is one series: its groups are the labels, and its first figure is the value. The query engine
 //! is behind [`Records`].
 //!
 //! Always true:
 //! - a record counts for one window from its own time, and for one window from its arrival ([`Arrivals`]);
-//! - an incomplete answer is an error, so it resolves no alert;
+//! - an incomplete result is an error, so it resolves no alert;
 //! - label names are those that Prometheus and Alertmanager have always accepted: `order.type` is `order_type`.
 //!
 //! Start at [`Search::parse`] and [`Search::points`].
@@ -31,7 +31,7 @@ pub trait Records {
     /// For each collector the sequence of the record that arrived last, or 0. `None` while the store is being replayed.
     fn newest_sequences(&self, signal: Signal) -> Option<Sequences>;
 
-    /// The whole answer, of which [`SEARCH_ROWS_MAX`] rows and one more are enough.
+    /// The whole result, of which [`SEARCH_ROWS_MAX`] rows and one more are enough.
     ///
     /// # Errors
     /// Why there is none, or only a part of it.
@@ -56,7 +56,7 @@ pub struct SearchRequest {
     pub regex_bytes: usize,
 }
 
-/// The answer to a search.
+/// The result to a search.
 #[derive(Debug, Clone, Default)]
 pub struct Table {
     /// The names of the columns.
@@ -82,7 +82,7 @@ pub struct Search {
     pub signal: Signal,
     /// How far back each evaluation looks; at least the interval of its group.
     pub window: Duration,
-    /// The columns of its answer, except those that a `parse` adds to a table.
+    /// The columns of its result, except those that a `parse` adds to a table.
     columns: Arc<[(String, Role)]>,
     /// Its line and column in its file.
     pub(crate) place: (usize, usize),
@@ -195,7 +195,7 @@ impl Search {
         self.columns.iter().find(|(_, role)| matches!(role, Role::Count | Role::Figure))
     }
 
-    /// The series of an answer. A row whose figure is missing is left out, and without any figure the value is 1.
+    /// The series of a result. A row whose figure is missing is left out, and without any figure the value is 1.
     pub(crate) fn points(&self, table: &Table, time_ms: i64) -> Result<Vec<Point>, String> {
         if table.rows.len() > SEARCH_ROWS_MAX {
             return Err(format!("the search has more than {SEARCH_ROWS_MAX} rows; end it with `where` or `limit`"));

@@ -11,7 +11,7 @@ mod functions;
 mod humanize;
 mod notification;
 
-use crate::group::Asker;
+use crate::group::Querier;
 use crate::limits::{
     EXPANSION_BYTES_MAX, QUOTED_NAME_CHARS_MAX, REASON_CHARS_MAX, RULE_TEXT_BYTES_MAX, RULE_TEXT_TIME_MAX,
     TEXT_BYTES_MAX,
@@ -96,7 +96,7 @@ impl Template {
 
 /// Expands the templates of one evaluation of one rule, which share an allowance of time and bytes.
 pub(crate) struct Expander<'a> {
-    asker: &'a dyn Asker,
+    querier: &'a dyn Querier,
     external: &'a External,
     time_ms: i64,
     deadline: Duration,
@@ -114,10 +114,10 @@ pub(crate) struct Expander<'a> {
 
 impl<'a> Expander<'a> {
     /// `time_ms` is the time of `query` and `now`.
-    pub(crate) fn new(asker: &'a dyn Asker, external: &'a External, time_ms: i64) -> Expander<'a> {
-        let (deadline, bytes_left) = (asker.monotonic() + RULE_TEXT_TIME_MAX, RULE_TEXT_BYTES_MAX);
+    pub(crate) fn new(querier: &'a dyn Querier, external: &'a External, time_ms: i64) -> Expander<'a> {
+        let (deadline, bytes_left) = (querier.monotonic() + RULE_TEXT_TIME_MAX, RULE_TEXT_BYTES_MAX);
         Expander {
-            asker,
+            querier,
             external,
             time_ms,
             deadline,
@@ -140,7 +140,7 @@ impl<'a> Expander<'a> {
             ("Value", Value::Float(value)),
         ];
         let data = Value::Struct(Arc::new(Struct { type_name: "struct", fields }));
-        let expanded = self.asker.check_limits().and_then(|()| self.run(program, &data)).and_then(|text| {
+        let expanded = self.querier.check_limits().and_then(|()| self.run(program, &data)).and_then(|text| {
             let left = self.bytes_left.checked_sub(text.len());
             self.bytes_left = left.ok_or(format!("the texts of this rule exceed {RULE_TEXT_BYTES_MAX} bytes"))?;
             Ok(text)
@@ -162,10 +162,10 @@ impl<'a> Expander<'a> {
     }
 
     fn check_deadline(&self) -> Result<(), String> {
-        if self.asker.monotonic() > self.deadline {
+        if self.querier.monotonic() > self.deadline {
             return Err(format!("the templates of this rule take more than {} s", RULE_TEXT_TIME_MAX.as_secs()));
         }
-        self.asker.check_limits()
+        self.querier.check_limits()
     }
 }
 

@@ -9,7 +9,7 @@ pub(crate) mod store;
 
 use crate::alert::{AlertState, millis};
 use crate::file::{Problem, RuleFile};
-use crate::group::{Asker, Group, points_of};
+use crate::group::{Group, Querier, points_of};
 use crate::limits::{TEST_EVALUATIONS_MAX, TEST_SAMPLES_MAX};
 use crate::notation::{documents, duration_of};
 use crate::template::External;
@@ -18,7 +18,7 @@ use model::{LabelSet, NAME_LABEL, NativeHistogram, ResetHint};
 use promql::Query;
 use promql::notation::{self, Item};
 use store::TestStore;
-use yaml::{Mistake, Node};
+use yaml::{LocatedError, Node};
 
 const FILE_KEYS: &[&str] = &["rule_files", "evaluation_interval", "group_eval_order", "fuzzy_compare", "tests"];
 #[rustfmt::skip]
@@ -40,7 +40,7 @@ pub struct TestFile {
 pub struct TestReport {
     /// Entries of `alert_rule_test` and `promql_expr_test` that hold.
     pub passed: usize,
-    /// Those that do not, and mistakes in the file.
+    /// Those that do not, and errors in the file.
     pub failures: Vec<Problem>,
 }
 
@@ -51,7 +51,7 @@ struct Run<'a> {
     start_ms: i64,
     step_ms: i64,
     is_fuzzy: bool,
-    outcomes: Vec<Result<(), Mistake>>,
+    outcomes: Vec<Result<(), LocatedError>>,
 }
 
 impl TestFile {
@@ -70,16 +70,16 @@ impl TestFile {
     /// Runs all tests over the rules of these files.
     pub fn run(&self, files: &[RuleFile]) -> TestReport {
         let mut report = TestReport::default();
-        for outcome in self.outcomes(files).unwrap_or_else(|mistake| vec![Err(mistake)]) {
+        for outcome in self.outcomes(files).unwrap_or_else(|error| vec![Err(error)]) {
             match outcome {
                 Ok(()) => report.passed += 1,
-                Err(mistake) => report.failures.push(Problem::of(&self.name, mistake)),
+                Err(error) => report.failures.push(Problem::of(&self.name, error)),
             }
         }
         report
     }
 
-    fn outcomes(&self, files: &[RuleFile]) -> Result<Vec<Result<(), Mistake>>, Mistake> {
+    fn outcomes(&self, files: &[RuleFile]) -> Result<Vec<Result<(), LocatedError>>, LocatedError> {
         self.root.allow_keys(FILE_KEYS)?;
         self.root.list_of("rule_files")?;
         let order = self.root.list_of("group_eval_order")?.iter().map(Node::text).collect::<Result<Vec<_>, _>>()?;
@@ -94,7 +94,7 @@ impl TestFile {
             let ended = run.run(groups.clone());
             let name = test.get("name").and_then(|name| name.text().ok());
             let name = name.map_or(format!("test {number}"), |name| format!("test {name:?}"));
-            let named = |mistake: Mistake| Mistake { message: format!("{name}: {}", mistake.message), ..mistake };
+            let named = |error: LocatedError| LocatedError { message: format!("{name}: {}", error.message), ..error };
             outcomes.extend(run.outcomes.into_iter().chain(ended.err().map(Err)).map(|outcome| outcome.map_err(named)));
         }
         Ok(outcomes)
@@ -102,14 +102,13 @@ impl TestFile {
 }
 
 impl Run<'_> {
-    fn run(&mut self, mut groups: Vec<Group>) -> Result<(), Mistake> {
+    fn run(&mut self, mut groups: Vec<Group>) -> Result<(), LocatedError> {
         let test = self.test;
         test.allow_keys(TEST_KEYS)?;
         if let Some(start) = test.get("start_timestamp") {
             let text = start.text()?;
             let time = text.parse().ok().map(Timestamp::from_seconds).or_else(|| Timestamp::parse_rfc3339(text));
-            self.start_ms =
-                time.ok_or_else(|| start.mistake("expected seconds since 1970, or RFC 3339"))?.0 / 1_000_000;
+            self.start_ms = time.ok_or_else(|| start.error("expected seconds since 1970, or RFC 3339"))?.0 / 1_000_000;
         }
         self.load()?;
         let external =
@@ -118,14 +117,14 @@ impl Run<'_> {
         let (alerts, queries) = (timed(test, "alert_rule_test")?, timed(test, "promql_expr_test")?);
         let last_step = alerts.iter().chain(&queries).map(|(after_ms, _)| after_ms / self.step_ms).max().unwrap_or(0);
         if last_step > TEST_EVALUATIONS_MAX {
-            return Err(test.mistake(format!("it needs more than {TEST_EVALUATIONS_MAX} evaluations")));
+            return Err(test.error(format!("it needs more than {TEST_EVALUATIONS_MAX} evaluations")));
         }
         for step in 0..=last_step {
             for group in &mut groups {
                 let now_ms = self.start_ms + step * self.step_ms;
                 let evaluated = group.evaluate(now_ms, &self.store, &mut |work| self.store.write(work));
                 if let Some((rule, error)) = evaluated.failed.first() {
-                    return Err(test.mistake(format!("the rule {rule:?} fails at {} s: {error}", now_ms / 1_000)));
+                    return Err(test.error(format!("the rule {rule:?} fails at {} s: {error}", now_ms / 1_000)));
                 }
             }
             let due = alerts.iter().filter(|(after_ms, _)| after_ms / self.step_ms == step);
@@ -137,7 +136,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    fn load(&mut self) -> Result<(), Mistake> {
+    fn load(&mut self) -> Result<(), LocatedError> {
         let (interval_ms, mut count) = (interval_ms(self.test, "interval", self.step_ms)?, 0);
         for series in self.test.list_of("input_series")? {
             series.allow_keys(&["series", "values"])?;
@@ -147,20 +146,20 @@ impl Run<'_> {
             count += items.iter().map(weight).sum::<usize>();
             let span_ms = i64::try_from(items.len()).ok().and_then(|length| length.checked_mul(interval_ms));
             if count > TEST_SAMPLES_MAX || span_ms.is_none_or(|span_ms| span_ms > i64::MAX / 4) {
-                return Err(series.mistake(format!("the input is too long; at most {TEST_SAMPLES_MAX} samples fit")));
+                return Err(series.error(format!("the input is too long; at most {TEST_SAMPLES_MAX} samples fit")));
             }
             self.store.load(&labels, (0..).map(|step| self.start_ms + step * interval_ms).zip(&items));
         }
         Ok(())
     }
 
-    fn check_query(&self, case: &Node, time_ms: i64) -> Result<(), Mistake> {
+    fn check_query(&self, case: &Node, time_ms: i64) -> Result<(), LocatedError> {
         case.allow_keys(&["expr", "eval_time", "exp_samples"])?;
         let text = case.text_of("expr")?;
         let subject = format!("`{}` at {}", text.trim(), case.get("eval_time").map_or(Ok("0"), Node::text)?);
-        let answer = Query::parse(text).and_then(|query| self.store.ask(&query, time_ms));
-        let points = answer.map_err(|error| error.to_string()).and_then(points_of);
-        let points = points.map_err(|error| case.mistake(format!("{subject}: {error}")))?;
+        let result = Query::parse(text).and_then(|query| self.store.ask(&query, time_ms));
+        let points = result.map_err(|error| error.to_string()).and_then(points_of);
+        let points = points.map_err(|error| case.error(format!("{subject}: {error}")))?;
         let mut expected = Vec::new();
         for sample in case.list_of("exp_samples")? {
             sample.allow_keys(&["labels", "value", "histogram"])?;
@@ -173,7 +172,7 @@ impl Run<'_> {
                     let found = points.iter().find(|point| point.labels == labels).map(|point| point.value);
                     shown_number(found.filter(is_near).unwrap_or(value))
                 }
-                _ => return Err(sample.mistake("histogram: expected one histogram, such as {{count:1 sum:2}}")),
+                _ => return Err(sample.error("histogram: expected one histogram, such as {{count:1 sum:2}}")),
             };
             expected.push(format!("{} {value}", shown(&labels)));
         }
@@ -181,13 +180,13 @@ impl Run<'_> {
             let value = point.histogram.as_deref().map_or_else(|| shown_number(point.value), shown_histogram);
             format!("{} {value}", shown(&point.labels))
         });
-        compare(expected, found.collect()).map_err(|difference| case.mistake(format!("{subject}:{difference}")))
+        compare(expected, found.collect()).map_err(|difference| case.error(format!("{subject}:{difference}")))
     }
 }
 
-fn check_alerts(case: &Node, groups: &[Group]) -> Result<(), Mistake> {
+fn check_alerts(case: &Node, groups: &[Group]) -> Result<(), LocatedError> {
     case.allow_keys(&["eval_time", "alertname", "exp_alerts"])?;
-    let name = case.get("alertname").ok_or_else(|| case.mistake("`alertname` is missing"))?.text()?;
+    let name = case.get("alertname").ok_or_else(|| case.error("`alertname` is missing"))?.text()?;
     let line =
         |labels: &LabelSet, annotations: &LabelSet| format!("{} annotations {}", shown(labels), shown(annotations));
     let mut expected = Vec::new();
@@ -209,7 +208,7 @@ fn check_alerts(case: &Node, groups: &[Group]) -> Result<(), Mistake> {
     if !groups.iter().flat_map(|group| &group.rules).any(|state| state.rule.name() == name) {
         difference.push_str("\n    no rule in `rule_files` has this name");
     }
-    Err(case.mistake(format!("alert {name:?} at {}:{difference}", case.get("eval_time").map_or(Ok("0"), Node::text)?)))
+    Err(case.error(format!("alert {name:?} at {}:{difference}", case.get("eval_time").map_or(Ok("0"), Node::text)?)))
 }
 
 /// Lists the lines that only one side has.
@@ -243,40 +242,40 @@ fn shown_histogram(histogram: &NativeHistogram) -> String {
     format!("{histogram:?}")
 }
 
-fn interval_ms(node: &Node, key: &str, default_ms: i64) -> Result<i64, Mistake> {
+fn interval_ms(node: &Node, key: &str, default_ms: i64) -> Result<i64, LocatedError> {
     Ok(Some(millis(duration_of(node, key)?)).filter(|interval| *interval > 0).unwrap_or(default_ms))
 }
 
 /// The cases under a key, each with its `eval_time` in milliseconds.
-fn timed<'a>(test: &'a Node, key: &str) -> Result<Vec<(i64, &'a Node)>, Mistake> {
+fn timed<'a>(test: &'a Node, key: &str) -> Result<Vec<(i64, &'a Node)>, LocatedError> {
     test.list_of(key)?.iter().map(|case| Ok((millis(duration_of(case, "eval_time")?), case))).collect()
 }
 
-fn labels_of(node: &Node, key: &str) -> Result<LabelSet, Mistake> {
+fn labels_of(node: &Node, key: &str) -> Result<LabelSet, LocatedError> {
     let pairs = node.map_of(key)?.into_iter().map(|(name, value)| Ok((name.into(), value.text()?.into())));
-    pairs.collect::<Result<_, Mistake>>().map(LabelSet::new)
+    pairs.collect::<Result<_, LocatedError>>().map(LabelSet::new)
 }
 
-fn series_of(node: &Node, key: &str) -> Result<LabelSet, Mistake> {
+fn series_of(node: &Node, key: &str) -> Result<LabelSet, LocatedError> {
     let text = node.text_of(key)?.trim();
     let labels = notation::labels(text).filter(|(_, rest)| rest.is_empty()).map(|(labels, _)| labels);
-    labels.ok_or_else(|| node.mistake(format!("{key}: {text:?} is not a series such as up{{job=\"cart\"}}")))
+    labels.ok_or_else(|| node.error(format!("{key}: {text:?} is not a series such as up{{job=\"cart\"}}")))
 }
 
-fn items_of(node: &Node, key: &str) -> Result<Vec<Item>, Mistake> {
+fn items_of(node: &Node, key: &str) -> Result<Vec<Item>, LocatedError> {
     notation::items(node.text_of(key)?).map_err(|rest| {
         let rest: String = rest.chars().take(40).collect();
-        node.mistake(format!(
+        node.error(format!(
             "{key}: invalid or too long from {rest:?} on; write 1, 1x5, 1+2x5, _, _x5, stale or {{{{count:1}}}}"
         ))
     })
 }
 
-fn number_of(sample: &Node) -> Result<f64, Mistake> {
+fn number_of(sample: &Node) -> Result<f64, LocatedError> {
     let Some(value) = sample.get("value") else { return Ok(0.0) };
     // YAML writes `.inf` and `.nan`.
     let text = value.text()?.to_ascii_lowercase().replace(".inf", "inf").replace(".nan", "nan").replace('_', "");
-    text.parse().map_err(|_| value.mistake("value: expected a number"))
+    text.parse().map_err(|_| value.error("value: expected a number"))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 #![allow(clippy::indexing_slicing, clippy::cast_possible_truncation)]
 
 use super::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::{GZIP_MEMBERS_MAX, INFLATE_STEP_BYTES};
 use basics::ErrorClass;
 use std::io::Write;
@@ -26,7 +26,7 @@ fn noise(length: u32) -> Vec<u8> {
     (0..length).map(|at| (at.wrapping_mul(0x9e37_79b9) >> 13) as u8).collect()
 }
 
-fn unpack(coding: Coding, packed: &[u8], chunk_bytes: usize, limit: u64) -> Result<Vec<u8>, WireError> {
+fn unpack(coding: Coding, packed: &[u8], chunk_bytes: usize, limit: u64) -> Result<Vec<u8>, CodecError> {
     let mut out = Vec::new();
     let mut inflater = Inflater::new(coding, limit);
     for chunk in packed.chunks(chunk_bytes) {
@@ -104,7 +104,7 @@ fn a_block_of_snappy_is_whole_true_about_its_length_and_within_the_limit() {
     let packed = pack(Coding::Snappy, &plain);
     assert_eq!(unpack(Coding::Snappy, &packed, 1_000, 1 << 20).unwrap(), plain);
     assert_eq!(unsnap(&packed, 1 << 20).unwrap(), plain);
-    assert_eq!(unsnap(&packed, 99_999).unwrap_err(), WireError::BodyTooLarge { limit_bytes: 99_999 });
+    assert_eq!(unsnap(&packed, 99_999).unwrap_err(), CodecError::BodyTooLarge { limit_bytes: 99_999 });
     assert!(unsnap(&packed[..packed.len() - 1], 1 << 20).is_err());
     // A length of 16 MiB before three bytes.
     assert!(snappy_bytes(&[128, 128, 128, 8, 0, 0, 0], 1 << 30).is_err());
@@ -181,7 +181,7 @@ mod suite_proofs {
             for limit in [0u64, 1, 65_535, 65_536, 65_537, 9_999_999] {
                 let mut out = Vec::new();
                 let error = Inflater::new(coding, limit).push(&packed, &mut out).unwrap_err();
-                assert_eq!(error, WireError::BodyTooLarge { limit_bytes: limit }, "{coding:?}");
+                assert_eq!(error, CodecError::BodyTooLarge { limit_bytes: limit }, "{coding:?}");
                 assert!(out.len() as u64 <= limit);
             }
             assert_eq!(unpack(coding, &packed, 1 << 20, 10_000_000).unwrap().len(), 10_000_000);

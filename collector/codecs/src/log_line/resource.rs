@@ -148,7 +148,7 @@ fn workload(texts: &Texts) -> Option<(&'static str, &str)> {
     (minutes.len() == 8 && minutes.bytes().all(|byte| byte.is_ascii_digit())).then_some(("k8s.cronjob.name", name))
 }
 
-/// The memory of a stream at the survey's prices.
+/// The memory of a stream at validation's prices.
 pub(super) fn charged_bytes(stream: &Stream) -> u64 {
     let texts = [&stream.resource_schema_url, &stream.scope_name, &stream.scope_version, &stream.scope_schema_url];
     let entity_texts = stream.entity_refs.iter().flat_map(|entity| {

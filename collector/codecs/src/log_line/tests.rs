@@ -1,6 +1,6 @@
 use super::*;
 use crate::limits::LINE_STREAMS_MAX;
-use crate::otlp::records::{decode, survey};
+use crate::otlp::records::{decode, validate};
 use crate::tests::build::{RECEIVED, any, attribute, map, request, string, wide_limits};
 use model::{Severity, Signal, SpanId, TraceId};
 use opentelemetry_proto::tonic::collector::logs::v1::ExportLogsServiceRequest;
@@ -17,7 +17,7 @@ const SPAN: &str = "00f067aa0ba902b7";
 /// The request is received at 2027-01-15T08:00:00Z, and the retention is twelve hours.
 fn filled(request: &ExportLogsServiceRequest) -> DecodedRecords {
     let bytes = request.encode_to_vec();
-    let head_bytes = survey(&bytes, &wide_limits(), RECEIVED).unwrap().head_bytes;
+    let head_bytes = validate(&bytes, &wide_limits(), RECEIVED).unwrap().head_bytes;
     let sent = decode(Signal::Logs, &bytes, &[]).unwrap();
     let mut batch = sent.clone();
     fill(

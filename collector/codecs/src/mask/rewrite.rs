@@ -20,7 +20,7 @@ pub struct MaskJob<'a> {
     pub form: RequestForm,
     /// The rules. A secret that several find counts for one of them.
     pub rules: &'a [&'a MaskRule],
-    /// The ordinals of the records to leave out, ascending: at least those that the survey rejected.
+    /// The ordinals of the records to leave out, ascending: at least those that validation rejected.
     pub left_out: &'a [u32],
     /// The longest output. This much is allocated at once.
     pub bytes_max: usize,
@@ -43,12 +43,12 @@ pub enum MaskError {
     /// The output would be longer than [`MaskJob::bytes_max`].
     #[error("the masked request is too long")]
     TooLong,
-    /// The request is broken around its records, which a survey refuses too.
+    /// The request is broken around its records, which validation refuses too.
     #[error(transparent)]
     Malformed(#[from] Malformed),
 }
 
-/// Rewrites a request that a survey has accepted. A resource, scope, metric or series that loses all its records is left out too.
+/// Rewrites a request that validation has accepted. A resource, scope, metric or series that loses all its records is left out too.
 pub fn mask_request(body: &[u8], job: &MaskJob<'_>) -> Result<MaskedRequest, MaskError> {
     rewrite(body, job, None)
 }
@@ -107,7 +107,7 @@ impl<'a> Rewriter<'a, '_, '_> {
                 histograms = Some(field.number);
             }
             match self.field(field, *holds) {
-                // The survey does not read every field. A broken one cannot be searched, so it is left out.
+                // Validation does not read every field. A broken one cannot be searched, so it is left out.
                 Err(MaskError::Malformed(_)) if self.ordinal == ordinal => self.out.truncate(start),
                 outcome => outcome?,
             }
@@ -144,7 +144,7 @@ impl<'a> Rewriter<'a, '_, '_> {
                     self.points = points;
                     self.envelope(field, METRIC)
                 }
-                // The survey counts a broken metric as one rejected point.
+                // Validation counts a broken metric as one rejected point.
                 Err(_) if self.is_next_left_out() => Ok(()),
                 Err(malformed) => Err(malformed.into()),
             },

@@ -1,4 +1,4 @@
-//! Requests with log records, spans or metrics: surveyed at admission, decoded after the write-ahead log. All signals
+//! Requests with log records, spans or metrics: validated at admission, decoded after the write-ahead log. All signals
 //! are framed alike; only their records differ, and each kind has its own file. For metrics a record is a point, which
 //! is nested one level deeper.
 //!
@@ -9,7 +9,7 @@
 //! - an invalid trace or span id is dropped, and its record is kept;
 //! - the verdict depends on the bytes, the limits and the time of receipt, and on nothing else.
 //!
-//! Start at [`survey`].
+//! Start at [`validate`].
 
 mod attributes;
 mod decode;
@@ -21,18 +21,18 @@ mod ordinals;
 mod point;
 mod span;
 mod streams;
-mod survey;
+mod validate;
 
 pub use decode::decode;
 pub use metric::decode_metrics;
 pub(crate) use metric::points_of;
-pub use survey::survey;
+pub use validate::validate;
 
 use crate::remote_write::WrittenCounts;
 use basics::Timestamp;
 use model::Telemetry;
 
-/// The limits of a record. The ceilings of [`crate::limits`] also apply.
+/// The limits of a record. The limits of [`crate::limits`] also apply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RecordLimits {
     /// What the request holds.
@@ -53,7 +53,7 @@ pub struct RecordLimits {
 
 /// What is known of a request before anything is allocated for it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Survey {
+pub struct Validation {
     /// Records in the request, rejected ones included.
     pub received: u32,
     /// The rejected ones, by ordinal.
@@ -64,7 +64,7 @@ pub struct Survey {
     /// Some accepted record has neither a time nor an observed time.
     pub has_untimed: bool,
     /// What is odd, but no reason to reject.
-    pub notes: SurveyNotes,
+    pub notes: ValidationNotes,
     /// What is accepted of a remote write request besides floats.
     pub written: WrittenCounts,
     /// A remote write request has metadata.
@@ -73,7 +73,7 @@ pub struct Survey {
 
 /// Oddities of a request that its sender may want to hear of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct SurveyNotes {
+pub struct ValidationNotes {
     /// Texts in which something that is not UTF-8 is replaced by U+FFFD.
     pub replaced_texts: u32,
     /// `key_strindex` and `string_value_strindex` fields, which have no meaning outside of profiles.

@@ -3,7 +3,7 @@
 //! A success says nothing at all (no bytes, `{}`) unless records were rejected or something is odd; a failure is a
 //! `google.rpc.Status`, whatever its reason. Which failure gets which code and hint is decided by the receivers.
 //!
-//! Always true: no text in an answer is longer than [`MESSAGE_BYTES_MAX`], so that no answer is ever too large.
+//! Always true: no text in a response is longer than [`MESSAGE_BYTES_MAX`], so that no response is ever too large.
 
 use crate::limits::{MESSAGE_BYTES_MAX, VIOLATIONS_MAX};
 use crate::protobuf::{Fields, Malformed, MessageWriter, text};
@@ -302,7 +302,7 @@ fn read_bad_request(message: &[u8]) -> Result<Vec<FieldViolation>, Malformed> {
     Ok(violations)
 }
 
-/// The longest prefix of `text` that fits an answer and ends at a character boundary.
+/// The longest prefix of `text` that fits a response and ends at a character boundary.
 fn capped(text: &str) -> &str {
     let end = (0..=text.len().min(MESSAGE_BYTES_MAX)).rev().find(|end| text.is_char_boundary(*end));
     text.get(..end.unwrap_or(0)).unwrap_or("")

@@ -1,4 +1,4 @@
-//! OTLP's AnyValue: sized in a survey, read in a decode.
+//! OTLP's AnyValue: sized in validation, read in a decode.
 //!
 //! A message that occurs twice where one is expected is merged, as protobuf demands: lists grow, and the last scalar
 //! wins. Reading therefore always merges into a value that is there already.

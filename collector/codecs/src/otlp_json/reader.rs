@@ -5,7 +5,7 @@
 //! value and means its default.
 
 use super::{base64, number};
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::{JSON_DEPTH_MAX, JSON_NUMBER_BYTES_MAX, JSON_SKIPPED_DEPTH_MAX};
 use std::borrow::Cow;
 
@@ -61,17 +61,17 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Begins an object; `false` for `null`.
-    pub(super) fn begin_object(&mut self) -> Result<bool, WireError> {
+    pub(super) fn begin_object(&mut self) -> Result<bool, CodecError> {
         self.begin(b'{', "expected an object")
     }
 
     /// Begins an array; `false` for `null`.
-    pub(super) fn begin_array(&mut self) -> Result<bool, WireError> {
+    pub(super) fn begin_array(&mut self) -> Result<bool, CodecError> {
         self.begin(b'[', "expected an array")
     }
 
     /// The next key of the innermost object; `None` after its end.
-    pub(super) fn next_key(&mut self) -> Result<Option<Cow<'a, [u8]>>, WireError> {
+    pub(super) fn next_key(&mut self) -> Result<Option<Cow<'a, [u8]>>, CodecError> {
         if self.is_at_end(b'}', "expected a comma or the end of the object")? {
             return Ok(None);
         }
@@ -89,12 +89,12 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Tells whether the innermost array has another item; its value comes next.
-    pub(super) fn next_item(&mut self) -> Result<bool, WireError> {
+    pub(super) fn next_item(&mut self) -> Result<bool, CodecError> {
         Ok(!self.is_at_end(b']', "expected a comma or the end of the array")?)
     }
 
     /// Takes `null` when it comes next.
-    pub(super) fn take_null(&mut self) -> Result<bool, WireError> {
+    pub(super) fn take_null(&mut self) -> Result<bool, CodecError> {
         self.pass_space();
         if self.peek() != Some(b'n') {
             return Ok(false);
@@ -104,7 +104,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// A string, as bytes that are UTF-8 when the text is.
-    pub(super) fn string(&mut self) -> Result<Cow<'a, [u8]>, WireError> {
+    pub(super) fn string(&mut self) -> Result<Cow<'a, [u8]>, CodecError> {
         if self.take_null()? {
             return Ok(Cow::Borrowed(&[]));
         }
@@ -115,14 +115,14 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Bytes in base64.
-    pub(super) fn base64(&mut self) -> Result<Vec<u8>, WireError> {
+    pub(super) fn base64(&mut self) -> Result<Vec<u8>, CodecError> {
         let start = self.at;
         let text = self.string()?;
         base64::decode(&text).ok_or_else(|| self.error_at(start, "expected base64"))
     }
 
     /// `true` or `false`, in quotes too.
-    pub(super) fn bool(&mut self) -> Result<bool, WireError> {
+    pub(super) fn bool(&mut self) -> Result<bool, CodecError> {
         if self.take_null()? {
             return Ok(false);
         }
@@ -139,7 +139,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// A number, or one in quotes.
-    pub(super) fn number(&mut self) -> Result<Number, WireError> {
+    pub(super) fn number(&mut self) -> Result<Number, CodecError> {
         let start = self.at;
         let token = self.number_or_string()?;
         let whole = number::integer(&token).and_then(|number| i64::try_from(number).ok()).map(Number::Int);
@@ -148,7 +148,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// A number, `true` or `false`, as it is written.
-    pub(super) fn unquoted(&mut self) -> Result<&'a [u8], WireError> {
+    pub(super) fn unquoted(&mut self) -> Result<&'a [u8], CodecError> {
         match self.first_character() {
             Some(b't') => self.literal(b"true").map(|()| &b"true"[..]),
             Some(b'f') => self.literal(b"false").map(|()| &b"false"[..]),
@@ -160,23 +160,23 @@ impl<'a> JsonReader<'a> {
         }
     }
 
-    pub(super) fn u64(&mut self) -> Result<u64, WireError> {
+    pub(super) fn u64(&mut self) -> Result<u64, CodecError> {
         let (start, number) = self.integer()?;
         u64::try_from(number).map_err(|_| self.error_at(start, "the number is not an unsigned 64-bit integer"))
     }
 
-    pub(super) fn u32(&mut self) -> Result<u32, WireError> {
+    pub(super) fn u32(&mut self) -> Result<u32, CodecError> {
         let (start, number) = self.integer()?;
         u32::try_from(number).map_err(|_| self.error_at(start, "the number is not an unsigned 32-bit integer"))
     }
 
-    pub(super) fn i32(&mut self) -> Result<i32, WireError> {
+    pub(super) fn i32(&mut self) -> Result<i32, CodecError> {
         let (start, number) = self.integer()?;
         i32::try_from(number).map_err(|_| self.error_at(start, "the number does not fit 32 bits"))
     }
 
     /// A double; NaN and the infinities are written as strings.
-    pub(super) fn double(&mut self) -> Result<f64, WireError> {
+    pub(super) fn double(&mut self) -> Result<f64, CodecError> {
         if self.take_null()? {
             return Ok(0.0);
         }
@@ -192,7 +192,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Skips a value of any kind, without recursion: an unknown field may be nested deeply.
-    pub(super) fn skip_value(&mut self) -> Result<(), WireError> {
+    pub(super) fn skip_value(&mut self) -> Result<(), CodecError> {
         // The brackets that are still to come, innermost last.
         let mut open: Vec<u8> = Vec::new();
         loop {
@@ -220,7 +220,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// After a skipped value, skips the ends of containers and the next comma. True when no container is open.
-    fn skip_ends(&mut self, open: &mut Vec<u8>) -> Result<bool, WireError> {
+    fn skip_ends(&mut self, open: &mut Vec<u8>) -> Result<bool, CodecError> {
         while let Some(end) = open.last().copied() {
             match self.first_character() {
                 Some(b',') => {
@@ -240,7 +240,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Skips a key and its colon, when the container that ends with `end` is an object.
-    fn skip_key(&mut self, end: u8) -> Result<(), WireError> {
+    fn skip_key(&mut self, end: u8) -> Result<(), CodecError> {
         if end != b'}' {
             return Ok(());
         }
@@ -255,7 +255,7 @@ impl<'a> JsonReader<'a> {
         Ok(())
     }
 
-    fn skip_scalar(&mut self) -> Result<(), WireError> {
+    fn skip_scalar(&mut self) -> Result<(), CodecError> {
         match self.peek() {
             Some(b'"') => self.quoted().map(|_| ()),
             Some(b't') => self.literal(b"true"),
@@ -276,21 +276,21 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Checks that nothing but white space is left.
-    pub(super) fn end(&mut self) -> Result<(), WireError> {
+    pub(super) fn end(&mut self) -> Result<(), CodecError> {
         self.pass_space();
         if self.peek().is_none() { Ok(()) } else { Err(self.error("unexpected text after the end of the object")) }
     }
 
     /// An error at the position that was read last.
-    pub(super) fn error(&self, problem: &'static str) -> WireError {
+    pub(super) fn error(&self, problem: &'static str) -> CodecError {
         self.error_at(self.at, problem)
     }
 
-    fn error_at(&self, at: usize, problem: &'static str) -> WireError {
-        WireError::Json { at, field: String::new(), problem }
+    fn error_at(&self, at: usize, problem: &'static str) -> CodecError {
+        CodecError::Json { at, field: String::new(), problem }
     }
 
-    fn begin(&mut self, bracket: u8, problem: &'static str) -> Result<bool, WireError> {
+    fn begin(&mut self, bracket: u8, problem: &'static str) -> Result<bool, CodecError> {
         if self.take_null()? {
             return Ok(false);
         }
@@ -307,7 +307,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Consumes the bracket that ends the innermost container, or the comma before what comes next in it.
-    fn is_at_end(&mut self, bracket: u8, problem: &'static str) -> Result<bool, WireError> {
+    fn is_at_end(&mut self, bracket: u8, problem: &'static str) -> Result<bool, CodecError> {
         self.pass_space();
         let was_first = std::mem::replace(&mut self.is_first, false);
         match self.peek() {
@@ -327,7 +327,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// An integer as a number or a string, and where it began.
-    fn integer(&mut self) -> Result<(usize, i128), WireError> {
+    fn integer(&mut self) -> Result<(usize, i128), CodecError> {
         if self.take_null()? {
             return Ok((self.at, 0));
         }
@@ -337,7 +337,7 @@ impl<'a> JsonReader<'a> {
         Ok((start, number))
     }
 
-    fn number_or_string(&mut self) -> Result<Cow<'a, [u8]>, WireError> {
+    fn number_or_string(&mut self) -> Result<Cow<'a, [u8]>, CodecError> {
         self.pass_space();
         if self.peek() == Some(b'"') {
             let start = self.at;
@@ -350,7 +350,7 @@ impl<'a> JsonReader<'a> {
         self.number_token().map(Cow::Borrowed)
     }
 
-    fn number_token(&mut self) -> Result<&'a [u8], WireError> {
+    fn number_token(&mut self) -> Result<&'a [u8], CodecError> {
         let rest = self.text.get(self.at..).unwrap_or_default();
         let length = number::length(rest);
         if length > JSON_NUMBER_BYTES_MAX {
@@ -363,7 +363,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// The string whose opening quote comes next.
-    fn quoted(&mut self) -> Result<Cow<'a, [u8]>, WireError> {
+    fn quoted(&mut self) -> Result<Cow<'a, [u8]>, CodecError> {
         self.at += 1;
         let start = self.at;
         let stop = self.pass_plain()?;
@@ -389,7 +389,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Skips unescaped characters up to a quote or backslash, which is returned.
-    fn pass_plain(&mut self) -> Result<u8, WireError> {
+    fn pass_plain(&mut self) -> Result<u8, CodecError> {
         let rest = self.text.get(self.at..).unwrap_or_default();
         let plain = rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | 0..=0x1f)).unwrap_or(rest.len());
         self.at += plain;
@@ -401,7 +401,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// Appends the character of the escape whose backslash was just read; returns whether it had to be replaced.
-    fn escape(&mut self, string: &mut Vec<u8>) -> Result<bool, WireError> {
+    fn escape(&mut self, string: &mut Vec<u8>) -> Result<bool, CodecError> {
         let byte = self.peek().ok_or_else(|| self.error("unterminated string"))?;
         self.at += 1;
         let plain = match byte {
@@ -419,7 +419,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// `\uXXXX`, and the second half of a pair when the first one asks for it. A half alone becomes U+FFFD.
-    fn unicode_escape(&mut self, string: &mut Vec<u8>) -> Result<bool, WireError> {
+    fn unicode_escape(&mut self, string: &mut Vec<u8>) -> Result<bool, CodecError> {
         let unit = self.four_digits()?;
         let is_first_half = (0xd800..0xdc00).contains(&unit);
         let code = if is_first_half { self.second_half(unit)? } else { Some(unit) };
@@ -430,7 +430,7 @@ impl<'a> JsonReader<'a> {
     }
 
     /// The code point of a pair, when the second half follows; else nothing is taken.
-    fn second_half(&mut self, first: u32) -> Result<Option<u32>, WireError> {
+    fn second_half(&mut self, first: u32) -> Result<Option<u32>, CodecError> {
         let before = self.at;
         if self.text.get(self.at..).is_none_or(|rest| !rest.starts_with(b"\\u")) {
             return Ok(None);
@@ -444,7 +444,7 @@ impl<'a> JsonReader<'a> {
         Ok(Some(0x1_0000 + ((first - 0xd800) << 10) + (second - 0xdc00)))
     }
 
-    fn four_digits(&mut self) -> Result<u32, WireError> {
+    fn four_digits(&mut self) -> Result<u32, CodecError> {
         let digits = self.text.get(self.at..).and_then(|rest| rest.first_chunk::<4>());
         let mut unit = 0;
         for digit in digits.ok_or_else(|| self.error("unterminated string"))? {
@@ -455,7 +455,7 @@ impl<'a> JsonReader<'a> {
         Ok(unit)
     }
 
-    fn literal(&mut self, word: &'static [u8]) -> Result<(), WireError> {
+    fn literal(&mut self, word: &'static [u8]) -> Result<(), CodecError> {
         if self.text.get(self.at..).is_none_or(|rest| !rest.starts_with(word)) {
             return Err(self.error("expected a value"));
         }

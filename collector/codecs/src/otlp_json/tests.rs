@@ -1,7 +1,7 @@
 #![allow(clippy::indexing_slicing)]
 
 use super::{JsonNotes, to_protobuf};
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::{ATTRIBUTES_MAX, RECORD_BYTES_MAX, RECORDS_MAX, VALUE_DEPTH_MAX};
 use crate::otlp::records::RecordLimits;
 use basics::{ErrorClass, Timestamp};
@@ -21,7 +21,7 @@ const LIMITS: RecordLimits = RecordLimits {
     newest: Timestamp::MAX,
 };
 
-fn transcode(json: &str) -> Result<(ExportLogsServiceRequest, JsonNotes), WireError> {
+fn transcode(json: &str) -> Result<(ExportLogsServiceRequest, JsonNotes), CodecError> {
     let mut out = Vec::new();
     let notes = to_protobuf(json.as_bytes(), &LIMITS, &mut out)?;
     assert!(out.len() <= json.len() * super::growth_max(Telemetry::Logs));

@@ -10,7 +10,7 @@ mod span;
 use super::growth_max;
 use super::names;
 use super::reader::{JsonReader, Number};
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::{JSON_MESSAGE_BYTES_MAX, RECORDS_MAX, VALUE_DEPTH_MAX};
 use crate::otlp::records::RecordLimits;
 use crate::otlp::schema::{
@@ -35,10 +35,10 @@ pub struct JsonNotes {
 /// Appends the request in `json` to `out` as protobuf, at most [`growth_max`] times as long.
 ///
 /// Of `limits`, only the number of records and the depth of values are looked at. On an error `out` holds nothing of use.
-pub fn to_protobuf(json: &[u8], limits: &RecordLimits, out: &mut Vec<u8>) -> Result<JsonNotes, WireError> {
+pub fn to_protobuf(json: &[u8], limits: &RecordLimits, out: &mut Vec<u8>) -> Result<JsonNotes, CodecError> {
     let limit = JSON_MESSAGE_BYTES_MAX / growth_max(limits.signal);
     if json.len() > limit {
-        return Err(WireError::BodyTooLarge { limit_bytes: limit as u64 });
+        return Err(CodecError::BodyTooLarge { limit_bytes: limit as u64 });
     }
     let mut transcoder = Transcoder {
         signal: limits.signal,
@@ -121,7 +121,7 @@ impl IssueCount {
     }
 }
 
-type Outcome = Result<(), WireError>;
+type Outcome = Result<(), CodecError>;
 
 impl<'a> Transcoder<'a, '_> {
     fn into_notes(self) -> JsonNotes {
@@ -204,7 +204,7 @@ impl<'a> Transcoder<'a, '_> {
     /// Translates a record of the signal.
     fn record(&mut self) -> Outcome {
         if self.records >= self.records_max {
-            return Err(WireError::TooManyRecords { limit: self.records_max });
+            return Err(CodecError::TooManyRecords { limit: self.records_max });
         }
         self.records += 1;
         match self.signal {
@@ -256,7 +256,7 @@ impl<'a> Transcoder<'a, '_> {
 
     /// Translates a value that is `depth` levels deep (1 = outermost).
     ///
-    /// One level more than allowed is written, empty, so that the survey finds the record too deep.
+    /// One level more than allowed is written, empty, so that validation finds the record too deep.
     fn any_value(&mut self, depth: u32) -> Outcome {
         if depth > self.depth_max {
             return self.reader.skip_value();
@@ -383,7 +383,7 @@ impl<'a> Transcoder<'a, '_> {
     }
 
     /// Writes an id of `BYTES` bytes, or none when it is empty or invalid; tells `false` when it is invalid.
-    fn id<const BYTES: usize>(&mut self, number: u32) -> Result<bool, WireError> {
+    fn id<const BYTES: usize>(&mut self, number: u32) -> Result<bool, CodecError> {
         if !matches!(self.reader.first_character(), Some(b'"' | b'n')) {
             self.reader.skip_value()?;
             return Ok(false);
@@ -413,8 +413,8 @@ impl<'a> Transcoder<'a, '_> {
     /// Reads a scalar. One of the wrong type is dropped, and nothing else is.
     fn read<T>(
         &mut self,
-        read: impl FnOnce(&mut JsonReader<'a>) -> Result<T, WireError>,
-    ) -> Result<Option<T>, WireError> {
+        read: impl FnOnce(&mut JsonReader<'a>) -> Result<T, CodecError>,
+    ) -> Result<Option<T>, CodecError> {
         let place = self.reader.place();
         match read(&mut self.reader) {
             Ok(value) => Ok(Some(value)),
@@ -497,10 +497,10 @@ impl<'a> Transcoder<'a, '_> {
 /// Longest name of a field in an error.
 const FIELD_NAME_BYTES_MAX: usize = 64;
 
-fn in_field(error: WireError, key: &[u8]) -> WireError {
+fn in_field(error: CodecError, key: &[u8]) -> CodecError {
     match error {
-        WireError::Json { at, field, problem } if field.is_empty() => {
-            WireError::Json { at, field: field_name(key), problem }
+        CodecError::Json { at, field, problem } if field.is_empty() => {
+            CodecError::Json { at, field: field_name(key), problem }
         }
         other => other,
     }

@@ -11,7 +11,7 @@ use super::tags::{Spans, Tags};
 use super::{Owner, workload_of, workload_of_pod};
 use model::{PROXIED_SERVICE_KEY, PROXY_ROLE_KEY, ProxyRefusal, ProxyRole, SpanKind, Stream, is_placeholder_service};
 
-/// The body of the answer with which the RBAC filter denies a request. It sets no response flag.
+/// The body of the response with which the RBAC filter denies a request. It sets no response flag.
 const DENIED: &str = "RBAC: access denied";
 /// How `%RESPONSE_CODE_DETAILS%` begins for denials.
 const DENIED_DETAILS: [&str; 2] = ["rbac_access_denied", "jwt_authn_access_denied"];
@@ -214,7 +214,7 @@ fn refusal_of(role: ProxyRole, tags: &Tags<'_>) -> Option<ProxyRefusal> {
     }
     let looks_denied =
         (tags.status == Some(403) && tags.response_bytes == Some(DENIED.len() as u64)) || tags.details == DENIED;
-    // Every proxy on the way back sees the same answer, and only an inbound sidecar has no other proxy behind it. A missing
+    // Every proxy on the way back sees the same response, and only an inbound sidecar has no other proxy behind it. A missing
     // attempt proves nothing, because Envoy exports as soon as it has five spans.
     let is_denied = DENIED_DETAILS.iter().any(|start| tags.details.starts_with(start))
         || (looks_denied && role == ProxyRole::Inbound && tags.kind == SpanKind::Server);

@@ -83,7 +83,7 @@ impl<'a> Sender<'a> {
             // 504 stands for a timeout as well as for having no endpoint.
             _ => None,
         };
-        // The client span ends just before the server span, so both are exported together. Without one, the answer is
+        // The client span ends just before the server span, so both are exported together. Without one, the response is
         // the proxy's own.
         let refusal = refusal.filter(|_| tags.kind == SpanKind::Server && !spans.has_child(tags.row));
         Some((self.role(tags)?, refusal))

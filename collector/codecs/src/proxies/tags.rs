@@ -17,7 +17,7 @@ pub(super) struct Tags<'a> {
     pub(super) namespace: &'a str,
     pub(super) direction: &'a str,
     pub(super) url: &'a str,
-    /// Why the answer is what it is, where the operator has added a tag for that; else the message of gRPC.
+    /// Why the response is what it is, where the operator has added a tag for that; else the message of gRPC.
     pub(super) details: &'a str,
     pub(super) refusal: &'a str,
     pub(super) status: Option<u64>,

@@ -1,5 +1,5 @@
 use crate::limits::{ATTRIBUTES_MAX, RECORDS_MAX};
-use crate::otlp::records::{RecordLimits, decode, survey};
+use crate::otlp::records::{RecordLimits, decode, validate};
 use crate::otlp_json::to_protobuf;
 use basics::Timestamp;
 use model::{DecodedRecords, PROXY_REFUSAL_KEY, Signal, Telemetry};
@@ -35,7 +35,7 @@ fn request(signal: Signal, resource: &str, records: &[String]) -> String {
     )
 }
 
-/// Decodes a request within the memory that its survey has estimated.
+/// Decodes a request within the memory that its validation has estimated.
 fn decoded(signal: Signal, json: &str) -> DecodedRecords {
     let limits = RecordLimits {
         signal: if signal == Signal::Spans { Telemetry::Spans } else { Telemetry::Logs },
@@ -48,9 +48,9 @@ fn decoded(signal: Signal, json: &str) -> DecodedRecords {
     };
     let mut message = Vec::new();
     to_protobuf(json.as_bytes(), &limits, &mut message).unwrap();
-    let survey = survey(&message, &limits, Timestamp(1)).unwrap();
+    let validation = validate(&message, &limits, Timestamp(1)).unwrap();
     let (batch, taken) = measure(|| decode(signal, &message, &[]).unwrap());
-    assert!(taken.held_bytes <= survey.head_bytes, "holds {} of {} bytes", taken.held_bytes, survey.head_bytes);
+    assert!(taken.held_bytes <= validation.head_bytes, "holds {} of {} bytes", taken.held_bytes, validation.head_bytes);
     batch
 }
 

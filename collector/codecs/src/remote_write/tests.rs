@@ -32,10 +32,10 @@ fn series(fields: &[Vec<u8>]) -> Vec<u8> {
 
 type Read = Vec<(Option<usize>, Vec<(String, String)>, Vec<(i64, u64)>)>;
 
-fn read_all(body: &[u8]) -> (Survey, Read) {
+fn read_all(body: &[u8]) -> (Validation, Read) {
     let limits = RecordLimits { oldest: Timestamp(2_000_000), newest: Timestamp(100_000_000), ..LIMITS };
-    let survey = survey(body, &limits).unwrap();
-    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+    let validation = validate(body, &limits).unwrap();
+    let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let mut found = Vec::new();
     read(body, &rejected, &limits, |series, samples, _| {
         let labels = series.labels().iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
@@ -43,7 +43,7 @@ fn read_all(body: &[u8]) -> (Survey, Read) {
         found.push((series.key.map(<[u8]>::len), labels, samples));
     })
     .unwrap();
-    (survey, found)
+    (validation, found)
 }
 
 #[test]
@@ -58,9 +58,9 @@ fn samples_are_judged_one_by_one_and_handed_out_bit_for_bit() {
         series(&[label("__name__", "last"), sample(7, 3.0)]),
     ]
     .concat();
-    let (survey, found) = read_all(&body);
-    assert_eq!(survey.received, 7);
-    let rejected: Vec<(u32, &str)> = survey.rejected.iter().map(|one| (one.ordinal, one.reason.name())).collect();
+    let (validation, found) = read_all(&body);
+    assert_eq!(validation.received, 7);
+    let rejected: Vec<(u32, &str)> = validation.rejected.iter().map(|one| (one.ordinal, one.reason.name())).collect();
     assert_eq!(rejected, [(1, "too_old"), (3, "nameless"), (4, "bad_labels"), (5, "too_old")]);
     assert_eq!(found.len(), 2);
     assert_eq!(found[0].0, Some(labels.len()), "labels that stand together are the key of the series");
@@ -77,10 +77,10 @@ fn labels_between_which_something_stands_are_no_key() {
 
 #[test]
 fn a_lying_length_and_too_many_samples_refuse_the_request() {
-    assert!(survey(&[10, 200, 1], &LIMITS).is_err());
+    assert!(validate(&[10, 200, 1], &LIMITS).is_err());
     let body = series(&[label("__name__", "up"), sample(5, 1.0), sample(5, 1.0)]);
     let limits = RecordLimits { records_max: 1, ..LIMITS };
-    assert_eq!(survey(&body, &limits).unwrap_err(), WireError::TooManyRecords { limit: 1 });
+    assert_eq!(validate(&body, &limits).unwrap_err(), CodecError::TooManyRecords { limit: 1 });
 }
 
 #[test]
@@ -91,8 +91,8 @@ fn labels_that_are_no_text_cost_their_series_wherever_the_rest_makes_text_of_the
     for (labels, rejected) in [(begun, 1), (nested(1, &[nested(1, b"\xff"), nested(2, b"a")].concat()), 1), (whole, 0)]
     {
         let body = series(&[label("__name__", "up"), labels, sample(5, 1.0)]);
-        let (survey, found) = read_all(&body);
-        assert_eq!((survey.rejected.len(), found.len()), (rejected, 1 - rejected), "{body:?}");
+        let (validation, found) = read_all(&body);
+        assert_eq!((validation.rejected.len(), found.len()), (rejected, 1 - rejected), "{body:?}");
     }
 }
 
@@ -150,9 +150,9 @@ fn lines(body: &[u8]) -> Vec<String> {
         newest: Timestamp(i64::MAX),
         ..LIMITS
     };
-    let survey = survey(body, &limits).unwrap();
-    let mut lines: Vec<String> = survey.rejected.iter().map(|one| one.reason.name().to_owned()).collect();
-    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+    let validation = validate(body, &limits).unwrap();
+    let mut lines: Vec<String> = validation.rejected.iter().map(|one| one.reason.name().to_owned()).collect();
+    let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let metadata = read(body, &rejected, &limits, |series, samples, exemplars| {
         let name = series.labels().iter().map(|(_, value)| *value).collect::<Vec<_>>().join("/");
         for Sample { time_ms, start_ms, value } in samples.iter().map(WrittenSample::as_sample) {
@@ -295,10 +295,10 @@ fn a_long_symbol_that_is_used_many_times_is_priced_before_it_is_copied() {
     ];
     for series in uses {
         let refusal = v2::expanded_bytes(&second_version(&["", &long], series)).unwrap_err();
-        assert!(matches!(refusal, WireError::TooMuchMemory { .. }), "{refusal}");
+        assert!(matches!(refusal, CodecError::TooMuchMemory { .. }), "{refusal}");
     }
     let symbols = [0x22, 0].repeat(crate::limits::SYMBOLS_MAX as usize + 1);
-    assert!(matches!(v2::expanded_bytes(&symbols), Err(WireError::TooManySymbols { .. })));
+    assert!(matches!(v2::expanded_bytes(&symbols), Err(CodecError::TooManySymbols { .. })));
 }
 
 #[test]

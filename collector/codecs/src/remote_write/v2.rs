@@ -1,6 +1,6 @@
 //! Remote write 2.0, whose texts are references into a table of symbols.
 //!
-//! A request is rewritten in the form of 1.0, so that one survey, one reader and one set of masking rules serve both
+//! A request is rewritten in the form of 1.0, so that one validation, one reader and one set of masking rules serve both
 //! versions. A symbol cannot be masked in its table: one text may be a secret under one label and harmless under another.
 //!
 //! Always true:
@@ -11,7 +11,7 @@
 //! Start at [`expand`].
 
 use super::{MetricType, NAME_LABEL, exemplar, label, metadata_fields, time_series, write_request};
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::{EXPANDED_BYTES_MAX, SYMBOLS_MAX};
 use crate::protobuf::{Field, Fields, Malformed, MessageWriter};
 use std::collections::HashSet;
@@ -44,7 +44,7 @@ const METADATA_BYTES: u64 = 96;
 ///
 /// # Errors
 /// When that is beyond the limit, or the bytes are not protobuf.
-pub fn expanded_bytes(body: &[u8]) -> Result<u64, WireError> {
+pub fn expanded_bytes(body: &[u8]) -> Result<u64, CodecError> {
     let symbols = Symbols::of(body)?;
     let (mut requests, mut bytes) = (Fields::new(body), 0);
     while let Some(message) = requests.next_numbered(request::TIMESERIES)? {
@@ -64,14 +64,14 @@ pub fn expanded_bytes(body: &[u8]) -> Result<u64, WireError> {
             };
         }
         if bytes > EXPANDED_BYTES_MAX {
-            return Err(WireError::TooMuchMemory { needed_bytes: bytes, limit_bytes: EXPANDED_BYTES_MAX });
+            return Err(CodecError::TooMuchMemory { needed_bytes: bytes, limit_bytes: EXPANDED_BYTES_MAX });
         }
     }
     Ok(bytes)
 }
 
 /// Appends a request that [`expanded_bytes`] has accepted to `out`, in the form of 1.0.
-pub fn expand(body: &[u8], out: &mut Vec<u8>) -> Result<(), WireError> {
+pub fn expand(body: &[u8], out: &mut Vec<u8>) -> Result<(), CodecError> {
     let (symbols, mut out) = (Symbols::of(body)?, MessageWriter::new(out));
     let (mut requests, mut described) = (Fields::new(body), HashSet::new());
     while let Some(message) = requests.next_numbered(request::TIMESERIES)? {
@@ -79,7 +79,7 @@ pub fn expand(body: &[u8], out: &mut Vec<u8>) -> Result<(), WireError> {
         let open = out.begin(write_request::TIMESERIES);
         let name = symbols.write_labels(message, &mut out);
         if name.is_err() {
-            // The survey rejects a series for a label without a name.
+            // Validation rejects a series for a label without a name.
             out.bytes(time_series::LABELS, &[]);
         }
         let (mut fields, mut metadata, mut is_native) = (Fields::new(message), None, false);
@@ -123,11 +123,11 @@ impl From<Malformed> for BadReferences {
 struct Symbols<'a>(Vec<&'a [u8]>);
 
 impl<'a> Symbols<'a> {
-    fn of(body: &'a [u8]) -> Result<Symbols<'a>, WireError> {
+    fn of(body: &'a [u8]) -> Result<Symbols<'a>, CodecError> {
         let (mut fields, mut symbols) = (Fields::new(body), Vec::new());
         while let Some(symbol) = fields.next_numbered(request::SYMBOLS)? {
             if symbols.len() >= SYMBOLS_MAX as usize {
-                return Err(WireError::TooManySymbols { limit: SYMBOLS_MAX });
+                return Err(CodecError::TooManySymbols { limit: SYMBOLS_MAX });
             }
             // The first is empty by definition, and a reference that is left out means it.
             symbols.push(if symbols.is_empty() { &[] } else { symbol.bytes()? });

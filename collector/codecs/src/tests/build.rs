@@ -12,7 +12,7 @@ use opentelemetry_proto::tonic::resource::v1::Resource;
 pub(crate) const RECEIVED: Timestamp = Timestamp(1_800_000_000_000_000_000);
 pub(super) const RECEIVED_NANOS: u64 = 1_800_000_000_000_000_000;
 
-/// The ceilings of the crate, and any time.
+/// The limits of the crate, and any time.
 pub(crate) fn wide_limits() -> RecordLimits {
     RecordLimits {
         signal: Telemetry::Logs,
@@ -198,14 +198,14 @@ fn expected_value(value: Option<&common::AnyValue>) -> Value {
     }
 }
 
-/// Surveys and decodes, leaving out what the survey rejected.
+/// Validates and decodes, leaving out what validation rejected.
 pub(super) fn take(
     body: &[u8],
     limits: &RecordLimits,
-) -> Result<(otlp::records::Survey, DecodedRecords), crate::WireError> {
-    let survey = otlp::records::survey(body, limits, RECEIVED)?;
-    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+) -> Result<(otlp::records::Validation, DecodedRecords), crate::CodecError> {
+    let validation = otlp::records::validate(body, limits, RECEIVED)?;
+    let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let batch = otlp::records::decode(Signal::Logs, body, &rejected).expect("what was surveyed is decoded");
-    assert_eq!(batch.len() + rejected.len(), survey.received as usize);
-    Ok((survey, batch))
+    assert_eq!(batch.len() + rejected.len(), validation.received as usize);
+    Ok((validation, batch))
 }

@@ -3,7 +3,7 @@
 use super::build::{self, RECEIVED, RECEIVED_NANOS};
 use crate::inflate::{Coding, Inflater};
 use crate::limits::{INFLATE_STEP_BYTES, MESSAGE_BYTES_MAX};
-use crate::otlp::records::{RecordLimits, RejectReason, survey};
+use crate::otlp::records::{RecordLimits, RejectReason, validate};
 use crate::otlp::response::{Detail, FieldViolation, PartialSuccess, Status, success_json, success_protobuf};
 use crate::otlp_json::to_protobuf;
 use basics::ErrorClass;
@@ -21,7 +21,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
     encoder.finish().unwrap()
 }
 
-fn inflate(coding: Coding, bytes: &[u8], limit: u64) -> Result<Vec<u8>, crate::WireError> {
+fn inflate(coding: Coding, bytes: &[u8], limit: u64) -> Result<Vec<u8>, crate::CodecError> {
     let mut out = Vec::new();
     let mut inflater = Inflater::new(coding, limit);
     inflater.push(bytes, &mut out)?;
@@ -59,17 +59,17 @@ fn point_7_full_success_says_nothing() {
 fn point_8_partly_rejected_requests_are_answered_with_count_and_reason() {
     let bad = LogRecord { time_unix_nano: u64::MAX, ..build::record("bad") };
     let body = build::request(vec![build::record("good"), bad, build::record("good")]).encode_to_vec();
-    let (survey, batch) = build::take(&body, &build::wide_limits()).unwrap();
+    let (validation, batch) = build::take(&body, &build::wide_limits()).unwrap();
     assert_eq!(batch.len(), 2);
-    assert_eq!(survey.rejected.len(), 1);
-    assert_eq!(survey.rejected[0].ordinal, 1);
-    assert_eq!(survey.rejected[0].reason, RejectReason::TimeUnreadable);
+    assert_eq!(validation.rejected.len(), 1);
+    assert_eq!(validation.rejected[0].ordinal, 1);
+    assert_eq!(validation.rejected[0].reason, RejectReason::TimeUnreadable);
 
-    let message = survey.rejected[0].reason.message().to_owned();
+    let message = validation.rejected[0].reason.message().to_owned();
     let partial = PartialSuccess { rejected: 1, message: message.clone() };
-    let answer = ExportLogsServiceResponse::decode(&*success_protobuf(&partial)).unwrap();
+    let response = ExportLogsServiceResponse::decode(&*success_protobuf(&partial)).unwrap();
     let expected = ExportLogsPartialSuccess { rejected_log_records: 1, error_message: message.clone() };
-    assert_eq!(answer.partial_success, Some(expected));
+    assert_eq!(response.partial_success, Some(expected));
     let json: serde_json::Value = serde_json::from_str(&success_json(Telemetry::Logs, &partial)).unwrap();
     assert_eq!(json["partialSuccess"]["rejectedLogRecords"], "1");
     assert_eq!(json["partialSuccess"]["errorMessage"], message);
@@ -78,18 +78,18 @@ fn point_8_partly_rejected_requests_are_answered_with_count_and_reason() {
 #[test]
 fn point_8_a_warning_is_a_message_with_nothing_rejected() {
     let warning = PartialSuccess { rejected: 0, message: "odd".to_owned() };
-    let answer = ExportLogsServiceResponse::decode(&*success_protobuf(&warning)).unwrap();
+    let response = ExportLogsServiceResponse::decode(&*success_protobuf(&warning)).unwrap();
     let expected = ExportLogsPartialSuccess { rejected_log_records: 0, error_message: "odd".to_owned() };
-    assert_eq!(answer.partial_success, Some(expected));
+    assert_eq!(response.partial_success, Some(expected));
     assert_eq!(success_json(Telemetry::Logs, &warning), r#"{"partialSuccess":{"errorMessage":"odd"}}"#);
 }
 
 #[test]
 fn point_9_an_empty_request_is_a_success() {
-    let (survey, batch) = build::take(&[], &build::wide_limits()).unwrap();
-    assert_eq!((survey.received, survey.head_bytes, batch.len()), (0, 0, 0));
-    let (survey, batch) = build::take(&build::request(vec![]).encode_to_vec(), &build::wide_limits()).unwrap();
-    assert_eq!((survey.received, batch.len(), batch.streams.len()), (0, 0, 0));
+    let (validation, batch) = build::take(&[], &build::wide_limits()).unwrap();
+    assert_eq!((validation.received, validation.head_bytes, batch.len()), (0, 0, 0));
+    let (validation, batch) = build::take(&build::request(vec![]).encode_to_vec(), &build::wide_limits()).unwrap();
+    assert_eq!((validation.received, batch.len(), batch.streams.len()), (0, 0, 0));
     let mut out = Vec::new();
     for json in ["{}", r#"{"resourceLogs":[]}"#, r#"{"resourceLogs":null}"#] {
         to_protobuf(json.as_bytes(), &build::wide_limits(), &mut out).unwrap();
@@ -119,19 +119,19 @@ fn point_10_the_size_limit_holds_after_decompression() {
 fn point_10_too_many_records_are_too_large() {
     let limits = RecordLimits { records_max: 2, ..build::wide_limits() };
     let two = build::request(vec![LogRecord::default(); 2]).encode_to_vec();
-    assert_eq!(survey(&two, &limits, RECEIVED).unwrap().received, 2);
+    assert_eq!(validate(&two, &limits, RECEIVED).unwrap().received, 2);
     let three = build::request(vec![LogRecord::default(); 3]).encode_to_vec();
-    assert_eq!(survey(&three, &limits, RECEIVED).unwrap_err().class(), ErrorClass::TooLarge);
+    assert_eq!(validate(&three, &limits, RECEIVED).unwrap_err().class(), ErrorClass::TooLarge);
 }
 
 #[test]
-fn point_11_no_answer_is_longer_than_its_limit() {
+fn point_11_no_response_is_longer_than_its_limit() {
     let endless = "é".repeat(1_000_000);
     let partial = PartialSuccess { rejected: 1, message: endless.clone() };
     assert!(success_protobuf(&partial).len() < MESSAGE_BYTES_MAX + 32);
     assert!(success_json(Telemetry::Logs, &partial).len() < MESSAGE_BYTES_MAX + 128);
-    let answer = ExportLogsServiceResponse::decode(&*success_protobuf(&partial)).unwrap();
-    assert_eq!(answer.partial_success.unwrap().error_message, "é".repeat(MESSAGE_BYTES_MAX / 2));
+    let response = ExportLogsServiceResponse::decode(&*success_protobuf(&partial)).unwrap();
+    assert_eq!(response.partial_success.unwrap().error_message, "é".repeat(MESSAGE_BYTES_MAX / 2));
     let violations = vec![FieldViolation { field: endless.clone(), description: endless.clone() }; 20];
     let status = Status { code: 3, message: endless, details: vec![Detail::BadRequest(violations)] };
     assert!(status.to_protobuf().len() < 200_000);
@@ -163,7 +163,7 @@ fn point_12_errors_are_a_status_in_the_format_of_the_request() {
 #[test]
 fn point_13_undecodable_bodies_are_invalid() {
     let limits = build::wide_limits();
-    assert_eq!(survey(b"\x0a\x05ab", &limits, RECEIVED).unwrap_err().class(), ErrorClass::Invalid);
+    assert_eq!(validate(b"\x0a\x05ab", &limits, RECEIVED).unwrap_err().class(), ErrorClass::Invalid);
     let error = to_protobuf(b"{\"resourceLogs\":[{]}", &limits, &mut Vec::new()).unwrap_err();
     assert_eq!(error.class(), ErrorClass::Invalid);
     assert_eq!(error.field(), "resourceLogs");
@@ -182,8 +182,8 @@ fn point_17_unknown_fields_are_ignored() {
         let digits: Vec<u32> = unknown.chars().filter_map(|digit| digit.to_digit(16)).collect();
         body.extend(digits.chunks(2).map(|pair| (pair[0] << 4 | pair[1]) as u8));
     }
-    let (survey, batch) = build::take(&body, &build::wide_limits()).unwrap();
-    assert_eq!(survey.received, 1);
+    let (validation, batch) = build::take(&body, &build::wide_limits()).unwrap();
+    assert_eq!(validation.received, 1);
     assert_eq!(build::seen(&batch), build::expected(&sent, &[]));
 
     let json = r#"{"resourceLogs":[{"new":[1,{"a":[null,true,"x"]}],"scopeLogs":[{"logRecords":
@@ -224,9 +224,10 @@ fn point_20_references_into_a_string_table_are_noted_and_treated_as_absent() {
     let mut attribute = build::attribute("", build::string("value"));
     attribute.key_strindex = 3;
     record.attributes.push(attribute);
-    let (survey, batch) = build::take(&build::request(vec![record]).encode_to_vec(), &build::wide_limits()).unwrap();
-    assert_eq!(survey.notes.string_indexes, 2);
-    assert_eq!((survey.received, survey.rejected.len()), (1, 0));
+    let (validation, batch) =
+        build::take(&build::request(vec![record]).encode_to_vec(), &build::wide_limits()).unwrap();
+    assert_eq!(validation.notes.string_indexes, 2);
+    assert_eq!((validation.received, validation.rejected.len()), (1, 0));
     assert_eq!(batch.body_kind[0], ValueKind::Empty);
     assert_eq!(&*batch.attributes.keys[0], "");
 }

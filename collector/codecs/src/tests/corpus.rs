@@ -3,7 +3,7 @@
 use super::build::{self, RECEIVED};
 use super::memory::is_priced;
 use crate::fuzz;
-use crate::otlp::records::survey;
+use crate::otlp::records::validate;
 use crate::otlp_json::{self, to_protobuf};
 use testkit::allocation::measure;
 use testkit::fuzz_corpus::{Effort, replay, seeds};
@@ -59,7 +59,7 @@ fn inflate() {
 }
 
 #[test]
-fn decoding_takes_no_more_memory_than_the_survey_priced() {
+fn decoding_takes_no_more_memory_than_validation_priced() {
     replay("otlp_logs_protobuf", Effort::default(), |body| {
         is_priced(body);
     });
@@ -82,7 +82,7 @@ fn json_takes_memory_in_proportion_to_its_length() {
 #[test]
 fn good_seeds_are_taken_and_hostile_ones_are_not() {
     let is_taken = |target: &str, body: &[u8]| match target {
-        "otlp_logs_protobuf" => survey(body, &build::wide_limits(), RECEIVED).is_ok(),
+        "otlp_logs_protobuf" => validate(body, &build::wide_limits(), RECEIVED).is_ok(),
         _ => to_protobuf(body, &build::wide_limits(), &mut Vec::new()).is_ok(),
     };
     for target in ["otlp_logs_protobuf", "otlp_logs_json"] {

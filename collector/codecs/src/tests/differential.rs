@@ -142,9 +142,9 @@ proptest! {
     #[test]
     fn a_request_is_read_as_it_was_written(request in request()) {
         let body = request.encode_to_vec();
-        let (survey, batch) = build::take(&body, &build::wide_limits()).unwrap();
-        let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
-        prop_assert_eq!(survey.notes.replaced_texts, 0);
+        let (validation, batch) = build::take(&body, &build::wide_limits()).unwrap();
+        let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
+        prop_assert_eq!(validation.notes.replaced_texts, 0);
         prop_assert_eq!(build::seen(&batch), build::expected(&request, &rejected));
         crate::fuzz::otlp_logs_protobuf(&body);
     }
@@ -159,8 +159,8 @@ proptest! {
         }
         crate::fuzz::otlp_logs_protobuf(&body);
         if let Ok(sent) = ExportLogsServiceRequest::decode(&*body) {
-            let (survey, batch) = build::take(&body, &build::wide_limits()).unwrap();
-            let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+            let (validation, batch) = build::take(&body, &build::wide_limits()).unwrap();
+            let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
             // As text, because damage makes NaNs, which do not equal themselves.
             let (seen, expected) = (build::seen(&batch), build::expected(&sent, &rejected));
             prop_assert_eq!(format!("{seen:?}"), format!("{expected:?}"));
@@ -171,8 +171,8 @@ proptest! {
     fn a_request_sent_twice_in_one_body_is_two_requests_in_one(request in request()) {
         let mut body = request.encode_to_vec();
         body.extend(request.encode_to_vec());
-        let (survey, batch) = build::take(&body, &build::wide_limits()).unwrap();
-        let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+        let (validation, batch) = build::take(&body, &build::wide_limits()).unwrap();
+        let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
         let mut twice = request.clone();
         twice.resource_logs.extend(request.resource_logs);
         prop_assert_eq!(build::seen(&batch), build::expected(&twice, &rejected));

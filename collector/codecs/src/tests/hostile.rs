@@ -3,9 +3,9 @@
 use super::build::{self, RECEIVED};
 use crate::inflate::{Coding, Inflater};
 use crate::limits::{ENVELOPES_MAX, RECORDS_MAX, VALUE_DEPTH_MAX};
-use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Survey, survey};
+use crate::otlp::records::{RecordLimits, RejectReason, Rejection, Validation, validate};
 use crate::otlp_json::to_protobuf;
-use crate::{Malformed, WireError};
+use crate::{CodecError, Malformed};
 use basics::{ErrorClass, Timestamp};
 use model::Telemetry;
 use opentelemetry_proto::tonic::common::v1::{AnyValue, any_value};
@@ -29,14 +29,14 @@ pub(super) fn around(records: &[u8]) -> Vec<u8> {
 #[track_caller]
 fn check_reason(record: LogRecord, limits: &RecordLimits, want: Option<RejectReason>) {
     let body = build::request(vec![build::record("before"), record, build::record("behind")]).encode_to_vec();
-    let (survey, batch) = build::take(&body, limits).unwrap();
-    let got: Vec<(u32, RejectReason)> = survey.rejected.iter().map(|r| (r.ordinal, r.reason)).collect();
+    let (validation, batch) = build::take(&body, limits).unwrap();
+    let got: Vec<(u32, RejectReason)> = validation.rejected.iter().map(|r| (r.ordinal, r.reason)).collect();
     assert_eq!(got, want.map(|reason| (1, reason)).into_iter().collect::<Vec<_>>());
     assert_eq!(batch.len() + got.len(), 3, "the neighbours are kept");
 }
 
-fn survey_of(body: &[u8]) -> Result<Survey, WireError> {
-    survey(body, &build::wide_limits(), RECEIVED)
+fn validation_of(body: &[u8]) -> Result<Validation, CodecError> {
+    validate(body, &build::wide_limits(), RECEIVED)
 }
 
 fn nested_arrays(depth: u32) -> AnyValue {
@@ -57,24 +57,24 @@ fn two_million_empty_records_are_refused_before_anything_is_allocated() {
     inflater.push(&packed, &mut plain).unwrap();
     inflater.finish(&mut plain).unwrap();
     assert_eq!(plain, body);
-    let error = survey(&plain, &build::wide_limits(), RECEIVED).unwrap_err();
-    assert_eq!(error, WireError::TooManyRecords { limit: RECORDS_MAX });
+    let error = validate(&plain, &build::wide_limits(), RECEIVED).unwrap_err();
+    assert_eq!(error, CodecError::TooManyRecords { limit: RECORDS_MAX });
 }
 
 #[test]
 fn empty_records_are_charged() {
     let body = around(&[0x12, 0x00].repeat(10_000));
-    let survey = survey(&body, &build::wide_limits(), RECEIVED).unwrap();
-    assert_eq!(survey.received, 10_000);
-    assert!(survey.head_bytes >= 10_000 * 128);
+    let validation = validate(&body, &build::wide_limits(), RECEIVED).unwrap();
+    assert_eq!(validation.received, 10_000);
+    assert!(validation.head_bytes >= 10_000 * 128);
 }
 
 #[test]
 fn many_empty_envelopes_are_refused() {
     let just_allowed = [0x0a, 0x00].repeat(ENVELOPES_MAX as usize);
-    assert_eq!(survey(&just_allowed, &build::wide_limits(), RECEIVED).unwrap().received, 0);
+    assert_eq!(validate(&just_allowed, &build::wide_limits(), RECEIVED).unwrap().received, 0);
     let too_many = [0x0a, 0x00].repeat(ENVELOPES_MAX as usize + 1);
-    let error = survey(&too_many, &build::wide_limits(), RECEIVED).unwrap_err();
+    let error = validate(&too_many, &build::wide_limits(), RECEIVED).unwrap_err();
     assert_eq!(error.class(), ErrorClass::TooLarge);
 }
 
@@ -84,9 +84,9 @@ fn one_big_resource_under_many_scopes_is_refused_for_its_memory() {
     let scopes = nest(0x12, &[0x12, 0x00]).repeat(10_000);
     let body = nest(0x0a, &[nest(0x0a, &name), scopes].concat());
     assert!(body.len() < 200_000);
-    let error = survey(&body, &build::wide_limits(), RECEIVED).unwrap_err();
+    let error = validate(&body, &build::wide_limits(), RECEIVED).unwrap_err();
     assert_eq!(error.class(), ErrorClass::TooLarge);
-    assert!(matches!(error, WireError::TooMuchMemory { .. }));
+    assert!(matches!(error, CodecError::TooMuchMemory { .. }));
 }
 
 #[test]
@@ -125,8 +125,8 @@ fn nesting_as_deep_as_a_body_is_long_costs_nothing() {
         value = nest(0x2a, &nest(0x0a, &value));
     }
     let body = around(&nest(0x12, &nest(0x2a, &value)));
-    let survey = survey(&body, &build::wide_limits(), RECEIVED).unwrap();
-    assert_eq!(survey.rejected[0].reason, RejectReason::TooDeep);
+    let validation = validate(&body, &build::wide_limits(), RECEIVED).unwrap();
+    assert_eq!(validation.rejected[0].reason, RejectReason::TooDeep);
 }
 
 #[test]
@@ -134,8 +134,8 @@ fn a_resource_nested_too_deeply_refuses_the_request() {
     let mut request = build::request(vec![build::record("")]);
     let attribute = build::attribute("k", nested_arrays(VALUE_DEPTH_MAX + 1));
     request.resource_logs[0].resource.as_mut().unwrap().attributes.push(attribute);
-    let error = survey(&request.encode_to_vec(), &build::wide_limits(), RECEIVED).unwrap_err();
-    assert_eq!(error, WireError::StreamTooDeep { limit: VALUE_DEPTH_MAX, signal: Telemetry::Logs });
+    let error = validate(&request.encode_to_vec(), &build::wide_limits(), RECEIVED).unwrap_err();
+    assert_eq!(error, CodecError::StreamTooDeep { limit: VALUE_DEPTH_MAX, signal: Telemetry::Logs });
 }
 
 #[test]
@@ -143,9 +143,9 @@ fn ids_of_wrong_length_are_dropped_and_noted_and_their_records_kept() {
     let check = |trace_id: Vec<u8>, span_id: Vec<u8>, want: (u32, u32)| {
         let record = LogRecord { trace_id, span_id, ..build::record("kept") };
         let body = build::request(vec![record]).encode_to_vec();
-        let (survey, batch) = build::take(&body, &build::wide_limits()).unwrap();
-        assert_eq!((survey.notes.invalid_trace_ids, survey.notes.invalid_span_ids), want);
-        assert_eq!((survey.rejected.len(), batch.body.get(0)), (0, "kept"));
+        let (validation, batch) = build::take(&body, &build::wide_limits()).unwrap();
+        assert_eq!((validation.notes.invalid_trace_ids, validation.notes.invalid_span_ids), want);
+        assert_eq!((validation.rejected.len(), batch.body.get(0)), (0, "kept"));
         (batch.trace_id[0], batch.span_id[0])
     };
     for length in [1, 8, 15, 17, 100_000] {
@@ -168,12 +168,12 @@ fn a_broken_record_is_rejected_alone() {
     for broken in [&[0x08, 1][..], &[0x32, 9, 1], &[0x33], &[0x32, 2, 0x10, 5]] {
         let broken = nest(0x12, &[&attribute[..], broken].concat());
         let body = around(&[sound("a"), broken.clone(), sound("b"), nest(0x12, &attribute)].concat());
-        let (survey, batch) = build::take(&body, &build::wide_limits()).unwrap();
-        assert_eq!(survey.rejected, [Rejection { ordinal: 1, reason: RejectReason::Unreadable }]);
+        let (validation, batch) = build::take(&body, &build::wide_limits()).unwrap();
+        assert_eq!(validation.rejected, [Rejection { ordinal: 1, reason: RejectReason::Unreadable }]);
         assert_eq!((batch.len(), batch.body.get(0), batch.body.get(1)), (3, "a", "b"));
         crate::fuzz::otlp_logs_protobuf(&body);
-        let error = survey_of(&around(&broken)).unwrap_err();
-        assert!(matches!(error, WireError::NoLogs(_)), "nothing of it can be read: {error}");
+        let error = validation_of(&around(&broken)).unwrap_err();
+        assert!(matches!(error, CodecError::NoLogs(_)), "nothing of it can be read: {error}");
     }
 }
 
@@ -181,7 +181,7 @@ fn a_broken_record_is_rejected_alone() {
 fn traces_and_metrics_are_told_their_path() {
     // ResourceSpans and ResourceMetrics begin as ResourceLogs do, and their spans and metrics with an id and a name.
     for first in [nest(0x0a, &[7; 16]), nest(0x0a, b"requests")] {
-        let error = survey_of(&around(&nest(0x12, &first))).unwrap_err();
+        let error = validation_of(&around(&nest(0x12, &first))).unwrap_err();
         assert_eq!(error.class(), ErrorClass::Invalid);
         let message = error.to_string();
         assert!(message.contains("/v1/traces") && message.contains("/v1/metrics"), "{message}");
@@ -214,10 +214,12 @@ fn lying_lengths_refuse_the_request_wherever_they_stand() {
     let around = [0x12, 0x32, 0x12, 0x12, 0x0a];
     for first in 0..=around.len() {
         let body = around[first..].iter().fold(huge.clone(), |body, tag| nest(*tag, &body));
-        let error = survey(&body, &build::wide_limits(), RECEIVED).unwrap_err();
-        let (WireError::Protobuf(malformed) | WireError::NoLogs(malformed)) = error else { panic!("{first}: {error}") };
+        let error = validate(&body, &build::wide_limits(), RECEIVED).unwrap_err();
+        let (CodecError::Protobuf(malformed) | CodecError::NoLogs(malformed)) = error else {
+            panic!("{first}: {error}")
+        };
         assert!(matches!(malformed, Malformed::LyingLength { .. }), "from {first}: {malformed}");
-        assert_eq!(WireError::NoLogs(malformed).class(), ErrorClass::Invalid);
+        assert_eq!(CodecError::NoLogs(malformed).class(), ErrorClass::Invalid);
     }
 }
 
@@ -231,7 +233,7 @@ fn a_sound_request_cut_anywhere_never_panics() {
     let body = build::request(vec![record]).encode_to_vec();
     for end in 0..body.len() {
         crate::fuzz::otlp_logs_protobuf(&body[..end]);
-        assert!(survey(&body[..end], &build::wide_limits(), RECEIVED).is_err() || end == 0, "cut at {end}");
+        assert!(validate(&body[..end], &build::wide_limits(), RECEIVED).is_err() || end == 0, "cut at {end}");
     }
 }
 
@@ -239,9 +241,9 @@ fn a_sound_request_cut_anywhere_never_panics() {
 fn text_that_is_not_utf_8_is_replaced_and_counted() {
     let record =
         [nest(0x1a, b"IN\xffFO"), nest(0x2a, &nest(0x0a, b"caf\xe9")), nest(0x32, &nest(0x0a, b"k\xc3"))].concat();
-    let (survey, batch) = build::take(&around(&nest(0x12, &record)), &build::wide_limits()).unwrap();
-    assert_eq!(survey.notes.replaced_texts, 3);
-    assert_eq!((survey.received, survey.rejected.len()), (1, 0));
+    let (validation, batch) = build::take(&around(&nest(0x12, &record)), &build::wide_limits()).unwrap();
+    assert_eq!(validation.notes.replaced_texts, 3);
+    assert_eq!((validation.received, validation.rejected.len()), (1, 0));
     assert_eq!(batch.severity_text.get(0), "IN\u{fffd}FO");
     assert_eq!(batch.body.get(0), "caf\u{fffd}");
     assert_eq!(&*batch.attributes.keys[0], "k\u{fffd}");
@@ -251,9 +253,9 @@ fn text_that_is_not_utf_8_is_replaced_and_counted() {
 fn severities_beyond_the_scale_are_clamped_or_read_from_the_text_and_noted() {
     for (number, text, want) in [(25, "ERROR+8", 24), (-1, "odd", 0), (i32::MAX, "", 24), (35, "WARN2", 14)] {
         let record = LogRecord { severity_number: number, severity_text: text.to_owned(), ..build::record("") };
-        let (survey, batch) =
+        let (validation, batch) =
             build::take(&build::request(vec![record]).encode_to_vec(), &build::wide_limits()).unwrap();
-        assert_eq!(survey.notes.unknown_severities, 1);
+        assert_eq!(validation.notes.unknown_severities, 1);
         assert_eq!((batch.severity[0], batch.severity_text.get(0)), (want, text));
     }
 }
@@ -323,9 +325,9 @@ fn a_json_record_nested_too_deeply_is_rejected_alone() {
     );
     let mut out = Vec::new();
     to_protobuf(json.as_bytes(), &build::wide_limits(), &mut out).unwrap();
-    let (survey, batch) = build::take(&out, &build::wide_limits()).unwrap();
+    let (validation, batch) = build::take(&out, &build::wide_limits()).unwrap();
     assert_eq!(batch.len(), 1);
-    assert_eq!((survey.rejected[0].ordinal, survey.rejected[0].reason), (1, RejectReason::TooDeep));
+    assert_eq!((validation.rejected[0].ordinal, validation.rejected[0].reason), (1, RejectReason::TooDeep));
 }
 
 #[test]
@@ -333,7 +335,7 @@ fn json_with_too_many_records_is_refused() {
     let records = vec!["{}"; RECORDS_MAX as usize + 1].join(",");
     let json = format!(r#"{{"resourceLogs":[{{"scopeLogs":[{{"logRecords":[{records}]}}]}}]}}"#);
     let error = to_protobuf(json.as_bytes(), &build::wide_limits(), &mut Vec::new()).unwrap_err();
-    assert_eq!(error, WireError::TooManyRecords { limit: RECORDS_MAX });
+    assert_eq!(error, CodecError::TooManyRecords { limit: RECORDS_MAX });
 }
 
 mod suite_proofs {
@@ -342,7 +344,7 @@ mod suite_proofs {
     #[test]
     fn millions_of_empty_attributes_are_refused_for_their_memory() {
         let record = nest(0x12, &[0x32, 0x00].repeat(1_000));
-        let error = survey(&around(&record.repeat(10_000)), &build::wide_limits(), RECEIVED).unwrap_err();
+        let error = validate(&around(&record.repeat(10_000)), &build::wide_limits(), RECEIVED).unwrap_err();
         assert_eq!(error.class(), ErrorClass::TooLarge);
     }
 }

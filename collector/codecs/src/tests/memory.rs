@@ -1,9 +1,9 @@
-//! What decoding takes, measured by a counting allocator, against what the survey priced.
+//! What decoding takes, measured by a counting allocator, against what validation priced.
 
 use super::build::{self, RECEIVED};
 use super::hostile::{around, nest};
 use crate::limits::RECORD_CHARGE_BYTES;
-use crate::otlp::records::{decode, survey};
+use crate::otlp::records::{decode, validate};
 use model::Signal;
 use testkit::allocation::{Counting, measure};
 
@@ -13,23 +13,23 @@ static ALLOCATOR: Counting = Counting;
 /// Memory that a walk may use besides its results: the keys that it remembers are on the stack.
 const WALK_BYTES_MAX: u64 = 1024;
 
-/// Surveys and decodes any bytes, and holds each step to its memory. Tells whether they are a request.
+/// Validates and decodes any bytes, and holds each step to its memory. Tells whether they are a request.
 pub(super) fn is_priced(body: &[u8]) -> bool {
-    let (surveyed, taken) = measure(|| survey(body, &build::wide_limits(), RECEIVED));
+    let (validated, taken) = measure(|| validate(body, &build::wide_limits(), RECEIVED));
     // Eight bytes for each rejection, and a list that doubles when it is full. A record takes two bytes at least.
-    let rejections = surveyed.as_ref().map_or(body.len() as u64 / 2, |survey| u64::from(survey.received)) * 24;
+    let rejections = validated.as_ref().map_or(body.len() as u64 / 2, |validation| u64::from(validation.received)) * 24;
     assert!(taken.peak_bytes <= WALK_BYTES_MAX + rejections, "the survey took {} bytes", taken.peak_bytes);
-    let Ok(survey) = surveyed else { return false };
-    assert!(u64::from(survey.received) * 2 <= body.len() as u64, "a record takes two bytes at least");
-    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
-    let accepted = u64::from(survey.received) - rejected.len() as u64;
-    assert!(survey.head_bytes >= accepted * RECORD_CHARGE_BYTES);
+    let Ok(validation) = validated else { return false };
+    assert!(u64::from(validation.received) * 2 <= body.len() as u64, "a record takes two bytes at least");
+    let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
+    let accepted = u64::from(validation.received) - rejected.len() as u64;
+    assert!(validation.head_bytes >= accepted * RECORD_CHARGE_BYTES);
     let (batch, taken) = measure(|| decode(Signal::Logs, body, &rejected).unwrap());
     assert_eq!(batch.len() as u64, accepted);
     // A buffer begins with a third of the body, doubles, and lives twice for the moment in which it does.
-    let priced = survey.head_bytes + body.len() as u64 / 3 + WALK_BYTES_MAX;
-    assert!(taken.held_bytes <= 2 * priced, "holds {} of {} priced", taken.held_bytes, survey.head_bytes);
-    assert!(taken.peak_bytes <= 3 * priced, "took {} of {} priced", taken.peak_bytes, survey.head_bytes);
+    let priced = validation.head_bytes + body.len() as u64 / 3 + WALK_BYTES_MAX;
+    assert!(taken.held_bytes <= 2 * priced, "holds {} of {} priced", taken.held_bytes, validation.head_bytes);
+    assert!(taken.peak_bytes <= 3 * priced, "took {} of {} priced", taken.peak_bytes, validation.head_bytes);
     true
 }
 

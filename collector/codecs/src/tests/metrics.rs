@@ -1,7 +1,7 @@
 //! Requests with metrics, as prost writes them and as JSON has them.
 
 use super::build::{RECEIVED, RECEIVED_NANOS, attribute, string, wide_limits};
-use crate::otlp::records::{RecordLimits, RejectReason, decode_metrics, survey};
+use crate::otlp::records::{RecordLimits, RejectReason, decode_metrics, validate};
 use crate::otlp_json;
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{
@@ -43,12 +43,12 @@ fn histogram(bounds: &[f64], counts: &[u64]) -> Metric {
 
 #[track_caller]
 fn read(body: &[u8]) -> (DecodedMetrics, Vec<(u32, RejectReason)>) {
-    let survey = survey(body, &limits(), RECEIVED).unwrap();
-    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+    let validation = validate(body, &limits(), RECEIVED).unwrap();
+    let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
     let batch = decode_metrics(body, &rejected).unwrap();
-    assert_eq!(batch.len() + rejected.len(), survey.received as usize);
+    assert_eq!(batch.len() + rejected.len(), validation.received as usize);
     crate::fuzz::otlp_metrics_protobuf(body);
-    (batch, survey.rejected.iter().map(|rejection| (rejection.ordinal, rejection.reason)).collect())
+    (batch, validation.rejected.iter().map(|rejection| (rejection.ordinal, rejection.reason)).collect())
 }
 
 #[test]

@@ -29,9 +29,9 @@ fn line(batch: &DecodedRecords, row: usize) -> String {
 
 #[track_caller]
 fn check(request: &[u8], want: &[&str]) -> DecodedRecords {
-    let (survey, batch) = take(request, &wide_limits()).unwrap();
+    let (validation, batch) = take(request, &wide_limits()).unwrap();
     let lines: Vec<String> = (0..batch.len()).map(|row| line(&batch, row)).collect();
-    assert_eq!((lines, survey.rejected.len()), (want.iter().map(|line| (*line).to_owned()).collect(), 0));
+    assert_eq!((lines, validation.rejected.len()), (want.iter().map(|line| (*line).to_owned()).collect(), 0));
     batch
 }
 

@@ -1,8 +1,8 @@
 //! Spans: every field arrives, in protobuf as in JSON, and a bad one costs itself.
 
 use super::build::{RECEIVED, wide_limits};
-use crate::WireError;
-use crate::otlp::records::{RecordLimits, RejectReason, decode, survey};
+use crate::CodecError;
+use crate::otlp::records::{RecordLimits, RejectReason, decode, validate};
 use crate::otlp_json::to_protobuf;
 use basics::Timestamp;
 use model::{AddedAttribute, AddedAttributes, DecodedRecords, Signal, SpanKind, SpanStatus, Telemetry, Value};
@@ -18,9 +18,9 @@ fn seed(target: &str, name: &str) -> Vec<u8> {
 }
 
 fn taken(body: &[u8]) -> (DecodedRecords, Vec<RejectReason>) {
-    let survey = survey(body, &limits(), RECEIVED).unwrap();
-    let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
-    let reasons = survey.rejected.iter().map(|rejection| rejection.reason).collect();
+    let validation = validate(body, &limits(), RECEIVED).unwrap();
+    let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
+    let reasons = validation.rejected.iter().map(|rejection| rejection.reason).collect();
     (decode(Signal::Spans, body, &rejected).unwrap(), reasons)
 }
 
@@ -89,16 +89,16 @@ fn odd_spans_are_kept_and_a_time_that_is_none_costs_its_span() {
 #[test]
 fn a_value_too_deep_in_an_event_rejects_its_span_alone() {
     let limits = RecordLimits { depth_max: 5, ..limits() };
-    let survey = survey(&seed("otlp_spans_protobuf", "two_services"), &limits, RECEIVED).unwrap();
-    let reasons: Vec<RejectReason> = survey.rejected.iter().map(|rejection| rejection.reason).collect();
-    assert_eq!((survey.received, reasons), (2, vec![RejectReason::TooDeep]));
+    let validation = validate(&seed("otlp_spans_protobuf", "two_services"), &limits, RECEIVED).unwrap();
+    let reasons: Vec<RejectReason> = validation.rejected.iter().map(|rejection| rejection.reason).collect();
+    assert_eq!((validation.received, reasons), (2, vec![RejectReason::TooDeep]));
 }
 
 #[test]
 fn logs_sent_as_traces_are_told_where_they_belong() {
     let logs = seed("otlp_logs_protobuf", "one_record");
-    let error = survey(&logs, &limits(), Timestamp(0)).unwrap_err();
-    assert!(matches!(error, WireError::NoSpans(_)), "{error}");
+    let error = validate(&logs, &limits(), Timestamp(0)).unwrap_err();
+    assert!(matches!(error, CodecError::NoSpans(_)), "{error}");
     assert!(error.to_string().contains("/v1/logs"), "{error}");
     let json = br#"{"resourceLogs":[]}"#;
     let notes = to_protobuf(json, &limits(), &mut Vec::new()).unwrap();

@@ -1,6 +1,6 @@
 //! Sends requests to a destination and interprets its responses.
 
-use crate::limits::{ANSWER_BYTES_MAX, CONNECT_TIMEOUT, DEADLINE, REASON_CHARACTERS_MAX};
+use crate::limits::{CONNECT_TIMEOUT, DEADLINE, REASON_CHARACTERS_MAX, RESPONSE_BYTES_MAX};
 use basics::{TenantId, error_chain};
 use bytes::Bytes;
 use codecs::inflate::Coding;
@@ -89,10 +89,10 @@ impl Destination {
         };
         let proxy_may_respond = asked.uri().scheme_str() == Some("http") && is_proxied(asked.uri());
         match tokio::time::timeout(DEADLINE, self.client.request(asked)).await {
-            Ok(Ok(answer)) => {
-                let (parts, body) = answer.into_parts();
+            Ok(Ok(response)) => {
+                let (parts, body) = response.into_parts();
                 // The status counts even if the body never arrives.
-                let body = tokio::time::timeout(DEADLINE, Limited::new(body, ANSWER_BYTES_MAX).collect()).await;
+                let body = tokio::time::timeout(DEADLINE, Limited::new(body, RESPONSE_BYTES_MAX).collect()).await;
                 let body = match body {
                     Ok(Ok(body)) => body.to_bytes(),
                     Ok(Err(_)) | Err(_) => Bytes::new(),

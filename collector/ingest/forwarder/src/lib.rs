@@ -403,7 +403,7 @@ impl Forwarder {
                 "the position of a destination cannot be saved; after a restart some requests are sent to it again"
             );
         }
-        basics::carry_on(self.reader.release(), "the next seal trims the log");
+        basics::ignore_error(self.reader.release(), "the next seal trims the log");
     }
 }
 

@@ -12,12 +12,12 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub(crate) const SAVE_INTERVAL: Duration = Duration::from_secs(2);
 /// The first and the longest pause before a request is sent again.
 pub(crate) const PAUSE: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(60));
-/// Longest wait for an answer.
+/// Longest wait for a response.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
 /// Longest wait for a connection.
 pub(crate) const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// How much of a response is read to report its reason.
-pub(crate) const ANSWER_BYTES_MAX: usize = 64 * 1024;
+pub(crate) const RESPONSE_BYTES_MAX: usize = 64 * 1024;
 /// Longer reasons are cut.
 pub(crate) const REASON_CHARACTERS_MAX: usize = 300;
 /// After this many attempts that broke off or failed at the destination, an empty request is sent as a probe. If the

@@ -12,7 +12,7 @@
 
 use crate::destination::{content_type, path_of};
 use crate::limits::{KEPT_BYTES_MAX, KEPT_FOR, KEPT_REQUESTS_MAX, REASON_CHARACTERS_MAX};
-use basics::{Disk, OpenMode, TenantId, Timestamp, carry_on};
+use basics::{Disk, OpenMode, TenantId, Timestamp, ignore_error};
 use bytes::Bytes;
 use codecs::inflate::Coding;
 use pipeline::{Format, SentRequest, Telemetry};
@@ -106,7 +106,7 @@ impl RefusedStore {
     fn write(&self, position: u64, headers: &[u8], body: &[u8]) -> io::Result<()> {
         self.disk.create_dir_all(&self.dir)?;
         let (path, new_path) = (self.path(position), self.dir.join("new"));
-        carry_on(self.disk.remove_file(&new_path), "usually there is none; one that stays cannot be created below");
+        ignore_error(self.disk.remove_file(&new_path), "usually there is none; one that stays cannot be created below");
         let file = self.disk.open(&new_path, OpenMode::CreateNew)?;
         file.write_all_at(&mut [headers, END_OF_HEADERS, body].map(IoSlice::new), 0)?;
         file.sync_data()?;
@@ -137,7 +137,7 @@ impl RefusedStore {
     pub(crate) fn forget(&mut self, position: u64) {
         self.kept.retain(|kept| kept.position != position);
         let removed = self.disk.remove_file(&self.path(position));
-        carry_on(removed, "it is found again by the next start, and may be sent twice");
+        ignore_error(removed, "it is found again by the next start, and may be sent twice");
     }
 
     /// A kept request as it was sent.

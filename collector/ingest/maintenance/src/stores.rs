@@ -3,7 +3,7 @@
 use basics::Clock;
 use engine::Lifecycle;
 use live_series::limits::RECORD_EVERY;
-use live_series::{FamilyView, FleetMetrics, LateService, LimitReached, Overflow, TwoWriters};
+use live_series::{FamilyView, LateService, LimitReached, LiveSeries, Overflow, TwoWriters};
 use metric_store::{MetricDescription, MetricStore};
 use parking_lot::Mutex;
 use pipeline::{LogConsumer, Telemetry};
@@ -87,7 +87,7 @@ impl MaintainedStore for RecordStore {
 
 /// The history of metrics and their newest values, which are sealed together.
 pub struct MaintainedMetrics {
-    fleet: Arc<FleetMetrics>,
+    fleet: Arc<LiveSeries>,
     history: Arc<MetricStore>,
     log: LogConsumer,
     clock: Arc<dyn Clock>,
@@ -107,7 +107,7 @@ struct MetricTasks {
 impl MaintainedMetrics {
     /// Joins the latest values of series and their history, which are sealed together.
     pub fn new(
-        fleet: Arc<FleetMetrics>,
+        fleet: Arc<LiveSeries>,
         history: Arc<MetricStore>,
         log: LogConsumer,
         clock: Arc<dyn Clock>,

@@ -57,7 +57,7 @@ fn a_small_head_is_not_cheap_to_seal_when_it_has_many_tenants_or_series() {
     let settings = metric_store::MetricStoreSettings::default();
     let history =
         Arc::new(metric_store::MetricStore::open(disk, Path::new("/data/metrics"), settings, &budget).unwrap());
-    let fleet = Arc::new(live_series::FleetMetrics::new(live_series::FleetSettings::default(), budget, 1));
+    let fleet = Arc::new(live_series::LiveSeries::new(live_series::LiveSeriesSettings::default(), budget, 1));
     let metrics = MaintainedMetrics::new(fleet, history.clone(), plan_of(records, &clock, EAGER).log, clock);
     let add_series = |tenant, count: u32| {
         let labels = |number: u32| model::LabelSet::new(vec![(model::NAME_LABEL.into(), format!("m{number}").into())]);

@@ -1,4 +1,4 @@
-//! Turns a request into a durable entry: survey it, reserve memory, check the quota, mask, append, answer.
+//! Turns a request into a durable entry: validation it, reserve memory, check the quota, mask, append, answer.
 
 mod message;
 
@@ -10,7 +10,7 @@ use crate::limits::{
     RECORD_BYTES_MAX, RECORDS_MAX, SMALL_SHARE_OF_BUDGET, SPARED_SHARE_OF_BUDGET, WAITING_SHARE_OF_BUDGET,
 };
 use crate::log_consumer::LogConsumer;
-use crate::mask::{Applied, SurveyedRequest};
+use crate::mask::{Applied, ValidatedRequest};
 use crate::outbox::BLANK_REQUEST;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
@@ -25,7 +25,7 @@ use codecs::inflate::Coding;
 use codecs::log_line::{self, Bounds};
 use codecs::otlp::records::RecordLimits;
 use codecs::remote_write::{WrittenCounts, v2};
-use live_series::FleetMetrics;
+use live_series::LiveSeries;
 use message::{json_remarks, message_for_sender};
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
@@ -70,7 +70,7 @@ pub struct IngestRequest {
     pub reservation: Reservation,
 }
 
-/// The answer for the sender.
+/// The response for the sender.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Receipt {
     /// Records counted in the request.
@@ -162,7 +162,7 @@ impl Ingest {
     }
 
     /// Tells senders of metrics when these stores drop points at a limit of series.
-    pub fn limited_by(mut self, fleet: Arc<FleetMetrics>, history: Arc<MetricStore>) -> Ingest {
+    pub fn limited_by(mut self, fleet: Arc<LiveSeries>, history: Arc<MetricStore>) -> Ingest {
         self.series_room = Some(Arc::new(SeriesRoom::new(fleet, history)));
         self.feeding()
     }
@@ -189,7 +189,7 @@ impl Ingest {
     }
 
     /// True while the store lags behind what was acknowledged. A receiver then waits a little before it submits a
-    /// request, so that senders are slowed rather than refused; after that wait the answer is
+    /// request, so that senders are slowed rather than refused; after that wait the response is
     /// [`IngestError::StoreBusy`].
     ///
     /// A store that cannot write to disk at all does not slow senders: acknowledged data is safe in the log, and the
@@ -231,7 +231,7 @@ impl Ingest {
         refused(&self.ledger, (tenant, self.signal), bytes, IngestError::StoreBusy)
     }
 
-    /// Admits a request. `done` is called exactly once: immediately with an error or the answer to a retry, or from the
+    /// Admits a request. `done` is called exactly once: immediately with an error or the response to a retry, or from the
     /// log's writer thread when the request is durable or the write has failed. It must be quick.
     pub fn admit(&self, request: IngestRequest, done: impl FnOnce(Result<Receipt, IngestError>) + Send + 'static) {
         let tenant = request.tenant;
@@ -354,14 +354,14 @@ impl Ingest {
         let IngestRequest { tenant, format, coding, raw, plain, mut reservation } = request;
         let mut plain_bytes = plain.len() as u64;
         let limits = self.limits(tenant, received_at);
-        let (message, survey, json_remarks) = match format {
+        let (message, validation, json_remarks) = match format {
             Format::Protobuf => {
-                let survey = codecs::otlp::records::survey(&plain, &limits, received_at)?;
-                (plain, survey, Vec::new())
+                let validation = codecs::otlp::records::validate(&plain, &limits, received_at)?;
+                (plain, validation, Vec::new())
             }
             Format::RemoteWrite => {
-                let survey = codecs::remote_write::survey(&plain, &limits)?;
-                (plain, survey, Vec::new())
+                let validation = codecs::remote_write::validate(&plain, &limits)?;
+                (plain, validation, Vec::new())
             }
             Format::RemoteWrite2 => {
                 let (held, growth) = (reservation.bytes(), v2::expanded_bytes(&plain)?);
@@ -370,8 +370,8 @@ impl Ingest {
                 v2::expand(&plain, &mut message)?;
                 // A quota costs the same in both versions, and so limits the work that symbols can cause.
                 plain_bytes = plain_bytes.max(message.len() as u64);
-                let survey = codecs::remote_write::survey(&message, &limits)?;
-                (Bytes::from(message), survey, Vec::new())
+                let validation = codecs::remote_write::validate(&message, &limits)?;
+                (Bytes::from(message), validation, Vec::new())
             }
             Format::Json => {
                 let held = reservation.bytes();
@@ -380,25 +380,25 @@ impl Ingest {
                 let notes = codecs::otlp_json::to_protobuf(&plain, &limits, &mut message);
                 let notes = notes.map_err(|error| self.mask_error(error))?;
                 drop(plain);
-                let mut survey = codecs::otlp::records::survey(&message, &limits, received_at)?;
-                survey.notes.invalid_trace_ids += notes.invalid_trace_ids;
-                survey.notes.invalid_span_ids += notes.invalid_span_ids;
+                let mut validation = codecs::otlp::records::validate(&message, &limits, received_at)?;
+                validation.notes.invalid_trace_ids += notes.invalid_trace_ids;
+                validation.notes.invalid_span_ids += notes.invalid_span_ids;
                 let warnings = notes.warnings.into_iter().map(|warning| self.mask_text(warning)).collect();
-                (Bytes::from(message), survey, json_remarks(notes.replaced_texts, warnings))
+                (Bytes::from(message), validation, json_remarks(notes.replaced_texts, warnings))
             }
         };
         let rules = self.rules_of(tenant);
         if rules.is_none() {
             let held = reservation.bytes();
-            self.grow(&mut reservation, held + survey.head_bytes)?;
+            self.grow(&mut reservation, held + validation.head_bytes)?;
         }
         // Only requests about to be stored are charged. Masking comes later, so that a tenant over its quota costs little.
-        let cost = Cost { bytes: plain_bytes, records: u64::from(survey.received) };
+        let cost = Cost { bytes: plain_bytes, records: u64::from(validation.received) };
         self.quotas.take(tenant, cost, self.log.clock.monotonic())?;
 
-        let told = message_for_sender(self.signal, &survey, &json_remarks);
-        let request = SurveyedRequest { format, coding, raw, message, survey };
-        let (SurveyedRequest { format, coding, raw, message, survey }, left_out, by_rule) = match rules {
+        let told = message_for_sender(self.signal, &validation, &json_remarks);
+        let request = ValidatedRequest { format, coding, raw, message, validation };
+        let (ValidatedRequest { format, coding, raw, message, validation }, left_out, by_rule) = match rules {
             None => (request, None, RuleCounts::default()),
             Some(rules) => {
                 let applied = rules.apply(request, received_at, &mut reservation);
@@ -408,19 +408,19 @@ impl Ingest {
             }
         };
         let masked_key = left_out.is_some().then(|| RequestKey::of_masked(tenant, self.signal, &message));
-        let rejected: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
+        let rejected: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
         let mut entry = IngestEntry {
             tenant,
             format,
             coding,
             received_at,
-            received: survey.received,
-            head_bytes: survey.head_bytes,
-            rejections: survey.rejected,
+            received: validation.received,
+            head_bytes: validation.head_bytes,
+            rejections: validation.rejected,
             message: told,
-            has_untimed: survey.has_untimed,
+            has_untimed: validation.has_untimed,
             is_doubtful: false,
-            written: survey.written,
+            written: validation.written,
             left_out,
             series: None,
         };
@@ -435,7 +435,7 @@ impl Ingest {
             message,
             records: entry.records(),
             rejected,
-            head_bytes: survey.head_bytes,
+            head_bytes: validation.head_bytes,
             reservation: Some(reservation),
             doubt: None,
             claim: None,
@@ -447,7 +447,7 @@ impl Ingest {
             awaits_verdict: claim.may_reach_limit,
         });
         // Prometheus sends metadata, and at times exemplars, in requests without samples.
-        let is_empty = pending.records == 0 && survey.written.exemplars == 0 && !survey.has_metadata;
+        let is_empty = pending.records == 0 && validation.written.exemplars == 0 && !validation.has_metadata;
         Ok(PreparedRequest { is_empty, sums, masked_key, entry, raw, pending, cost, receipt })
     }
 
@@ -481,7 +481,7 @@ impl Ingest {
             masked_key,
         };
         let quotas = self.quotas.clone();
-        // The answer can be given in two ways, which share it: later by the log, or immediately when the log refuses
+        // The response can be given in two ways, which share it: later by the log, or immediately when the log refuses
         // the entry (it then drops its callback without calling it).
         let answer = Arc::new(parking_lot::Mutex::new(Some((in_flight, done))));
         let later = answer.clone();
@@ -582,7 +582,7 @@ struct PreparedRequest {
     receipt: Receipt,
 }
 
-/// A request that was submitted to the log, and whose answer its retries may be waiting for.
+/// A request that was submitted to the log, and whose response its retries may be waiting for.
 struct InFlightRequest {
     signal: Telemetry,
     ledger: Arc<Ledger>,
@@ -594,14 +594,14 @@ struct InFlightRequest {
 }
 
 impl InFlightRequest {
-    /// Remembers the answer, and returns the retries that wait for it.
+    /// Remembers the response, and returns the retries that wait for it.
     fn end(&self, position: u64, received_at: Timestamp, receipt: &Receipt) -> Vec<Waiter> {
         let Some(key) = self.key else { return Vec::new() };
         let masked_key = self.masked_key.map(Box::new);
         self.log.retries.end(key, Some(KnownRequest { position, received_at, receipt: receipt.clone(), masked_key }))
     }
 
-    /// Adds dropped points to the answer, also for later retries.
+    /// Adds dropped points to the response, also for later retries.
     fn amend(&self, mut receipt: Receipt, verdict: Option<&SeriesVerdict>) -> Receipt {
         if let Some(verdict) = verdict {
             verdict.amend(&mut receipt);
@@ -617,7 +617,7 @@ impl InFlightRequest {
         }
     }
 
-    /// Refuses the request and the retries that wait for its answer.
+    /// Refuses the request and the retries that wait for its response.
     fn refuse(&self, done: Done, error: IngestError) {
         let reason = error.refuse_reason();
         let waiters = self.key.map_or_else(Vec::new, |key| self.log.retries.end(key, None));
@@ -628,7 +628,7 @@ impl InFlightRequest {
     }
 }
 
-/// The answer to a request that is durable on this disk. See [`TelemetryLog::when_safe`].
+/// The response to a request that is durable on this disk. See [`TelemetryLog::when_safe`].
 fn answer_of(receipt: &Receipt, is_safe: bool) -> Result<Receipt, IngestError> {
     if is_safe { Ok(receipt.clone()) } else { Err(IngestError::Unpublished) }
 }

@@ -14,9 +14,9 @@
 
 use crate::collector_id::COLLECTOR_ID_FILE;
 use crate::telemetry_log::TelemetryLog;
-use basics::{Disk, ErrorClass, OpenMode, carry_on};
+use basics::{Disk, ErrorClass, OpenMode, ignore_error};
 use engine::SealReport;
-use live_series::FleetMetrics;
+use live_series::LiveSeries;
 use metric_store::{MetricStore, MetricStoreError};
 use parking_lot::Mutex;
 use record_store::{RecordStore, StoreError};
@@ -58,7 +58,7 @@ pub struct RecordBackupSource {
 /// The stores of metrics, and their directory.
 pub struct MetricBackupSource {
     /// The newest values.
-    pub fleet: Arc<FleetMetrics>,
+    pub fleet: Arc<LiveSeries>,
     /// The history, with a file of the newest values.
     pub history: Arc<MetricStore>,
     /// Its directory, relative to the data directory.
@@ -184,7 +184,7 @@ impl DataBackup {
             Ok(made)
         });
         if made.is_err() {
-            carry_on(disk.remove_dir_all(&unfinished), "the next backup removes it first");
+            ignore_error(disk.remove_dir_all(&unfinished), "the next backup removes it first");
         }
         made
     }
@@ -221,7 +221,7 @@ impl DataBackup {
 ///
 /// # Errors
 /// When the disk fails; nothing has changed then.
-pub fn seal_metrics(fleet: &FleetMetrics, history: &MetricStore) -> Result<Option<SealReport>, MetricStoreError> {
+pub fn seal_metrics(fleet: &LiveSeries, history: &MetricStore) -> Result<Option<SealReport>, MetricStoreError> {
     // First finish a seal that failed earlier.
     let before = history.seal()?;
     fleet.freeze(|next, newest| history.freeze(next, newest));

@@ -121,7 +121,7 @@ impl IngestEntry {
         self.received.saturating_sub(u32::try_from(self.rejections.len()).unwrap_or(u32::MAX))
     }
 
-    /// The answer that the sender got.
+    /// The response that the sender got.
     pub(crate) fn receipt(&self) -> Receipt {
         let left_out = self.left_out.iter().flat_map(|left_out| left_out.rejected.values());
         let rejected = left_out.fold(self.received - self.records(), |sum, count| sum.saturating_add(*count));

@@ -3,7 +3,7 @@
 use crate::ledger::RefuseReason;
 use crate::quota::OverQuota;
 use basics::ErrorClass;
-use codecs::WireError;
+use codecs::CodecError;
 use wal::WalError;
 
 /// Why a whole request was refused. Nothing of it is stored, unless the variant says so.
@@ -11,7 +11,7 @@ use wal::WalError;
 pub enum IngestError {
     /// The body is invalid or over a limit.
     #[error(transparent)]
-    Wire(#[from] WireError),
+    Wire(#[from] CodecError),
     /// The request can never fit the memory budget.
     #[error(
         "the request needs {needed_bytes} bytes of memory and at most {limit_bytes} are given to one request; send smaller batches"
@@ -19,19 +19,19 @@ pub enum IngestError {
     TooLargeForBudget {
         /// Raw bytes, decompressed bytes and decoded records together.
         needed_bytes: u64,
-        /// The ceiling.
+        /// The limit.
         limit_bytes: u64,
     },
     /// The markers make the request too long.
     #[error("with its secrets masked the request is larger than {limit_bytes} bytes; send smaller batches")]
     TooLargeMasked {
-        /// The ceiling.
+        /// The limit.
         limit_bytes: u64,
     },
     /// No memory at the moment.
     #[error("the memory budget of {limit_bytes} bytes is in use; try again")]
     Memory {
-        /// The ceiling.
+        /// The limit.
         limit_bytes: u64,
     },
     /// The tenant has sent more than it may.
@@ -49,7 +49,7 @@ pub enum IngestError {
     /// An identical request is being written, and too many retries are waiting for it.
     #[error("the same request is being written, and too many retries of it are waiting; try again")]
     RetriesWait,
-    /// The answer waits for the bucket, and the request did not get there in time. It may be stored all the same.
+    /// The response waits for the bucket, and the request did not get there in time. It may be stored all the same.
     #[error("the request could not be written to the bucket in time; try again")]
     Unpublished,
     /// The process is stopping.

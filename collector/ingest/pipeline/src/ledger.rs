@@ -106,7 +106,7 @@ pub struct AccountView {
     pub in_flight: u64,
     /// Requests refused as a whole, by reason; outside the equation.
     pub refused: BTreeMap<&'static str, Refused>,
-    /// Retries, which got the answer of the original request; outside the equation.
+    /// Retries, which got the response of the original request; outside the equation.
     pub retries: u64,
     /// Records acknowledged during a replay. They join the equation once it is known whether their request was a retry.
     pub doubtful: u64,
@@ -223,7 +223,7 @@ impl Ledger {
         }
     }
 
-    /// Counts a retry that got the answer of the original request.
+    /// Counts a retry that got the response of the original request.
     pub(crate) fn retry(&self, tenant: TenantId, signal: Telemetry) {
         self.lock().entry((tenant, signal)).or_default().retries += 1;
     }

@@ -1,4 +1,4 @@
-//! The write path: a request is surveyed, made durable, answered, and only then decoded into the store.
+//! The write path: a request is validated, made durable, answered, and only then decoded into the store.
 //!
 //! Always true:
 //! - a request is acknowledged only after its entry is durable in the write-ahead log;
@@ -9,7 +9,7 @@
 //! - records reach the store in the order of their entries, before and after a restart;
 //! - the memory of a request is reserved before it is admitted, so only new series are dropped for memory after
 //!   that;
-//! - a request that is sent again within ten minutes gets the same answer and is stored once;
+//! - a request that is sent again within ten minutes gets the same response and is stored once;
 //! - a tenant's quota is checked once, at admission; a replay never checks it, since its requests were acknowledged;
 //! - [`Ledger`]: received = stored + rejected + dropped + in_flight, at every moment.
 //!

@@ -1,4 +1,4 @@
-//! Ceilings of admission, and how they fit together.
+//! Limits of admission, and how they fit together.
 
 use crate::mask::MaskSettings;
 use crate::quota::QuotaSettings;
@@ -31,7 +31,7 @@ pub const AHEAD_MAX: Duration = Duration::from_secs(86_400);
 pub const REPLAY_MEMORY_WAIT: Duration = Duration::from_secs(2);
 /// How long a replay retries failed reads before it ends the process: longer than a transient disk error, shorter than
 /// an operator waits for a start.
-pub const REPLAY_READ_PATIENCE: Duration = Duration::from_secs(5);
+pub const REPLAY_READ_TIMEOUT: Duration = Duration::from_secs(5);
 /// A replay may exceed the budget by this share of it.
 pub const OVERDRAFT_SHARE_OF_BUDGET: u64 = 4;
 /// Requests that wait for a replay hold at most this part of the memory budget; further ones are refused with a retry hint. The
@@ -102,10 +102,10 @@ pub const RETRY_WINDOW: Duration = Duration::from_secs(600);
 /// Most requests remembered for recognising retries, over all tenants and signals: about 200 a second for the whole
 /// window. Beyond it the oldest is forgotten, and a retry of it is stored a second time.
 pub const RETRIES_MAX: usize = 131_072;
-/// Most bytes of messages that are kept for retries. Beyond it requests whose answer had a message are not remembered,
+/// Most bytes of messages that are kept for retries. Beyond it requests whose response had a message are not remembered,
 /// and a retry of them is stored a second time.
 pub const RETRY_MESSAGE_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// Most retries that wait for the answer to a request that is still being written; further ones are refused with a
+/// Most retries that wait for the response to a request that is still being written; further ones are refused with a
 /// retry hint.
 pub const RETRY_WAITERS_MAX: usize = 64;
 /// Most own requests that wait to be hidden because another collector has stored them too. Further ones are shown twice.

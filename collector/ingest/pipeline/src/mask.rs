@@ -15,13 +15,13 @@ use crate::ledger::{AccountView, RuleCounts};
 use crate::limits::{MASK_GROWTH_MAX, MASK_SPARE_BYTES, REQUEST_BYTES_MAX};
 use basics::{Reservation, TenantId, TenantName, Timestamp};
 use bytes::Bytes;
-use codecs::WireError;
+use codecs::CodecError;
 use codecs::deflate::{deflate, deflate_bytes};
 use codecs::inflate::Coding;
 use codecs::mask::{MaskError, MaskJob, MaskRule, MaskedRequest, RequestForm, mask_request, mask_text, scratch_bytes};
-use codecs::otlp::records::{RecordLimits, Survey};
+use codecs::otlp::records::{RecordLimits, Validation};
 use filter::limits::SLICE_RECORDS;
-use filter::{Mask, QueryError, QueryGuard, Question, Slice};
+use filter::{CompiledFilter, QueryError, QueryGuard, RowBitmap, Slice};
 use model::{Filter, Present, Signal, Telemetry};
 use record_store::RecordColumns;
 use std::collections::BTreeMap;
@@ -61,7 +61,7 @@ pub struct DropRule {
 /// Why a query cannot be a drop rule.
 #[derive(Debug, thiserror::Error)]
 pub enum DropRuleError {
-    /// It has a mistake.
+    /// It has an error.
     #[error(transparent)]
     Syntax(#[from] search_lang::SearchLangError),
     /// It is too large.
@@ -86,7 +86,7 @@ impl DropRule {
         if constant_result(&filter) == Some(true) {
             return Err(DropRuleError::MatchesAll);
         }
-        Question::compile(&filter)?;
+        CompiledFilter::compile(&filter)?;
         Ok(DropRule { signal, filter })
     }
 }
@@ -100,15 +100,15 @@ pub(crate) struct TenantRules<'a> {
     tag_key: &'a RandomState,
 }
 
-/// A request in protobuf with its survey.
-pub(crate) struct SurveyedRequest {
+/// A request in protobuf with its validation.
+pub(crate) struct ValidatedRequest {
     /// The format in which it came.
     pub(crate) format: Format,
     pub(crate) coding: Coding,
     /// The body as it goes into the entry.
     pub(crate) raw: Vec<Bytes>,
     pub(crate) message: Bytes,
-    pub(crate) survey: Survey,
+    pub(crate) validation: Validation,
 }
 
 /// What the rules did to a request.
@@ -156,9 +156,9 @@ impl Ingest {
     }
 
     /// An error of JSON quotes the name of a field.
-    pub(crate) fn mask_error(&self, error: WireError) -> WireError {
+    pub(crate) fn mask_error(&self, error: CodecError) -> CodecError {
         match error {
-            WireError::Json { at, field, problem } => WireError::Json { at, field: self.mask_text(field), problem },
+            CodecError::Json { at, field, problem } => CodecError::Json { at, field: self.mask_text(field), problem },
             other => other,
         }
     }
@@ -169,13 +169,13 @@ impl TenantRules<'_> {
     /// afterwards.
     pub(crate) fn apply(
         &self,
-        request: SurveyedRequest,
+        request: ValidatedRequest,
         received_at: Timestamp,
         reservation: &mut Reservation,
-    ) -> Result<(SurveyedRequest, Applied), IngestError> {
-        let SurveyedRequest { format, coding, raw, message, survey } = request;
-        let mut ordinals: Vec<u32> = survey.rejected.iter().map(|rejection| rejection.ordinal).collect();
-        let dropped = self.find_dropped(&message, &survey, received_at, &mut ordinals, reservation)?;
+    ) -> Result<(ValidatedRequest, Applied), IngestError> {
+        let ValidatedRequest { format, coding, raw, message, validation } = request;
+        let mut ordinals: Vec<u32> = validation.rejected.iter().map(|rejection| rejection.ordinal).collect();
+        let dropped = self.find_dropped(&message, &validation, received_at, &mut ordinals, reservation)?;
         let (format, form) = match format {
             Format::Protobuf | Format::Json => (Format::Protobuf, RequestForm::Otlp(self.ingest.signal())),
             Format::RemoteWrite | Format::RemoteWrite2 => (Format::RemoteWrite, RequestForm::RemoteWrite),
@@ -189,13 +189,13 @@ impl TenantRules<'_> {
 
         // The verdict is that on the request as it came, although markers may make a record longer.
         let limits = RecordLimits { record_bytes_max: u64::MAX, ..crate::writer::replay_limits(self.ingest.signal()) };
-        let masked_survey = match form {
-            RequestForm::Otlp(_) => codecs::otlp::records::survey(&message, &limits, received_at)?,
-            RequestForm::RemoteWrite => codecs::remote_write::survey(&message, &limits)?,
+        let masked_validation = match form {
+            RequestForm::Otlp(_) => codecs::otlp::records::validate(&message, &limits, received_at)?,
+            RequestForm::RemoteWrite => codecs::remote_write::validate(&message, &limits)?,
         };
         assert_eq!(
-            masked_survey.received as usize + ordinals.len(),
-            survey.received as usize,
+            masked_validation.received as usize + ordinals.len(),
+            validation.received as usize,
             "masking keeps each other record"
         );
         if coding != Coding::Identity {
@@ -204,22 +204,25 @@ impl TenantRules<'_> {
         let packed = deflate(coding, &message).map(Bytes::from);
         let held = masked_bytes + packed.as_ref().map_or(0, |packed| packed.len() as u64);
         reservation.shrink_to(held);
-        self.ingest.grow(reservation, held + masked_survey.head_bytes)?;
+        self.ingest.grow(reservation, held + masked_validation.head_bytes)?;
 
         let mut rejected = BTreeMap::new();
-        survey.rejected.iter().for_each(|rejection| *rejected.entry(rejection.reason).or_default() += 1);
+        validation.rejected.iter().for_each(|rejection| *rejected.entry(rejection.reason).or_default() += 1);
         let left_out = LeftOut { rejected, dropped: dropped.iter().sum() };
         let dropped = dropped.into_iter().map(u64::from);
         let counts = RuleCounts { masked: by_name(&self.masks, counts), dropped: by_name(&self.drops, dropped) };
         let raw = vec![packed.unwrap_or_else(|| message.clone())];
-        Ok((SurveyedRequest { format, coding, raw, message, survey: masked_survey }, Applied { left_out, counts }))
+        Ok((
+            ValidatedRequest { format, coding, raw, message, validation: masked_validation },
+            Applied { left_out, counts },
+        ))
     }
 
     /// Adds the ordinals of dropped records to those of the rejected ones. Returns how many each rule dropped.
     fn find_dropped(
         &self,
         message: &[u8],
-        survey: &Survey,
+        validation: &Validation,
         received_at: Timestamp,
         ordinals: &mut Vec<u32>,
         reservation: &mut Reservation,
@@ -227,23 +230,23 @@ impl TenantRules<'_> {
         let Some(first) = self.drops.first() else { return Ok(Vec::new()) };
         let (signal, budget, held) = (first.rule.signal, self.ingest.budget(), reservation.bytes());
         // The decoded columns and their batches exist side by side for a moment.
-        self.ingest.grow(reservation, held + 2 * survey.head_bytes)?;
+        self.ingest.grow(reservation, held + 2 * validation.head_bytes)?;
         let mut decoded = codecs::otlp::records::decode(signal, message, ordinals)?;
-        self.ingest.complete(&mut decoded, self.tenant, received_at, survey.head_bytes);
-        let kept = crate::writer::kept_ordinals(survey.received - rejected_count(survey), ordinals);
+        self.ingest.complete(&mut decoded, self.tenant, received_at, validation.head_bytes);
+        let kept = crate::writer::kept_ordinals(validation.received - rejected_count(validation), ordinals);
         let batches = record_store::batches_of(signal, decoded, received_at);
         let guard = QueryGuard::new(self.ingest.log().clock.clone(), Duration::MAX, Arc::default(), budget.clone());
         let compile =
-            |drop: &&NamedRule<DropRule>| Question::compile(&drop.rule.filter).expect("it was compiled before");
-        let questions: Vec<Question> = self.drops.iter().map(compile).collect();
-        let mut counts = vec![0; questions.len()];
+            |drop: &&NamedRule<DropRule>| CompiledFilter::compile(&drop.rule.filter).expect("it was compiled before");
+        let queries: Vec<CompiledFilter> = self.drops.iter().map(compile).collect();
+        let mut counts = vec![0; queries.len()];
         for batch in &batches {
             for start in (0..batch.len()).step_by(SLICE_RECORDS) {
                 let rows = start..batch.len().min(start + SLICE_RECORDS);
-                let (sequences, mut open) = (&batch.sequences()[rows.clone()], Mask::first(rows.len()));
+                let (sequences, mut open) = (&batch.sequences()[rows.clone()], RowBitmap::first(rows.len()));
                 let slice = Slice::new(RecordColumns::of(batch), rows);
-                for (question, count) in questions.iter().zip(&mut counts) {
-                    let found = question.matches(slice, open, &guard);
+                for (compiled, count) in queries.iter().zip(&mut counts) {
+                    let found = compiled.matches(slice, open, &guard);
                     let found = found.map_err(|_| IngestError::Memory { limit_bytes: budget.limit_bytes() })?;
                     open = open.retain(|row| !found.has(row));
                     for row in found.rows() {
@@ -279,7 +282,7 @@ impl TenantRules<'_> {
             let bytes_max = usize::try_from(bytes).expect("requests are limited");
             match mask_request(message, &MaskJob { form, rules: &rules, left_out, bytes_max, tagger }) {
                 Ok(masked) => return Ok(masked),
-                Err(MaskError::Malformed(malformed)) => return Err(WireError::from(malformed).into()),
+                Err(MaskError::Malformed(malformed)) => return Err(CodecError::from(malformed).into()),
                 Err(MaskError::TooLong) if bytes == limit_bytes => {
                     return Err(IngestError::TooLargeMasked { limit_bytes });
                 }
@@ -306,8 +309,8 @@ fn constant_result(filter: &Filter) -> Option<bool> {
     }
 }
 
-fn rejected_count(survey: &Survey) -> u32 {
-    u32::try_from(survey.rejected.len()).unwrap_or(u32::MAX)
+fn rejected_count(validation: &Validation) -> u32 {
+    u32::try_from(validation.rejected.len()).unwrap_or(u32::MAX)
 }
 
 fn by_name<R>(rules: &[&NamedRule<R>], counts: impl IntoIterator<Item = u64>) -> BTreeMap<Arc<str>, u64> {

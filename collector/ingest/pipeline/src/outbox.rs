@@ -10,7 +10,7 @@
 use crate::entry::{IngestEntry, entry_kind};
 use crate::limits::{BUCKET_WAIT, BUCKET_WAITERS_MAX, OUTBOX_BYTES_MAX, OUTBOX_SHARE_OF_BUDGET};
 use crate::telemetry_log::TelemetryLog;
-use basics::{MemoryBudget, Reservation, TenantId, Timestamp, carry_on};
+use basics::{MemoryBudget, Reservation, TenantId, Timestamp, ignore_error};
 use bytes::Bytes;
 use model::Telemetry;
 use parking_lot::{Mutex, MutexGuard};
@@ -175,10 +175,10 @@ impl Outbox {
         let (answered, waiting): (VecDeque<_>, _) = queues.waiters.drain(..).partition(|waiter| waiter.0 < next);
         queues.waiters = waiting;
         drop(queues);
-        answered.into_iter().for_each(|(_, _, answer)| answer(true));
+        answered.into_iter().for_each(|(_, _, response)| response(true));
         let released = self.released();
         if before < released && (next >= released || !self.log.wal.is_same_segment(Position(before), Position(next))) {
-            carry_on(self.log.trim(), "the next seal trims again, and reports the error");
+            ignore_error(self.log.trim(), "the next seal trims again, and reports the error");
         }
     }
 
@@ -189,7 +189,7 @@ impl Outbox {
         let expired: Vec<_> = queues.waiters.drain(..count).collect();
         queues.is_stalled |= count > 0;
         drop(queues);
-        expired.into_iter().for_each(|(_, _, answer)| answer(false));
+        expired.into_iter().for_each(|(_, _, response)| response(false));
     }
 
     /// True while requests are refused because senders have waited in vain.
@@ -204,7 +204,7 @@ impl Outbox {
         queues.is_closed = true;
         let waiters = std::mem::take(&mut queues.waiters);
         drop(queues);
-        waiters.into_iter().for_each(|(_, _, answer)| answer(false));
+        waiters.into_iter().for_each(|(_, _, response)| response(false));
     }
 }
 
@@ -266,15 +266,15 @@ impl OutboxState {
 
 impl TelemetryLog {
     /// Calls `answer` once the entry at `position` may be acknowledged, or with false when it may not.
-    pub(crate) fn when_safe(&self, tenant: TenantId, position: u64, answer: impl FnOnce(bool) + Send + 'static) {
-        let Some(outbox) = self.outbox.get().filter(|outbox| outbox.makes_wait(tenant)) else { return answer(true) };
+    pub(crate) fn when_safe(&self, tenant: TenantId, position: u64, response: impl FnOnce(bool) + Send + 'static) {
+        let Some(outbox) = self.outbox.get().filter(|outbox| outbox.makes_wait(tenant)) else { return response(true) };
         let mut queues = outbox.lock();
         let is_published = position < queues.published;
         if is_published || queues.is_closed || queues.waiters.len() >= BUCKET_WAITERS_MAX {
             drop(queues);
-            return answer(is_published);
+            return response(is_published);
         }
-        queues.waiters.push_back((position, self.clock.monotonic() + BUCKET_WAIT, Box::new(answer)));
+        queues.waiters.push_back((position, self.clock.monotonic() + BUCKET_WAIT, Box::new(response)));
         drop(queues);
         (outbox.wake)();
     }

@@ -1,4 +1,4 @@
-//! Remembers recent requests by their bytes. A sender that retries because an answer was lost gets the original answer,
+//! Remembers recent requests by their bytes. A sender that retries because a response was lost gets the original answer,
 //! and nothing is stored twice.
 //!
 //! Always true:
@@ -39,7 +39,7 @@ use xxhash_rust::xxh3::{Xxh3, xxh3_128_with_seed};
 /// Requests forgotten per call: few enough to keep the call short, and more than arrive between calls.
 const FORGOTTEN_AT_ONCE: usize = 8;
 
-/// The callback for the answer to a request.
+/// The callback for the response to a request.
 pub(crate) type Done = Box<dyn FnOnce(Result<Receipt, IngestError>) + Send>;
 
 /// Identifies a request by its tenant, its signal and its bytes.
@@ -109,7 +109,7 @@ pub(crate) enum RetryStatus {
     First { done: Done, is_doubtful: bool },
     /// It is a retry, and this was the original answer. `position` is that of the original, or 0 if a peer has published it.
     Answered { done: Done, receipt: Receipt, position: u64 },
-    /// The original is being written; `done` will be called with its answer.
+    /// The original is being written; `done` will be called with its response.
     Waits,
     /// The original is being written, and too many retries are already waiting.
     Crowded { done: Done },
@@ -172,7 +172,7 @@ impl Retries {
         state.begun.remove(&key).unwrap_or_default()
     }
 
-    /// Replaces the answer to a request that is remembered.
+    /// Replaces the response to a request that is remembered.
     pub(crate) fn amend(&self, key: RequestKey, receipt: &Receipt) {
         let own = &mut self.lock().own;
         let Some(known) = own.known.get(&key).cloned() else { return };

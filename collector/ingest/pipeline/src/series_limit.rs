@@ -14,7 +14,7 @@ use crate::limits::{MESSAGE_BYTES_MAX, NEW_SERIES_BYTES, NEW_SERIES_BYTES_PER_OT
 use crate::store_queue::Pending;
 use basics::ErrorClass;
 use codecs::remote_write::WrittenCounts;
-use live_series::FleetMetrics;
+use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::Telemetry;
 use std::sync::Arc;
@@ -64,7 +64,7 @@ impl SeriesVerdict {
 
 /// The room that the stores have for new series, and what admitted requests may take of it.
 pub(crate) struct SeriesRoom {
-    fleet: Arc<FleetMetrics>,
+    fleet: Arc<LiveSeries>,
     history: Arc<MetricStore>,
     claimed_series: AtomicU64,
     claimed_bytes: AtomicU64,
@@ -82,7 +82,7 @@ pub(crate) struct SeriesClaim {
 }
 
 impl SeriesRoom {
-    pub(crate) fn new(fleet: Arc<FleetMetrics>, history: Arc<MetricStore>) -> SeriesRoom {
+    pub(crate) fn new(fleet: Arc<LiveSeries>, history: Arc<MetricStore>) -> SeriesRoom {
         SeriesRoom { fleet, history, claimed_series: AtomicU64::new(0), claimed_bytes: AtomicU64::new(0) }
     }
 

@@ -12,7 +12,7 @@ use crate::series_limit::{SeriesClaim, SeriesVerdict};
 use basics::{Reservation, TenantId, Timestamp};
 use bytes::Bytes;
 use model::Telemetry;
-use parking_lot::{Condvar, Mutex, MutexGuard};
+use parking_lot::{Condvar, Mutex};
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -157,7 +157,7 @@ impl StoreQueue {
     }
 }
 
-/// At least one request, and more while their bodies stay under the step's ceiling.
+/// At least one request, and more while their bodies stay under the step's limit.
 fn take_step(pending: &mut VecDeque<Pending>) -> Vec<Pending> {
     let mut bytes = 0u64;
     let count = pending

@@ -264,9 +264,9 @@ impl Reply {
     /// The one answer.
     #[track_caller]
     pub(crate) fn take(&self) -> Result<Receipt, IngestError> {
-        let mut answers = self.0.lock().unwrap();
-        assert_eq!(answers.len(), 1, "exactly one answer");
-        answers.pop().unwrap()
+        let mut responses = self.0.lock().unwrap();
+        assert_eq!(responses.len(), 1, "exactly one answer");
+        responses.pop().unwrap()
     }
 
     #[track_caller]

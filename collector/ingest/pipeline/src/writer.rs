@@ -12,7 +12,7 @@ use crate::admission::Ingest;
 use crate::entry::{IngestEntry, SeriesNote, signal_of};
 use crate::ledger::{DropReason, Ledger};
 use crate::limits::{
-    ATTRIBUTES_MAX, DEPTH_MAX, OVERDRAFT_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, REPLAY_READ_PATIENCE,
+    ATTRIBUTES_MAX, DEPTH_MAX, OVERDRAFT_SHARE_OF_BUDGET, RECORD_BYTES_MAX, RECORDS_MAX, REPLAY_READ_TIMEOUT,
     WRITER_STEP_BYTES,
 };
 use crate::retries::{KnownRequest, RequestKey};
@@ -23,7 +23,7 @@ use crate::written_series::{DroppedPoints, WrittenSeriesCache};
 use basics::{ErrorClass, MemoryBudget, Reservation, TenantId, Timestamp, contain_panic, error_chain};
 use codecs::otlp::records::RecordLimits;
 use counter::RecordCounter;
-use live_series::FleetMetrics;
+use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
 use record_store::{NewRecords, RecordStore};
@@ -34,7 +34,7 @@ use std::time::Duration;
 use unpack::{message_of, pending_of, plain_of};
 use wal::{Position, ReadEntry, WalError};
 
-/// How often a replay that waits for memory tries again. Only searches wait for the replay, and their answers say so.
+/// How often a replay that waits for memory tries again. Only searches wait for the replay, and their responses say so.
 const MEMORY_PAUSE: Duration = Duration::from_millis(100);
 /// The pause before a replay retries a failed read.
 const READ_PAUSE: Duration = Duration::from_millis(100);
@@ -59,7 +59,7 @@ enum Destination {
     /// Log records or spans.
     Records(Arc<RecordStore>),
     /// The newest values, and the history of all that were sent.
-    Metrics { fleet: Arc<FleetMetrics>, history: Arc<MetricStore>, written: WrittenSeriesCache },
+    Metrics { fleet: Arc<LiveSeries>, history: Arc<MetricStore>, written: WrittenSeriesCache },
 }
 
 /// Whether a request is new or replayed.
@@ -99,7 +99,7 @@ impl StoreWriter {
     pub fn with_metrics(
         mut self,
         ingest: Arc<Ingest>,
-        fleet: Arc<FleetMetrics>,
+        fleet: Arc<LiveSeries>,
         history: Arc<MetricStore>,
     ) -> StoreWriter {
         let destination = Destination::Metrics { fleet, history, written: WrittenSeriesCache::default() };
@@ -108,7 +108,7 @@ impl StoreWriter {
     }
 
     /// Counts spans and log records as series, in the stores that [`StoreWriter::with_metrics`] got.
-    pub fn with_counts(self, fleet: Arc<FleetMetrics>, history: Arc<MetricStore>) -> StoreWriter {
+    pub fn with_counts(self, fleet: Arc<LiveSeries>, history: Arc<MetricStore>) -> StoreWriter {
         StoreWriter { counter: Some(RecordCounter { fleet, history }), ..self }
     }
 
@@ -154,7 +154,7 @@ impl StoreWriter {
                             failing_since = Some(now);
                             tracing::warn!(error = %error_chain(&error), "the log cannot be read; trying again");
                         }
-                        Some(since) if now - since >= REPLAY_READ_PATIENCE => return Err(error),
+                        Some(since) if now - since >= REPLAY_READ_TIMEOUT => return Err(error),
                         Some(_) => {}
                     }
                     if self.log.queue.pause(READ_PAUSE) {
@@ -201,7 +201,7 @@ impl StoreWriter {
     /// Stores requests that were taken from the queue, and answers the senders that wait for that.
     pub(crate) fn store_queued(&self, mut requests: Vec<Pending>) {
         let answer_of = |pending: &mut Pending| Some((pending.position, pending.answer.take()?));
-        let answers: Vec<_> = requests.iter_mut().filter_map(answer_of).collect();
+        let responses: Vec<_> = requests.iter_mut().filter_map(answer_of).collect();
         let is_behind_replay = requests.iter().flat_map(|pending| &pending.claim).any(|claim| claim.is_behind_replay);
         let mut spill = if is_behind_replay { self.routes.iter().find_map(SignalRoute::spill) } else { None };
         let step = WriteStep { requests, handled: Vec::new() };
@@ -211,10 +211,10 @@ impl StoreWriter {
         }
         self.log.queue.note_stored();
         let metrics = self.routes.iter().find(|route| route.ingest.signal() == Telemetry::Metrics);
-        for (position, answer) in answers {
+        for (position, response) in responses {
             match verdicts.remove(&position).zip(metrics) {
-                Some((verdict, metrics)) => metrics.ingest.append_verdict(verdict, answer),
-                None => answer(None),
+                Some((verdict, metrics)) => metrics.ingest.append_verdict(verdict, response),
+                None => response(None),
             }
         }
     }
@@ -612,7 +612,7 @@ impl ReplayMemory<'_> {
 #[derive(Debug, thiserror::Error)]
 enum DecodeError {
     #[error(transparent)]
-    Wire(#[from] codecs::WireError),
+    Wire(#[from] codecs::CodecError),
     #[error("{found} records are to be stored where {acknowledged} were acknowledged")]
     Count { found: usize, acknowledged: u32 },
 }

@@ -8,7 +8,7 @@ use crate::limits::{
 };
 use basics::{ErrorClass, MemoryBudget, Reservation};
 use bytes::{Bytes, BytesMut};
-use codecs::WireError;
+use codecs::CodecError;
 use codecs::inflate::{Coding, InflateStep, Inflater, snappy_bytes, unsnap};
 use http_body::{Body, Frame, SizeHint};
 use service::server::{BodyLimits, CollectError, Pieces, collect, next_data};
@@ -55,7 +55,7 @@ pub(crate) enum BodyError {
     #[error("{0}")]
     Malformed(&'static str),
     #[error(transparent)]
-    Wire(#[from] WireError),
+    Wire(#[from] CodecError),
 }
 
 impl BodyError {
@@ -278,7 +278,7 @@ enum InflatePause {
 
 impl Inflating<'_> {
     /// Decompresses until there is a reason to pause. The memory that a step may need is reserved before the step.
-    fn run(&mut self, reservation: &mut Reservation) -> Result<InflatePause, WireError> {
+    fn run(&mut self, reservation: &mut Reservation) -> Result<InflatePause, CodecError> {
         let was_long = self.is_long();
         loop {
             let wanted_bytes = self.raw.len() as u64 + self.plain.bytes_after_step();
@@ -313,7 +313,7 @@ impl Inflating<'_> {
 }
 
 /// Returns the decompressed length of a body without keeping the output.
-fn measure(raw: &[u8], coding: Coding, bytes_max: u64) -> Result<usize, WireError> {
+fn measure(raw: &[u8], coding: Coding, bytes_max: u64) -> Result<usize, CodecError> {
     let mut inflater = Inflater::new(coding, bytes_max);
     let mut scratch = Vec::with_capacity(STEP_BYTES);
     let mut input = raw;

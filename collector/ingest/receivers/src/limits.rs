@@ -16,7 +16,7 @@ pub(crate) const PIECE_BYTES: usize = 1024 * 1024;
 pub(crate) const SWELLING_MAX: usize = 64;
 /// See [`SWELLING_MAX`].
 pub(crate) const SWELLING_BYTES: usize = 256 * 1024;
-/// Bodies beyond this, compressed or decompressed, are inflated and surveyed off the event loop: they take over half a
+/// Bodies beyond this, compressed or decompressed, are inflated and validated off the event loop: they take over half a
 /// millisecond.
 pub(crate) const INLINE_BYTES_MAX: usize = 256 * 1024;
 const _: () = assert!(INLINE_BYTES_MAX <= SWELLING_BYTES);

@@ -19,7 +19,7 @@ use http_body_util::{BodyExt, Empty, Full};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use pipeline::{Format, Receipt, RefuseReason, Telemetry};
 use service::Caller;
-use std::fmt::{Display, Write};
+use std::fmt::Display;
 use std::time::Duration;
 
 const LOGS_EXPORT: &str = "/opentelemetry.proto.collector.logs.v1.LogsService/Export";

@@ -1,6 +1,6 @@
 //! OTLP over HTTP: `POST /v1/logs`, `/v1/traces` and `/v1/metrics`, protobuf or JSON.
 //!
-//! Every answer with a status of 400 and above carries a `google.rpc.Status` in the request's own format, JSON when
+//! Every response with a status of 400 and above carries a `google.rpc.Status` in the request's own format, JSON when
 //! the request names none (OTLP specification, "OTLP/HTTP Response").
 
 use crate::body::{self, BodyError, CountedBody};
@@ -195,7 +195,7 @@ fn refusal_reply(shared: &ReceiverState, format: Format, refusal: &ReceiveError)
     failure(status, format, &message, detail)
 }
 
-/// An answer that carries a `google.rpc.Status`.
+/// A response that carries a `google.rpc.Status`.
 fn failure(status: StatusCode, format: Format, message: &str, detail: Option<Detail>) -> Response<ReplyBody> {
     let details = detail.into_iter().collect();
     let rpc_status = Status { code: rpc_code_of(status), message: message.to_owned(), details };

@@ -231,7 +231,7 @@ impl ReceiverState {
     }
 
     /// Waits while the store is behind. The body is read and charged first, because an HTTP/1.1 sender that is answered
-    /// while it is still writing sees a broken connection instead of the answer.
+    /// while it is still writing sees a broken connection instead of the response.
     async fn wait_for_store(&self, signal: Telemetry, tenant: TenantId, bytes: u64) -> Result<(), ReceiveError> {
         let ingest = self.ingest(signal);
         let Some(turn) = ingest.turn_of(tenant, bytes) else { return Ok(()) };
@@ -269,16 +269,16 @@ impl ReceiverState {
             return Err(ReceiveError::NotAllowed);
         }
         let ReservedBody { raw, plain, reservation } = body;
-        let (done, answer) = tokio::sync::oneshot::channel();
+        let (done, response) = tokio::sync::oneshot::channel();
         let bytes = if has_slow_rules { usize::MAX } else { plain.len() };
         let request = IngestRequest { tenant, format, coding, raw, plain, reservation: reservation.out_of_share() };
         crate::body::off_the_loop(bytes, || {
             self.ingest(signal).admit(request, move |verdict| {
-                basics::carry_on(done.send(verdict).map_err(|_| "gone"), "the sender went away; its records stay");
+                basics::ignore_error(done.send(verdict).map_err(|_| "gone"), "the sender went away; its records stay");
             });
         });
         drop(thread);
-        match answer.await {
+        match response.await {
             Ok(verdict) => verdict.map_err(ReceiveError::Ingest),
             Err(_) => Err(ReceiveError::NoAnswer),
         }

@@ -21,7 +21,7 @@ struct RefusalMessage(String);
 #[derive(Clone)]
 struct Reason(&'static str);
 
-/// Marks an answer as a refusal.
+/// Marks a response as a refusal.
 pub(crate) fn with_message(mut reply: Response<ReplyBody>, message: &str) -> Response<ReplyBody> {
     reply.extensions_mut().insert(RefusalMessage(message.to_owned()));
     reply
@@ -113,7 +113,7 @@ impl OtlpReceiver {
         self.note(sender, "wrong_port", message.to_owned());
     }
 
-    /// Notes the request when its answer is a refusal.
+    /// Notes the request when its response is a refusal.
     pub(crate) fn note_refused(&self, sender: Sender, reply: &mut Response<ReplyBody>) {
         let reason = reply.extensions_mut().remove::<Reason>();
         let Some(RefusalMessage(message)) = reply.extensions_mut().remove::<RefusalMessage>() else { return };

@@ -30,7 +30,7 @@ where
 {
     let (format, mut receipt) = (format_of(request.headers()), Receipt::default());
     let mut reply = receive(shared, request, &mut receipt).await;
-    // Senders of 2.0 need these in every answer. Some of 1.0 log false errors when they get them.
+    // Senders of 2.0 need these in every response. Some of 1.0 log false errors when they get them.
     if format == Ok(Format::RemoteWrite2) {
         let (accepted, written) = (receipt.received.saturating_sub(receipt.rejected), receipt.written);
         for (name, count) in [
@@ -82,13 +82,13 @@ where
         Ok(receipt) => receipt,
         Err(refusal) => return refused(shared, &refusal),
     };
-    let answer = match receipt.rejected {
+    let response = match receipt.rejected {
         0 => reply(StatusCode::NO_CONTENT, String::new()),
         // The other samples are stored. Senders do not retry after this status, so nothing arrives twice.
         _ => failure(StatusCode::BAD_REQUEST, &receipt.message),
     };
     *written = receipt;
-    answer
+    response
 }
 
 fn header(headers: &HeaderMap, name: HeaderName) -> &str {
@@ -136,7 +136,7 @@ fn refused(shared: &ReceiverState, refusal: &ReceiveError) -> Response<ReplyBody
     with_reason(reply, refusal.reason())
 }
 
-/// Senders print the first line of an answer into their logs.
+/// Senders print the first line of a response into their logs.
 fn failure(status: StatusCode, message: &str) -> Response<ReplyBody> {
     with_message(reply(status, format!("{message}\n")), message)
 }

@@ -149,14 +149,14 @@ async fn a_length_that_is_only_claimed_is_refused_each_time_and_counts_no_bytes(
     let fixture = Fixture::open();
     for _ in 0..3 {
         let claim = [("content-length", "18446744073709551613")];
-        let answer = fixture.json(caller(), &claim, whole("{}")).await;
-        assert_eq!(answer.status, 413);
+        let response = fixture.json(caller(), &claim, whole("{}")).await;
+        assert_eq!(response.status, 413);
     }
     assert_eq!(fixture.refused("too_large"), Refused { requests: 3, bytes: 0 });
     let claim = grpc_claim(u32::MAX);
     for _ in 0..3 {
-        let answer = fixture.grpc(caller(), Frames([Ok(Frame::data(claim.clone()))].into())).await;
-        assert_eq!(answer.header("grpc-status"), "8");
+        let response = fixture.grpc(caller(), Frames([Ok(Frame::data(claim.clone()))].into())).await;
+        assert_eq!(response.header("grpc-status"), "8");
     }
     assert_eq!(fixture.refused("too_large"), Refused { requests: 6, bytes: 3 * 5 }, "as far as they were read");
 }

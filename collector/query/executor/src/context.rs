@@ -29,7 +29,7 @@ pub struct ContextRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct ContextAnswer {
+pub struct ContextResult {
     /// The record; `None` when there is none at the position.
     pub record: Option<Record>,
     /// The records before it, newest first.
@@ -52,8 +52,8 @@ const GROWTH: u32 = 16;
 
 /// Finds the records around a record.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
-pub fn context(snapshot: &Snapshot, request: &ContextRequest, guard: &QueryGuard) -> Result<ContextAnswer, QueryError> {
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn context(snapshot: &Snapshot, request: &ContextRequest, guard: &QueryGuard) -> Result<ContextResult, QueryError> {
     let position = request.position;
     let found = SearchRequest {
         filter: Filter::All,
@@ -63,22 +63,22 @@ pub fn context(snapshot: &Snapshot, request: &ContextRequest, guard: &QueryGuard
         after_sequence: None,
     };
     let mut found = search(snapshot, &found, guard)?;
-    let mut answer = ContextAnswer { cut_short: found.cut_short, work: found.work, ..ContextAnswer::default() };
+    let mut result = ContextResult { cut_short: found.cut_short, work: found.work, ..ContextResult::default() };
     let record = found.records.pop().filter(|record| record.position == position);
-    let Some(record) = record else { return Ok(answer) };
-    if let Err(stop) = widen(snapshot, request, &record, &mut answer, guard) {
+    let Some(record) = record else { return Ok(result) };
+    if let Err(stop) = widen(snapshot, request, &record, &mut result, guard) {
         let stopped = Some(stop.cut_short()?);
-        answer.cut_short = answer.cut_short.into_iter().chain(stopped).min();
+        result.cut_short = result.cut_short.into_iter().chain(stopped).min();
     }
-    answer.record = Some(record);
-    Ok(answer)
+    result.record = Some(record);
+    Ok(result)
 }
 
 fn widen(
     snapshot: &Snapshot,
     request: &ContextRequest,
     record: &Record,
-    answer: &mut ContextAnswer,
+    result: &mut ContextResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let whole = times_of(snapshot);
@@ -97,17 +97,17 @@ fn widen(
             let rows = ContextCollector::new(vec![hit], sides, request.is_of_stream).read(&scan, &mut held, guard)?;
             Ok((rows, held.settle()))
         });
-        answer.cut_short = answer.cut_short.into_iter().chain(sources.flaw()).min();
-        answer.work = answer.work.and(sources.work());
+        result.cut_short = result.cut_short.into_iter().chain(sources.flaw()).min();
+        result.work = result.work.and(sources.work());
         let (rows, memory) = around?;
         let records = rows.into_iter().filter_map(|row| row.record);
         let (after, not_after): (Vec<Record>, Vec<Record>) =
             records.partition(|found| found.position > record.position);
-        answer.after = after;
-        answer.before = not_after.into_iter().filter(|found| found.position < record.position).collect();
-        answer.memory = Some(memory);
-        let is_back_done = answer.before.len() >= request.before || range.start <= whole.start;
-        let is_forth_done = answer.after.len() >= request.after || range.end >= whole.end;
+        result.after = after;
+        result.before = not_after.into_iter().filter(|found| found.position < record.position).collect();
+        result.memory = Some(memory);
+        let is_back_done = result.before.len() >= request.before || range.start <= whole.start;
+        let is_forth_done = result.after.len() >= request.after || range.end >= whole.end;
         if is_back_done && is_forth_done {
             return Ok(());
         }

@@ -20,7 +20,7 @@ pub struct ExportRequest {
     pub filter: Filter,
     /// When it must have been.
     pub range: TimeRange,
-    /// Only records strictly before this position: `next` of an earlier answer.
+    /// Only records strictly before this position: `next` of an earlier result.
     pub before: Option<RecordPosition>,
     /// The fields that are wanted; `None` for whole records.
     pub columns: Option<Vec<Field>>,
@@ -46,7 +46,7 @@ pub enum ExportEnd {
 
 /// How far an export got.
 #[derive(Debug, Default)]
-pub struct ExportAnswer {
+pub struct ExportResult {
     /// How many records were handed over.
     pub records: u64,
     /// How many records were put to the filter.
@@ -59,13 +59,13 @@ pub struct ExportAnswer {
 
 /// Hands over all records that match. It ends early when `take` breaks, with `next` after the last record that it took.
 ///
-/// A deadline or a memory ceiling cuts it short; cancellation ends it with [`QueryError::Cancelled`].
+/// A deadline or a memory limit cuts it short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn export(
     snapshot: &Snapshot,
     request: &ExportRequest,
     guard: &QueryGuard,
     take: &mut dyn FnMut(ExportRow) -> ControlFlow<ExportEnd>,
-) -> Result<ExportAnswer, QueryError> {
+) -> Result<ExportResult, QueryError> {
     let scan =
         Scan::new(snapshot, &request.filter, Window { before: request.before, ..Window::of(request.range) }, guard)?;
     let mut exporter = Exporter {
@@ -79,7 +79,7 @@ pub fn export(
     let progress = scan.newest_first(&mut exporter, guard);
     let stop = progress.result().and_then(|()| exporter.hand_over(None, guard)).err();
     let newest_left = exporter.pending.peek().map(|found| found.position).max(progress.frontier);
-    Ok(ExportAnswer {
+    Ok(ExportResult {
         records: exporter.records,
         scanned: progress.scanned,
         cut_short: scan.cut_short(stop)?,
@@ -152,7 +152,7 @@ impl Exporter<'_> {
         let columns = RecordColumns::of(&batch);
         let row = match self.columns {
             None => {
-                let bytes = crate::answer::bytes_at_most(&columns, found.row);
+                let bytes = crate::result::bytes_at_most(&columns, found.row);
                 guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX))?;
                 ExportRow::Record(columns.record(found.row))
             }

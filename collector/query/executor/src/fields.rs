@@ -1,6 +1,6 @@
 //! The fields of the matching records: names, types, and how many records have them.
 //!
-//! A limited number of the newest matches is examined; the answer says whether there may be more. Each is read whole,
+//! A limited number of the newest matches is examined; the result says whether there may be more. Each is read whole,
 //! so that a field is counted where a condition on it would find it: an attribute of the record, else of its scope,
 //! else of its resource.
 //!
@@ -30,7 +30,7 @@ pub struct FieldsRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct FieldsAnswer {
+pub struct FieldsResult {
     /// The fields, those that most records have first, and equally frequent ones by their names.
     pub fields: Vec<FieldFacts>,
     /// How many records were looked at.
@@ -86,17 +86,17 @@ fn own_fields(signal: Signal) -> &'static [Field] {
 
 /// Counts the fields of the newest records that match.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
-pub fn fields(snapshot: &Snapshot, request: &FieldsRequest, guard: &QueryGuard) -> Result<FieldsAnswer, QueryError> {
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn fields(snapshot: &Snapshot, request: &FieldsRequest, guard: &QueryGuard) -> Result<FieldsResult, QueryError> {
     let scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
-    let mut answer = FieldsAnswer::default();
+    let mut result = FieldsResult::default();
     let (fields, mut table) = (RecordFields::new()?, Table::default());
-    let stop = count(&scan, request.records_max, &fields, &mut table, &mut answer, guard).err();
-    answer.is_sample |= stop.is_some();
-    answer.cut_short = scan.cut_short(stop)?;
-    answer.work = scan.sources.work();
-    answer.fields = table.into_facts();
-    Ok(answer)
+    let stop = count(&scan, request.records_max, &fields, &mut table, &mut result, guard).err();
+    result.is_sample |= stop.is_some();
+    result.cut_short = scan.cut_short(stop)?;
+    result.work = scan.sources.work();
+    result.fields = table.into_facts();
+    Ok(result)
 }
 
 fn count(
@@ -104,14 +104,14 @@ fn count(
     records_max: usize,
     fields: &RecordFields,
     table: &mut Table,
-    answer: &mut FieldsAnswer,
+    result: &mut FieldsResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let mut newest = Newest::new(records_max);
     let progress = scan.newest_first(&mut newest, guard);
-    answer.scanned = progress.scanned;
+    result.scanned = progress.scanned;
     progress.result()?;
-    answer.is_sample = newest.has_left_out() || progress.is_unfinished;
+    result.is_sample = newest.has_left_out() || progress.is_unfinished;
     let sources = &scan.sources;
     let mut held = Held::new(sources, guard)?;
     let (mut found, _found_memory) = newest.into_sorted(None);
@@ -128,7 +128,7 @@ fn count(
         if sources.is_damaged(first.source, &batch) {
             table.forget_pending();
         } else {
-            answer.records += table.settle_pending();
+            result.records += table.settle_pending();
         }
         counted?;
     }

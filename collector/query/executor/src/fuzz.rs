@@ -1,4 +1,4 @@
-//! Entry points for fuzzers: any query over any stored bytes ends with an answer.
+//! Entry points for fuzzers: any query over any stored bytes ends with a result.
 
 use crate::{HistogramRequest, PatternsRequest, PipelineRequest, QueryError, QueryGuard, SearchRequest};
 use crate::{histogram, patterns, pipeline, search};
@@ -53,8 +53,8 @@ pub fn part(disk: Arc<dyn Disk>, input: &[u8]) {
     let dir = Path::new("store");
     lay_out(&disk, dir, TENANT, FuzzedFiles { records, index }).expect("a disk without faults takes files");
     let store = RecordStore::open(model::Signal::Logs, disk, dir).expect("the manifest is sound");
-    for question in QUESTIONS {
-        ask(&store.snapshot(TENANT), question);
+    for compiled in QUESTIONS {
+        ask(&store.snapshot(TENANT), compiled);
     }
     for part in store.parts().quarantine_damaged() {
         part.expect("a disk without faults takes a commit");
@@ -99,11 +99,11 @@ impl Dataset {
         let range = TimeRange::ALL;
         let limit = self.records.len() + 1;
         let request = SearchRequest { filter: filter.clone(), range, limit, before: None, after_sequence: None };
-        if let Ok(answer) = search(&self.snapshot, &request, &guard()) {
-            assert_eq!(answer.cut_short, None, "{text}");
+        if let Ok(result) = search(&self.snapshot, &request, &guard()) {
+            assert_eq!(result.cut_short, None, "{text}");
             // The reference reads the expressions of its own generator, not all that people write.
             if !has_regex(&filter) {
-                let found = answer.records.iter().map(|record| record.position);
+                let found = result.records.iter().map(|record| record.position);
                 let want = self.records.iter().filter(|record| is_match(&filter, record)).map(|record| record.position);
                 let mut want: Vec<_> = want.collect();
                 want.sort_by_key(|position| std::cmp::Reverse(*position));
@@ -112,7 +112,7 @@ impl Dataset {
         }
         let request = PipelineRequest { filter, pipes, range, rows_max: 1_000, now: NOW };
         match pipeline(&self.snapshot, &request, &guard()) {
-            Ok(answer) => assert_eq!(answer.cut_short, None, "{text}"),
+            Ok(result) => assert_eq!(result.cut_short, None, "{text}"),
             Err(QueryError::Cancelled) => panic!("nobody cancelled {text}"),
             Err(_) => {}
         }
@@ -198,8 +198,8 @@ fn has_regex(filter: &Filter) -> bool {
     }
 }
 
-fn ask(snapshot: &Snapshot, question: &str) {
-    let (filter, pipes) = search_lang::parse_pipeline(question, NOW).expect("the questions are sound");
+fn ask(snapshot: &Snapshot, compiled: &str) {
+    let (filter, pipes) = search_lang::parse_pipeline(compiled, NOW).expect("the questions are sound");
     let range = TimeRange::ALL;
     let request = PipelineRequest { filter: filter.clone(), pipes, range, rows_max: 100, now: NOW };
     pipeline(snapshot, &request, &guard()).expect("a sound question is answered");

@@ -6,7 +6,7 @@ use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window}
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
 use filter::limits::BUCKETS_MAX;
-use filter::{CutShort, QueryError, QueryGuard, Question, Stop};
+use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, Level, Severity, TimeRange, TimeStep};
 use record_store::{RecordColumns, Snapshot};
 
@@ -23,7 +23,7 @@ pub struct HistogramRequest {
 
 /// The counts.
 #[derive(Debug, Default)]
-pub struct HistogramAnswer {
+pub struct HistogramResult {
     /// All buckets that meet the range, oldest first, empty ones included. They begin where their steps do, so the first and
     /// the last may reach out of the range; only what is inside is counted.
     pub buckets: Vec<HistogramBucket>,
@@ -65,21 +65,21 @@ pub fn histogram(
     snapshot: &Snapshot,
     request: &HistogramRequest,
     guard: &QueryGuard,
-) -> Result<HistogramAnswer, QueryError> {
+) -> Result<HistogramResult, QueryError> {
     let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
     let grid = Grid::new(request.range, request.bucket)?;
     let mut total = BucketCounts::new(&grid);
     let mut scanned = 0;
     let from_rollups = take_rollups(&mut scan, &request.filter, &grid, guard).iter().try_for_each(|part| {
-        scanned += total.add_rollup(part, scan.question(), guard)?;
+        scanned += total.add_rollup(part, scan.compiled(), guard)?;
         Ok(())
     });
     let (outputs, progress) = scan.in_any_order(guard, || Ok(BucketCounts::new(&grid)))?;
     scan.sources.close_all();
     outputs.into_iter().for_each(|counts| total.absorb(counts));
-    // An answer without matches has buckets too.
+    // A result without matches has buckets too.
     let allocated = total.allocate(guard);
-    Ok(HistogramAnswer {
+    Ok(HistogramResult {
         scanned: scanned + progress.scanned,
         matched: total.buckets.iter().map(|bucket| bucket.count).sum(),
         cut_short: scan.cut_short(from_rollups.and(progress.result()).and(allocated).err())?,
@@ -89,18 +89,18 @@ pub fn histogram(
     })
 }
 
-impl HistogramAnswer {
-    /// The answer about no records at all.
-    pub fn without_records(request: &HistogramRequest, guard: &QueryGuard) -> Result<HistogramAnswer, QueryError> {
-        let mut answer = HistogramAnswer::default();
+impl HistogramResult {
+    /// The result about no records at all.
+    pub fn without_records(request: &HistogramRequest, guard: &QueryGuard) -> Result<HistogramResult, QueryError> {
+        let mut result = HistogramResult::default();
         match Grid::new(request.range, request.bucket)?.empty_buckets(guard) {
             Ok((buckets, memory)) => {
-                answer.buckets = buckets;
-                answer.memory = Some(memory);
+                result.buckets = buckets;
+                result.memory = Some(memory);
             }
-            Err(stop) => answer.cut_short = Some(stop.cut_short()?),
+            Err(stop) => result.cut_short = Some(stop.cut_short()?),
         }
-        Ok(answer)
+        Ok(result)
     }
 }
 
@@ -134,9 +134,9 @@ impl<'g> BucketCounts<'g> {
     }
 
     /// Adds the matches of a rollup, and returns how many records it covers.
-    fn add_rollup(&mut self, part: &CountedGroups, question: &Question, guard: &QueryGuard) -> Result<u64, Stop> {
+    fn add_rollup(&mut self, part: &CountedGroups, compiled: &CompiledFilter, guard: &QueryGuard) -> Result<u64, Stop> {
         self.allocate(guard)?;
-        let rows = part.matching(question, guard)?;
+        let rows = part.matching(compiled, guard)?;
         let severities = part.columns().severity();
         let mut scanned = 0;
         for slot in part.slots() {

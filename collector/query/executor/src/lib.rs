@@ -6,8 +6,8 @@
 //! Always true:
 //! - answers are exact: [`model::Filter`] defines what matches, and records come in the order of their positions;
 //! - a search ends soon after its deadline, its memory or its caller is gone: every loop checks [`QueryGuard`];
-//! - an incomplete answer says why ([`CutShort`]), and `next` continues where it stopped;
-//! - no text, number or filter makes it panic; what it holds for an answer is charged to the guard's memory.
+//! - an incomplete result says why ([`CutShort`]), and `next` continues where it stopped;
+//! - no text, number or filter makes it panic; what it holds for a result is charged to the guard's memory.
 //!
 //! Not done here: the language (`search-lang`), the columns of a record (`record-store`), the operators of filters
 //! (`filter`), services and findings (`insights`), JSON (`api`).
@@ -15,7 +15,6 @@
 //! Start at [`search`], [`histogram`], [`pipeline`] and [`matching`], for spans at [`traces`]. The pipes are listed in
 //! `pipeline.rs`. LogQL starts at [`lines`].
 
-mod answer;
 mod arrivals;
 mod context;
 mod export;
@@ -29,6 +28,7 @@ mod matching;
 mod newest;
 mod patterns;
 mod pipeline;
+mod result;
 mod rollups;
 mod sample;
 mod scan;
@@ -39,25 +39,25 @@ mod traces;
 mod work;
 
 pub use arrivals::{ArrivalCursor, Sequences};
-pub use context::{ContextAnswer, ContextRequest, context};
-pub use export::{ExportAnswer, ExportEnd, ExportRequest, ExportRow, export};
-pub use fields::{FieldFacts, FieldsAnswer, FieldsRequest, fields};
+pub use context::{ContextRequest, ContextResult, context};
+pub use export::{ExportEnd, ExportRequest, ExportResult, ExportRow, export};
+pub use fields::{FieldFacts, FieldsRequest, FieldsResult, fields};
 pub use filter::{CutShort, Job, QueryError, QueryGuard, SeriesGuard, WorkerPool};
-pub use histogram::{HistogramAnswer, HistogramBucket, HistogramRequest, histogram};
+pub use histogram::{HistogramBucket, HistogramRequest, HistogramResult, histogram};
 pub use limits::SPANSET_SPANS_MAX;
-pub use lines::{CountAnswer, CountRequest, LineSteps, LinesRequest, Windows, count_lines, label_keys, lines};
-pub use matching::{MatchingAnswer, MatchingRequest, matching};
-pub use patterns::{PatternFacts, PatternsAnswer, PatternsRequest, patterns};
+pub use lines::{CountRequest, CountResult, LineSteps, LinesRequest, Windows, count_lines, label_keys, lines};
+pub use matching::{MatchingRequest, MatchingResult, matching};
+pub use patterns::{PatternFacts, PatternsRequest, PatternsResult, patterns};
 pub use pipeline::{
-    Cell, PipelineAnswer, PipelineRecord, PipelineRequest, PipelineRows, SlidingRequest, pipeline, pipeline_with_late,
+    Cell, PipelineRecord, PipelineRequest, PipelineResult, PipelineRows, SlidingRequest, pipeline, pipeline_with_late,
     sliding,
 };
-pub use sample::{SampleAnswer, SampleRequest, sample};
-pub use search::{SearchAnswer, SearchRequest, search};
-pub use tail::{TailAnswer, TailRequest, tail};
+pub use sample::{SampleRequest, SampleResult, sample};
+pub use search::{SearchRequest, SearchResult, search};
+pub use tail::{TailRequest, TailResult, tail};
 pub use traces::{
-    ClockSkew, RootSpan, ServiceShare, SpansetsAnswer, SpansetsRequest, TraceAnswer, TraceSummary, TracesAnswer,
-    TracesOrder, TracesRequest, spansets, trace, traces,
+    ClockSkew, RootSpan, ServiceShare, SpansetsRequest, SpansetsResult, TraceResult, TraceSummary, TracesOrder,
+    TracesRequest, TracesResult, spansets, trace, traces,
 };
 pub use work::Work;
 
@@ -71,7 +71,7 @@ pub mod scanning {
     pub use crate::patterns::{CountedPattern, PatternCell, PatternGrouping, count_patterns};
     pub use crate::sample::scrambled;
     pub use crate::scan::{
-        Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanAnswer, Window, prefetching, scan_all,
+        Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Window, prefetching, scan_all,
     };
     pub use crate::summaries::{SummarizedPiece, SummaryTable, scan_with_summaries};
     pub use crate::traces::of_id;

@@ -1,4 +1,4 @@
-//! Ceilings of a query, and what happens at them.
+//! Limits of a query, and what happens at them.
 
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ pub(crate) const FOUND_PER_RESERVATION: usize = 256;
 /// Memory for sequences is reserved ahead, for this many at a time.
 pub(crate) const SEQUENCES_PER_RESERVATION: usize = 1_024;
 
-/// How often the bytes of an answer's records are charged: the answer is held as records, then as JSON and as text.
-pub(crate) const ANSWER_COPIES: u64 = 3;
+/// How often the bytes of a result's records are charged: the result is held as records, then as JSON and as text.
+pub(crate) const RESPONSE_COPIES: u64 = 3;
 /// Allowance for a record beyond its texts: numeric attributes, their keys, the record itself. Reserved before it is
 /// built; the actual size is charged afterwards.
 pub(crate) const RECORD_ALLOWANCE_BYTES: u64 = 16 * 1_024;
@@ -44,7 +44,7 @@ pub(crate) const PARSED_FIELDS_MAX: usize = 256;
 pub(crate) const PARSED_NAME_BYTES_MAX: usize = 1_024;
 /// Most records whose context is read at once: the newest ones.
 pub(crate) const CONTEXT_HITS_MAX: usize = 100;
-/// How long a pipeline, or a list of traces, may take beyond its deadline to make an answer of what was found in time.
+/// How long a pipeline, or a list of traces, may take beyond its deadline to make a result of what was found in time.
 pub(crate) const PIPES_GRACE: Duration = Duration::from_secs(2);
 /// Most spans of a listed trace that a worker keeps, to find copies and wrong clocks. A longer trace is listed as stored.
 pub(crate) const OUTLINES_MAX: usize = 131_072;

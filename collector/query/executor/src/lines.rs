@@ -3,7 +3,7 @@
 //! `logql` divides a query into a filter, which the scan applies as it does any other, and steps on the entry of each match.
 //! Records are only built for queries that have such steps.
 //!
-//! Always true: a limit applies to the lines that pass every step, and an answer that is cut short has no gaps.
+//! Always true: a limit applies to the lines that pass every step, and a result that is cut short has no gaps.
 //!
 //! Start at [`lines`] and [`count_lines`]; [`label_keys`] prepares their plans.
 
@@ -11,18 +11,18 @@ mod count;
 mod keys;
 mod windows;
 
-pub use count::{CountAnswer, CountRequest, count_lines};
+pub use count::{CountRequest, CountResult, count_lines};
 pub use keys::label_keys;
 pub use windows::Windows;
 
-use crate::answer::bytes_at_most;
-use crate::limits::{ANSWER_COPIES, FORWARD_SHARES};
+use crate::limits::{FORWARD_SHARES, RESPONSE_COPIES};
 use crate::newest::{FoundRecord, Newest};
 use crate::pipeline::touch_position;
+use crate::result::bytes_at_most;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
-use crate::search::{SearchAnswer, materialise};
+use crate::search::{SearchResult, materialise};
 use basics::Timestamp;
-use filter::{QueryError, QueryGuard, RowQuestion, RowValues, Stop};
+use filter::{QueryError, QueryGuard, RowFilter, RowValues, Stop};
 use logql::{Change, Entry, Plan, Step};
 use model::{Field, Record, RecordPosition, TimeRange, Value};
 use record_store::{RecordColumns, Snapshot};
@@ -35,14 +35,14 @@ pub struct LinesRequest<'p> {
     pub plan: &'p Plan,
     /// When it must have been.
     pub range: TimeRange,
-    /// Most records in the answer; at least one.
+    /// Most records in the result; at least one.
     pub limit: usize,
     /// The oldest records instead of the newest.
     pub is_forward: bool,
 }
 
 /// Finds the newest or the oldest records whose entries pass the plan, in that order. `next` and `matched` are not set.
-pub fn lines(snapshot: &Snapshot, request: &LinesRequest<'_>, guard: &QueryGuard) -> Result<SearchAnswer, QueryError> {
+pub fn lines(snapshot: &Snapshot, request: &LinesRequest<'_>, guard: &QueryGuard) -> Result<SearchResult, QueryError> {
     if request.is_forward {
         return oldest_lines(snapshot, request, guard);
     }
@@ -58,7 +58,7 @@ fn oldest_lines(
     snapshot: &Snapshot,
     request: &LinesRequest<'_>,
     guard: &QueryGuard,
-) -> Result<SearchAnswer, QueryError> {
+) -> Result<SearchResult, QueryError> {
     let TimeRange { start, end } = request.range;
     let mut scanned = 0;
     for share in FORWARD_SHARES {
@@ -85,12 +85,12 @@ fn answer_of(
     scanned: u64,
     stop: Option<Stop>,
     guard: &QueryGuard,
-) -> Result<SearchAnswer, QueryError> {
-    let mut answer = SearchAnswer::default();
-    let built = materialise(&scan.sources, found, &mut answer, &guard.later(crate::limits::PIPES_GRACE));
-    answer.cut_short = scan.cut_short(stop.or(built.err()))?;
-    (answer.scanned, answer.work) = (scanned, scan.sources.work());
-    Ok(answer)
+) -> Result<SearchResult, QueryError> {
+    let mut result = SearchResult::default();
+    let built = materialise(&scan.sources, found, &mut result, &guard.later(crate::limits::PIPES_GRACE));
+    result.cut_short = scan.cut_short(stop.or(built.err()))?;
+    (result.scanned, result.work) = (scanned, scan.sources.work());
+    Ok(result)
 }
 
 /// The steps of a plan, compiled. They have caches, so each worker has its own.
@@ -103,7 +103,7 @@ pub struct LineSteps {
 
 #[derive(Debug)]
 enum LineStep {
-    Filter(RowQuestion),
+    Filter(RowFilter),
     Change(Change),
 }
 
@@ -111,7 +111,7 @@ impl LineSteps {
     /// Fails when a filter is too large.
     pub fn new(plan: &Plan) -> Result<LineSteps, QueryError> {
         let steps = plan.steps.iter().map(|step| match step {
-            Step::Filter(filter) => RowQuestion::compile(filter).map(LineStep::Filter),
+            Step::Filter(filter) => RowFilter::compile(filter).map(LineStep::Filter),
             Step::Change(change) => Ok(LineStep::Change(change.clone())),
         });
         Ok(LineSteps { steps: steps.collect::<Result<_, _>>()?, scratch_bytes: 0 })
@@ -122,7 +122,7 @@ impl LineSteps {
         let mut entry = Entry::of(record);
         for step in &self.steps {
             match step {
-                LineStep::Filter(question) if !question.matches(&EntryRow(&entry), guard)? => return Ok(None),
+                LineStep::Filter(compiled) if !compiled.matches(&EntryRow(&entry), guard)? => return Ok(None),
                 LineStep::Filter(_) => {}
                 LineStep::Change(change) => {
                     change.apply(&mut entry, &|work| guard.spend(work))?;
@@ -143,7 +143,7 @@ impl LineSteps {
     ) -> Result<Option<Record>, Stop> {
         let bytes = bytes_at_most(&matches.columns(), row);
         guard.spend(usize::try_from(bytes).unwrap_or(usize::MAX))?;
-        let needed = bytes * ANSWER_COPIES + logql::limits::MADE_BYTES_MAX as u64;
+        let needed = bytes * RESPONSE_COPIES + logql::limits::MADE_BYTES_MAX as u64;
         held.take(needed.saturating_sub(self.scratch_bytes))?;
         self.scratch_bytes = self.scratch_bytes.max(needed);
         Ok(Some(matches.columns().record(row)).filter(|_| !matches.is_damaged()))

@@ -23,7 +23,7 @@ pub struct MatchingRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct MatchingAnswer {
+pub struct MatchingResult {
     /// The sequences of records that match, by collector, in no order.
     pub sequences: BTreeMap<CollectorId, Vec<u64>>,
     /// The oldest and the newest of the times of all that match.
@@ -42,29 +42,29 @@ pub struct MatchingAnswer {
 
 /// Finds all records that match.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`]. Every
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`]. Every
 /// record listed by then does match, but others may too.
 pub fn matching(
     snapshot: &Snapshot,
     request: &MatchingRequest,
     guard: &QueryGuard,
-) -> Result<MatchingAnswer, QueryError> {
+) -> Result<MatchingResult, QueryError> {
     let scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
-    let (answer, stop) = matches_of(&scan, request.records_max, guard)?;
-    Ok(MatchingAnswer { cut_short: scan.cut_short(stop)?, ..answer })
+    let (result, stop) = matches_of(&scan, request.records_max, guard)?;
+    Ok(MatchingResult { cut_short: scan.cut_short(stop)?, ..result })
 }
 
-/// Runs the scan. Returns the answer without `cut_short`, and why the guard ended the scan, if it did.
+/// Runs the scan. Returns the result without `cut_short`, and why the guard ended the scan, if it did.
 pub fn matches_of(
     scan: &Scan,
     records_max: Option<usize>,
     guard: &QueryGuard,
-) -> Result<(MatchingAnswer, Option<Stop>), QueryError> {
+) -> Result<(MatchingResult, Option<Stop>), QueryError> {
     let limit = Limit { records_max, seen: AtomicUsize::new(0) };
-    let make = || Ok(MatchList { limit: &limit, answer: MatchingAnswer::default() });
+    let make = || Ok(MatchList { limit: &limit, answer: MatchingResult::default() });
     let (outputs, progress) = scan.in_any_order(guard, make)?;
-    let answer = outputs.into_iter().reduce(MatchingAnswer::and).unwrap_or_default();
-    Ok((MatchingAnswer { scanned: progress.scanned, has_more: limit.is_exceeded(), ..answer }, progress.stop))
+    let answer = outputs.into_iter().reduce(MatchingResult::and).unwrap_or_default();
+    Ok((MatchingResult { scanned: progress.scanned, has_more: limit.is_exceeded(), ..answer }, progress.stop))
 }
 
 /// How many records all workers together may list.
@@ -88,13 +88,13 @@ impl Limit {
 /// The matches of one worker.
 struct MatchList<'a> {
     limit: &'a Limit,
-    answer: MatchingAnswer,
+    answer: MatchingResult,
 }
 
 impl ParallelAccumulator for MatchList<'_> {
-    type Output = MatchingAnswer;
+    type Output = MatchingResult;
 
-    fn finish(self) -> MatchingAnswer {
+    fn finish(self) -> MatchingResult {
         self.answer
     }
 }
@@ -122,14 +122,14 @@ impl Accumulator for MatchList<'_> {
     }
 }
 
-impl MatchingAnswer {
+impl MatchingResult {
     /// The sequences of one collector's records.
     pub fn sequences_of(&self, collector: CollectorId) -> Vec<u64> {
         self.sequences.get(&collector).cloned().unwrap_or_default()
     }
 
     /// Adds the matches of another worker.
-    fn and(mut self, other: MatchingAnswer) -> MatchingAnswer {
+    fn and(mut self, other: MatchingResult) -> MatchingResult {
         self.matched += other.matched;
         if let Some((oldest, newest)) = other.times {
             self.include_time(oldest);

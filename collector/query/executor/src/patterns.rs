@@ -12,11 +12,11 @@ mod tally;
 pub use counts::{PatternGrouping, count_patterns};
 pub use tally::{CountedPattern, PatternCell};
 
-use crate::answer::AnswerMemory;
 use crate::found_rows::FoundRows;
 use crate::histogram::Grid;
 use crate::limits::{PIPES_GRACE, TREND_BUCKETS_AT_ONCE};
 use crate::newest::FoundRecord;
+use crate::result::ResultMemory;
 use crate::scan::{Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
@@ -35,7 +35,7 @@ pub struct PatternsRequest {
     pub filter: Filter,
     /// The time range, which the trends cover too.
     pub range: TimeRange,
-    /// Most patterns in the answer.
+    /// Most patterns in the result.
     pub count: usize,
     /// The width of the trends' buckets.
     pub bucket: TimeStep,
@@ -45,7 +45,7 @@ pub struct PatternsRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct PatternsAnswer {
+pub struct PatternsResult {
     /// The patterns, the most frequent ones first.
     pub patterns: Vec<PatternFacts>,
     /// When each bucket of the trends begins: where its step does, empty ones included. Empty when the
@@ -82,12 +82,12 @@ pub struct PatternFacts {
 
 /// Finds the patterns of the records that match.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn patterns(
     snapshot: &Snapshot,
     request: &PatternsRequest,
     guard: &QueryGuard,
-) -> Result<PatternsAnswer, QueryError> {
+) -> Result<PatternsResult, QueryError> {
     let grid = Grid::new(request.range, request.bucket)?;
     let bucket_of = |time| grid.index_of(time);
     let by_bucket = PatternGrouping { is_by_service: false, cell_of: &bucket_of, only: None };
@@ -95,11 +95,11 @@ pub fn patterns(
     let grouping = if is_one_pass { by_bucket } else { PatternGrouping { cell_of: &|_| Some(0), ..by_bucket } };
     let mut scan = Scan::new(snapshot, &request.filter, Window::of(request.range), guard)?;
     let (mut shown, mut progress) = counts::count(&mut scan, snapshot.signal(), grouping, guard)?;
-    let mut answer = PatternsAnswer {
+    let mut result = PatternsResult {
         has_more: shown.len() > request.count,
         scanned: progress.scanned,
         matched: progress.matched,
-        ..PatternsAnswer::default()
+        ..PatternsResult::default()
     };
     shown.sort_by_cached_key(|pattern| (Reverse(pattern.count()), pattern.shape.clone()));
     shown.truncate(request.count);
@@ -109,30 +109,30 @@ pub fn patterns(
         size_of::<PatternFacts>() * 2 + pattern.shape.len() * 4 + size_of_val(pattern.cells.as_slice()) * 2
     };
     progress.memory.iter_mut().for_each(|memory| memory.shrink_to(shown.iter().map(bytes).sum::<usize>() as u64));
-    answer.memory.append(&mut progress.memory);
-    answer.patterns = shown.iter().map(facts).collect();
+    result.memory.append(&mut progress.memory);
+    result.patterns = shown.iter().map(facts).collect();
     // What was counted in time gets its examples.
     let later = progress.stop.map(|_| guard.later(PIPES_GRACE));
-    let examples = add_examples(&scan.sources, &shown, &mut answer, later.as_ref().unwrap_or(guard));
+    let examples = add_examples(&scan.sources, &shown, &mut result, later.as_ref().unwrap_or(guard));
     let stop = Stop::first([progress.stop, examples.err()]);
-    (answer.cut_short, answer.work) = (scan.cut_short(stop)?, scan.sources.work());
+    (result.cut_short, result.work) = (scan.cut_short(stop)?, scan.sources.work());
     // Half a trend is a wrong one.
     if stop.is_some() {
-        return Ok(answer);
+        return Ok(result);
     }
     if is_one_pass {
-        add_trends(&shown, &shown, &grid, &mut answer, guard)?;
-        return Ok(answer);
+        add_trends(&shown, &shown, &grid, &mut result, guard)?;
+        return Ok(result);
     }
     let shapes: Vec<&str> = shown.iter().map(|pattern| &*pattern.shape).collect();
     let only_shown = PatternGrouping { only: Some(&shapes), ..by_bucket };
     let counted = count_patterns(snapshot, &request.filter, request.range, only_shown, guard)?;
-    answer.cut_short = answer.cut_short.into_iter().chain(counted.cut_short).min();
-    answer.work = answer.work.and(counted.work);
+    result.cut_short = result.cut_short.into_iter().chain(counted.cut_short).min();
+    result.work = result.work.and(counted.work);
     if !matches!(counted.cut_short, Some(CutShort::Deadline | CutShort::Memory)) {
-        add_trends(&shown, &counted.outputs, &grid, &mut answer, guard)?;
+        add_trends(&shown, &counted.outputs, &grid, &mut result, guard)?;
     }
-    Ok(answer)
+    Ok(result)
 }
 
 fn facts(counted: &CountedPattern) -> PatternFacts {
@@ -144,7 +144,7 @@ fn facts(counted: &CountedPattern) -> PatternFacts {
 fn add_examples(
     sources: &Sources,
     shown: &[CountedPattern],
-    answer: &mut PatternsAnswer,
+    answer: &mut PatternsResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let newest = |pattern: &CountedPattern| {
@@ -156,7 +156,7 @@ fn add_examples(
     let mut rows = FoundRows::new(sources, &found);
     let mut in_order: Vec<(&FoundRecord, &mut PatternFacts)> = found.iter().zip(&mut answer.patterns).collect();
     in_order.sort_unstable_by_key(|(found, _)| found.source);
-    let mut memory = AnswerMemory::new(guard)?;
+    let mut memory = ResultMemory::new(guard)?;
     let result = in_order.into_iter().try_for_each(|(found, pattern)| {
         let (batch, row) = rows.open(found, guard)?;
         rows.close_others();
@@ -178,20 +178,20 @@ fn add_trends(
     shown: &[CountedPattern],
     by_bucket: &[CountedPattern],
     grid: &Grid,
-    answer: &mut PatternsAnswer,
+    result: &mut PatternsResult,
     guard: &QueryGuard,
 ) -> Result<(), QueryError> {
     match guard.reserve((shown.len() as u64 + 1).saturating_mul((grid.count() * size_of::<u64>()) as u64)) {
-        Ok(memory) => answer.memory.push(memory),
+        Ok(memory) => result.memory.push(memory),
         Err(stop) => {
-            answer.cut_short = answer.cut_short.into_iter().chain([stop.cut_short()?]).min();
+            result.cut_short = result.cut_short.into_iter().chain([stop.cut_short()?]).min();
             return Ok(());
         }
     }
-    answer.bucket_starts = grid.starts().collect();
+    result.bucket_starts = grid.starts().collect();
     let by_shape: HashMap<&str, &[PatternCell]> =
         by_bucket.iter().map(|counted| (&*counted.shape, counted.cells.as_slice())).collect();
-    for (pattern, counted) in answer.patterns.iter_mut().zip(shown) {
+    for (pattern, counted) in result.patterns.iter_mut().zip(shown) {
         pattern.trend = vec![0; grid.count()];
         for cell in by_shape.get(&*counted.shape).copied().unwrap_or_default() {
             if let Some(count) = pattern.trend.get_mut(cell.cell) {

@@ -6,7 +6,7 @@
 //!
 //! Always true:
 //! - every figure and every order is exact, however the records are spread over parts;
-//! - memory is charged before it is allocated ([`Held`]). When memory or time runs out, the answer is built from what
+//! - memory is charged before it is allocated ([`Held`]). When memory or time runs out, the result is built from what
 //!   was read by then and says so: the newer part of the records or, with several workers, the newer part of each
 //!   worker's share. If even that does not fit, it has no rows.
 //!
@@ -63,11 +63,11 @@ use step::RowStep;
 pub struct PipelineRequest {
     /// What must match.
     pub filter: Filter,
-    /// The pipes. Without any, the newest records are the answer.
+    /// The pipes. Without any, the newest records are the result.
     pub pipes: Vec<Pipe>,
     /// When it must have been.
     pub range: TimeRange,
-    /// Most rows in the answer.
+    /// Most rows in the result.
     pub rows_max: usize,
     /// The current time, which ends an open range for rates.
     pub now: Timestamp,
@@ -75,7 +75,7 @@ pub struct PipelineRequest {
 
 /// The result of a pipeline.
 #[derive(Debug)]
-pub struct PipelineAnswer {
+pub struct PipelineResult {
     /// The rows, in the order that the pipes gave them.
     pub rows: PipelineRows,
     /// True when there are more rows than were asked for.
@@ -85,7 +85,7 @@ pub struct PipelineAnswer {
     /// How many of these went into the first pipe that looks at more than one row. Where only the newest are wanted,
     /// reading stops when they are there.
     pub matched: u64,
-    /// Why the answer is not whole.
+    /// Why the result is not whole.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -93,7 +93,7 @@ pub struct PipelineAnswer {
     _memory: Option<Reservation>,
 }
 
-/// The rows of an answer.
+/// The rows of a result.
 #[derive(Debug)]
 pub enum PipelineRows {
     /// Whole records.
@@ -134,12 +134,12 @@ struct PipelineState {
 
 /// Runs a pipeline.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn pipeline(
     snapshot: &Snapshot,
     request: &PipelineRequest,
     guard: &QueryGuard,
-) -> Result<PipelineAnswer, QueryError> {
+) -> Result<PipelineResult, QueryError> {
     pipeline_with_late(snapshot, request, None, guard)
 }
 
@@ -149,7 +149,7 @@ pub fn pipeline_with_late(
     request: &PipelineRequest,
     late_after: Option<&ArrivalCursor>,
     guard: &QueryGuard,
-) -> Result<PipelineAnswer, QueryError> {
+) -> Result<PipelineResult, QueryError> {
     let mut plan = Plan::new(request)?;
     let (late_after, stop) = late_after.map(|cursor| cursor.bounds(snapshot, guard)).unwrap_or_default();
     let arrived = Arrived { late_after, ..Arrived::default() };
@@ -178,7 +178,7 @@ pub fn pipeline_with_late(
         }
         memory = Some(held.settle());
     }
-    Ok(PipelineAnswer {
+    Ok(PipelineResult {
         has_more: state.has_more,
         rows: rows_of(state),
         scanned: progress.scanned,
@@ -351,7 +351,7 @@ impl Run<'_> {
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
         for (number, pipe) in rest.iter().enumerate().skip(1) {
-            guard.look()?;
+            guard.check()?;
             // Pipes were checked before anything was read.
             let groups = groups_of(pipe, self.rate_range).ok().flatten();
             if let Some(mut groups) = groups {
@@ -390,7 +390,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// The columns that the answer would have had.
+    /// The columns that the result would have had.
     fn columns_of_rest(&self, rest: &[Pipe], state: &mut PipelineState) {
         for pipe in rest {
             if let Ok(Some(step)) = RowStep::new(pipe) {
@@ -447,7 +447,7 @@ impl PipelineState {
     }
 }
 
-/// The answer's form of the rows.
+/// The result's form of the rows.
 fn rows_of(state: PipelineState) -> PipelineRows {
     let Some(columns) = state.columns else {
         let rows = state.rows.into_iter().filter_map(|row| {

@@ -11,7 +11,7 @@ use crate::scan::Scan;
 use basics::Reservation;
 use engine::{Batch, KeyPlace, Part, Rollup, RollupPiece};
 use filter::limits::SLICE_RECORDS;
-use filter::{Mask, QueryGuard, Question, Slice, Stop};
+use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
 use model::{Field, RecordField, TimeRange};
 use record_store::RecordColumns;
 use std::sync::Arc;
@@ -33,7 +33,7 @@ pub(crate) struct CountedSlot<'a> {
     counts: &'a [(u32, u32)],
 }
 
-/// Rows of a rollup that match a question.
+/// Rows of a rollup that match a query.
 #[derive(Debug)]
 pub(crate) struct MatchingRows(Vec<bool>);
 
@@ -51,7 +51,7 @@ pub(crate) fn take(
     let mut taken = Vec::new();
     scan.sources.take_groups(|part, groups| {
         // The scan of the remaining records will report the stop.
-        if guard.look().is_err() {
+        if guard.check().is_err() {
             return Vec::new();
         }
         let Some(rollup) = rollup_of(part, fields) else { return Vec::new() };
@@ -134,17 +134,17 @@ impl CountedGroups {
     }
 
     /// Applies the filter to each row.
-    pub(crate) fn matching(&self, question: &Question, guard: &QueryGuard) -> Result<MatchingRows, Stop> {
-        matching_rows(self.rollup().batch(), question, guard).map(MatchingRows)
+    pub(crate) fn matching(&self, compiled: &CompiledFilter, guard: &QueryGuard) -> Result<MatchingRows, Stop> {
+        matching_rows(self.rollup().batch(), compiled, guard).map(MatchingRows)
     }
 }
 
 /// Whether each row of a rollup or a summary matches.
-pub(crate) fn matching_rows(rows: &Batch, question: &Question, guard: &QueryGuard) -> Result<Vec<bool>, Stop> {
+pub(crate) fn matching_rows(rows: &Batch, compiled: &CompiledFilter, guard: &QueryGuard) -> Result<Vec<bool>, Stop> {
     let mut matching = vec![false; rows.len()];
     for start in (0..rows.len()).step_by(SLICE_RECORDS) {
         let slice = Slice::new(RecordColumns::of(rows), start..rows.len().min(start + SLICE_RECORDS));
-        let found = question.matches(slice, Mask::first(slice.rows().len()), guard)?;
+        let found = compiled.matches(slice, RowBitmap::first(slice.rows().len()), guard)?;
         found.for_each_row(|row| matching[start + row] = true);
     }
     Ok(matching)

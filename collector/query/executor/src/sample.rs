@@ -5,11 +5,11 @@
 //!
 //! Start at [`sample`].
 
-use crate::answer::AnswerMemory;
 use crate::found_rows::FoundRows;
 use crate::limits::PIPES_GRACE;
 use crate::newest::FoundRecord;
 use crate::pipeline::touch_position;
+use crate::result::ResultMemory;
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window};
 use crate::work::Work;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
@@ -30,7 +30,7 @@ pub struct SampleRequest<'a> {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct SampleAnswer {
+pub struct SampleResult {
     /// How many records match.
     pub matched: u64,
     /// How many records were put to the filter.
@@ -47,7 +47,7 @@ pub fn sample(
     request: SampleRequest<'_>,
     guard: &QueryGuard,
     each: &mut dyn FnMut(&Record, &QueryGuard) -> Result<(), Stop>,
-) -> Result<SampleAnswer, QueryError> {
+) -> Result<SampleResult, QueryError> {
     let scan = Scan::new(snapshot, request.filter, Window::of(request.range), guard)?;
     let mut ids: Vec<CollectorId> = snapshot.collectors().iter().map(|view| view.id).collect();
     ids.sort_unstable();
@@ -63,7 +63,7 @@ pub fn sample(
 
     let guard = &guard.later(PIPES_GRACE);
     let mut rows = FoundRows::new(&scan.sources, &found);
-    let read = AnswerMemory::new(guard).and_then(|mut memory| {
+    let read = ResultMemory::new(guard).and_then(|mut memory| {
         found.iter().try_for_each(|found| {
             let (batch, row) = rows.open(found, guard)?;
             rows.close_others();
@@ -74,7 +74,7 @@ pub fn sample(
         })
     });
     let cut_short = scan.cut_short(Stop::first([progress.stop, read.err()]))?;
-    Ok(SampleAnswer { matched: progress.matched, scanned: progress.scanned, cut_short, work: scan.sources.work() })
+    Ok(SampleResult { matched: progress.matched, scanned: progress.scanned, cut_short, work: scan.sources.work() })
 }
 
 /// A number that looks random, and is different for each input: the finaliser of SplitMix64.

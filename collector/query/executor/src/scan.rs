@@ -1,6 +1,6 @@
 //! The one loop that reads records, and the one place that divides it among workers.
 //!
-//! A question supplies a filter, a [`Window`] and an [`Accumulator`]. The scan prunes parts and row groups, leaves out
+//! A query supplies a filter, a [`Window`] and an [`Accumulator`]. The scan prunes parts and row groups, leaves out
 //! deleted records, checks the guard, accounts for memory and handles damage. It reads in one of two orders:
 //! - [`Scan::newest_first`] runs on the caller's thread and stops at the accumulator's floor;
 //! - [`Scan::in_any_order`] runs on as many workers as are free, each with its own accumulator.
@@ -27,7 +27,7 @@ pub(crate) use sources::{Picked, Sources};
 
 use crate::work::Work;
 use basics::Reservation;
-use filter::{CutShort, QueryError, QueryGuard, Question, SharedVerdicts, Stop};
+use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, SharedVerdicts, Stop};
 use model::{Filter, RecordPosition, Signal, TimeRange};
 use plan::ReadPlan;
 use record_store::Snapshot;
@@ -37,7 +37,7 @@ use record_store::Snapshot;
 pub struct Scan {
     /// A compiled filter has caches, so each worker compiles its own.
     filter: Filter,
-    question: Question,
+    compiled: CompiledFilter,
     window: Window,
     is_replaying: bool,
     /// Source numbers are the same for all workers, so any match can be read from here after the scan.
@@ -63,7 +63,7 @@ pub struct Progress {
 
 /// The result of [`scan_all`].
 #[derive(Debug)]
-pub struct ScanAnswer<T> {
+pub struct ScanResult<T> {
     /// One for each worker.
     pub outputs: Vec<T>,
     /// How many records were tested against the filter.
@@ -76,17 +76,17 @@ pub struct ScanAnswer<T> {
     pub memory: Vec<Reservation>,
 }
 
-/// Scans a range in any order, for questions that read nothing more afterwards.
+/// Scans a range in any order, for queries that read nothing more afterwards.
 pub fn scan_all<A: ParallelAccumulator>(
     snapshot: &Snapshot,
     filter: &Filter,
     window: impl Into<Window>,
     guard: &QueryGuard,
     make: impl Fn() -> Result<A, QueryError> + Sync,
-) -> Result<ScanAnswer<A::Output>, QueryError> {
+) -> Result<ScanResult<A::Output>, QueryError> {
     let scan = Scan::new(snapshot, filter, window.into(), guard)?;
     let (outputs, Progress { scanned, stop, memory, .. }) = scan.in_any_order(guard, make)?;
-    Ok(ScanAnswer { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
+    Ok(ScanResult { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
 }
 
 impl Scan {
@@ -103,12 +103,12 @@ impl Scan {
         arrived: Arrived,
         guard: &QueryGuard,
     ) -> Result<Scan, QueryError> {
-        let question = Question::compile(filter)?;
+        let compiled = CompiledFilter::compile(filter)?;
         // Log records have no duration, so earlier ones need no test.
         let range = if snapshot.signal() == Signal::Logs { window.starts() } else { window.range };
-        let window = Window { range: range.intersect(question.time_range()), ..window };
+        let window = Window { range: range.intersect(compiled.time_range()), ..window };
         let sources = Sources::new(snapshot, &window, arrived, guard);
-        Ok(Scan { filter: filter.clone(), question, window, is_replaying: snapshot.is_replaying(), sources })
+        Ok(Scan { filter: filter.clone(), compiled, window, is_replaying: snapshot.is_replaying(), sources })
     }
 
     /// A scan that matches every record of a range.
@@ -130,8 +130,8 @@ impl Scan {
         &self.filter
     }
 
-    pub(crate) fn question(&self) -> &Question {
-        &self.question
+    pub(crate) fn compiled(&self) -> &CompiledFilter {
+        &self.compiled
     }
 
     /// The requested range, narrowed by the filter's conditions on time.
@@ -167,7 +167,7 @@ impl Scan {
         Ok((outputs.into_iter().flatten().collect(), each.into_iter().fold(Progress::default(), Progress::and)))
     }
 
-    /// Why the answer is incomplete, given all that was read so far. Fails when the query was cancelled.
+    /// Why the result is incomplete, given all that was read so far. Fails when the query was cancelled.
     pub(crate) fn cut_short(&self, stop: Option<Stop>) -> Result<Option<CutShort>, QueryError> {
         let stopped = stop.map(Stop::cut_short).transpose()?;
         Ok(CutShort::first(self.is_replaying, self.sources.flaw(), stopped))
@@ -187,8 +187,8 @@ impl Scan {
         let shares = self.sources.split(workers.count()).into_iter().zip(guards).collect();
         let results = workers.map(shares, |(sources, guard): (Sources, QueryGuard)| {
             sources.begin_on_this_thread();
-            let result = Question::for_worker(filter, &verdicts)
-                .and_then(|question| run(Worker { question: &question, sources: &sources, window, guard: &guard }));
+            let result = CompiledFilter::for_worker(filter, &verdicts)
+                .and_then(|compiled| run(Worker { compiled: &compiled, sources: &sources, window, guard: &guard }));
             sources.close_all();
             (result, sources.own_work())
         });
@@ -197,7 +197,7 @@ impl Scan {
     }
 
     fn own_worker<'a>(&'a self, guard: &'a QueryGuard) -> Worker<'a> {
-        Worker { question: &self.question, sources: &self.sources, window: self.window, guard }
+        Worker { compiled: &self.compiled, sources: &self.sources, window: self.window, guard }
     }
 }
 
@@ -226,7 +226,7 @@ impl Progress {
 
 /// One thread's share of a scan.
 struct Worker<'a> {
-    question: &'a Question,
+    compiled: &'a CompiledFilter,
     sources: &'a Sources,
     window: Window,
     guard: &'a QueryGuard,
@@ -234,7 +234,7 @@ struct Worker<'a> {
 
 impl Worker<'_> {
     fn plan(&self) -> ReadPlan<'_> {
-        ReadPlan::new(self.sources, self.question, self.window, self.guard.slice_records())
+        ReadPlan::new(self.sources, self.compiled, self.window, self.guard.slice_records())
     }
 
     fn read(&self, mut plan: ReadPlan<'_>, accumulator: &mut dyn Accumulator) -> Progress {
@@ -255,11 +255,11 @@ impl Worker<'_> {
         progress: &mut Progress,
         held: &mut Held<'_>,
     ) -> Result<(), Stop> {
-        let Worker { question, sources, guard, .. } = *self;
+        let Worker { compiled, sources, guard, .. } = *self;
         while let Some(next) = plan.next_slice(accumulator.floor(), guard)? {
-            guard.look()?;
+            guard.check()?;
             held.read_from(next.source);
-            let mask = question.matches(next.slice(), next.candidates, guard)?;
+            let mask = compiled.matches(next.slice(), next.candidates, guard)?;
             let matches = Matches { slice: next.slice(), mask, source: next.source, sources };
             if !mask.is_empty() {
                 accumulator.touch(matches.columns());

@@ -1,14 +1,14 @@
 //! The newest records that match.
 
-use crate::answer::AnswerMemory;
 use crate::arrivals::ArrivalCursor;
 use crate::found_rows::FoundRows;
 use crate::limits::FIRST_REMOTE_PARTS;
 use crate::newest::{FoundRecord, Newest};
+use crate::result::ResultMemory;
 use crate::scan::{Arrived, Scan, Sources, Window};
 use crate::work::Work;
 use basics::{Reservation, Timestamp};
-use filter::{CutShort, QueryError, QueryGuard, Question, Stop};
+use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, Record, RecordPosition, TimeRange};
 use record_store::{RecordColumns, Snapshot};
 use std::cmp::Reverse;
@@ -20,9 +20,9 @@ pub struct SearchRequest {
     pub filter: Filter,
     /// When it must have been. A span must overlap it.
     pub range: TimeRange,
-    /// Most records in the answer.
+    /// Most records in the result.
     pub limit: usize,
-    /// Only records strictly before this position: `next` of an earlier answer.
+    /// Only records strictly before this position: `next` of an earlier result.
     pub before: Option<RecordPosition>,
     /// Only records that arrived later, whatever their time.
     pub after_sequence: Option<ArrivalCursor>,
@@ -30,14 +30,14 @@ pub struct SearchRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct SearchAnswer {
+pub struct SearchResult {
     /// The newest records that match, newest first, without gaps.
     pub records: Vec<Record>,
     /// How many records were put to the filter.
     pub scanned: u64,
-    /// How many of these match. The search stops when the answer is full, so this is no count of all that match.
+    /// How many of these match. The search stops when the result is full, so this is no count of all that match.
     pub matched: u64,
-    /// Why the answer is not whole.
+    /// Why the result is not whole.
     pub cut_short: Option<CutShort>,
     /// Where the next page begins: strictly before this position. `None` when nothing can follow. After a full page it
     /// is the last record's position; after an early end it is where the search stopped.
@@ -48,9 +48,9 @@ pub struct SearchAnswer {
     memory: Option<Reservation>,
 }
 
-impl SearchAnswer {
-    /// Adds the answer about the times before its own.
-    fn append(&mut self, mut older: SearchAnswer) {
+impl SearchResult {
+    /// Adds the result about the times before its own.
+    fn append(&mut self, mut older: SearchResult) {
         if self.records.is_empty() {
             self.records = older.records;
         } else {
@@ -73,31 +73,31 @@ impl SearchAnswer {
 
 /// Finds the newest records that match.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
-pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) -> Result<SearchAnswer, QueryError> {
-    let mut answer = SearchAnswer::default();
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) -> Result<SearchResult, QueryError> {
+    let mut result = SearchResult::default();
     if request.limit == 0 {
-        Question::compile(&request.filter)?;
-        answer.cut_short = CutShort::first(snapshot.is_replaying(), None, None);
-        return Ok(answer);
+        CompiledFilter::compile(&request.filter)?;
+        result.cut_short = CutShort::first(snapshot.is_replaying(), None, None);
+        return Ok(result);
     }
     let (after, stop) =
         request.after_sequence.as_ref().map(|cursor| cursor.bounds(snapshot, guard)).unwrap_or_default();
-    answer.cut_short = stop.map(Stop::cut_short).transpose()?;
+    result.cut_short = stop.map(Stop::cut_short).transpose()?;
     let mut rest = Window { before: request.before, ..Window::overlapping(request.range) };
     for start in stage_starts(snapshot, &rest).into_iter().map(Some).chain([None]) {
         let stage = Window { range: TimeRange { start: start.unwrap_or(rest.range.start), ..rest.range }, ..rest };
         let arrived = Arrived { after: after.clone(), ..Arrived::default() };
         let scan = Scan::of_arrivals(snapshot, &request.filter, stage, arrived, guard)?;
-        answer.append(newest_of(&scan, request.limit - answer.records.len(), guard)?);
-        let (Some(start), None) = (start, answer.next) else { break };
-        if answer.records.len() == request.limit {
-            answer.next = answer.records.last().map(|last| last.position);
+        result.append(newest_of(&scan, request.limit - result.records.len(), guard)?);
+        let (Some(start), None) = (start, result.next) else { break };
+        if result.records.len() == request.limit {
+            result.next = result.records.last().map(|last| last.position);
             break;
         }
         rest.range.end = start;
     }
-    Ok(answer)
+    Ok(result)
 }
 
 /// Divides a window into stages, the newest first, so that a search fetches old parts from the bucket only when the newer
@@ -110,40 +110,40 @@ fn stage_starts(snapshot: &Snapshot, window: &Window) -> Vec<Timestamp> {
     counts.map_while(|count| ends.get(count).copied()).filter(|end| window.range.contains(*end)).collect()
 }
 
-fn newest_of(scan: &Scan, limit: usize, guard: &QueryGuard) -> Result<SearchAnswer, QueryError> {
-    let mut answer = SearchAnswer::default();
+fn newest_of(scan: &Scan, limit: usize, guard: &QueryGuard) -> Result<SearchResult, QueryError> {
+    let mut result = SearchResult::default();
     let mut newest = Newest::new(limit);
     let progress = scan.newest_first(&mut newest, guard);
-    answer.scanned = progress.scanned;
-    answer.matched = progress.matched;
+    result.scanned = progress.scanned;
+    result.matched = progress.matched;
     let mut stopped = progress.stop.map(Stop::cut_short).transpose()?;
     let frontier = progress.stopped_at();
     let may_follow = newest.has_left_out() || progress.is_unfinished;
     let (found, found_memory) = newest.into_sorted(frontier);
-    answer.next = match (found.last(), frontier) {
+    result.next = match (found.last(), frontier) {
         (Some(last), _) if found.len() == limit => Some(last.position).filter(|_| may_follow),
         (_, Some(frontier)) => Some(frontier.successor()),
         (last, None) => last.map(|last| last.position).filter(|_| may_follow),
     };
-    if let Err(stop) = materialise(&scan.sources, &found, &mut answer, guard) {
+    if let Err(stop) = materialise(&scan.sources, &found, &mut result, guard) {
         stopped = Some(stop.cut_short()?);
-        let reached = answer.records.last().map(|record| record.position);
-        answer.next = reached.or_else(|| found.first().map(|first| first.position.successor()));
+        let reached = result.records.last().map(|record| record.position);
+        result.next = reached.or_else(|| found.first().map(|first| first.position.successor()));
     }
     drop(found_memory);
-    answer.cut_short = scan.cut_short(stopped.map(Stop::CutShort))?;
-    answer.work = scan.sources.work();
-    Ok(answer)
+    result.cut_short = scan.cut_short(stopped.map(Stop::CutShort))?;
+    result.work = scan.sources.work();
+    Ok(result)
 }
 
 /// Builds the records, newest first, as far as memory and time allow.
 pub(crate) fn materialise(
     sources: &Sources,
     found: &[FoundRecord],
-    answer: &mut SearchAnswer,
+    answer: &mut SearchResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
-    let mut memory = AnswerMemory::new(guard)?;
+    let mut memory = ResultMemory::new(guard)?;
     let mut rows = FoundRows::new(sources, found);
     let result = found.iter().try_for_each(|found| {
         let (batch, row) = rows.open(found, guard)?;

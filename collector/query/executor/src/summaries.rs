@@ -1,14 +1,14 @@
 //! Answers from the summaries that were computed when a part was written.
 //!
-//! A piece of a part is offered to the question when all of its records are within the range and none was deleted. The
+//! A piece of a part is offered to the query when all of its records are within the range and none was deleted. The
 //! row groups of an accepted piece are removed from the scan. All other records are read as usual: those of the head,
 //! at the edges of the range, and in pieces without a usable summary.
 //!
-//! Not done here: applying the filter to a summary. The question accepts a piece only if it can do that.
+//! Not done here: applying the filter to a summary. The query accepts a piece only if it can do that.
 //!
 //! Start at [`scan_with_summaries`].
 
-use crate::scan::{ParallelAccumulator, Progress, Scan, ScanAnswer, Window};
+use crate::scan::{ParallelAccumulator, Progress, Scan, ScanResult, Window};
 use basics::Reservation;
 use engine::PieceSummary;
 use filter::{QueryError, QueryGuard, Stop};
@@ -61,7 +61,7 @@ impl SummarizedPiece {
 
     /// Reads a table from disk; `None` when it is missing or damaged.
     pub fn table(&self, number: usize, guard: &QueryGuard) -> Result<Option<SummaryTable>, Stop> {
-        guard.look()?;
+        guard.check()?;
         let Some(bytes) = self.summary.table_bytes(number) else { return Ok(None) };
         // Twice, because the compressed bytes are held while they are unpacked.
         let mut memory = guard.reserve(bytes * 2)?;
@@ -74,7 +74,7 @@ impl SummarizedPiece {
 /// Like [`scan_all`](crate::scan::scan_all), but first offers each summarized piece to `accept`, on the caller's thread.
 ///
 /// The records of an accepted piece count as scanned and reach no accumulator. `accept` must keep nothing of a piece
-/// that it declines. When it fails, nothing is scanned: the answer is cut short and has no outputs.
+/// that it declines. When it fails, nothing is scanned: the result is cut short and has no outputs.
 pub fn scan_with_summaries<A: ParallelAccumulator>(
     snapshot: &Snapshot,
     filter: &Filter,
@@ -82,7 +82,7 @@ pub fn scan_with_summaries<A: ParallelAccumulator>(
     guard: &QueryGuard,
     mut accept: impl FnMut(&SummarizedPiece) -> Result<bool, Stop>,
     make: impl Fn() -> Result<A, QueryError> + Sync,
-) -> Result<ScanAnswer<A::Output>, QueryError> {
+) -> Result<ScanResult<A::Output>, QueryError> {
     let mut scan = Scan::new(snapshot, filter, window.into(), guard)?;
     let taken = take(&mut scan, guard, &mut accept);
     let (outputs, read) = match taken.stop {
@@ -90,7 +90,7 @@ pub fn scan_with_summaries<A: ParallelAccumulator>(
         Some(_) => (Vec::new(), Progress::default()),
     };
     let Progress { scanned, stop, memory, .. } = taken.and(read);
-    Ok(ScanAnswer { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
+    Ok(ScanResult { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
 }
 
 /// Removes the pieces that `accept` accepts from a scan.
@@ -114,7 +114,7 @@ pub(crate) fn take(
                 collector: part.collector(),
                 summary,
             };
-            match guard.look().and_then(|()| accept(&piece)) {
+            match guard.check().and_then(|()| accept(&piece)) {
                 Ok(true) => {
                     progress.scanned += piece.records();
                     numbers.extend(piece.summary.groups());

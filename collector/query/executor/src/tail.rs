@@ -4,11 +4,11 @@
 //! caller that always continues after the last answer's `next` gets every record once. When the backlog is too large to
 //! follow, the older records are left out and counted.
 
-use crate::answer::AnswerMemory;
 use crate::arrivals::ArrivalCursor;
 use crate::limits::FOUND_PER_RESERVATION;
 use crate::newest::FoundRecord;
 use crate::pipeline::touch_position;
+use crate::result::ResultMemory;
 use crate::scan::{Accumulator, Arrived, Held, Matches, ParallelAccumulator, Scan, Sources, Window};
 use basics::Reservation;
 use filter::{CutShort, QueryError, QueryGuard, Stop};
@@ -24,7 +24,7 @@ pub struct TailRequest {
     pub filter: Filter,
     /// Only records that arrived later.
     pub after: ArrivalCursor,
-    /// Most records in one answer.
+    /// Most records in one result.
     pub records_max: usize,
     /// When more than this many match, only the latest are returned, over as many answers as needed.
     pub backlog_max: usize,
@@ -32,7 +32,7 @@ pub struct TailRequest {
 
 /// What arrived.
 #[derive(Debug, Default)]
-pub struct TailAnswer {
+pub struct TailResult {
     /// The records, in the order of their arrival.
     pub records: Vec<Record>,
     /// The place before the first record, and after those that are left out. For callers that take only some records.
@@ -48,16 +48,16 @@ pub struct TailAnswer {
     pub flaw: Option<CutShort>,
     /// Why the records could not be searched.
     pub cut_short: Option<CutShort>,
-    /// Held as long as the records are; `None` in an answer that a caller builds itself.
+    /// Held as long as the records are; `None` in a result that a caller builds itself.
     pub memory: Option<Reservation>,
 }
 
 /// Finds new arrivals. A snapshot is not searched during a replay.
-pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> Result<TailAnswer, QueryError> {
+pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> Result<TailResult, QueryError> {
     let next = if snapshot.is_replaying() { request.after.clone() } else { request.after.past(snapshot) };
-    let mut answer = TailAnswer { start: next.clone(), next, ..TailAnswer::default() };
-    if answer.next == request.after {
-        return Ok(answer);
+    let mut result = TailResult { start: next.clone(), next, ..TailResult::default() };
+    if result.next == request.after {
+        return Ok(result);
     }
     let (after, stop) = request.after.bounds(snapshot, guard);
     let arrived = Arrived { after, ..Arrived::default() };
@@ -66,12 +66,12 @@ pub fn tail(snapshot: &Snapshot, request: &TailRequest, guard: &QueryGuard) -> R
     let (outputs, progress) = scan.in_any_order(guard, make)?;
     let read = Stop::first([stop, progress.stop]).map_or(Ok(()), Err).and_then(|()| {
         let places = merged(outputs, request.backlog_max);
-        answer.missed = progress.matched - places.len() as u64;
-        materialise(&scan.sources, &places, request.records_max, &mut answer, guard)
+        result.missed = progress.matched - places.len() as u64;
+        materialise(&scan.sources, &places, request.records_max, &mut result, guard)
     });
-    answer.cut_short = read.err().map(Stop::cut_short).transpose()?;
-    answer.flaw = scan.flaw();
-    Ok(answer)
+    result.cut_short = read.err().map(Stop::cut_short).transpose()?;
+    result.flaw = scan.flaw();
+    Ok(result)
 }
 
 /// A record, ordered by its sequence.
@@ -136,10 +136,10 @@ fn materialise(
     sources: &Sources,
     backlog: &[FoundRecord],
     records_max: usize,
-    answer: &mut TailAnswer,
+    answer: &mut TailResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
-    let mut memory = AnswerMemory::new(guard)?;
+    let mut memory = ResultMemory::new(guard)?;
     let mut next = answer.next.clone();
     for RecordPosition { sequence, collector, .. } in backlog.iter().rev().map(|found| found.position) {
         match sequence.checked_sub(1) {

@@ -13,12 +13,12 @@ mod spansets;
 mod summary;
 
 pub use clocks::ClockSkew;
-pub use spansets::{SpansetsAnswer, SpansetsRequest, spansets};
+pub use spansets::{SpansetsRequest, SpansetsResult, spansets};
 pub use summary::{RootSpan, ServiceShare, TraceSummary};
 
 use crate::limits::PIPES_GRACE;
 use crate::scan::{Scan, Window, scan_all};
-use crate::search::{SearchAnswer, materialise};
+use crate::search::{SearchResult, materialise};
 use crate::work::Work;
 use basics::Reservation;
 use clocks::Clocks;
@@ -56,12 +56,12 @@ pub enum TracesOrder {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct TracesAnswer {
+pub struct TracesResult {
     /// The traces, in the order asked for.
     pub traces: Vec<TraceSummary>,
     /// How many spans were put to the filter.
     pub scanned: u64,
-    /// Why the answer is not whole.
+    /// Why the result is not whole.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -81,15 +81,15 @@ const AROUND: Duration = Duration::from_secs(24 * 3600);
 
 /// Finds traces of which some span matches.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
-pub fn traces(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) -> Result<TracesAnswer, QueryError> {
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn traces(snapshot: &Snapshot, request: &TracesRequest, guard: &QueryGuard) -> Result<TracesResult, QueryError> {
     let mut found = match request.order {
         TracesOrder::Newest => newest(snapshot, request, None, guard)?,
         TracesOrder::Slowest => slowest(snapshot, request, guard)?,
     };
     let all = summarize(snapshot, &mut found, (&request.filter, &[]), guard)?;
     let traces = all.into_iter().map(|trace| trace.summary).collect();
-    Ok(TracesAnswer { traces, scanned: found.scanned, cut_short: found.cut_short, work: found.work })
+    Ok(TracesResult { traces, scanned: found.scanned, cut_short: found.cut_short, work: found.work })
 }
 
 /// Summarizes the chosen traces, in their order, and adds what that took to `found`. The filters are those of
@@ -126,7 +126,7 @@ pub fn of_id(trace_id: TraceId) -> Filter {
 
 /// A trace.
 #[derive(Debug, Default)]
-pub struct TraceAnswer {
+pub struct TraceResult {
     /// A further warning about the trace, which the caller may add.
     pub warning: Option<String>,
     /// Its spans, each once and with an id of its own, or log records that name it. Oldest first, with times as sent.
@@ -151,12 +151,12 @@ pub fn trace(
     trace_id: TraceId,
     records_max: usize,
     guard: &QueryGuard,
-) -> Result<TraceAnswer, QueryError> {
+) -> Result<TraceResult, QueryError> {
     let scan = Scan::new(snapshot, &of_id(trace_id), Window::of(TimeRange::ALL), guard)?;
     let mut kept = Kept::new(records_max);
     let progress = scan.newest_first(&mut kept, guard);
     let has_more = kept.has_left_out();
-    let mut found = SearchAnswer::default();
+    let mut found = SearchResult::default();
     let stop = materialise(&scan.sources, &kept.into_reading_order(), &mut found, guard).err().or(progress.stop);
     progress.stop.map(Stop::cut_short).transpose()?;
     let memory = found.take_memory();
@@ -164,15 +164,15 @@ pub fn trace(
     records.sort_unstable_by_key(|record| record.position);
     let (cut_short, work) = (scan.cut_short(stop)?, scan.sources.work());
     let _memory = memory.into_iter().collect();
-    let mut answer = TraceAnswer { records, has_more, cut_short, work, _memory, ..TraceAnswer::default() };
-    answer.repair();
-    Ok(answer)
+    let mut result = TraceResult { records, has_more, cut_short, work, _memory, ..TraceResult::default() };
+    result.repair();
+    Ok(result)
 }
 
 /// The attribute of a span that got a new id, with the one that it was sent with.
 const SENT_SPAN_ID_KEY: &str = "outrigger.sent_span_id";
 
-impl TraceAnswer {
+impl TraceResult {
     /// Moves each span to the clock of the root, for figures that compare the times of several services.
     pub fn correct_clocks(&mut self) {
         for (record, offset) in self.records.iter_mut().zip(std::mem::take(&mut self.clock_offsets)) {

@@ -20,7 +20,7 @@ pub struct Work {
     pub groups_without_words: u64,
     /// Row groups answered from rollups or summaries, without reading a record.
     pub groups_counted: u64,
-    /// Row groups that were opened. Any that no counter includes were never reached: the answer was full before their
+    /// Row groups that were opened. Any that no counter includes were never reached: the result was full before their
     /// turn.
     pub groups_opened: u64,
     /// Opened row groups whose message texts were read. In the others shapes, or columns beside the text, decided.

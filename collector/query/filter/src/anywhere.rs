@@ -1,9 +1,9 @@
 //! A term without a field: the body, and every string of the record's own attributes; a number also finds attributes that
 //! equal it.
 
+use super::bitmap::RowBitmap;
 use super::body::body;
 use super::index::IndexTest;
-use super::mask::Mask;
 use super::number::Number;
 use super::prefilter::Sight;
 use super::slice::Slice;
@@ -18,7 +18,12 @@ use model::{Value, ValueKind};
 use text_index::CharacterSet;
 
 /// The candidates in which the term occurs.
-pub(crate) fn anywhere(test: &TextTest, slice: Slice<'_>, candidates: Mask, guard: &QueryGuard) -> Result<Mask, Stop> {
+pub(crate) fn anywhere(
+    test: &TextTest,
+    slice: Slice<'_>,
+    candidates: RowBitmap,
+    guard: &QueryGuard,
+) -> Result<RowBitmap, Stop> {
     let mut passed = body(test, slice, candidates, guard)?;
     if test.number().is_some() {
         passed = passed.or(in_numbers(test, slice, candidates.and_not(passed), guard)?);
@@ -45,10 +50,10 @@ pub(crate) fn anywhere(test: &TextTest, slice: Slice<'_>, candidates: Mask, guar
 }
 
 /// The candidates that have a number among their attributes that the term equals.
-fn in_numbers(test: &TextTest, slice: Slice<'_>, candidates: Mask, guard: &QueryGuard) -> Result<Mask, Stop> {
+fn in_numbers(test: &TextTest, slice: Slice<'_>, candidates: RowBitmap, guard: &QueryGuard) -> Result<RowBitmap, Stop> {
     let batch = slice.columns().batch();
     let start = slice.rows().start;
-    let mut passed = Mask::EMPTY;
+    let mut passed = RowBitmap::EMPTY;
     for column in batch.number_attribute_columns() {
         let open = candidates.and_not(passed);
         let equal = match column {
@@ -62,7 +67,7 @@ fn in_numbers(test: &TextTest, slice: Slice<'_>, candidates: Mask, guard: &Query
                 let open = open.and(slice.valid(column.nulls()));
                 scalars_that_pass(open, guard, |row| test.is_number(Number::Double(numbers[row])))?
             }
-            AttributeColumn::Str(_) | AttributeColumn::Bool(_) => Mask::EMPTY,
+            AttributeColumn::Str(_) | AttributeColumn::Bool(_) => RowBitmap::EMPTY,
         };
         passed = passed.or(equal);
     }
@@ -100,15 +105,15 @@ pub(super) fn has_number(value: &Value, test: &TextTest) -> bool {
 }
 
 /// The candidates in whose list of rarer attributes the term occurs.
-fn in_rest(test: &TextTest, slice: Slice<'_>, candidates: Mask, guard: &QueryGuard) -> Result<Mask, Stop> {
+fn in_rest(test: &TextTest, slice: Slice<'_>, candidates: RowBitmap, guard: &QueryGuard) -> Result<RowBitmap, Stop> {
     let rest = slice.columns().batch().rest();
     let span = candidates.span();
     if rest.is_empty() || span.is_empty() {
-        return Ok(Mask::EMPTY);
+        return Ok(RowBitmap::EMPTY);
     }
     let start = slice.rows().start;
     let entries = rest.entries(start + span.start).start..rest.entries(start + span.end - 1).end;
-    let mut passed = Mask::EMPTY;
+    let mut passed = RowBitmap::EMPTY;
     let mut row = span.start;
     test.prefilter().visit(rest.texts(), entries, guard, |entry, sight| {
         while rest.entries(start + row).end <= entry {

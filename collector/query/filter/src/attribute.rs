@@ -5,7 +5,7 @@
 //! in the list; further ones with that key are in the list. The first level that has the key decides, whether or not a
 //! value passes.
 
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use super::slice::Slice;
 use super::stream::stream;
 use super::value_test::{
@@ -21,16 +21,16 @@ pub(crate) fn attribute(
     key: &str,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let place = slice.columns().batch().key_place(key).unwrap_or(KeyPlace::Anywhere);
     match place {
         KeyPlace::Column(number) => return in_only_column(number, test, slice, candidates, guard),
         KeyPlace::Streams => return in_streams(key, test, slice, candidates, guard),
         KeyPlace::Anywhere => {}
     }
-    let mut passed = Mask::EMPTY;
+    let mut passed = RowBitmap::EMPTY;
     let mut open = candidates;
     for column in slice.columns().batch().attribute_columns(key) {
         let here = open.and(slice.valid(nulls(column)));
@@ -59,9 +59,9 @@ fn in_only_column(
     number: usize,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     if let Some(equal) = equal_strings(test, number, slice, guard)? {
         return Ok(equal.and(candidates));
     }
@@ -70,7 +70,7 @@ fn in_only_column(
     if let Some(column) = batch.string_column(number)
         && none_passes(test, column, slice, candidates, guard)?
     {
-        return Ok(Mask::EMPTY);
+        return Ok(RowBitmap::EMPTY);
     }
     let column = batch.typed_column(number);
     let there = candidates.and(slice.valid(nulls(column)));
@@ -82,9 +82,9 @@ fn in_streams(
     key: &str,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     stream(slice, candidates, guard, |stream| match stream.attribute(key) {
         Some(_) => any_passes(test, stream.attribute_values(key), guard),
         None => any_passes(test, stream.values_at(key), guard),
@@ -117,9 +117,9 @@ fn in_column(
     column: AttributeColumn<'_>,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let start = slice.rows().start;
     match column {
         AttributeColumn::Str(column) => typed_strings_that_pass(test, column, slice, candidates, guard),
@@ -141,19 +141,19 @@ fn in_column(
 /// The result from the list of rarer attributes.
 struct InRest {
     /// An entry of the key passes.
-    passed: Mask,
+    passed: RowBitmap,
     /// There is an entry of the key.
-    has_key: Mask,
+    has_key: RowBitmap,
 }
 
 fn in_rest(
     key: &str,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<InRest, Stop> {
-    let mut found = InRest { passed: Mask::EMPTY, has_key: Mask::EMPTY };
+    let mut found = InRest { passed: RowBitmap::EMPTY, has_key: RowBitmap::EMPTY };
     let rest = slice.columns().batch().rest();
     if rest.is_empty() || candidates.is_empty() {
         return Ok(found);
@@ -190,14 +190,14 @@ fn at_path(
     path: &str,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let batch = slice.columns().batch();
     let start = slice.rows().start;
-    let mut answered = Mask::EMPTY;
+    let mut answered = RowBitmap::EMPTY;
     let passed = match batch.rest().is_empty() {
-        true => Mask::EMPTY,
+        true => RowBitmap::EMPTY,
         false => candidates.try_retain(|row| {
             let found = own_values_at(batch, start + row, path, guard)?;
             if !found.is_empty() {

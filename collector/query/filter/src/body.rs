@@ -1,6 +1,6 @@
 //! The body, whatever its type.
 
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use super::slice::Slice;
 use super::value_test::{ValueTest, WORK_PER_VALUE, stored_passes, texts_that_pass};
 use crate::guard::{QueryGuard, Stop};
@@ -8,7 +8,12 @@ use crate::limits::SPARSE_CANDIDATES;
 use model::ValueKind;
 
 /// The undecided records whose string passes. Each of them has a string.
-fn open_that_pass(test: &impl ValueTest, slice: Slice<'_>, open: Mask, guard: &QueryGuard) -> Result<Mask, Stop> {
+fn open_that_pass(
+    test: &impl ValueTest,
+    slice: Slice<'_>,
+    open: RowBitmap,
+    guard: &QueryGuard,
+) -> Result<RowBitmap, Stop> {
     let (columns, rows) = (slice.columns(), slice.rows());
     let are_few = open.count() * SPARSE_CANDIDATES < open.span().len();
     if let Some(mut page) = are_few.then(|| columns.passed_bodies(rows.clone())).flatten() {
@@ -34,9 +39,9 @@ fn open_that_pass(test: &impl ValueTest, slice: Slice<'_>, open: Mask, guard: &Q
 pub(crate) fn body(
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let columns = slice.columns();
     // For most row groups this is known without reading the kinds.
     let group = columns.batch().group();
@@ -54,12 +59,12 @@ pub(crate) fn body(
             let known = index.messages(slice, strings, guard);
             // Texts are read only for undecided records.
             let looked_at = match known.open.is_empty() {
-                true => Mask::EMPTY,
+                true => RowBitmap::EMPTY,
                 false => open_that_pass(test, slice, known.open, guard)?,
             };
             known.passed.or(looked_at)
         }
-        None if strings.is_empty() => Mask::EMPTY,
+        None if strings.is_empty() => RowBitmap::EMPTY,
         None => texts_that_pass(test, columns.bodies_of(slice.rows()), slice, strings, guard)?,
     };
     let Some(kinds) = kinds else { return Ok(passed) };

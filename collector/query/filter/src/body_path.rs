@@ -5,7 +5,7 @@
 
 mod json;
 
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use super::slice::Slice;
 use super::value_test::{ValueTest, stored_passes, value_passes};
 use crate::guard::{QueryGuard, Stop};
@@ -21,12 +21,12 @@ pub(crate) fn body_path(
     path: &BodyPath,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let columns = slice.columns();
     // The names of spans have no fields.
-    let Some(kinds) = columns.body_kinds() else { return Ok(Mask::EMPTY) };
+    let Some(kinds) = columns.body_kinds() else { return Ok(RowBitmap::EMPTY) };
     let kinds = &kinds[slice.rows()];
     let start = slice.rows().start;
     let path = Path::new(path.as_str());

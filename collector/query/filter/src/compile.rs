@@ -1,12 +1,12 @@
 //! Compiles a filter into conditions: folds terms, simplifies constant parts, and puts cheap conditions first.
 
 use super::compare::{CompareAmount, CompareNumber, CompareText, holds};
+use super::compiled::{Condition, Node};
 use super::equals::EqualsTest;
 use super::ip_range::{InTextTest, WholeValueTest};
 use super::level::BySeverity;
 use super::number::Number;
 use super::one_of::OneOfTest;
-use super::question::{Condition, Node};
 use super::service_label::ServiceLabelTest;
 use super::text::TextTest;
 use crate::error::QueryError;

@@ -1,9 +1,9 @@
-//! Why an answer is incomplete.
+//! Why a result is incomplete.
 
-/// Why an answer is incomplete. If several reasons apply, the one listed first is reported.
+/// Why a result is incomplete. If several reasons apply, the one listed first is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum CutShort {
-    /// Records from before a restart are still being replayed; any part of the answer may lack some.
+    /// Records from before a restart are still being replayed; any part of the result may lack some.
     Replaying,
     /// A part is damaged. Its records are missing; it is named in the log of the process.
     Damaged,
@@ -27,7 +27,7 @@ impl CutShort {
         }
     }
 
-    /// The reason that an answer gives. `flaw` says why some part was not read.
+    /// The reason that a result gives. `flaw` says why some part was not read.
     pub fn first(is_replaying: bool, flaw: Option<CutShort>, stopped: Option<CutShort>) -> Option<CutShort> {
         is_replaying.then_some(CutShort::Replaying).or(flaw).or(stopped)
     }

@@ -3,7 +3,7 @@
 //! A number is equal by value (`5` to `5.0`), a bool by its name; arrays and maps by their text form, bytes by that or by
 //! their base64, which is how they are printed.
 
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use super::memo::Memo;
 use super::number::Number;
 use super::value_test::{Looked, ValueTest, WORK_PER_VALUE};
@@ -80,15 +80,21 @@ impl ValueTest for EqualsTest {
         Some(std::slice::from_ref(&self.text))
     }
 
-    fn look(&self, column: &StringArray, start: usize, candidates: Mask, guard: &QueryGuard) -> Result<Looked, Stop> {
+    fn look(
+        &self,
+        column: &StringArray,
+        start: usize,
+        candidates: RowBitmap,
+        guard: &QueryGuard,
+    ) -> Result<Looked, Stop> {
         if column.value_data().len() > column.len() * SHORT_BYTES_MAX {
-            return Ok(Looked { passed: Mask::EMPTY, open: candidates });
+            return Ok(Looked { passed: RowBitmap::EMPTY, open: candidates });
         }
         guard.spend(candidates.count() * WORK_PER_VALUE)?;
         // Ids and names mostly differ at their ends.
         let last = self.text.as_bytes().last();
         let is_equal = |text: &str| text.as_bytes().last() == last && self.text(text);
-        Ok(Looked { passed: candidates.retain(|row| is_equal(column.value(start + row))), open: Mask::EMPTY })
+        Ok(Looked { passed: candidates.retain(|row| is_equal(column.value(start + row))), open: RowBitmap::EMPTY })
     }
 
     fn memo(&self) -> Option<&Memo> {

@@ -1,9 +1,9 @@
-//! Why there is no answer at all.
+//! Why there is no result at all.
 
 use crate::limits::{BUCKETS_MAX, FILTER_CONDITIONS_MAX, FILTER_DEPTH_MAX};
 use basics::ErrorClass;
 
-/// Why there is no answer at all.
+/// Why there is no result at all.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
     /// The caller has gone.

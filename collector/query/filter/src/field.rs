@@ -1,11 +1,11 @@
 //! Where the values of a field are.
 
 use super::attribute::attribute;
+use super::bitmap::RowBitmap;
 use super::body::body;
 use super::body_path::body_path;
 use super::id::id;
 use super::level::level;
-use super::mask::Mask;
 use super::record_field::record_field;
 use super::slice::Slice;
 use super::stream::{known_stream, stream};
@@ -19,13 +19,13 @@ pub(crate) fn field(
     field: &Field,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let columns = slice.columns();
     match field {
         // Times are only compared; compiling a filter removes every other test of them.
-        Field::Time => Ok(Mask::EMPTY),
+        Field::Time => Ok(RowBitmap::EMPTY),
         Field::Body => body(test, slice, candidates, guard),
         Field::Service => known_stream(test.memo(), slice, candidates, guard, |stream| match stream.service() {
             Some(name) => stored_passes(test, ValueKind::Str, name, guard),
@@ -51,10 +51,10 @@ pub(crate) fn nonempty_strings(
     test: &impl ValueTest,
     column: Option<&StringArray>,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
-    let Some(column) = column else { return Ok(Mask::EMPTY) };
+) -> Result<RowBitmap, Stop> {
+    let Some(column) = column else { return Ok(RowBitmap::EMPTY) };
     let offsets = &column.value_offsets()[slice.rows().start..];
     let sent = candidates.retain(|row| offsets[row] < offsets[row + 1]);
     strings_that_pass(test, column, slice, sent, guard)

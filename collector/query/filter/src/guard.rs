@@ -32,9 +32,9 @@ pub struct QueryGuard {
 /// Why a query stops before its end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stop {
-    /// What was found so far is the answer.
+    /// What was found so far is the result.
     CutShort(CutShort),
-    /// The caller no longer waits for an answer.
+    /// The caller no longer waits for a result.
     Cancelled,
     /// Another worker of the query has stopped, and knows why.
     GivenUp,
@@ -42,7 +42,7 @@ pub enum Stop {
 
 impl QueryGuard {
     /// A guard with a deadline on the clock's monotonic time. Setting `is_cancelled` ends the query soon after; what
-    /// an answer holds is reserved from `memory`.
+    /// a result holds is reserved from `memory`.
     pub fn new(
         clock: Arc<dyn Clock>,
         deadline: Duration,
@@ -148,13 +148,13 @@ impl QueryGuard {
             return Ok(());
         }
         self.work.set(0);
-        self.look()
+        self.check()
     }
 
     /// Checks whether to stop, and lets other queries run when it is their turn. Also yields the processor now and
     /// then: the kernel lets a low-priority thread run for milliseconds at a time, and senders would wait for several
     /// such periods.
-    pub fn look(&self) -> Result<(), Stop> {
+    pub fn check(&self) -> Result<(), Stop> {
         if self.is_cancelled() {
             return Err(Stop::Cancelled);
         }
@@ -173,14 +173,14 @@ impl QueryGuard {
         Ok(())
     }
 
-    /// Tells whether the caller has stopped waiting for the answer.
+    /// Tells whether the caller has stopped waiting for the result.
     pub fn is_cancelled(&self) -> bool {
         self.is_cancelled.load(Ordering::Acquire)
     }
 
-    /// For code that post-processes an answer: lets other queries run if it is their turn, and tells whether to
+    /// For code that post-processes a result: lets other queries run if it is their turn, and tells whether to
     /// continue.
-    pub fn may_go_on(&self) -> bool {
+    pub fn may_continue(&self) -> bool {
         self.worker_pool.pause(self.clock.monotonic());
         !self.is_cancelled()
     }
@@ -190,7 +190,7 @@ impl QueryGuard {
         self.memory.free_bytes()
     }
 
-    /// Reserves memory for an answer.
+    /// Reserves memory for a result.
     pub fn reserve(&self, bytes: u64) -> Result<Reservation, Stop> {
         self.memory.try_reserve(bytes).ok_or(Stop::OUT_OF_MEMORY)
     }
@@ -205,7 +205,7 @@ impl Stop {
     /// A reservation was refused.
     pub const OUT_OF_MEMORY: Stop = Stop::CutShort(CutShort::Memory);
 
-    /// The reason that the answer gives.
+    /// The reason that the result gives.
     pub fn cut_short(self) -> Result<CutShort, QueryError> {
         match self {
             Stop::CutShort(reason) => Ok(reason),

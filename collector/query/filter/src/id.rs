@@ -1,6 +1,6 @@
 //! Trace and span ids.
 
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use super::slice::Slice;
 use super::value_test::{ValueTest, scalars_that_pass};
 use crate::guard::{QueryGuard, Stop};
@@ -12,9 +12,9 @@ pub(crate) fn id(
     test: &impl ValueTest,
     column: &FixedSizeBinaryArray,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let start = slice.rows().start;
     if let (Some(wanted), Ok(width)) = (test.only_id(), usize::try_from(column.value_length())) {
         guard.spend(slice.len())?;
@@ -28,8 +28,8 @@ pub(crate) fn id(
 }
 
 /// Finds the wanted id among contiguous ids. Searching for its bytes is many times faster than comparing each id.
-fn equal_ids(ids: &[u8], width: usize, wanted: &[u8]) -> Mask {
-    let mut found = Mask::EMPTY;
+fn equal_ids(ids: &[u8], width: usize, wanted: &[u8]) -> RowBitmap {
+    let mut found = RowBitmap::EMPTY;
     if wanted.len() != width || wanted.iter().all(|byte| *byte == 0) {
         return found;
     }

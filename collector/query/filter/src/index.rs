@@ -9,7 +9,7 @@ mod verdicts;
 
 pub use verdicts::SharedVerdicts;
 
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use super::regex::Automaton;
 use super::slice::Slice;
 use crate::guard::QueryGuard;
@@ -64,9 +64,9 @@ struct InGroup {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Known {
     /// Those that match.
-    pub(crate) passed: Mask,
+    pub(crate) passed: RowBitmap,
     /// Those whose text must be read.
-    pub(crate) open: Mask,
+    pub(crate) open: RowBitmap,
 }
 
 impl IndexTest {
@@ -174,18 +174,18 @@ impl IndexTest {
     }
 
     /// What is known of messages that are strings.
-    pub(crate) fn messages(&self, slice: Slice<'_>, strings: Mask, guard: &QueryGuard) -> Known {
-        let all_open = Known { passed: Mask::EMPTY, open: strings };
+    pub(crate) fn messages(&self, slice: Slice<'_>, strings: RowBitmap, guard: &QueryGuard) -> Known {
+        let all_open = Known { passed: RowBitmap::EMPTY, open: strings };
         let batch = slice.columns().batch();
         let Some(group) = batch.group() else { return all_open };
         let InGroup { absent, in_unshaped, is_out, verdicts } = self.in_group(group, batch.opened_number(), guard);
         if is_out {
-            return Known { passed: Mask::EMPTY, open: Mask::EMPTY };
+            return Known { passed: RowBitmap::EMPTY, open: RowBitmap::EMPTY };
         }
         let (Some(verdicts), Some(shapes)) = (verdicts, batch.shapes()) else { return all_open };
         let shaped = slice.valid(shapes.nulls()).and(strings);
         let Known { passed, open } = verdicts.of_records(&shapes.values()[slice.rows()], shaped, absent);
-        let unshaped = if in_unshaped { strings.and_not(shaped) } else { Mask::EMPTY };
+        let unshaped = if in_unshaped { strings.and_not(shaped) } else { RowBitmap::EMPTY };
         Known { passed, open: open.or(unshaped) }
     }
 
@@ -227,8 +227,8 @@ impl IndexTest {
             }
             automaton.begin_part();
         }
-        let answer = group.find_shapes(&self.matcher, escaped);
-        Some(answer.map_or_else(|_| Verdicts::all_open(), |answer| Verdicts::new(shapes, answer, memory)))
+        let result = group.find_shapes(&self.matcher, escaped);
+        Some(result.map_or_else(|_| Verdicts::all_open(), |result| Verdicts::new(shapes, result, memory)))
     }
 }
 

@@ -1,7 +1,7 @@
 //! The level: up to two texts, and an order.
 
+use super::bitmap::RowBitmap;
 use super::field::nonempty_strings;
-use super::mask::Mask;
 use super::slice::Slice;
 use super::value_test::{ValueTest, scalars_that_pass};
 use crate::guard::{QueryGuard, Stop};
@@ -30,7 +30,7 @@ impl BySeverity {
     }
 
     /// The candidates whose severity passes.
-    pub(crate) fn rows(&self, slice: Slice<'_>, candidates: Mask, guard: &QueryGuard) -> Result<Mask, Stop> {
+    pub(crate) fn rows(&self, slice: Slice<'_>, candidates: RowBitmap, guard: &QueryGuard) -> Result<RowBitmap, Stop> {
         let severities = &slice.columns().severity()[slice.rows()];
         scalars_that_pass(candidates, guard, |row| self.holds(severities[row]))
     }
@@ -40,9 +40,9 @@ impl BySeverity {
 pub(crate) fn level(
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let named = BySeverity::of(|level| test.text(level.name())).rows(slice, candidates, guard)?;
     let open = candidates.and_not(named);
     Ok(named.or(nonempty_strings(test, slice.columns().severity_texts(), slice, open, guard)?))

@@ -11,14 +11,16 @@
 //! Every loop over records checks a [`QueryGuard`], so the guards and their errors are defined here too. `executor`
 //! decides which slices are read.
 //!
-//! Start at [`Question`].
+//! Start at [`CompiledFilter`].
 
 mod anywhere;
 mod attribute;
+mod bitmap;
 mod body;
 mod body_path;
 mod compare;
 mod compile;
+mod compiled;
 mod cut_short;
 mod equals;
 mod error;
@@ -31,14 +33,12 @@ mod index;
 mod ip_range;
 mod level;
 pub mod limits;
-mod mask;
 mod memo;
 mod message;
 mod number;
 mod occurrences;
 mod one_of;
 mod prefilter;
-mod question;
 mod record_field;
 mod regex;
 mod row;
@@ -53,16 +53,16 @@ mod wildcard;
 mod worker_pool;
 
 pub use attribute::own_values_at;
+pub use bitmap::RowBitmap;
 pub use body_path::{json_fields, logfmt_fields, value_at_path};
+pub use compiled::CompiledFilter;
 pub use cut_short::CutShort;
 pub use error::QueryError;
 pub use guard::{QueryGuard, Stop};
 pub use index::SharedVerdicts;
-pub use mask::Mask;
 pub use number::Number;
-pub use question::Question;
 pub use regex::compile as compile_regex;
-pub use row::{RowQuestion, RowValues};
+pub use row::{RowFilter, RowValues};
 pub use series_guard::SeriesGuard;
 pub use slice::Slice;
 pub use worker_pool::{Job, WorkerPool, Workers};

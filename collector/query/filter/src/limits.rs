@@ -1,4 +1,4 @@
-//! Ceilings of filters and guards, and what happens at them.
+//! Limits of filters and guards, and what happens at them.
 
 use std::time::Duration;
 

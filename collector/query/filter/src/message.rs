@@ -3,7 +3,7 @@
 //! The message of a structured body is not indexed on its own, so the bodies of all candidates are read.
 
 use super::attribute::attribute;
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use super::slice::Slice;
 use super::value_test::{ValueTest, WORK_PER_VALUE};
 use crate::guard::{QueryGuard, Stop};
@@ -13,9 +13,9 @@ use model::RecordField;
 pub(crate) fn message(
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let (columns, start) = (slice.columns(), slice.rows().start);
     let passed = candidates.try_retain(|row| {
         guard.spend(WORK_PER_VALUE + columns.body().value(start + row).len())?;

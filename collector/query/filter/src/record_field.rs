@@ -1,9 +1,9 @@
 //! The remaining fields of records: severity as sent, times of observation, flags, locations, and the fields of spans.
 
+use super::bitmap::RowBitmap;
 use super::body::body;
 use super::field::nonempty_strings;
 use super::id::id;
-use super::mask::Mask;
 use super::message::message;
 use super::slice::Slice;
 use super::stream::stream;
@@ -17,9 +17,9 @@ pub(crate) fn record_field(
     field: RecordField,
     test: &impl ValueTest,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let columns = slice.columns();
     let start = slice.rows().start;
     let counted = |counts: &[u32]| {
@@ -46,15 +46,15 @@ pub(crate) fn record_field(
         }),
         RecordField::Name => body(test, slice, candidates, guard),
         RecordField::Duration => {
-            let Some(spans) = columns.spans() else { return Ok(Mask::EMPTY) };
+            let Some(spans) = columns.spans() else { return Ok(RowBitmap::EMPTY) };
             texts_that_pass(test, candidates, guard, |row| spans.span(start + row).duration().to_string())
         }
         RecordField::Kind => {
-            let Some(spans) = columns.spans() else { return Ok(Mask::EMPTY) };
+            let Some(spans) = columns.spans() else { return Ok(RowBitmap::EMPTY) };
             names_that_pass(test, spans.kinds(), |kind| SpanKind::from_number(kind).name(), slice, candidates, guard)
         }
         RecordField::Status => {
-            let Some(spans) = columns.spans() else { return Ok(Mask::EMPTY) };
+            let Some(spans) = columns.spans() else { return Ok(RowBitmap::EMPTY) };
             names_that_pass(
                 test,
                 spans.statuses(),
@@ -65,7 +65,7 @@ pub(crate) fn record_field(
             )
         }
         RecordField::ParentSpanId => {
-            let Some(spans) = columns.spans() else { return Ok(Mask::EMPTY) };
+            let Some(spans) = columns.spans() else { return Ok(RowBitmap::EMPTY) };
             id(test, spans.parent_span_ids(), slice, candidates, guard)
         }
         RecordField::Sequence => {
@@ -81,9 +81,9 @@ fn names_that_pass(
     numbers: &[u8],
     name: impl Fn(u32) -> &'static str,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let passes: [bool; NUMBERS] = std::array::from_fn(|number| match name(u32::try_from(number).unwrap_or(0)) {
         "" => false,
         name => test.text(name),
@@ -97,10 +97,10 @@ const NUMBERS: usize = 8;
 
 fn texts_that_pass(
     test: &impl ValueTest,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
     text: impl Fn(usize) -> String,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     candidates.try_retain(|row| {
         let text = text(row);
         guard.spend(text.len())?;

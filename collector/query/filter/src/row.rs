@@ -3,8 +3,8 @@
 use super::anywhere::has_number;
 use super::compare::holds;
 use super::compile::compile;
+use super::compiled::{Condition, Node};
 use super::exists::ExistsTest;
-use super::question::{Condition, Node};
 use super::value_test::{ValueTest, WORK_PER_VALUE, value_passes};
 use crate::error::QueryError;
 use crate::guard::{QueryGuard, Stop};
@@ -29,14 +29,14 @@ pub trait RowValues {
 
 /// A filter compiled for use on many rows.
 #[derive(Debug)]
-pub struct RowQuestion {
+pub struct RowFilter {
     root: Node,
 }
 
-impl RowQuestion {
+impl RowFilter {
     /// Fails when the filter is too large, or has an invalid regular expression.
-    pub fn compile(filter: &Filter) -> Result<RowQuestion, QueryError> {
-        Ok(RowQuestion { root: compile(filter)? })
+    pub fn compile(filter: &Filter) -> Result<RowFilter, QueryError> {
+        Ok(RowFilter { root: compile(filter)? })
     }
 
     /// True when the row matches.

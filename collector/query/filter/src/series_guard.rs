@@ -3,7 +3,7 @@
 use crate::limits::WORK_PER_LOOK;
 use crate::worker_pool::{Job, WorkerPool, Workers};
 use basics::{Clock, MemoryBudget, Reservation};
-use model::{QuestionWatch, SeriesError};
+use model::{QueryWatch, SeriesError};
 use parking_lot::Mutex;
 use std::fmt;
 use std::sync::Arc;
@@ -42,7 +42,7 @@ impl SeriesGuard {
         SeriesGuard { clock, deadline, is_cancelled, worker_pool, budget, memory, worked }
     }
 
-    fn look(&self) -> Result<(), SeriesError> {
+    fn check(&self) -> Result<(), SeriesError> {
         if self.is_cancelled.load(Ordering::Acquire) {
             return Err(SeriesError::Stopped("the caller no longer waits for the answer".to_owned()));
         }
@@ -57,11 +57,11 @@ impl SeriesGuard {
     }
 }
 
-impl QuestionWatch for SeriesGuard {
+impl QueryWatch for SeriesGuard {
     fn worked(&self, samples: usize) -> Result<(), SeriesError> {
         // Between pieces of unknown length.
         if samples == 0 {
-            return self.look();
+            return self.check();
         }
         // A sample is one or two numbers, about as much work as eight bytes of text.
         let work = samples.saturating_mul(8);
@@ -69,7 +69,7 @@ impl QuestionWatch for SeriesGuard {
             return Ok(());
         }
         self.worked.store(0, Ordering::Relaxed);
-        self.look()
+        self.check()
     }
 
     fn holds(&self, bytes: isize) -> Result<(), SeriesError> {

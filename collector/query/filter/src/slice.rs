@@ -1,6 +1,6 @@
 //! A run of consecutive records of one batch.
 
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use crate::limits::SLICE_RECORDS;
 use arrow_buffer::{BooleanBuffer, NullBuffer};
 use record_store::RecordColumns;
@@ -39,12 +39,12 @@ impl<'a> Slice<'a> {
     }
 
     /// The records that a column has a value for.
-    pub(crate) fn valid(&self, nulls: Option<&NullBuffer>) -> Mask {
-        nulls.map_or_else(|| Mask::first(self.len()), |nulls| self.mask(nulls.inner()))
+    pub(crate) fn valid(&self, nulls: Option<&NullBuffer>) -> RowBitmap {
+        nulls.map_or_else(|| RowBitmap::first(self.len()), |nulls| self.mask(nulls.inner()))
     }
 
     /// Its share of a bit for each record of the batch.
-    pub(crate) fn mask(&self, bits: &BooleanBuffer) -> Mask {
-        Mask::from_words(bits.slice(self.start, self.len()).bit_chunks().iter_padded())
+    pub(crate) fn mask(&self, bits: &BooleanBuffer) -> RowBitmap {
+        RowBitmap::from_words(bits.slice(self.start, self.len()).bit_chunks().iter_padded())
     }
 }

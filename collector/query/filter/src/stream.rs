@@ -1,6 +1,6 @@
 //! Conditions on a record's stream, decided once for each stream of a slice or of a part.
 
-use super::mask::Mask;
+use super::bitmap::RowBitmap;
 use super::memo::Memo;
 use super::slice::Slice;
 use crate::guard::{QueryGuard, Stop};
@@ -9,10 +9,10 @@ use model::Stream;
 /// The candidates whose stream passes.
 pub(crate) fn stream(
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
     passes: impl Fn(&Stream) -> Result<bool, Stop>,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     known_stream(None, slice, candidates, guard, passes)
 }
 
@@ -20,16 +20,16 @@ pub(crate) fn stream(
 pub(crate) fn known_stream(
     memo: Option<&Memo>,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
     passes: impl Fn(&Stream) -> Result<bool, Stop>,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     if candidates.is_empty() {
-        return Ok(Mask::EMPTY);
+        return Ok(RowBitmap::EMPTY);
     }
     let batch = slice.columns().batch();
     if let [only] = batch.streams() {
-        return Ok(if passes(only)? { candidates } else { Mask::EMPTY });
+        return Ok(if passes(only)? { candidates } else { RowBitmap::EMPTY });
     }
     guard.spend(candidates.count())?;
     let streams = &batch.stream_indexes()[slice.rows()];
@@ -37,7 +37,7 @@ pub(crate) fn known_stream(
     let mut of_slice = Vec::new();
     let verdicts = of_part.as_deref_mut().unwrap_or(&mut of_slice);
     verdicts.resize(batch.streams().len(), None);
-    let (mut passed, span) = (Mask::EMPTY, candidates.span());
+    let (mut passed, span) = (RowBitmap::EMPTY, candidates.span());
     let mut start = span.start;
     // The records of a stream mostly follow each other.
     while start < span.end {

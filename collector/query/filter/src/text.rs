@@ -6,11 +6,11 @@
 //!
 //! A regular expression sees a text as it was sent; the others see each reading of it ([`text_index::any_reading`]).
 
+use super::bitmap::RowBitmap;
 use super::equals::base64_of;
 use super::exact::ExactMatcher;
 use super::id::hexadecimal;
 use super::index::IndexTest;
-use super::mask::Mask;
 use super::memo::Memo;
 use super::number::Number;
 use super::prefilter::{Prefilter, Sight};
@@ -195,13 +195,19 @@ impl ValueTest for TextTest {
         self.prefilter.visit(strings, 0..strings.len(), guard, visit)
     }
 
-    fn look(&self, column: &StringArray, start: usize, candidates: Mask, guard: &QueryGuard) -> Result<Looked, Stop> {
-        let mut looked = Looked { passed: Mask::EMPTY, open: candidates };
+    fn look(
+        &self,
+        column: &StringArray,
+        start: usize,
+        candidates: RowBitmap,
+        guard: &QueryGuard,
+    ) -> Result<Looked, Stop> {
+        let mut looked = Looked { passed: RowBitmap::EMPTY, open: candidates };
         let span = candidates.span();
         if candidates.count() * SPARSE_CANDIDATES < span.len() {
             return Ok(looked);
         }
-        looked.open = Mask::EMPTY;
+        looked.open = RowBitmap::EMPTY;
         self.prefilter.visit(column, start + span.start..start + span.end, guard, |text, sight| {
             match sight {
                 Sight::Certain => looked.passed.set(text - start),

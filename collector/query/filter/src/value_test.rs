@@ -1,7 +1,7 @@
 //! What every operator decides: whether one value passes, whatever its type.
 
+use super::bitmap::RowBitmap;
 use super::index::IndexTest;
-use super::mask::Mask;
 use super::memo::Memo;
 use super::prefilter::Sight;
 use super::slice::Slice;
@@ -91,10 +91,10 @@ pub(crate) trait ValueTest {
         &self,
         _column: &StringArray,
         _start: usize,
-        candidates: Mask,
+        candidates: RowBitmap,
         _guard: &QueryGuard,
     ) -> Result<Looked, Stop> {
-        Ok(Looked { passed: Mask::EMPTY, open: candidates })
+        Ok(Looked { passed: RowBitmap::EMPTY, open: candidates })
     }
 }
 
@@ -102,9 +102,9 @@ pub(crate) trait ValueTest {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Looked {
     /// Those that pass.
-    pub(crate) passed: Mask,
+    pub(crate) passed: RowBitmap,
     /// Those that may pass; each is then tested exactly.
-    pub(crate) open: Mask,
+    pub(crate) open: RowBitmap,
 }
 
 /// The cost of deciding one value, in addition to its text.
@@ -115,9 +115,9 @@ pub(crate) fn strings_that_pass(
     test: &impl ValueTest,
     column: &StringArray,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     debug_assert!(candidates.and_not(slice.valid(column.nulls())).is_empty(), "a candidate has a string");
     texts_that_pass(test, Texts { texts: column, first: 0 }, slice, candidates, guard)
 }
@@ -127,9 +127,9 @@ pub(crate) fn texts_that_pass(
     test: &impl ValueTest,
     texts: Texts<'_>,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let column = texts.texts;
     let start = slice.rows().start - texts.first;
     let Looked { passed, open } = test.look(column, start, candidates, guard)?;
@@ -146,9 +146,9 @@ pub(crate) fn typed_strings_that_pass(
     test: &impl ValueTest,
     column: Strings<'_>,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     let (numbers, values) = match column {
         Strings::Each(column) => return strings_that_pass(test, column, slice, candidates, guard),
         Strings::Distinct { numbers, values } => (numbers, values),
@@ -160,7 +160,7 @@ pub(crate) fn typed_strings_that_pass(
         None => None,
     };
     match passing {
-        Some(passing) if passing.is_empty() => Ok(Mask::EMPTY),
+        Some(passing) if passing.is_empty() => Ok(RowBitmap::EMPTY),
         Some(passing) => {
             let numbers = &numbers.values()[slice.rows()];
             scalars_that_pass(candidates, guard, |row| passing.holds(numbers[row]))
@@ -180,7 +180,7 @@ pub(crate) fn equal_strings(
     number: usize,
     slice: Slice<'_>,
     guard: &QueryGuard,
-) -> Result<Option<Mask>, Stop> {
+) -> Result<Option<RowBitmap>, Stop> {
     let batch = slice.columns().batch();
     let (Some(texts), Some(memo), Some(opened), Some(column)) =
         (test.only_texts(), test.memo(), batch.opened_number(), batch.string_column(number))
@@ -196,7 +196,7 @@ pub(crate) fn none_passes(
     test: &impl ValueTest,
     column: StringColumn<'_>,
     slice: Slice<'_>,
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
 ) -> Result<bool, Stop> {
     let memo = test.memo().zip(slice.columns().batch().opened_number());
@@ -208,10 +208,10 @@ pub(crate) fn none_passes(
 
 /// The candidates whose scalar passes.
 pub(crate) fn scalars_that_pass(
-    candidates: Mask,
+    candidates: RowBitmap,
     guard: &QueryGuard,
     passes: impl Fn(usize) -> bool,
-) -> Result<Mask, Stop> {
+) -> Result<RowBitmap, Stop> {
     guard.spend(candidates.count() * WORK_PER_VALUE)?;
     Ok(candidates.retain(passes))
 }

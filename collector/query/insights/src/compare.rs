@@ -5,7 +5,7 @@
 //! Always true:
 //! - the sizes of the sides are exact; all other counts are of an even sample, which is the whole side when it is small;
 //! - a difference that chance explains is not reported, and the records of one trace count as one piece of evidence;
-//! - the answer does not depend on the number of workers or on where the records are stored.
+//! - the result does not depend on the number of workers or on where the records are stored.
 //!
 //! Start at [`compare`]. `table.rs` collects values, `ranking.rs` judges them, `traces.rs` looks at the other spans of
 //! the traces, and `durations.rs` decides which spans are slow. docs/decisions/0033 has the reasons.
@@ -15,7 +15,7 @@ mod ranking;
 mod table;
 mod traces;
 
-pub use durations::{DurationsAnswer, DurationsRequest, SlowOperation, duration_bound, durations, slow_operations};
+pub use durations::{DurationsRequest, DurationsResult, SlowOperation, duration_bound, durations, slow_operations};
 pub use traces::{ComparedStep, ComparedTraces, ExampleTrace};
 
 use crate::limits::COMPARED_RECORDS;
@@ -54,7 +54,7 @@ pub struct CompareRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct CompareAnswer {
+pub struct CompareResult {
     /// How many records each side has.
     pub matched: Sides<u64>,
     /// How the sampled records differ.
@@ -65,7 +65,7 @@ pub struct CompareAnswer {
     pub traces: Option<ComparedTraces>,
     /// How many records were put to the filters.
     pub scanned: u64,
-    /// Why the answer is incomplete.
+    /// Why the result is incomplete.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -195,25 +195,25 @@ pub fn of_operation(service: &str, name: Option<&str>) -> Filter {
 
 /// Compares two sets of records.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
-pub fn compare(snapshot: &Snapshot, request: &CompareRequest, guard: &QueryGuard) -> Result<CompareAnswer, QueryError> {
-    let mut answer = CompareAnswer::default();
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
+pub fn compare(snapshot: &Snapshot, request: &CompareRequest, guard: &QueryGuard) -> Result<CompareResult, QueryError> {
+    let mut result = CompareResult::default();
     let mut table = Table::new(snapshot.signal())?;
     for side in SIDES {
         let RecordSet { filter, range } = request.sides.of(side);
         let asked = SampleRequest { filter, range: *range, records_max: COMPARED_RECORDS };
         let read =
             executor::sample(snapshot, asked, guard, &mut |record, guard| table.add_record(side, record, guard))?;
-        *answer.matched.of_mut(side) = read.matched;
-        answer.note(read.scanned, read.cut_short, read.work);
+        *result.matched.of_mut(side) = read.matched;
+        result.note(read.scanned, read.cut_short, read.work);
     }
     let known = Known::of(&request.divided_by);
-    answer.records = ranking::judge(&table, &known);
-    answer.main_operation = main_operation(&table);
+    result.records = ranking::judge(&table, &known);
+    result.main_operation = main_operation(&table);
     if snapshot.signal() == Signal::Spans {
-        answer.traces = Some(traces::compare(snapshot, &table, &known, &mut answer, guard)?);
+        result.traces = Some(traces::compare(snapshot, &table, &known, &mut result, guard)?);
     }
-    Ok(answer)
+    Ok(result)
 }
 
 /// Like [`compare`], for records that were read already. The comparison is empty when the guard cuts it short.
@@ -232,7 +232,7 @@ pub fn compare_records(
     Ok(ranking::judge(&table, &Known::of(divided_by)))
 }
 
-impl CompareAnswer {
+impl CompareResult {
     /// Adds the effort of a scan.
     pub fn note(&mut self, scanned: u64, cut_short: Option<CutShort>, work: Work) {
         self.scanned += scanned;

@@ -2,7 +2,7 @@
 //!
 //! Only counted facts are reported. The range is compared with an equally long time before it, and at least an hour; a
 //! problem that was there all along, or has no calm time to be compared with, is not a finding. If time or memory ran
-//! out before everything was counted, there are no findings of that kind, and the answer says why.
+//! out before everything was counted, there are no findings of that kind, and the result says why.
 //!
 //! - [`Fault`]: work that fails or is slow, at its origin: the deepest span that failed or took the time. Services that
 //!   only waited for it or passed it on are listed with it. It may be limited to one value of an attribute ([`values`]), or
@@ -21,7 +21,7 @@ mod measured;
 mod messages;
 mod operations;
 mod origin;
-pub(crate) mod question;
+pub(crate) mod query_text;
 mod releases;
 mod shared;
 mod values;
@@ -35,7 +35,7 @@ pub use shared::SharedValue;
 use basics::Timestamp;
 use bursts::Bursts;
 use episodes::{Episode, Grid};
-use executor::{CutShort, QueryError, QueryGuard, SearchAnswer, SearchRequest, Work, search};
+use executor::{CutShort, QueryError, QueryGuard, SearchRequest, SearchResult, Work, search};
 use model::{Filter, Present, ServiceNames, Signal, TimeRange};
 use record_store::Snapshot;
 use releases::Course;
@@ -58,7 +58,7 @@ pub struct FindingsRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct FindingsAnswer {
+pub struct FindingsResult {
     /// The start of the time that the range is compared with.
     pub compared_from: Timestamp,
     /// Where work fails or is slow: ongoing faults, then those that are over, then brief ones; of each the earliest first.
@@ -92,13 +92,13 @@ struct Inquiry<'a> {
 
 /// Finds what is wrong.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn findings(
     logs: &Snapshot,
     spans: &Snapshot,
     request: &FindingsRequest,
     guard: &QueryGuard,
-) -> Result<FindingsAnswer, QueryError> {
+) -> Result<FindingsResult, QueryError> {
     let range = request.range;
     let compared_from = range.start.saturating_sub(range.end.since(range.start).max(COMPARED_MIN));
     // A fault may begin within the first minutes of data.
@@ -117,7 +117,7 @@ pub fn findings(
     inquiry.limit(&mut releases);
     releases.reverse();
     let Inquiry { has_more, scanned, cut_short, work, .. } = inquiry;
-    Ok(FindingsAnswer { compared_from, faults, patterns, releases, has_more, scanned, cut_short, work })
+    Ok(FindingsResult { compared_from, faults, patterns, releases, has_more, scanned, cut_short, work })
 }
 
 /// The records in the parts that overlap a range.
@@ -198,10 +198,10 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Parses a query that this module wrote.
-    fn parse(&self, question: &str, signal: Signal) -> Option<Filter> {
+    fn parse(&self, query_text: &str, signal: Signal) -> Option<Filter> {
         let present = Present { signal, ..Present::from(self.request.range.end) };
-        let parsed = search_lang::parse(question, present);
-        debug_assert!(parsed.is_ok(), "{question}: {parsed:?}");
+        let parsed = search_lang::parse(query_text, present);
+        debug_assert!(parsed.is_ok(), "{query_text}: {parsed:?}");
         parsed.ok()
     }
 
@@ -212,7 +212,7 @@ impl<'a> Inquiry<'a> {
         filter: Filter,
         range: TimeRange,
         limit: usize,
-    ) -> Result<SearchAnswer, QueryError> {
+    ) -> Result<SearchResult, QueryError> {
         let request = SearchRequest { filter, range, limit, before: None, after_sequence: None };
         let mut found = search(snapshot, &request, self.guard)?;
         found.records.retain(|record| range.contains(record.position.time));

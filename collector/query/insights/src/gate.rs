@@ -1,7 +1,7 @@
 //! Compares two sides of a service, each a version or a time, and judges a deployment by it.
 //!
 //! Always true:
-//! - an answer that was cut short has the verdict [`Verdict::Inconclusive`];
+//! - a result that was cut short has the verdict [`Verdict::Inconclusive`];
 //! - an old version that still runs is compared at the same time, so trouble that hits both is no difference.
 //!
 //! Start at [`gate`]. [`profile`] counts one side, and [`diff`] compares two, which may come from different collectors.
@@ -16,7 +16,7 @@ pub use evidence::Count;
 pub use profile::{Histogram, Profile, Step, StepRole, StepTally};
 
 use crate::findings::first_seen;
-use crate::findings::question::{equals, of_service};
+use crate::findings::query_text::{equals, of_service};
 use crate::limits::{GATE_BASELINE, GATE_JUDGED_MAX, GATE_LAST_PART_MAX, GATE_LOOKBACK, GATE_SETTLE, GATE_WARM_UP_MAX};
 use basics::Timestamp;
 use executor::{CutShort, QueryError, QueryGuard, SearchRequest, search};
@@ -42,7 +42,7 @@ pub struct Sources<'a> {
     pub guard: &'a QueryGuard,
 }
 
-/// What the scans of an answer took.
+/// What the scans of a result took.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Effort {
     /// How many records and spans were looked at.
@@ -163,7 +163,7 @@ pub struct Compared {
 
 /// The judgement and its reasons.
 #[derive(Debug, Clone)]
-pub struct GateAnswer {
+pub struct GateResult {
     /// The judgement.
     pub verdict: Verdict,
     /// Waiting longer is of no use.
@@ -206,9 +206,9 @@ impl Change {
 }
 
 /// Judges a deployment.
-pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateAnswer, QueryError> {
+pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, QueryError> {
     let mut effort = Effort::default();
-    let undecided = |doubt, effort: Effort| GateAnswer {
+    let undecided = |doubt, effort: Effort| GateResult {
         verdict: Verdict::Inconclusive(if effort.cut_short.is_some() { Doubt::CutShort } else { doubt }),
         is_final: false,
         compared: None,
@@ -284,7 +284,7 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateAnswer, Q
     };
     let sides = [(new_side, new.observations()), (old_side, old.observations())];
     let is_final = effort.cut_short.is_none() && (is_worse || is_over);
-    Ok(GateAnswer { verdict, is_final, compared: Some(Compared { since, sides, is_beside }), changes, effort })
+    Ok(GateResult { verdict, is_final, compared: Some(Compared { since, sides, is_beside }), changes, effort })
 }
 
 /// The version that is judged, if the sides are told apart by one, and when it came.

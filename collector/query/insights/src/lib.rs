@@ -12,32 +12,32 @@ mod gate;
 mod journey;
 mod limits;
 mod names;
-mod nothing;
+mod no_results;
 mod services;
 mod traffic;
 
 pub use compare::{
-    CompareAnswer, CompareRequest, ComparedStep, ComparedTraces, Comparison, Difference, DurationsAnswer,
-    DurationsRequest, ExampleTrace, Explanation, MainOperation, RecordSet, Relation, Sides, SlowOperation, compare,
+    CompareRequest, CompareResult, ComparedStep, ComparedTraces, Comparison, Difference, DurationsRequest,
+    DurationsResult, ExampleTrace, Explanation, MainOperation, RecordSet, Relation, Sides, SlowOperation, compare,
     compare_records, duration_bound, durations, of_operation, slow_operations,
 };
 pub use findings::{
-    Called, Caller, Fault, FaultFigures, FaultKind, FindingsAnswer, FindingsRequest, NewPattern, Only, Release,
+    Called, Caller, Fault, FaultFigures, FaultKind, FindingsRequest, FindingsResult, NewPattern, Only, Release,
     SharedValue, findings,
 };
 pub use gate::{
-    Change, ChangeKind, Compared, Count, Doubt, Effect, Effort, GateAnswer, GateRequest, Histogram, Profile, Side,
+    Change, ChangeKind, Compared, Count, Doubt, Effect, Effort, GateRequest, GateResult, Histogram, Profile, Side,
     Sources, Step, StepRole, StepTally, VERSION_FIELD, Verdict, diff, gate, profile,
 };
 pub use journey::{RequestStep, StepKind, StepProxy, journey};
 pub use limits::NAME_BYTES_MAX;
 pub use names::{
-    FoundName, MetricSources, Name, NameKind, NameSources, NamesAnswer, NamesError, NamesRequest, TenantNames,
+    FoundName, MetricSources, Name, NameKind, NameSources, NamesError, NamesRequest, NamesResult, TenantNames,
 };
-pub use nothing::{CountedFilter, Near, NothingAnswer, NothingRequest, field_of, nothing};
+pub use no_results::{CountedFilter, Near, NoResultsReport, NoResultsRequest, field_of, nothing};
 pub use services::{
-    Dependency, Edge, Figures, GraphAnswer, GroupFigures, Node, NodeKind, Operation, ProxyFigures, SeriesAnswer,
-    SeriesShape, ServiceBucket, ServicesAnswer, ServicesRequest, of_service, operations, qualified_services,
+    Dependency, Edge, Figures, GraphResult, GroupFigures, Node, NodeKind, Operation, ProxyFigures, SeriesResult,
+    SeriesShape, ServiceBucket, ServicesRequest, ServicesResult, of_service, operations, qualified_services,
     service_graph, service_labels, service_series, services,
 };
 pub use traffic::for_each_stream;

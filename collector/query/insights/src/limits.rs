@@ -1,4 +1,4 @@
-//! Ceilings of insights, and what happens at them.
+//! Limits of insights, and what happens at them.
 
 use std::time::Duration;
 
@@ -66,7 +66,7 @@ pub(crate) const VALUE_REPEATS_MIN: u64 = 10;
 /// A field with no more values than this keeps all of them, even if none repeats.
 pub(crate) const FEW_VALUES: u64 = 8;
 
-/// Records of each side of a comparison that are read; a larger side is sampled, and the answer says so.
+/// Records of each side of a comparison that are read; a larger side is sampled, and the result says so.
 pub(crate) const COMPARED_RECORDS: usize = 5_000;
 /// Most fields of a comparison; further ones are not compared.
 pub(crate) const COMPARED_FIELDS_MAX: usize = 2_000;

@@ -75,13 +75,13 @@ pub struct NamesRequest {
     pub signal: Option<Telemetry>,
     /// Only names with this [`Name::parent`].
     pub parent: Option<String>,
-    /// Most names in the answer.
+    /// Most names in the result.
     pub limit: usize,
 }
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct NamesAnswer {
+pub struct NamesResult {
     /// The best match first.
     pub names: Vec<FoundName>,
     /// True when more names match.
@@ -105,7 +105,7 @@ pub struct FoundName {
     pub has_typo: bool,
 }
 
-/// Why there is no answer.
+/// Why there is no result.
 #[derive(Debug, thiserror::Error)]
 pub enum NamesError {
     /// Reading the stores failed.
@@ -155,7 +155,7 @@ impl TenantNames {
         sources: &NameSources<'_>,
         request: &NamesRequest,
         guard: &QueryGuard,
-    ) -> Result<NamesAnswer, NamesError> {
+    ) -> Result<NamesResult, NamesError> {
         let of_metrics = match &sources.metrics {
             Some(metrics) => self.metrics.update(&mut self.catalog, metrics, sources.clock, guard)?,
             None => None,
@@ -165,8 +165,8 @@ impl TenantNames {
         self.was_behind = is_behind;
         let of_catalog = self.catalog.take_eviction().then_some(CutShort::Memory);
         let cut_short = [of_metrics, of_records, of_index, of_catalog].into_iter().flatten().min();
-        let answer = self.find(request, guard).inspect_err(|_| self.index = None)?;
-        Ok(NamesAnswer { cut_short, ..answer })
+        let result = self.find(request, guard).inspect_err(|_| self.index = None)?;
+        Ok(NamesResult { cut_short, ..result })
     }
 
     /// Drops the sources that are gone or had records deleted, and reads the missing ones, newest first.
@@ -224,8 +224,8 @@ impl TenantNames {
         Ok(self.index.is_none().then_some(CutShort::Memory))
     }
 
-    fn find(&self, request: &NamesRequest, guard: &QueryGuard) -> Result<NamesAnswer, NameIndexError> {
-        let Some(BuiltIndex { index, names, shown }) = &self.index else { return Ok(NamesAnswer::default()) };
+    fn find(&self, request: &NamesRequest, guard: &QueryGuard) -> Result<NamesResult, NameIndexError> {
+        let Some(BuiltIndex { index, names, shown }) = &self.index else { return Ok(NamesResult::default()) };
         // The index may still have names that the catalog has dropped.
         let totals = |number: usize| {
             names[shown[number].1.clone()].iter().filter_map(|name| self.catalog.totals(name)).reduce(Totals::and)
@@ -237,15 +237,18 @@ impl TenantNames {
                 && totals(number).is_some_and(|totals| request.signal.is_none_or(|signal| totals.occurs_in(signal)))
         };
         // It is stopped only when the caller has gone, so an incomplete result is never shown.
-        let matches = index.search(&request.text, &is_wanted, &|| guard.may_go_on())?.into_iter().filter_map(|found| {
-            let (name, totals) = (&shown[found.number].0, totals(found.number)?);
-            // `cart` is the whole name of `cart.shop`.
-            let is_whole = name.kind == NameKind::Service && *names[shown[found.number].1.start].text == *request.text;
-            let cost = if is_whole { 0 } else { found.cost } + name.kind.cost();
-            // Only names that differ in case or punctuation are told apart by the second criterion.
-            let rank = (cost, *name.text != *request.text, Reverse(totals.records(request.signal)), name.text.len());
-            Some(((rank, name), totals, found.has_typo()))
-        });
+        let matches =
+            index.search(&request.text, &is_wanted, &|| guard.may_continue())?.into_iter().filter_map(|found| {
+                let (name, totals) = (&shown[found.number].0, totals(found.number)?);
+                // `cart` is the whole name of `cart.shop`.
+                let is_whole =
+                    name.kind == NameKind::Service && *names[shown[found.number].1.start].text == *request.text;
+                let cost = if is_whole { 0 } else { found.cost } + name.kind.cost();
+                // Only names that differ in case or punctuation are told apart by the second criterion.
+                let rank =
+                    (cost, *name.text != *request.text, Reverse(totals.records(request.signal)), name.text.len());
+                Some(((rank, name), totals, found.has_typo()))
+            });
         let mut matches: Vec<_> = matches.collect();
         let has_more = matches.len() > request.limit;
         if has_more {
@@ -260,7 +263,7 @@ impl TenantNames {
             has_typo,
         });
         let is_truncated = request.kinds.iter().any(|kind| self.catalog.is_truncated(*kind));
-        Ok(NamesAnswer { names: found.collect(), has_more, cut_short: None, is_truncated })
+        Ok(NamesResult { names: found.collect(), has_more, cut_short: None, is_truncated })
     }
 }
 
@@ -283,7 +286,7 @@ impl BuiltIndex {
         }
         let names = labelled.into_iter().map(|(_, name)| name).collect();
         for step in shown.chunks(INDEX_BUILD_STEP) {
-            guard.may_go_on();
+            guard.may_continue();
             step.iter().try_for_each(|(name, _)| builder.add(&name.text, &name.help))?;
             if !memory.try_grow_to(builder.memory_bytes()) {
                 return Ok(None);

@@ -11,9 +11,9 @@ mod peers;
 mod series;
 
 pub(crate) use graph::target_of;
-pub use graph::{Dependency, Edge, GraphAnswer, Node, NodeKind, service_graph};
+pub use graph::{Dependency, Edge, GraphResult, Node, NodeKind, service_graph};
 pub(crate) use peers::{NamedBy, peer_of, proxy_facts_of};
-pub use series::{SeriesAnswer, SeriesShape, ServiceBucket, service_series};
+pub use series::{SeriesResult, SeriesShape, ServiceBucket, service_series};
 
 use crate::traffic::{Selection, Senders, Wanted, count};
 use basics::Timestamp;
@@ -99,7 +99,7 @@ pub struct Operation {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct ServicesAnswer {
+pub struct ServicesResult {
     /// The groups, by service and name.
     pub groups: Vec<GroupFigures>,
     /// How many spans were looked at.
@@ -115,7 +115,7 @@ pub fn services(
     snapshot: &Snapshot,
     request: &ServicesRequest,
     guard: &QueryGuard,
-) -> Result<ServicesAnswer, QueryError> {
+) -> Result<ServicesResult, QueryError> {
     let senders = Senders::of(snapshot, request.range, guard);
     // Only pairs of spans tell which requests of a proxy its service has reported too.
     let traffic =
@@ -133,7 +133,7 @@ pub fn services(
         })
     });
     let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
-    Ok(ServicesAnswer { groups: groups.collect(), scanned, cut_short, work })
+    Ok(ServicesResult { groups: groups.collect(), scanned, cut_short, work })
 }
 
 /// The labels of the services that have spans, in order. It never pairs spans, so it is cheap over long ranges.
@@ -174,7 +174,7 @@ pub fn operations(
     service: &str,
     request: &ServicesRequest,
     guard: &QueryGuard,
-) -> Result<ServicesAnswer, QueryError> {
+) -> Result<ServicesResult, QueryError> {
     let traffic = count(request.of(snapshot), Wanted::Operations(service), guard)?;
     let names = Senders::of(snapshot, request.range, guard).names;
     let mut found: BTreeMap<(Box<str>, &str, u8), (Requests, i64)> = BTreeMap::new();
@@ -191,7 +191,7 @@ pub fn operations(
         GroupFigures { service, operation, figures, proxy: None, spans: figures.requests, last: Timestamp(last) }
     });
     let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
-    Ok(ServicesAnswer { groups: groups.collect(), scanned, cut_short, work })
+    Ok(ServicesResult { groups: groups.collect(), scanned, cut_short, work })
 }
 
 /// Requests, counted.

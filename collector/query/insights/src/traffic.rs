@@ -136,7 +136,7 @@ impl Counter<'_> {
         traffic.work = traffic.work.and(scan.work);
         let stopped = scan.cut_short.filter(|reason| matches!(reason, CutShort::Memory | CutShort::Deadline));
         let stop = stop.or(stopped.map(Stop::CutShort));
-        // Calls whose answers were not read would get the wrong target, so they count only if there is nothing better.
+        // Calls whose results were not read would get the wrong target, so they count only if there is nothing better.
         if stop.is_some() && share.number > 0 {
             return Ok(stop);
         }

@@ -1,4 +1,4 @@
-//! A mistake in a query, with its position.
+//! An error in a query, with its position.
 
 use basics::ErrorClass;
 
@@ -15,7 +15,7 @@ pub struct LogqlError {
 }
 
 impl LogqlError {
-    /// A mistake at a byte offset of `text`.
+    /// An error at a byte offset of `text`.
     pub fn at(text: &str, offset: usize, message: impl Into<String>) -> LogqlError {
         let before = &text[..text.floor_char_boundary(offset)];
         let column = before.chars().rev().take_while(|character| *character != '\n').count() + 1;

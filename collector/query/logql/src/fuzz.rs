@@ -12,7 +12,7 @@ pub fn logql(data: &[u8]) {
     match crate::parse(text, |expression| Ok(expression.to_owned())).map(|parsed| parsed.query) {
         Ok(Query::Logs(logs)) => apply(&logs, line),
         Ok(Query::Metric(metric)) => metric.ranges.iter().for_each(|range| apply(&range.logs, line)),
-        Err(mistake) => assert!(mistake.line <= text.len() + 1 && !mistake.message.is_empty(), "{mistake:?}"),
+        Err(error) => assert!(error.line <= text.len() + 1 && !error.message.is_empty(), "{error:?}"),
     }
 }
 

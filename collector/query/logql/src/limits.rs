@@ -1,4 +1,4 @@
-//! Ceilings of a query. Beyond any of them the query is refused, unless another outcome is stated.
+//! Limits of a query. Beyond any of them the query is refused, unless another outcome is stated.
 
 /// Longest query in bytes, as in the search language.
 pub const TEXT_BYTES_MAX: usize = 16 * 1024;

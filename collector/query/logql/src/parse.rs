@@ -67,7 +67,7 @@ impl<'t> Parser<'t> {
         if self.take(word) { Ok(()) } else { Err(self.expected(&format!("`{word}`"))) }
     }
 
-    /// A mistake at the next token.
+    /// An error at the next token.
     fn mistake(&self, message: impl Into<String>) -> LogqlError {
         LogqlError::at(self.text, self.peek().offset, message)
     }

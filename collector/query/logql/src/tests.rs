@@ -1,4 +1,4 @@
-//! Stages, the division of queries, and mistakes. `executor` tests what filters find.
+//! Stages, the division of queries, and errors. `executor` tests what filters find.
 
 use crate::fuzz::record;
 use crate::{Entry, Grouping, Keys, LabelKind, LabelSource, LogQuery, LogqlError, MetricQuery, Query, Step};
@@ -174,7 +174,7 @@ fn a_sum_passes_its_grouping_to_the_range_aggregation_that_is_all_it_holds() {
 }
 
 #[test]
-fn a_mistake_has_its_position_and_says_what_to_do() {
+fn an_error_has_its_position_and_says_what_to_do() {
     let deep = format!("{{}} | {}a=1{}", "(".repeat(40), ")".repeat(40));
     for (text, position, words) in [
         ("", (1, 1), "a selector such as"),
@@ -196,8 +196,8 @@ fn a_mistake_has_its_position_and_says_what_to_do() {
         ("rate({}[$__auto])", (1, 9), "variable of Grafana"),
         (&deep, (1, 39), "nested at most"),
     ] {
-        let mistake = parse(text).unwrap_err();
-        assert!((mistake.line, mistake.column) == position && mistake.message.contains(words), "{text}: {mistake}");
+        let error = parse(text).unwrap_err();
+        assert!((error.line, error.column) == position && error.message.contains(words), "{text}: {error}");
     }
 }
 

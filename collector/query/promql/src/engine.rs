@@ -1,16 +1,16 @@
 //! Evaluates queries.
 
-use crate::answer::{Answer, Point, Series, Value};
 use crate::evaluate::frame::Frame;
 use crate::evaluate::meter::Size;
 use crate::evaluate::{Evaluator, Outcome};
 use crate::limits::{DURATION_MS_MAX, STEPS_MAX, TIME_MS_MAX};
+use crate::output::{Point, QueryOutput, Series, Value};
 use crate::parse::Extent;
 use crate::plan::{Kind, Node, Range, ValueKind};
 use crate::ranges::Extended;
 use crate::rows::{Grid, Numbers, Row, Stretch, is_gap, size_of_histograms, size_of_labels, without_name};
 use crate::{PromqlError, Query, Settings, WorkerThreads};
-use model::{LabelSet, QuestionWatch, Samples, SeriesSource, is_stale};
+use model::{LabelSet, QueryWatch, Samples, SeriesSource, is_stale};
 
 /// The moments of a range query: from the first on, a step apart, up to the last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub struct Engine<'a> {
     /// Where series are.
     pub source: &'a dyn SeriesSource,
     /// Ends a query that takes too long or holds too much.
-    pub watch: &'a dyn QuestionWatch,
+    pub watch: &'a dyn QueryWatch,
     /// Threads to share the work with; [`crate::Alone`] when there are none.
     pub workers: &'a dyn WorkerThreads,
     /// The lookback, limits and other settings of the evaluation.
@@ -38,7 +38,7 @@ pub struct Engine<'a> {
 
 impl Engine<'_> {
     /// The value of a query at one moment.
-    pub fn instant(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+    pub fn instant(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         if time_ms.abs() > TIME_MS_MAX {
             return Err(PromqlError::Evaluation(format!("the time {time_ms} ms is too far from 1970")));
         }
@@ -68,7 +68,7 @@ impl Engine<'_> {
     }
 
     /// The values of a query at each step; always a matrix.
-    pub fn range(&self, query: &Query, steps: Steps) -> Result<Answer, PromqlError> {
+    pub fn range(&self, query: &Query, steps: Steps) -> Result<QueryOutput, PromqlError> {
         let grid = grid_of(steps)?;
         let extent = Extent { step_ms: steps.step_ms, range_ms: steps.last_ms - steps.first_ms };
         let query = &query.for_extent(extent, self.watch)?;
@@ -105,10 +105,10 @@ fn grid_of(steps: Steps) -> Result<Grid, PromqlError> {
 }
 
 impl Evaluator<'_> {
-    fn answer(self, query: &Query, value: Value) -> Answer {
+    fn answer(self, query: &Query, value: Value) -> QueryOutput {
         let samples_read = self.meter.samples_read();
         let (warnings, infos) = self.notes.texts(query.text());
-        Answer { value, warnings, infos, samples_read }
+        QueryOutput { value, warnings, infos, samples_read }
     }
 
     /// Removes the metric names that no longer apply.
@@ -159,7 +159,7 @@ impl Evaluator<'_> {
         Ok(series)
     }
 
-    /// The stored samples: the answer to `x[5m]`.
+    /// The stored samples: the result to `x[5m]`.
     fn raw_samples(&self, range: &Range, grid: Grid) -> Result<Vec<Series>, PromqlError> {
         let frame = Frame::new(self, range.selector.moment, range.range_ms, grid);
         let extended = Extended::of(range.selector.edges, frame, self.engine.settings.lookback_ms);

@@ -1,10 +1,10 @@
-//! Why a query has no answer.
+//! Why a query has no result.
 
 use basics::ErrorClass;
 use model::SeriesError;
 use std::fmt;
 
-/// Why a query has no answer.
+/// Why a query has no result.
 #[derive(Debug, thiserror::Error)]
 pub enum PromqlError {
     /// The text is not a valid query. Prometheus calls that `bad_data`.

@@ -1,8 +1,8 @@
-//! Entry point for fuzzing: no text may panic, hang, or have an answer that no query may have.
+//! Entry point for fuzzing: no text may panic, hang, or have a result that no query may have.
 
 use crate::{Alone, Engine, PromqlError, Query, Settings, Steps, Value};
 use model::{Bucket, BucketLayout, NativeHistogram, ResetHint, Sample, SampleValue};
-use model::{FoundSeries, LabelSet, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource, is_stale};
+use model::{FoundSeries, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource, is_stale};
 use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicIsize, AtomicUsize, Ordering};
@@ -26,13 +26,13 @@ pub fn promql(data: &[u8]) {
 fn evaluate(query: &Query, settings: &Settings) {
     let (dataset, watch) = (Dataset::new(), Patience::default());
     let engine = Engine { source: &dataset, watch: &watch, workers: &Alone, settings };
-    if let Ok(answer) = engine.instant(query, 400_000) {
-        check(&answer.value);
+    if let Ok(result) = engine.instant(query, 400_000) {
+        check(&result.value);
     }
     let watch = Patience::default();
     let steps = Steps { first_ms: -60_000, last_ms: 600_000, step_ms: 70_000 };
-    if let Ok(answer) = (Engine { watch: &watch, ..engine }).range(query, steps) {
-        check(&answer.value);
+    if let Ok(result) = (Engine { watch: &watch, ..engine }).range(query, steps) {
+        check(&result.value);
     }
 }
 
@@ -114,7 +114,7 @@ fn native_samples(kind: &str) -> Samples {
 }
 
 impl SeriesSource for Dataset {
-    fn find(&self, selection: &SeriesSelection, _: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find(&self, selection: &SeriesSelection, _: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let series = self.0.iter().zip(0..).map(|((labels, _), place)| FoundSeries { labels: labels.clone(), place });
         let fits = |found: &FoundSeries| {
             selection.matchers.iter().all(|matcher| matcher.matches(found.labels.get(&matcher.name)))
@@ -126,7 +126,7 @@ impl SeriesSource for Dataset {
         &self,
         _: &SeriesSelection,
         series: &[FoundSeries],
-        _: &dyn QuestionWatch,
+        _: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         for (index, found) in series.iter().enumerate() {
@@ -144,7 +144,7 @@ struct Patience {
     held: AtomicIsize,
 }
 
-impl QuestionWatch for Patience {
+impl QueryWatch for Patience {
     fn worked(&self, samples: usize) -> Result<(), SeriesError> {
         match self.worked.fetch_add(samples, Ordering::Relaxed) {
             0..2_000_000 => Ok(()),

@@ -1,4 +1,4 @@
-//! PromQL: text to a plan, and a plan to an answer over any [`model::SeriesSource`].
+//! PromQL: text to a plan, and a plan to a result over any [`model::SeriesSource`].
 //!
 //! The parser builds the plan directly, and checks types and limits as it reads. A plan is evaluated one series at a
 //! time over all steps, so that a query holds its result and one series of samples for each thread, not all that it
@@ -6,15 +6,15 @@
 //!
 //! Always true:
 //! - nothing here starts a thread, reads a clock or opens a file: [`WorkerThreads`] lends threads,
-//!   [`model::QuestionWatch`] ends a query;
-//! - an answer does not depend on how many threads worked on it;
+//!   [`model::QueryWatch`] ends a query;
+//! - a result does not depend on how many threads worked on it;
 //! - no query text makes this crate panic or hold more than the watch allows.
 //!
 //! Start at [`Query::parse`] and [`Engine`].
 
-mod answer;
 mod engine;
 mod error;
+mod output;
 mod query;
 mod worker_threads;
 
@@ -38,11 +38,11 @@ mod quantile;
 mod rows;
 mod sum;
 
-pub use answer::{Answer, Point, Series, Value};
 pub use engine::{Engine, Steps};
 pub use error::{Location, PromqlError};
 pub use histograms::{included_bounds, resampled};
 pub use limits::LEVELS_MAX;
+pub use output::{Point, QueryOutput, Series, Value};
 pub use parse::pattern::from_re2;
 pub use query::{Query, Settings, matchers};
 pub use worker_threads::{Alone, WorkerThreads};

@@ -1,4 +1,4 @@
-//! Ceilings of a query's text and of its steps. What it reads and holds is bounded by [`model::QuestionWatch`] and by `samples_max`.
+//! Limits of a query's text and of its steps. What it reads and holds is bounded by [`model::QueryWatch`] and by `samples_max`.
 
 /// Longest text of a query: long lists of alternatives in a selector, made by a dashboard, have some kilobytes.
 pub(crate) const TEXT_BYTES_MAX: usize = 64 * 1024;
@@ -43,9 +43,9 @@ pub(crate) const MATCHERS_MAX: usize = 128;
 
 /// Largest program that one regular expression may become, and all of a query together. Beyond, the query is refused.
 pub(crate) const PATTERN_BYTES_MAX: usize = 1024 * 1024;
-/// Added to the ceiling of an expression for each byte of its text: a dashboard's list of all pods is large, but quick to match.
+/// Added to the limit of an expression for each byte of its text: a dashboard's list of all pods is large, but quick to match.
 pub(crate) const PATTERN_BYTES_PER_BYTE: usize = 96;
-/// The ceiling for an expression that captures groups, which takes longer the larger it is.
+/// The limit for an expression that captures groups, which takes longer the larger it is.
 pub(crate) const CAPTURE_BYTES_MAX: usize = 512 * 1024;
 /// See [`PATTERN_BYTES_MAX`].
 pub(crate) const PATTERNS_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -54,7 +54,7 @@ pub(crate) const GROUPS_MAX: usize = 32;
 /// The size that an expression is first assumed to need; most are not larger.
 pub(crate) const PATTERN_BYTES_USUAL: usize = 32 * 1024;
 
-/// Different warnings, and different infos, that an answer carries.
+/// Different warnings, and different infos, that a result carries.
 pub(crate) const NOTES_MAX: usize = 100;
 
 const _: () = assert!(PATTERN_BYTES_USUAL < PATTERN_BYTES_MAX && PATTERN_BYTES_MAX < PATTERNS_BYTES_MAX);

@@ -1,4 +1,4 @@
-//! Warnings and infos: what the reader of an answer should know, worded as Prometheus does, since clients compare the texts.
+//! Warnings and infos: what the reader of a result should know, worded as Prometheus does, since clients compare the texts.
 
 pub(crate) mod remarks;
 
@@ -42,7 +42,7 @@ impl Mended {
 }
 
 impl Notes {
-    /// A reason to doubt the answer.
+    /// A reason to doubt the result.
     pub(crate) fn warn(&self, place: usize, text: impl Into<String>) {
         self.add(Note { is_warning: true, text: text.into(), place, mended: None });
     }

@@ -1,7 +1,7 @@
 //! Parses a text into a plan: a lexer, and a Pratt parser that builds and checks each node as it reads it.
 //!
 //! Always true:
-//! - the first mistake ends the parse, and has a location;
+//! - the first error ends the parse, and has a location;
 //! - a plan is well typed, and at most [`LEVELS_MAX`] deep, so the evaluator may recurse over it.
 //!
 //! Start at [`parse`].

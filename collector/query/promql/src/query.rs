@@ -3,7 +3,7 @@
 use crate::parse::{Extent, Parsed, Patterns};
 use crate::plan::{Edges, Kind, Moment, Node, ValueKind};
 use crate::{Location, PromqlError, parse};
-use model::{LabelMatcher, QuestionWatch, SeriesError};
+use model::{LabelMatcher, QueryWatch, SeriesError};
 use std::sync::Arc;
 
 /// What differs between servers.
@@ -41,20 +41,20 @@ pub struct Query {
 }
 
 impl Query {
-    /// Parses a query from the operator. Mistakes are reported with their location.
+    /// Parses a query from the operator. Errors are reported with their location.
     pub fn parse(text: &str) -> Result<Query, PromqlError> {
         Query::parse_under(text, &Unwatched)
     }
 
     /// Parses a query from any caller. Its regular expressions take time, and memory that `watch` holds as long as it
     /// lives.
-    pub fn parse_under(text: &str, watch: &dyn QuestionWatch) -> Result<Query, PromqlError> {
+    pub fn parse_under(text: &str, watch: &dyn QueryWatch) -> Result<Query, PromqlError> {
         let Parsed { plan, needs_extent } = parse::parse(text, None, &mut Patterns::new(watch))?;
         Ok(Query { text: text.into(), plan: Arc::new(plan), needs_extent })
     }
 
     /// The query for one evaluation. If its durations depend on the steps, it is parsed again, so plans hold only numbers.
-    pub(crate) fn for_extent(&self, extent: Extent, watch: &dyn QuestionWatch) -> Result<Query, PromqlError> {
+    pub(crate) fn for_extent(&self, extent: Extent, watch: &dyn QueryWatch) -> Result<Query, PromqlError> {
         if !self.needs_extent {
             return Ok(self.clone());
         }
@@ -110,7 +110,7 @@ impl Query {
 /// Reads bare selectors, such as `up{job="api"}`: what each `match[]` of a request holds. They are watched as in [`Query::parse_under`].
 pub fn matchers<'t>(
     texts: impl Iterator<Item = &'t str>,
-    watch: &dyn QuestionWatch,
+    watch: &dyn QueryWatch,
 ) -> Result<Vec<Vec<LabelMatcher>>, PromqlError> {
     let mut patterns = Patterns::new(watch);
     let selector = |text: &str| match parse::parse(text, None, &mut patterns)? {
@@ -127,10 +127,10 @@ pub fn matchers<'t>(
     texts.map(selector).collect()
 }
 
-/// For texts of the operator: they have ceilings all the same.
+/// For texts of the operator: they have limits all the same.
 struct Unwatched;
 
-impl QuestionWatch for Unwatched {
+impl QueryWatch for Unwatched {
     fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
         Ok(())
     }

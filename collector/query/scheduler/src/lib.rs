@@ -12,8 +12,8 @@ mod shares;
 mod slots;
 mod turns;
 
-pub use limits::ApiSettings;
-pub use pool::{Asker, QueryPool};
+pub use limits::QuerySettings;
+pub use pool::{JobSpec, QueryPool};
 pub use run_queue::{LONG, SLICE};
 pub use shares::Shares;
 pub use slots::{Slot, Slots};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// Quarters of the query memory that searches may hold; the rest is for the texts of their answers.
+/// Quarters of the query memory that searches may hold; the rest is for the texts of their results.
 pub(crate) const SEARCH_QUARTERS: u64 = 3;
 /// Quarters of the query memory that texts waiting for slow readers may hold; the rest is for the next searches.
 pub(crate) const TEXT_QUARTERS: u64 = 2;
@@ -19,15 +19,15 @@ pub(crate) const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(5);
 pub(crate) const MEMORY_POLLS_MAX: usize = 100;
 /// Queries that have started: each holds a thread and its partial results. Others wait, and no tenant has more than
 /// half.
-pub(crate) const QUESTIONS_BEGUN_MAX: usize = 256;
+pub(crate) const QUERIES_STARTED_MAX: usize = 256;
 // Backups and changes of views take threads too.
-const _: () = assert!(QUESTIONS_BEGUN_MAX * 2 <= service::limits::BACKGROUND_THREADS_MAX);
-/// An equal question is answered together with one that has waited at most this long, so most of its timeout is left.
+const _: () = assert!(QUERIES_STARTED_MAX * 2 <= service::limits::BACKGROUND_THREADS_MAX);
+/// An equal query is answered together with one that has waited at most this long, so most of its timeout is left.
 pub(crate) const JOIN_WITHIN: Duration = Duration::from_secs(1);
 
 /// What an operator may set about queries.
 #[derive(Debug, Clone)]
-pub struct ApiSettings {
+pub struct QuerySettings {
     /// Longest run time of one query.
     pub query_timeout: Duration,
     /// Most memory of all queries together, in bytes.
@@ -36,8 +36,12 @@ pub struct ApiSettings {
     pub query_threads: usize,
 }
 
-impl Default for ApiSettings {
+impl Default for QuerySettings {
     fn default() -> Self {
-        ApiSettings { query_timeout: Duration::from_secs(30), query_memory_bytes: 256 * basics::MIB, query_threads: 2 }
+        QuerySettings {
+            query_timeout: Duration::from_secs(30),
+            query_memory_bytes: 256 * basics::MIB,
+            query_threads: 2,
+        }
     }
 }

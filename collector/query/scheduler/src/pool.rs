@@ -6,17 +6,17 @@
 //! - no tenant holds so much memory that another tenant's small query gets none;
 //! - a query that lacked memory only because others were running restarts after them.
 //!
-//! Start at [`QueryPool::run`], and at [`QueryPool::answer`] for queries that several callers may share.
+//! Start at [`QueryPool::run`], and at [`QueryPool::run_shared`] for queries that several callers may share.
 
 use crate::limits::{
-    ApiSettings, JOIN_WITHIN, MEMORY_POLL_INTERVAL, MEMORY_POLLS_MAX, SEARCH_QUARTERS, TEXT_QUARTERS, TRIES_MAX,
+    JOIN_WITHIN, MEMORY_POLL_INTERVAL, MEMORY_POLLS_MAX, QuerySettings, SEARCH_QUARTERS, TEXT_QUARTERS, TRIES_MAX,
     WAITING_BYTES, WAITING_TEXT_COPIES,
 };
 use crate::shares::Shares;
-use crate::turns::{Helpers, Question, Turns, without_turn};
+use crate::turns::{Helpers, QueryJob, Turns, without_turn};
 use basics::{Clock, ErrorClass, MemoryBudget, SharedBytes, TenantName};
 use executor::QueryGuard;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use service::ApiError;
 use service::BackgroundThreads;
 use std::collections::HashMap;
@@ -31,29 +31,29 @@ pub struct QueryPool<R> {
     clock: Arc<dyn Clock>,
     /// For what searches hold.
     memory: Shares,
-    /// For the texts of answers, which wait for their readers, and for questions that wait.
+    /// For the texts of results, which wait for their readers, and for queries that wait.
     text_memory: Shares,
     /// The share of exports, so that unread ones leave memory for other answers.
     export_memory: Shares,
-    settings: ApiSettings,
-    /// Questions that several callers may wait for, until their work begins.
+    settings: QuerySettings,
+    /// Queries that several callers may wait for, until their work begins.
     unbegun: Arc<Unbegun<R>>,
 }
 
-/// Who asks, and how long the answer may take.
+/// The tenant and the timeout of a query.
 #[derive(Debug, Clone, Copy)]
-pub struct Asker<'a> {
+pub struct JobSpec<'a> {
     /// The tenant whose turns and memory the query uses.
     pub tenant: &'a TenantName,
     /// The timeout, which includes the wait for a turn.
     pub within: Duration,
-    /// How long its earlier queries took, so that a step of a long answer does not overtake short queries.
+    /// How long its earlier queries took, so that a step of a long result does not overtake short queries.
     pub worked: Duration,
 }
 
-/// A question that has got its first turn.
+/// A query that has got its first turn.
 struct Begun {
-    question: Arc<Question>,
+    job: Arc<QueryJob>,
     clock: Arc<dyn Clock>,
     deadline: Duration,
     is_cancelled: Arc<AtomicBool>,
@@ -63,7 +63,7 @@ struct Begun {
 
 type Unbegun<R> = Mutex<HashMap<(TenantName, String), Arc<SharedQuery<R>>>>;
 
-/// A question that several callers wait for.
+/// A query that several callers wait for.
 struct SharedQuery<R> {
     number: u64,
     asked: Duration,
@@ -71,25 +71,25 @@ struct SharedQuery<R> {
     callers: AtomicUsize,
     has_begun: Arc<AtomicBool>,
     is_cancelled: Arc<AtomicBool>,
-    answer: Arc<Answered<R>>,
+    answer: Arc<ResponseSlot<R>>,
     is_answered: watch::Receiver<bool>,
 }
 
-/// Holds an answer until the last caller has taken it. The thread that produced it may still hold this slot, but not
-/// the answer.
-type Answered<R> = Mutex<Option<Result<R, ApiError>>>;
+/// Holds a result until the last caller has taken it. The thread that produced it may still hold this slot, but not
+/// the result.
+type ResponseSlot<R> = Mutex<Option<Result<R, ApiError>>>;
 
 impl Begun {
     fn guard(&self, memory: MemoryBudget) -> QueryGuard {
         let guard = QueryGuard::new(self.clock.clone(), self.deadline, self.is_cancelled.clone(), memory);
-        guard.with_worker_pool(Arc::new(Helpers(self.question.clone())))
+        guard.with_worker_pool(Arc::new(Helpers(self.job.clone())))
     }
 
     /// Runs `work`, and retries if it was refused memory that it would get alone. Parked queries keep their memory, so
     /// a dashboard's queries may not fit together although each fits alone.
     fn retrying<T>(&self, work: impl Fn(&QueryGuard) -> T) -> T {
         let alone = SharedBytes { limit: self.memory.limit_bytes(), used: 0 }.room_for(0);
-        // A later retry would hardly finish in time, and a partial answer is better than none.
+        // A later retry would hardly finish in time, and a partial result is better than none.
         let half_time = self.deadline - self.deadline.saturating_sub(self.clock.monotonic()) / 2;
         let mut tries = 0;
         loop {
@@ -111,14 +111,14 @@ impl Begun {
                     std::thread::park_timeout(MEMORY_POLL_INTERVAL);
                 }
             });
-            self.question.go_last();
+            self.job.go_last();
         }
     }
 }
 
 impl<R: Clone + Send + 'static> QueryPool<R> {
     /// Creates a pool whose queries reserve their memory from `budget`.
-    pub fn new(clock: Arc<dyn Clock>, budget: &MemoryBudget, settings: ApiSettings) -> Self {
+    pub fn new(clock: Arc<dyn Clock>, budget: &MemoryBudget, settings: QuerySettings) -> Self {
         let whole = budget.share(settings.query_memory_bytes);
         let quarter = whole.limit_bytes() / 4;
         let texts = whole.share(quarter * TEXT_QUARTERS);
@@ -154,14 +154,14 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
     }
 
     /// Returns a caller with the default timeout.
-    pub fn asker<'a>(&self, tenant: &'a TenantName) -> Asker<'a> {
-        Asker { tenant, within: self.settings.query_timeout, worked: Duration::ZERO }
+    pub fn job_spec<'a>(&self, tenant: &'a TenantName) -> JobSpec<'a> {
+        JobSpec { tenant, within: self.settings.query_timeout, worked: Duration::ZERO }
     }
 
     /// Runs `work` when its turn comes.
     pub async fn run<T: Send + 'static, E: Into<ApiError> + Send + 'static>(
         &self,
-        asker: Asker<'_>,
+        job_spec: JobSpec<'_>,
         work: impl FnOnce(&QueryGuard) -> Result<T, E> + Send + 'static,
     ) -> Result<T, ApiError> {
         let (sender, mut receiver) = oneshot::channel();
@@ -170,27 +170,27 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
             // The caller may have gone.
             drop(sender.send(work(&begun.guard(begun.memory.clone()))));
         });
-        let number = self.enter(asker, 0, &is_cancelled, work)?;
+        let number = self.enter(job_spec, 0, &is_cancelled, work)?;
         let _leave = CancelOnDrop { turns: &self.turns, number, is_cancelled };
-        let answer = match tokio::time::timeout(asker.within, &mut receiver).await {
-            Ok(answer) => answer,
+        let result = match tokio::time::timeout(job_spec.within, &mut receiver).await {
+            Ok(result) => result,
             Err(_) if self.turns.leave(number) => return Err(no_turn()),
             // Its work ends soon, with what it has.
             Err(_) => receiver.await,
         };
-        answer.map_err(|_| panicked())?.map_err(E::into)
+        result.map_err(|_| panicked())?.map_err(E::into)
     }
 
-    /// Like [`QueryPool::run`], for a query whose answer is text. `question` must contain everything the answer depends
-    /// on: equal queries that a tenant sends before the work starts share one answer, so no answer predates its
+    /// Like [`QueryPool::run`], for a query whose result is text. `key` must contain everything the result depends
+    /// on: equal queries that a tenant sends before the work starts share one answer, so no result predates its
     /// request. `work` may run more than once.
-    pub async fn answer(
+    pub async fn run_shared(
         &self,
         tenant: &TenantName,
-        question: String,
+        key: String,
         work: impl Fn(&QueryGuard) -> Result<R, ApiError> + Send + 'static,
     ) -> Result<R, ApiError> {
-        let together = self.join(tenant, question, work)?;
+        let together = self.join(tenant, key, work)?;
         let _caller = SharedQueryCaller { pool: self, together: &together };
         let mut is_answered = together.is_answered.clone();
         let wait = async {
@@ -213,17 +213,17 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
     fn join(
         &self,
         tenant: &TenantName,
-        question: String,
+        key: String,
         work: impl Fn(&QueryGuard) -> Result<R, ApiError> + Send + 'static,
     ) -> Result<Arc<SharedQuery<R>>, ApiError> {
-        let (now, key) = (self.clock.monotonic(), (tenant.clone(), question));
+        let (now, key) = (self.clock.monotonic(), (tenant.clone(), key));
         let mut unbegun = self.unbegun.lock();
         if let Some(known) = unbegun.get(&key).filter(|known| now.saturating_sub(known.asked) < JOIN_WITHIN) {
             known.callers.fetch_add(1, Ordering::AcqRel);
             return Ok(known.clone());
         }
         let (sender, is_answered) = watch::channel(false);
-        let answer = Arc::new(Answered::default());
+        let answer = Arc::new(ResponseSlot::default());
         let place = answer.clone();
         let (is_cancelled, has_begun) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
         let (all, begins, own_key) = (self.unbegun.clone(), has_begun.clone(), key.clone());
@@ -240,7 +240,7 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
             sender.send_replace(true);
         });
         // It cannot start before it is registered, because the registry's lock is held.
-        let number = self.enter(self.asker(tenant), text_bytes, &is_cancelled, work)?;
+        let number = self.enter(self.job_spec(tenant), text_bytes, &is_cancelled, work)?;
         let callers = AtomicUsize::new(1);
         let together =
             Arc::new(SharedQuery { number, asked: now, callers, has_begun, is_cancelled, answer, is_answered });
@@ -251,26 +251,26 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
     /// Enqueues work, and returns its number.
     fn enter(
         &self,
-        asker: Asker<'_>,
+        job_spec: JobSpec<'_>,
         text_bytes: u64,
         is_cancelled: &Arc<AtomicBool>,
         work: Box<dyn FnOnce(&Begun) + Send>,
     ) -> Result<u64, ApiError> {
-        let waiting = self.text_memory.of(asker.tenant).try_reserve(WAITING_BYTES + text_bytes);
+        let waiting = self.text_memory.of(job_spec.tenant).try_reserve(WAITING_BYTES + text_bytes);
         let waiting = waiting.ok_or_else(|| {
             let message = "the memory of queries is in use by waiting queries and unread answers; try again";
             ApiError::new(ErrorClass::Overloaded, message)
         })?;
-        let deadline = self.clock.monotonic().saturating_add(asker.within);
-        let (clock, is_cancelled, memory) = (self.clock.clone(), is_cancelled.clone(), self.memory.of(asker.tenant));
-        Ok(self.turns.ask(asker.tenant, asker.worked, move |question| {
+        let deadline = self.clock.monotonic().saturating_add(job_spec.within);
+        let (clock, is_cancelled, memory) = (self.clock.clone(), is_cancelled.clone(), self.memory.of(job_spec.tenant));
+        Ok(self.turns.submit(job_spec.tenant, job_spec.worked, move |job| {
             drop(waiting);
-            work(&Begun { question, clock, deadline, is_cancelled, memory });
+            work(&Begun { job, clock, deadline, is_cancelled, memory });
         }))
     }
 }
 
-/// Ends a question when its caller's request is dropped, which is what a closed connection does.
+/// Ends a query when its caller's request is dropped, which is what a closed connection does.
 struct CancelOnDrop<'a> {
     turns: &'a Turns,
     number: u64,

@@ -1,12 +1,12 @@
-//! Decides which question gets the next turn on a processor.
+//! Decides which query gets the next turn on a processor.
 //!
 //! A turn is the right of one thread to run. After a time slice, a thread yields its turn if others wait. Tenants are served
-//! round robin, however much each asks. Within a tenant, the question that has run least goes first, so a short one is answered
+//! round robin, however much each asks. Within a tenant, the query that has run least goes first, so a short one is answered
 //! beside any number of long ones. Long ones run in the order asked, so they finish one by one instead of all too late.
 //!
 //! Some work cannot pause, such as compiling a regular expression. One spare turn is therefore kept for a tenant that has none.
 //!
-//! This file has no thread and no clock; `turns` starts and wakes the chosen question.
+//! This file has no thread and no clock; `turns` starts and wakes the chosen query.
 //!
 //! Start at [`Scheduler::next`].
 
@@ -19,17 +19,17 @@ use std::time::Duration;
 pub const SLICE: Duration = Duration::from_millis(10);
 /// Beyond this a query counts as long, and further run time does not lower its priority.
 pub const LONG: Duration = Duration::from_millis(500);
-/// Every n-th turn of a tenant goes to its oldest question, however long that has run.
+/// Every n-th turn of a tenant goes to its oldest query, however long that has run.
 const OLDEST_EVERY: u32 = 4;
 
-/// A question that waits for a turn.
+/// A query that waits for a turn.
 #[derive(Debug)]
 pub(crate) struct Waiting<W> {
-    /// Questions are numbered as they are asked.
+    /// Queries are numbered as they are asked.
     pub(crate) number: u64,
     /// Its place in that order: its number, or a later one when it starts over.
     pub(crate) rank: u64,
-    /// How long the question has worked so far.
+    /// How long the query has worked so far.
     pub(crate) worked: Duration,
     /// It has a thread already, and goes on where it stopped.
     pub(crate) has_begun: bool,
@@ -43,7 +43,7 @@ pub(crate) struct Scheduler<W> {
     turns: usize,
     /// Turns in use, the spare one included.
     working: usize,
-    /// Questions that may have begun at the same time: each has a thread and memory.
+    /// Queries that may have begun at the same time: each has a thread and memory.
     begun_max: usize,
     begun: usize,
     /// The tenant in front is next.
@@ -70,7 +70,7 @@ impl<W> Scheduler<W> {
         self.tenants.iter().map(|of| of.waiting.len()).sum()
     }
 
-    /// Enqueues a question.
+    /// Enqueues a query.
     pub(crate) fn wait(&mut self, tenant: &TenantName, waiting: Waiting<W>) {
         let index = self.index_of(tenant);
         self.tenants[index].waiting.push(waiting);
@@ -109,7 +109,7 @@ impl<W> Scheduler<W> {
         self.working -= 1;
     }
 
-    /// Assigns the next turn, if one is free and a question is eligible.
+    /// Assigns the next turn, if one is free and a query is eligible.
     pub(crate) fn next(&mut self) -> Option<Waiting<W>> {
         if self.working > self.turns {
             return None;
@@ -139,7 +139,7 @@ impl<W> Scheduler<W> {
         next
     }
 
-    /// A question that had begun has ended, and gives its turn back.
+    /// A query that had begun has ended, and gives its turn back.
     pub(crate) fn end(&mut self, tenant: &TenantName) {
         self.give_back(tenant);
         let index = self.index_of(tenant);
@@ -149,7 +149,7 @@ impl<W> Scheduler<W> {
         self.tenants.retain(|of| of.begun > 0 || !of.waiting.is_empty());
     }
 
-    /// Cancels a question. It is removed from the queue or, if it has begun, runs next to release what it holds.
+    /// Cancels a query. It is removed from the queue or, if it has begun, runs next to release what it holds.
     pub(crate) fn leave(&mut self, number: u64) -> Option<Waiting<W>> {
         for of in &mut self.tenants {
             let Some(index) = of.waiting.iter().position(|waiting| waiting.number == number) else { continue };

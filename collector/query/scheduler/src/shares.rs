@@ -11,7 +11,7 @@ pub struct Shares {
     of_tenants: Mutex<HashMap<TenantName, MemoryBudget>>,
 }
 
-/// Beyond this many shares the unused ones are forgotten. A tenant whose question still has a forgotten one has two for a while.
+/// Beyond this many shares the unused ones are forgotten. A tenant whose query still has a forgotten one has two for a while.
 const SHARES_KEPT: usize = 1_000;
 
 impl Shares {

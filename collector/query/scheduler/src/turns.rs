@@ -1,16 +1,16 @@
-//! Threads that work on questions, and the turns they need for it.
+//! Threads that work on queries, and the turns they need for it.
 //!
-//! There is one turn for each question that may run at once, and a spare. A running thread regularly checks for waiters
+//! There is one turn for each query that may run at once, and a spare. A running thread regularly checks for waiters
 //! ([`WorkerPool::pause`], which every query guard calls), and parks until its next turn if there are any. While none
-//! wait, a question may borrow the free turns for helper threads, which yield them as soon as another question arrives.
+//! wait, a query may borrow the free turns for helper threads, which yield them as soon as another query arrives.
 //!
 //! Always true:
 //! - a running thread holds one turn, and a parked or waiting thread holds none;
 //! - only the [`Scheduler`] decides who is next.
 //!
-//! Start at [`Turns::ask`].
+//! Start at [`Turns::submit`].
 
-use crate::limits::QUESTIONS_BEGUN_MAX;
+use crate::limits::QUERIES_STARTED_MAX;
 use crate::run_queue::{LONG, SLICE, Scheduler, Waiting};
 use basics::{Clock, TenantName};
 use executor::{Job, WorkerPool};
@@ -35,11 +35,11 @@ pub(crate) struct Turns {
 
 /// How a query is started or resumed when it gets a turn.
 enum Wake {
-    Begin(Arc<Question>, Work),
+    Begin(Arc<QueryJob>, Work),
     GoOn(Arc<Parked>),
 }
 
-type Work = Box<dyn FnOnce(Arc<Question>) + Send>;
+type Work = Box<dyn FnOnce(Arc<QueryJob>) + Send>;
 
 /// A thread without a turn.
 struct Parked {
@@ -47,8 +47,8 @@ struct Parked {
     has_turn: AtomicBool,
 }
 
-/// A question that waits or is worked on.
-pub(crate) struct Question {
+/// A query that waits or is worked on.
+pub(crate) struct QueryJob {
     turns: Arc<Turns>,
     pub tenant: TenantName,
     number: u64,
@@ -58,7 +58,7 @@ pub(crate) struct Question {
 
 /// The turn that a thread has.
 struct Turn {
-    question: Arc<Question>,
+    job: Arc<QueryJob>,
     since: Duration,
     /// Set for a helper thread: its query continues without it.
     is_lent: bool,
@@ -74,7 +74,7 @@ struct HeldTurn;
 impl Turns {
     pub(crate) fn new(count: usize, clock: Arc<dyn Clock>) -> Turns {
         Turns {
-            scheduler: Mutex::new(Scheduler::new(count.max(1), QUESTIONS_BEGUN_MAX)),
+            scheduler: Mutex::new(Scheduler::new(count.max(1), QUERIES_STARTED_MAX)),
             waiting: AtomicUsize::new(0),
             asked: AtomicU64::new(1),
             threads: BackgroundThreads::new("query"),
@@ -89,23 +89,23 @@ impl Turns {
 
     /// Runs `work` when its turn comes. A caller that already `worked` in earlier queries waits behind those that did
     /// not. Returns the number for [`Turns::leave`].
-    pub(crate) fn ask(
+    pub(crate) fn submit(
         self: &Arc<Turns>,
         tenant: &TenantName,
         worked: Duration,
-        work: impl FnOnce(Arc<Question>) + Send + 'static,
+        work: impl FnOnce(Arc<QueryJob>) + Send + 'static,
     ) -> u64 {
         let number = self.asked.fetch_add(1, Ordering::Relaxed);
         let (rank, worked_micros) = (AtomicU64::new(number), AtomicU64::new(micros(worked)));
-        let question = Arc::new(Question { turns: self.clone(), tenant: tenant.clone(), number, rank, worked_micros });
-        let wake = Wake::Begin(question, Box::new(work));
+        let job = Arc::new(QueryJob { turns: self.clone(), tenant: tenant.clone(), number, rank, worked_micros });
+        let wake = Wake::Begin(job, Box::new(work));
         self.change(|scheduler| {
             scheduler.wait(tenant, Waiting { number, rank: number, worked, has_begun: false, wake })
         });
         number
     }
 
-    /// Cancels a question. Returns true if its work had not begun; then it never will.
+    /// Cancels a query. Returns true if its work had not begun; then it never will.
     pub(crate) fn leave(&self, number: u64) -> bool {
         // Its contents are dropped after the lock is released.
         let left = self.change(|scheduler| scheduler.leave(number));
@@ -121,9 +121,9 @@ impl Turns {
         drop(scheduler);
         for next in next {
             match next {
-                Wake::Begin(question, work) => drop(self.threads.spawn(move || {
-                    let _turn = question.hold(false);
-                    work(question);
+                Wake::Begin(job, work) => drop(self.threads.spawn(move || {
+                    let _turn = job.hold(false);
+                    work(job);
                 })),
                 Wake::GoOn(parked) => {
                     parked.has_turn.store(true, Ordering::Release);
@@ -135,8 +135,8 @@ impl Turns {
     }
 }
 
-impl Question {
-    /// Gives up the turn of the calling thread, and waits behind all questions that its tenant has asked so far.
+impl QueryJob {
+    /// Gives up the turn of the calling thread, and waits behind all queries that its tenant has asked so far.
     pub(crate) fn go_last(&self) {
         self.rank.store(self.turns.asked.fetch_add(1, Ordering::Relaxed), Ordering::Relaxed);
         self.worked_micros.fetch_max(micros(LONG), Ordering::Relaxed);
@@ -144,9 +144,9 @@ impl Question {
     }
 
     /// The calling thread has a turn now.
-    fn hold(self: &Arc<Question>, is_lent: bool) -> HeldTurn {
+    fn hold(self: &Arc<QueryJob>, is_lent: bool) -> HeldTurn {
         let since = self.turns.clock.monotonic();
-        TURN.replace(Some(Turn { question: self.clone(), since, is_lent }));
+        TURN.replace(Some(Turn { job: self.clone(), since, is_lent }));
         HeldTurn
     }
 
@@ -172,41 +172,41 @@ impl Question {
 impl Turn {
     /// Yields the turn if others are due.
     fn pause(&mut self, now: Duration) {
-        let turns = &self.question.turns;
+        let turns = &self.job.turns;
         let is_over = self.is_lent || now.saturating_sub(self.since) >= SLICE;
         if turns.waiting.load(Ordering::Relaxed) == 0 || !is_over {
             return;
         }
-        let worked = self.question.note_worked(self.since, now);
-        self.question.wait(worked, Scheduler::wait_again);
+        let worked = self.job.note_worked(self.since, now);
+        self.job.wait(worked, Scheduler::wait_again);
         self.since = turns.clock.monotonic();
     }
 }
 
 impl Drop for HeldTurn {
     fn drop(&mut self) {
-        let Some(Turn { question, is_lent, .. }) = TURN.take() else { return };
+        let Some(Turn { job, is_lent, .. }) = TURN.take() else { return };
         let release = if is_lent { Scheduler::give_back } else { Scheduler::end };
-        question.turns.change(|scheduler| release(scheduler, &question.tenant));
+        job.turns.change(|scheduler| release(scheduler, &job.tenant));
     }
 }
 
 /// Does `work` without the turn of this thread: it only waits for others.
 pub(crate) fn without_turn<T>(work: impl FnOnce() -> T) -> T {
     let Some(mut turn) = TURN.take() else { return work() };
-    let question = turn.question.clone();
-    let worked = question.note_worked(turn.since, question.turns.clock.monotonic());
-    question.turns.change(|scheduler| scheduler.give_back(&question.tenant));
+    let job = turn.job.clone();
+    let worked = job.note_worked(turn.since, job.turns.clock.monotonic());
+    job.turns.change(|scheduler| scheduler.give_back(&job.tenant));
     let result = work();
-    question.wait(worked, Scheduler::wait);
-    turn.since = question.turns.clock.monotonic();
+    job.wait(worked, Scheduler::wait);
+    turn.since = job.turns.clock.monotonic();
     TURN.replace(Some(turn));
     result
 }
 
 /// The handle through which a query's guard pauses and gets helper threads.
 #[derive(Debug)]
-pub(crate) struct Helpers(pub(crate) Arc<Question>);
+pub(crate) struct Helpers(pub(crate) Arc<QueryJob>);
 
 impl WorkerPool for Helpers {
     fn free(&self, most: usize) -> usize {
@@ -222,22 +222,22 @@ impl WorkerPool for Helpers {
         let mut pieces = pieces.into_iter();
         let Some(own) = pieces.next() else { return };
         let others: Vec<Mutex<Option<Job<'a>>>> = pieces.map(|piece| Mutex::new(Some(piece))).collect();
-        let question = &self.0;
+        let job = &self.0;
         thread::scope(|scope| {
             let mut helpers = Vec::new();
             for piece in &others {
-                if !question.turns.change(|scheduler| scheduler.take_free(&question.tenant)) {
+                if !job.turns.change(|scheduler| scheduler.take_free(&job.tenant)) {
                     break;
                 }
                 let help = move || {
                     service::stand_back();
-                    let _turn = question.hold(true);
+                    let _turn = job.hold(true);
                     do_once(piece);
                 };
                 match thread::Builder::new().name("query helper".to_owned()).spawn_scoped(scope, help) {
                     Ok(helper) => helpers.push(helper),
                     Err(_) => {
-                        question.turns.change(|scheduler| scheduler.give_back(&question.tenant));
+                        job.turns.change(|scheduler| scheduler.give_back(&job.tenant));
                         break;
                     }
                 }
@@ -267,7 +267,7 @@ fn micros(time: Duration) -> u64 {
     u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
-impl fmt::Debug for Question {
+impl fmt::Debug for QueryJob {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.debug_struct("Question").field("tenant", &self.tenant).field("number", &self.number).finish_non_exhaustive()
     }

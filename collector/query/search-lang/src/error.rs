@@ -1,10 +1,10 @@
-//! Mistakes in a query, worded so that its author can fix them.
+//! Errors in a query, worded so that its author can fix them.
 
 use basics::ErrorClass;
 use std::fmt;
 use std::ops::Range;
 
-/// A mistake in a query, and where it is.
+/// An error in a query, and where it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SearchLangError {
     /// The mistaken bytes of the query. Both ends are character boundaries; empty only in an empty query.
@@ -29,7 +29,7 @@ impl SearchLangError {
         SearchLangError { suggestion: Some(suggestion.into()), ..self }
     }
 
-    /// Narrows the mistake to a more exact span.
+    /// Narrows the error to a more exact span.
     pub(crate) fn at(self, span: Range<usize>) -> SearchLangError {
         if span.is_empty() { self } else { SearchLangError { span, ..self } }
     }
@@ -40,7 +40,7 @@ impl SearchLangError {
     }
 }
 
-/// The message, and the suggestion as a question.
+/// The message, and the suggestion as a query.
 impl fmt::Display for SearchLangError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         out.write_str(&self.message)?;

@@ -1,7 +1,7 @@
 //! The search language: text that people type, compiled to a [`model::Filter`].
 //!
 //! Always true:
-//! - any text gets an answer in time linear in its length: a filter, or a mistake with its location;
+//! - any text gets a result in time linear in its length: a filter, or an error with its location;
 //! - a filter made here is at most [`limits::DEPTH_MAX`] parentheses deep, so that walking and dropping it is safe;
 //! - nothing is looked up: an unknown field name is an attribute's key, and whether any record has it is not known
 //!   here.

@@ -1,4 +1,4 @@
-//! Ceilings of a query. Beyond any of them the query is refused, with the location; nothing is cut off.
+//! Limits of a query. Beyond any of them the query is refused, with the location; nothing is cut off.
 
 /// Longest query in bytes: generous for people, small enough that a refused one costs nothing.
 pub const TEXT_BYTES_MAX: usize = 16 * 1024;

@@ -30,10 +30,10 @@ pub(crate) fn parse_pipeline(text: &str, present: Present) -> Result<(Filter, Ve
     pipeline(&mut Parser::new(text, present, HasPipes::Yes)?)
 }
 
-/// The memory of the regular expressions in a text, up to its first mistake.
+/// The memory of the regular expressions in a text, up to its first error.
 pub(crate) fn regex_bytes(text: &str, present: Present, has_pipes: HasPipes) -> usize {
     let Ok(mut parser) = Parser::new(text, present, has_pipes) else { return 0 };
-    basics::carry_on(pipeline(&mut parser), "a query with a mistake does not run");
+    basics::ignore_error(pipeline(&mut parser), "a query with a mistake does not run");
     parser.scanner.regex_cost.bytes
 }
 
@@ -88,10 +88,10 @@ fn pipe(parser: &mut Parser<'_>) -> Result<Pipe, SearchLangError> {
                 "" => (bar, format!("a pipe begins with one of {}; in quotes | is text", KEYWORDS.join(", "))),
                 _ => (start..parser.scanner.at(), format!("unknown pipe; there are {}", KEYWORDS.join(", "))),
             };
-            let mistake = SearchLangError::new(span, message);
+            let error = SearchLangError::new(span, message);
             return Err(match nearest(unknown, KEYWORDS) {
-                Some(keyword) => mistake.suggest(keyword),
-                None => mistake,
+                Some(keyword) => error.suggest(keyword),
+                None => error,
             });
         }
     };

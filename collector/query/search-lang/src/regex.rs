@@ -1,6 +1,6 @@
 //! `/regex/`: checks that a regular expression is valid, and small enough to run.
 //!
-//! It is checked here so that a mistake has a location. The evaluator compiles it again under the same limits: the size
+//! It is checked here so that an error has a location. The evaluator compiles it again under the same limits: the size
 //! of the program is only estimated here, and never underestimated.
 
 use crate::error::SearchLangError;
@@ -37,13 +37,13 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
     let parsed = regex_syntax::ParserBuilder::new().nest_limit(NESTING_MAX).build().parse(&slashed.text);
     let hir = match parsed {
         Ok(hir) => hir,
-        Err(regex_syntax::Error::Parse(mistake)) => {
-            let place = mistake.span().start.offset..mistake.span().end.offset;
-            return Err(refused(said(mistake.kind())).at(slashed.span_of(place)));
+        Err(regex_syntax::Error::Parse(error)) => {
+            let place = error.span().start.offset..error.span().end.offset;
+            return Err(refused(said(error.kind())).at(slashed.span_of(place)));
         }
-        Err(regex_syntax::Error::Translate(mistake)) => {
-            let place = mistake.span().start.offset..mistake.span().end.offset;
-            return Err(refused(said(mistake.kind())).at(slashed.span_of(place)));
+        Err(regex_syntax::Error::Translate(error)) => {
+            let place = error.span().start.offset..error.span().end.offset;
+            return Err(refused(said(error.kind())).at(slashed.span_of(place)));
         }
         Err(other) => return Err(refused(said(&other))),
     };
@@ -63,8 +63,8 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
 /// Deepest nesting of an expression: its parser recurses that deep.
 const NESTING_MAX: u32 = 50;
 
-fn said(mistake: &impl std::fmt::Display) -> String {
-    format!("invalid regular expression: {mistake}; in quotes it is text")
+fn said(error: &impl std::fmt::Display) -> String {
+    format!("invalid regular expression: {error}; in quotes it is text")
 }
 
 /// Estimates the size of the program, erring on the high side: a state for each byte, a tree of states for each class,

@@ -1,8 +1,8 @@
-//! The language as a whole: what queries mean, what mistakes hear, what holds for any text.
+//! The language as a whole: what queries mean, what errors hear, what holds for any text.
 
 mod corpus;
+mod errors;
 mod language;
-mod mistakes;
 mod pipes;
 mod properties;
 mod render;

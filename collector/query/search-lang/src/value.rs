@@ -153,15 +153,15 @@ fn duration(word: &Word) -> Result<Amount, SearchLangError> {
         return Ok(amount);
     }
     let message = "a duration has a unit: 250ms, 1.5s, 2m";
-    let mistake = SearchLangError::new(word.span.clone(), message);
+    let error = SearchLangError::new(word.span.clone(), message);
     let meant = unit_meant(&word.text).or_else(|| Literal::number(&word.text).map(|_| format!("{}ms", word.text)));
     Err(match meant {
-        Some(meant) => mistake.suggest(meant),
-        None => mistake,
+        Some(meant) => error.suggest(meant),
+        None => error,
     })
 }
 
-/// The values that a span field allows, and the text for its mistakes.
+/// The values that a span field allows, and the text for its errors.
 struct Few {
     names: &'static [&'static str],
     message: &'static str,
@@ -184,10 +184,10 @@ fn name_of_few(few: &Few, word: &Word) -> Result<Box<str>, SearchLangError> {
     if let Some(name) = few.names.iter().find(|name| name.eq_ignore_ascii_case(&word.text)) {
         return Ok((*name).into());
     }
-    let mistake = SearchLangError::new(word.span.clone(), few.message);
+    let error = SearchLangError::new(word.span.clone(), few.message);
     Err(match nearest(&word.text, few.names) {
-        Some(name) => mistake.suggest(name),
-        None => mistake,
+        Some(name) => error.suggest(name),
+        None => error,
     })
 }
 
@@ -234,7 +234,7 @@ fn compare_time(field: &Field, comparison: Comparison, span: Span) -> Filter {
     Filter::Compare { field: field.clone(), comparison, literal: Literal::Time(time) }
 }
 
-/// `time:2026-11-24T10:30:00.123Z`: a time that was copied from an answer finds its records.
+/// `time:2026-11-24T10:30:00.123Z`: a time that was copied from a result finds its records.
 fn at_time(field: &Field, word: &Word, present: Present) -> Result<Filter, SearchLangError> {
     let span = parse_span(&word.text, present).filter(|_| !word.has_star()).ok_or_else(|| no_time(word))?;
     let is_distance =
@@ -271,10 +271,10 @@ fn level_name(word: &Word) -> Result<Option<&'static str>, SearchLangError> {
 fn no_level(word: &Word) -> SearchLangError {
     let names: Vec<&str> = Level::ALL.iter().map(|level| level.name()).collect();
     let message = format!("unknown level; the levels are {}", names.join(", "));
-    let mistake = SearchLangError::new(word.span.clone(), message);
+    let error = SearchLangError::new(word.span.clone(), message);
     match nearest(&word.text, &names) {
-        Some(name) => mistake.suggest(name),
-        None => mistake,
+        Some(name) => error.suggest(name),
+        None => error,
     }
 }
 
@@ -304,7 +304,7 @@ fn id_digits(field: &Field, word: &Word, digits: usize, signal: Signal) -> Resul
     }
     let name = name_of(field, signal);
     let message = format!("{name} has {digits} hexadecimal digits; a star stands for those left out");
-    let mistake = SearchLangError::new(word.span.clone(), message);
+    let error = SearchLangError::new(word.span.clone(), message);
     let is_beginning = word.text.len() < digits && word.text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    Err(if is_beginning && !word.text.is_empty() { mistake.suggest(format!("{}*", word.text)) } else { mistake })
+    Err(if is_beginning && !word.text.is_empty() { error.suggest(format!("{}*", word.text)) } else { error })
 }

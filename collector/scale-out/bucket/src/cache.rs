@@ -21,7 +21,7 @@ use crate::limits::{
     AWAY_RETRY_INTERVAL, BLOCK_BYTES, BLOCK_WAIT_MAX, DISK_FREE_BYTES_MIN, FETCHES_AT_ONCE, MEMORY_BYTES_MAX,
     PENDING_BLOCKS_MAX, PREFETCHES_AT_ONCE, READ_AHEAD_BLOCKS_MAX, SMALL_FILE_BYTES_MAX, TAIL_SHARE,
 };
-use basics::{Disk, DiskFile, OpenMode, carry_on, error_chain};
+use basics::{Disk, DiskFile, OpenMode, error_chain, ignore_error};
 use blocks::{BlockId, Blocks, OnDisk};
 use bytes::Bytes;
 use file::CachedFile;
@@ -299,7 +299,7 @@ impl Cache {
             // The turn is held meanwhile, so a slow disk cannot fill the memory.
             let cache = self.clone();
             let kept = tokio::task::spawn_blocking(move || cache.keep(id, &bytes)).await;
-            carry_on(kept, "the block is fetched again");
+            ignore_error(kept, "the block is fetched again");
         }
     }
 
@@ -335,11 +335,11 @@ impl Cache {
         let create = || self.disk.open(path, OpenMode::CreateNew);
         let file = create().or_else(|_| {
             // An operator may have removed the directory, or a torn file has the name.
-            carry_on(self.disk.remove_file(path), "the second attempt reports the error");
+            ignore_error(self.disk.remove_file(path), "the second attempt reports the error");
             self.disk.create_dir_all(&self.dir).and_then(|()| create())
         })?;
         file.write_all_at(&mut [IoSlice::new(bytes)], 0).inspect_err(|_| {
-            carry_on(self.disk.remove_file(path), "its checksum shows that it is torn");
+            ignore_error(self.disk.remove_file(path), "its checksum shows that it is torn");
         })
     }
 
@@ -373,7 +373,7 @@ impl Cache {
     fn remove_files(&self, blocks: impl IntoIterator<Item = (BlockId, OnDisk)>) {
         for (id, block) in blocks {
             let removed = self.disk.remove_file(&self.dir.join(id.file_name(block.crc)));
-            carry_on(removed, "the next start counts the file again");
+            ignore_error(removed, "the next start counts the file again");
         }
     }
 }

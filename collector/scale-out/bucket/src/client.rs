@@ -15,7 +15,7 @@ use crate::limits::{
     UPLOADS_AT_ONCE,
 };
 use crate::settings::{BucketSettings, BucketUrl, Variables};
-use crate::transport::{AnswerBytesMax, Connector};
+use crate::transport::{Connector, ResponseBytesMax};
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object_store::aws::{AmazonS3, AmazonS3Builder};
@@ -222,7 +222,7 @@ impl Bucket {
         }
     }
 
-    /// Tells whether the last request failed for a reason that may pass, with no answer to another one meanwhile.
+    /// Tells whether the last request failed for a reason that may pass, with no response to another one meanwhile.
     pub fn is_away(&self) -> bool {
         self.client.is_away()
     }
@@ -341,7 +341,7 @@ impl Client {
             if !is_taken && !error.class().is_retryable() {
                 return Err(error);
             }
-            // The name may be taken by this very request, whose answer was lost. A 409 says nothing about it.
+            // The name may be taken by this very request, whose response was lost. A 409 says nothing about it.
             match self.get(key, None, OBJECT_BYTES_MAX).await {
                 Ok(Some(found)) => return Ok(if found == bytes { Created::Yes } else { Created::Taken(found) }),
                 Ok(None) if attempts.pause().await => {}
@@ -369,7 +369,7 @@ impl Client {
         bytes_max: u64,
     ) -> Result<Option<Bytes>, BucketError> {
         let mut options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
-        options.extensions.insert(AnswerBytesMax(bytes_max.min(OBJECT_BYTES_MAX)));
+        options.extensions.insert(ResponseBytesMax(bytes_max.min(OBJECT_BYTES_MAX)));
         let path = self.path(key);
         let read = || async { self.store.get_opts(&path, options.clone()).await?.bytes().await };
         match self.retried(Operation::Read, key, read).await {
@@ -432,7 +432,7 @@ impl Client {
         key: &Key,
         request: impl Fn() -> F,
     ) -> Result<T, BucketError> {
-        let (mut attempts, answers) = (Attempts::new(), self.answers.load(Relaxed));
+        let (mut attempts, responses) = (Attempts::new(), self.answers.load(Relaxed));
         loop {
             let error = match self.once(operation, key, request()).await {
                 Err(error) if error.class().is_retryable() => error,
@@ -440,7 +440,7 @@ impl Client {
             };
             // A single quick failure is no reason to fail readers.
             let is_lasting = attempts.count >= 2 || attempts.begun.elapsed() > RETRY_WITHIN / 4;
-            if is_lasting && self.answers.load(Relaxed) == answers {
+            if is_lasting && self.answers.load(Relaxed) == responses {
                 self.is_away.store(true, Relaxed);
             }
             if !attempts.pause().await {

@@ -31,7 +31,7 @@ pub enum BucketError {
         /// Its failure.
         reason: String,
     },
-    /// No complete answer arrived. A write may have happened all the same.
+    /// No complete response arrived. A write may have happened all the same.
     #[error("cannot {action} {url}: {reason}")]
     Unreachable {
         /// What was attempted.
@@ -48,7 +48,7 @@ pub enum BucketError {
         action: &'static str,
         /// The object or folder.
         url: String,
-        /// The answer of the store.
+        /// The response of the store.
         answer: Refusal,
     },
     /// An object that must exist is missing, or shorter than the range that was read.
@@ -57,14 +57,14 @@ pub enum BucketError {
         /// The object.
         url: String,
     },
-    /// An object or a list is above its ceiling.
+    /// An object or a list is above its limit.
     #[error("cannot read {url}: it is larger than {limit} {unit}")]
     TooLarge {
         /// The object or folder.
         url: String,
-        /// The ceiling.
+        /// The limit.
         limit: u64,
-        /// The unit of the ceiling.
+        /// The unit of the limit.
         unit: &'static str,
     },
     /// The store let two writers create one object.
@@ -91,7 +91,7 @@ pub enum BucketError {
     Thread(#[source] std::io::Error),
 }
 
-/// An answer with a status other than 2xx.
+/// A response with a status other than 2xx.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("the store answered {status} {code}{}", self.advice())]
 pub struct Refusal {

@@ -2,7 +2,7 @@
 //!
 //! Always true:
 //! - objects are created or written whole, never replaced on a condition or copied: stores differ there;
-//! - every request has a deadline and every answer a ceiling, and a failed request is retried a few times;
+//! - every request has a deadline and every response a limit, and a failed request is retried a few times;
 //! - requests run on a thread of their own, so transfers never delay the event loop;
 //! - no secret is in an error, a log line or `Debug`.
 //!

@@ -1,4 +1,4 @@
-//! The ceilings and deadlines of the client and the cache.
+//! The limits and deadlines of the client and the cache.
 
 use basics::{KIB, MIB};
 use std::time::Duration;
@@ -8,7 +8,7 @@ pub const KEY_BYTES_MAX: usize = 512;
 /// The largest object that is read into memory whole. A larger one is an error.
 pub const OBJECT_BYTES_MAX: u64 = 512 * MIB;
 /// The largest answer that is not an object: a page of a list, an error, credentials.
-pub(crate) const ANSWER_BYTES_MAX: u64 = 8 * MIB;
+pub(crate) const RESPONSE_BYTES_MAX: u64 = 8 * MIB;
 /// The most names in one list. A longer list is an error.
 pub const LIST_NAMES_MAX: usize = 2_000_000;
 /// The most pages of one list, which ends a list that a store continues for ever.

@@ -1,11 +1,11 @@
 //! Carries the library's requests over our HTTP client.
 //!
-//! An answer is read whole here, within its deadline and ceiling. A status other than 2xx becomes a [`Refusal`], because
+//! A response is read whole here, within its deadline and limit. A status other than 2xx becomes a [`Refusal`], because
 //! the library would hide its code. Retries are not done here or by the library, but by `client`.
 
 use crate::error::{BucketError, Refusal};
 use crate::limits::{
-    ANSWER_BYTES_MAX, BYTES_PER_SECOND_MIN, CONNECT_TIMEOUT, IDLE_CONNECTIONS_MAX, READ_TIMEOUT, WRITE_TIMEOUT,
+    BYTES_PER_SECOND_MIN, CONNECT_TIMEOUT, IDLE_CONNECTIONS_MAX, READ_TIMEOUT, RESPONSE_BYTES_MAX, WRITE_TIMEOUT,
 };
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -27,9 +27,9 @@ pub(crate) struct Connector {
     pub(crate) ca_file: Option<PathBuf>,
 }
 
-/// An extension of a request: the most bytes of its answer.
+/// An extension of a request: the most bytes of its response.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct AnswerBytesMax(pub(crate) u64);
+pub(crate) struct ResponseBytesMax(pub(crate) u64);
 
 #[derive(Debug)]
 struct Transport {
@@ -68,7 +68,7 @@ impl HttpService for Transport {
         let silence_max = if head.method.is_safe() { READ_TIMEOUT } else { WRITE_TIMEOUT };
         // A store joins the pieces of a large upload before it answers a POST.
         let silence_max = if head.method == Method::POST { 6 * silence_max } else { silence_max };
-        let bytes_max = head.extensions.get::<AnswerBytesMax>().map_or(ANSWER_BYTES_MAX, |most| most.0);
+        let bytes_max = head.extensions.get::<ResponseBytesMax>().map_or(RESPONSE_BYTES_MAX, |most| most.0);
         let wait_max = silence_max + transfer_time(body.len() as u64);
         let sent = timeout(wait_max, self.http.request(http::Request::from_parts(head, Full::new(body)))).await;
         let response = sent.map_err(|_| timed_out(wait_max))?.map_err(|error| {
@@ -77,15 +77,15 @@ impl HttpService for Transport {
             HttpError::new(kind, error)
         })?;
         let (head, mut body) = response.into_parts();
-        let bytes_max = if head.status.is_success() { bytes_max } else { ANSWER_BYTES_MAX };
+        let bytes_max = if head.status.is_success() { bytes_max } else { RESPONSE_BYTES_MAX };
         let (begun, mut bytes) = (Instant::now(), Vec::new());
         let announced =
             head.headers.get(http::header::CONTENT_LENGTH).and_then(|text| text.to_str().ok()?.parse().ok());
-        // Followers read ahead with a low ceiling, so this is common, and the body is not worth its transfer.
+        // Followers read ahead with a low limit, so this is common, and the body is not worth its transfer.
         if announced.is_some_and(|announced: u64| announced > bytes_max) {
             return Err(too_large(bytes_max));
         }
-        bytes.reserve_exact(usize::try_from(announced.unwrap_or(0).min(ANSWER_BYTES_MAX)).unwrap_or(0));
+        bytes.reserve_exact(usize::try_from(announced.unwrap_or(0).min(RESPONSE_BYTES_MAX)).unwrap_or(0));
         loop {
             let end = (Instant::now() + silence_max).min(begun + silence_max + transfer_time(bytes.len() as u64));
             let Some(frame) = timeout_at(end, body.frame()).await.map_err(|_| timed_out(silence_max))? else { break };

@@ -48,7 +48,7 @@ impl Upload {
         let sent = self.send_pieces(&id).await;
         if sent.is_err() && !client.is_away() {
             let aborted = client.store.abort_multipart(&path, &id).await;
-            basics::carry_on(aborted, "pieces of an unfinished upload are invisible, and stores expire them");
+            basics::ignore_error(aborted, "pieces of an unfinished upload are invisible, and stores expire them");
         }
         sent
     }

@@ -3,7 +3,7 @@
 //! One task lists the collectors, and one task for each of them reads its log (`reader`) into its stores (`replica`).
 //!
 //! Always true:
-//! - a collector whose data an answer may lack is named in [`MissingData`], from before the first answer on;
+//! - a collector whose data a response may lack is named in [`MissingData`], from before the first answer on;
 //! - following pauses before it takes memory that intake needs;
 //! - nothing is written to the bucket.
 //!

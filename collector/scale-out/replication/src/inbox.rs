@@ -14,7 +14,7 @@
 use crate::format::{DELETE_BYTES_MAX, DeleteRequest, Deleted, FormatError};
 use crate::keys::Folder;
 use crate::published::{ReadError, find_end};
-use basics::{ErrorClass, TenantId, TenantName, Timestamp, carry_on, error_chain};
+use basics::{ErrorClass, TenantId, TenantName, Timestamp, error_chain, ignore_error};
 use bucket::{Bucket, BucketError, Created};
 use engine::{DeletedSeries, Peer};
 use futures_util::future::{BoxFuture, join_all};
@@ -30,7 +30,7 @@ use tokio::sync::Notify;
 
 /// Each inbox is asked for its next object this often, and a request that cannot be applied is tried again.
 const INBOX_INTERVAL: Duration = Duration::from_secs(1);
-/// A delete waits this long for the owners, and then names them in its answer.
+/// A delete waits this long for the owners, and then names them in its response.
 const INBOX_WAIT: Duration = Duration::from_secs(8);
 /// After this many attempts an owner no longer waits for the records of a request to reach its store.
 const INBOX_APPLY_ATTEMPTS: u64 = 60;
@@ -199,7 +199,7 @@ impl Inboxes {
     /// Waits until these requests are applied, but only for a few seconds.
     pub async fn wait_until_applied(&self, requests: &[(Arc<str>, u64)]) {
         let are_applied = || requests.iter().all(|(name, number)| self.is_applied(name, *number)).then_some(());
-        carry_on(tokio::time::timeout(INBOX_WAIT, self.until(are_applied)).await, "the answer names the owners");
+        ignore_error(tokio::time::timeout(INBOX_WAIT, self.until(are_applied)).await, "the answer names the owners");
     }
 
     /// Applies the requests for a collector of this process, from `inbox_next` on, and reports each new `inbox_next`. Never

@@ -1,4 +1,4 @@
-//! Ceilings and intervals of publishing and following, and how they fit together.
+//! Limits and intervals of publishing and following, and how they fit together.
 
 use basics::{KIB, MIB};
 use std::time::Duration;

@@ -91,7 +91,7 @@ pub struct PublishStatus {
     pub log_bytes: u64,
     /// The bytes of parts that wait for their upload.
     pub part_bytes: u64,
-    /// Requests are refused, because their answers would wait for the bucket in vain.
+    /// Requests are refused, because their responses would wait for the bucket in vain.
     pub is_refusing: bool,
 }
 
@@ -243,7 +243,7 @@ impl Publisher {
     pub async fn finish(&self, files_time: Duration) {
         self.0.finishing.request();
         let ended = tokio::time::timeout(files_time, self.0.files_ended.requested()).await;
-        basics::carry_on(ended, "the next start uploads the rest");
+        basics::ignore_error(ended, "the next start uploads the rest");
         self.0.files_ended.request();
     }
 

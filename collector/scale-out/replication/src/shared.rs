@@ -15,7 +15,7 @@ pub use lease::{Lease, LeaseKeeper, Need, Role};
 use crate::format::{FormatError, frame};
 use crate::keys::number_of;
 use crate::limits::OBJECT_BYTES_MAX;
-use basics::{Clock, Timestamp, carry_on};
+use basics::{Clock, Timestamp, ignore_error};
 use bucket::{Bucket, BucketError, Created, Key};
 use bytes::Bytes;
 use std::sync::Arc;
@@ -115,7 +115,7 @@ impl Document {
         if self.is_list_due() {
             self.list().await?;
         } else if proof == Proof::List {
-            carry_on(self.list().await, "both clocks say that this process has not slept");
+            ignore_error(self.list().await, "both clocks say that this process has not slept");
         }
         if self.listed.last().is_some_and(|newest| *newest >= number + VERSIONS_KEPT) {
             return Ok(false);
@@ -190,7 +190,7 @@ impl Document {
         let Some((aged, _)) = self.aged.take_if(|(_, at)| now >= *at + DELETE_AFTER) else { return };
         let old = self.listed.iter().filter(|number| **number + VERSIONS_KEPT <= aged);
         let keys: Vec<Key> = old.map(|number| self.key(*number)).collect();
-        carry_on(self.bucket.delete(&keys).await, "they are listed and deleted later");
+        ignore_error(self.bucket.delete(&keys).await, "they are listed and deleted later");
     }
 }
 

@@ -1,12 +1,12 @@
 use super::*;
 use serde_json::{Value, json};
 
-fn mistakes(config: Value) -> Vec<ChatMistake> {
+fn errors(config: Value) -> Vec<ChatError> {
     serde_json::from_value::<ChatConfig>(config).unwrap().settings().err().unwrap_or_default()
 }
 
 #[test]
-fn each_mistake_of_a_chat_names_its_key_and_not_its_address() {
+fn each_error_of_a_chat_names_its_key_and_not_its_address() {
     let url = "https://chat.example/hooks/SECRET?key=SECRET";
     for (config, keys) in [
         (json!({ "url": url, "format": "google_chat" }), vec![]),
@@ -17,7 +17,7 @@ fn each_mistake_of_a_chat_names_its_key_and_not_its_address() {
         (json!({ "url": url, "format": "slack", "template": "x" }), vec!["format"]),
         (json!({ "url": url, "template": "{{ nothing }}" }), vec!["template"]),
     ] {
-        let found = mistakes(config.clone());
+        let found = errors(config.clone());
         assert_eq!(found.iter().map(|(key, ..)| *key).collect::<Vec<_>>(), keys, "{config}");
         assert!(!format!("{found:?}").contains("SECRET"), "{found:?}");
     }
@@ -31,7 +31,7 @@ fn a_template_is_tried_on_a_sample_alert() {
         (r#"{"text": "{{ $labels.service }}"}"#, "prints <no value>"),
         (r#"{"text": "{{ range .Alerts }}{{ .Summary }}{{ end }}"}"#, "prints <no value>"),
     ] {
-        let found = mistakes(config(template));
+        let found = errors(config(template));
         assert!(
             matches!(&found[..], [("template", message, _)] if message.contains(expected)),
             "{template}: {found:?}"
@@ -43,7 +43,7 @@ fn a_template_is_tried_on_a_sample_alert() {
         (r#"{{ if eq .CommonLabels.severity "page" }}{{ toJson .CommonLabels }}{{ end }}"#, false),
         (r#"{"text": "{{ query "up" }}"}"#, true),
     ] {
-        assert_eq!(mistakes(config(template)), [], "{template}");
+        assert_eq!(errors(config(template)), [], "{template}");
         let warning = serde_json::from_value::<ChatConfig>(config(template)).unwrap().warning();
         assert_eq!(warning.is_some(), has_warning, "{template}: {warning:?}");
     }

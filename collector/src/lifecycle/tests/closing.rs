@@ -56,12 +56,12 @@ mod suite_limits {
         let mut held = long_search(web);
         held.set_read_timeout(Some(RUNS_FOR)).unwrap();
         let read = move || {
-            let mut answer = [0; 300];
-            let count = held.read(&mut answer).unwrap_or(0);
-            (held, String::from_utf8_lossy(&answer[..count]).into_owned())
+            let mut response = [0; 300];
+            let count = held.read(&mut response).unwrap_or(0);
+            (held, String::from_utf8_lossy(&response[..count]).into_owned())
         };
-        let (held, answer) = spawn_blocking(read).await.unwrap();
-        assert_eq!(answer, "", "the one place is taken for long");
+        let (held, response) = spawn_blocking(read).await.unwrap();
+        assert_eq!(response, "", "the one place is taken for long");
         drop(held);
         assert_eq!(short().await.status, 200);
 

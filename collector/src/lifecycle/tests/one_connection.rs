@@ -84,7 +84,7 @@ fn answered_beside_a_stuck_call(address: SocketAddr, count: u32) -> BTreeSet<u32
             write_frame(&mut agreed, &Frame { kind: SETTINGS, flags: ACK, stream: 0 }, &[]);
             connection.write_all(&agreed).unwrap();
         }
-        // The trailers of an answer, with its status.
+        // The trailers of a response, with its status.
         if frame.kind == HEADERS && frame.flags & END_STREAM != 0 {
             answered.insert(frame.stream);
         }

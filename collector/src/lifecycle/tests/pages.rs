@@ -20,15 +20,15 @@ async fn call(
     path: &'static str,
     headers: &[(&'static str, &'static str)],
     body: &'static str,
-) -> HttpAnswer {
+) -> HttpResponse {
     let headers = headers.to_vec();
     let ask = move || HttpConnection::connect(address, DEADLINE)?.request(method, path, &headers, body.as_bytes());
     spawn_blocking(ask).await.unwrap().unwrap()
 }
 
-/// What the answer tells a browser it may do.
-fn permissions(answer: &HttpAnswer) -> Vec<&str> {
-    let names = answer.headers.iter().map(|(name, _)| name.as_str());
+/// What the response tells a browser it may do.
+fn permissions(response: &HttpResponse) -> Vec<&str> {
+    let names = response.headers.iter().map(|(name, _)| name.as_str());
     names.filter(|name| name.starts_with("access-control-")).collect()
 }
 
@@ -37,49 +37,49 @@ async fn point_24_no_page_of_another_origin_is_let_in() {
     let dir = tempfile::tempdir().unwrap();
     let collector = started_for_pages(dir.path()).await;
     let Addresses { otlp_http, web, .. } = collector.addresses();
-    let question = [STRANGER, ("access-control-request-method", "POST"), ("connection", "close")];
-    let answers = [
-        call(otlp_http, "OPTIONS", "/v1/logs", &question, "").await,
+    let query = [STRANGER, ("access-control-request-method", "POST"), ("connection", "close")];
+    let responses = [
+        call(otlp_http, "OPTIONS", "/v1/logs", &query, "").await,
         call(otlp_http, "POST", "/v1/logs", &[("content-type", JSON), STRANGER], ONE_RECORD).await,
         call(otlp_http, "POST", "/v1/logs", &[("content-type", "text/plain"), STRANGER], ONE_RECORD).await,
-        call(web, "OPTIONS", "/api/v1/logs/search", &question, "").await,
+        call(web, "OPTIONS", "/api/v1/logs/search", &query, "").await,
         call(web, "GET", "/api/v1/logs/search", &[STRANGER], "").await,
         call(web, "GET", "/api/v1/logs/search", &[("sec-fetch-site", "cross-site")], "").await,
     ];
-    for answer in &answers {
-        assert_eq!(answer.status, 403, "{}", answer.text());
-        assert_eq!(permissions(answer), Vec::<&str>::new());
+    for response in &responses {
+        assert_eq!(response.status, 403, "{}", response.text());
+        assert_eq!(permissions(response), Vec::<&str>::new());
     }
     assert_eq!(found(web).await, 0, "nothing was taken");
     stopped_whole(collector).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_page_of_a_listed_origin_may_call_and_read_the_answer() {
+async fn a_page_of_a_listed_origin_may_call_and_read_the_response() {
     let dir = tempfile::tempdir().unwrap();
     let collector = started_for_pages(dir.path()).await;
     let Addresses { otlp_http, web, .. } = collector.addresses();
-    let question =
+    let query =
         [LISTED, ("access-control-request-method", "POST"), ("access-control-request-headers", "authorization")];
     for (port, path) in [(otlp_http, "/v1/logs"), (web, "/api/v1/logs/search")] {
-        let permission = call(port, "OPTIONS", path, &question, "").await;
+        let permission = call(port, "OPTIONS", path, &query, "").await;
         assert_eq!(permission.status, 204, "{}", permission.text());
         assert_eq!(permission.header("access-control-allow-origin"), Some(LISTED.1));
         assert_eq!(permission.header("access-control-allow-methods"), Some("GET, POST"));
         assert!(permission.header("access-control-allow-headers").unwrap().contains("authorization"));
         assert_eq!(permission.header("access-control-allow-private-network"), None, "nobody asked for it");
-        let question = [&question[..], &[("access-control-request-private-network", "true")]].concat();
-        let permission = call(port, "OPTIONS", path, &question, "").await;
+        let query = [&query[..], &[("access-control-request-private-network", "true")]].concat();
+        let permission = call(port, "OPTIONS", path, &query, "").await;
         assert_eq!(permission.header("access-control-allow-private-network"), Some("true"));
     }
     let sent = call(otlp_http, "POST", "/v1/logs", &[("content-type", JSON), LISTED], ONE_RECORD).await;
     let asked = call(web, "GET", "/api/v1/logs/search", &[LISTED, ("sec-fetch-site", "cross-site")], "").await;
     let mistaken = call(web, "GET", "/api/v1/logs/search?limit=0", &[LISTED], "").await;
-    for (answer, status) in [(&sent, 200), (&asked, 200), (&mistaken, 400)] {
-        assert_eq!(answer.status, status, "{}", answer.text());
-        assert_eq!(answer.header("access-control-allow-origin"), Some(LISTED.1), "mistakes can be read too");
-        assert_eq!(answer.header("vary"), Some("origin"), "no cache gives it to another page");
-        assert_eq!(answer.header("access-control-allow-credentials"), None);
+    for (response, status) in [(&sent, 200), (&asked, 200), (&mistaken, 400)] {
+        assert_eq!(response.status, status, "{}", response.text());
+        assert_eq!(response.header("access-control-allow-origin"), Some(LISTED.1), "mistakes can be read too");
+        assert_eq!(response.header("vary"), Some("origin"), "no cache gives it to another page");
+        assert_eq!(response.header("access-control-allow-credentials"), None);
     }
     let own_page = call(web, "GET", "/api/v1/logs/search", &[], "").await;
     assert_eq!((own_page.status, permissions(&own_page)), (200, Vec::new()));
@@ -94,8 +94,8 @@ async fn a_permission_to_ask_is_none_to_pass() {
     let environment = Environment { guard, auth, ..environment(dir.path()) };
     let collector = Collector::start(&config(), environment).await.unwrap();
     let web = collector.addresses().web;
-    let question = [LISTED, ("access-control-request-method", "GET")];
-    let permission = call(web, "OPTIONS", "/api/v1/logs/search", &question, "").await;
+    let query = [LISTED, ("access-control-request-method", "GET")];
+    let permission = call(web, "OPTIONS", "/api/v1/logs/search", &query, "").await;
     assert_eq!(permission.status, 204, "a browser asks without the token");
     let without = call(web, "GET", "/api/v1/logs/search", &[LISTED], "").await;
     assert_eq!(without.status, 401);

@@ -65,7 +65,7 @@ async fn request(
     kind: &'static str,
     authorization: &str,
     body: Vec<u8>,
-) -> HttpAnswer {
+) -> HttpResponse {
     let authorization = authorization.to_owned();
     let (method, path) = target;
     let ask = move || {
@@ -79,8 +79,8 @@ async fn request(
 async fn account(collector: &Collector, authorization: &str) -> serde_json::Value {
     eventually_async("nothing is in flight", async || {
         let web = collector.addresses().web;
-        let answer = request(web, ("GET", "/api/v1/ingest"), harness::JSON, authorization, Vec::new()).await;
-        let mut page = answer.json().unwrap();
+        let response = request(web, ("GET", "/api/v1/ingest"), harness::JSON, authorization, Vec::new()).await;
+        let mut page = response.json().unwrap();
         assert_eq!(page["accounts"].as_array().map(Vec::len), Some(1), "{page}");
         let account = page["accounts"][0].take();
         assert_eq!(account["is_balanced"], true, "{account}");
@@ -115,10 +115,10 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_told_and_others
         let token = token.to_owned();
         async move { request(address, ("POST", "/v1/logs"), harness::JSON, &token, json_of_length(1_500)).await }
     };
-    let check_refused = |answer: HttpAnswer, seconds: &str| {
-        assert_eq!((answer.status, answer.header("retry-after")), (429, Some(seconds)), "{}", answer.text());
-        assert_eq!(answer.header("content-type"), Some(harness::JSON));
-        let status = answer.json().unwrap();
+    let check_refused = |response: HttpResponse, seconds: &str| {
+        assert_eq!((response.status, response.header("retry-after")), (429, Some(seconds)), "{}", response.text());
+        assert_eq!(response.header("content-type"), Some(harness::JSON));
+        let status = response.json().unwrap();
         assert_eq!(status["code"], 8);
         assert!(status["message"].as_str().unwrap().contains("quota of 1000 bytes a second"), "{status}");
     };
@@ -174,15 +174,15 @@ async fn over_grpc_each_tenant_hears_resource_exhausted_with_its_own_retry_info(
     let export = |token: &str| {
         let (address, token, frame) = (collector.addresses().otlp_grpc, token.to_owned(), frame.clone());
         async move {
-            let answer = request(address, ("POST", harness::EXPORT), "application/grpc", &token, frame).await;
-            assert_eq!((answer.status, answer.header("retry-after")), (200, None));
-            match answer.header("grpc-status") {
+            let response = request(address, ("POST", harness::EXPORT), "application/grpc", &token, frame).await;
+            assert_eq!((response.status, response.header("retry-after")), (200, None));
+            match response.header("grpc-status") {
                 None => {
-                    assert_eq!(answer.body, [0; 5], "an empty message");
+                    assert_eq!(response.body, [0; 5], "an empty message");
                     Ok(())
                 }
                 Some(code) => {
-                    let details = answer.header("grpc-status-details-bin").unwrap();
+                    let details = response.header("grpc-status-details-bin").unwrap();
                     Err((code.to_owned(), grpc_status(&STANDARD_NO_PAD.decode(details).unwrap()).details))
                 }
             }
@@ -231,8 +231,8 @@ async fn a_real_grpc_client_hears_when_to_come_back_and_our_own_telemetry_is_tak
     let by_http = || request(otlp_http, ("POST", "/v1/logs"), harness::JSON, "", ONE_RECORD.into());
     assert_eq!(by_http().await.status, 429, "it is one quota, by whatever door");
     for _ in 0..5 {
-        let answer = request(otlp_http, ("POST", "/v1/logs"), harness::JSON, &own, ONE_RECORD.into()).await;
-        assert_eq!(answer.status, 200, "{}", answer.text());
+        let response = request(otlp_http, ("POST", "/v1/logs"), harness::JSON, &own, ONE_RECORD.into()).await;
+        assert_eq!(response.status, 200, "{}", response.text());
     }
     clock.pass(1);
     client.export(message).await.unwrap();

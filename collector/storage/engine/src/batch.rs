@@ -449,7 +449,7 @@ impl Batch {
         }
     }
 
-    /// The position of a record in the order of answers.
+    /// The position of a record in the order of results.
     pub fn position(&self, row: usize) -> RecordPosition {
         self.positions()(row)
     }

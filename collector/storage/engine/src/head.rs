@@ -7,7 +7,7 @@ use crate::batch::Batch;
 use crate::layout::Layout;
 use crate::merge::{from_sequence, merge, merge_count};
 use basics::{Reservation, TenantId};
-use parking_lot::{Mutex, MutexGuard, RwLock};
+use parking_lot::{Mutex, RwLock};
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

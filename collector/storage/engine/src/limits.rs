@@ -1,4 +1,4 @@
-//! Ceilings of a batch, and how they fit together.
+//! Limits of a batch, and how they fit together.
 
 use basics::MIB;
 
@@ -9,7 +9,7 @@ pub const BATCH_RECORDS_MAX: usize = 4_096;
 /// OpenTelemetry's SDKs send 512 at a time.
 pub const BATCH_RECORDS_FULL: usize = 500;
 /// A batch stops growing at this many bytes of text. Offsets in a text column have 31 bits; a batch passes this
-/// ceiling by one record at most, and a record is far smaller than what remains.
+/// limit by one record at most, and a record is far smaller than what remains.
 pub const BATCH_TEXT_BYTES_MAX: u64 = 16 * MIB;
 /// Most pairs of attribute key and type with a column of their own; the others share one list column.
 pub const ATTRIBUTE_COLUMNS_MAX: usize = 128;
@@ -44,7 +44,7 @@ pub const PART_RECORDS_PER_VALUE_MAX: usize = 64;
 /// time ranges.
 pub const HIDDEN_PER_DELETE_MAX: usize = 1 << 20;
 /// Most deleted records that are not removed from their parts yet, over all tenants: 32 MiB in memory until then. At
-/// the ceiling deletes are refused until removals have caught up.
+/// the limit deletes are refused until removals have caught up.
 pub const HIDDEN_RECORDS_MAX: usize = 4 << 20;
 /// With more tombstones of series than this, parts are rewritten without delay: a query tests each row against each.
 pub(crate) const SERIES_TOMBSTONES_WAITING: usize = 64;

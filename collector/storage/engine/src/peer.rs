@@ -1,4 +1,4 @@
-//! The other collectors of a bucket, as the stores and the answers of this process know them.
+//! The other collectors of a bucket, as the stores and the results of this process know them.
 //!
 //! Not done here: reading the bucket. `replication` does that, and keeps these up to date.
 
@@ -92,14 +92,14 @@ impl<S> Replicas<S> {
 }
 
 impl Missing {
-    /// True when an answer about this range may lack some of it.
+    /// True when a result about this range may lack some of it.
     pub fn meets(&self, range: TimeRange) -> bool {
         self.since.is_none_or(|since| range.end > since.saturating_sub(ARRIVAL_MARGIN))
     }
 }
 
 impl MissingData {
-    /// What an answer about this range may lack.
+    /// What a result about this range may lack.
     pub fn within(&self, range: TimeRange) -> Vec<Missing> {
         let all = self.0.read();
         all.iter().filter(|missing| missing.meets(range)).cloned().collect()

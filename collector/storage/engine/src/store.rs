@@ -11,7 +11,7 @@
 //! - a [`TenantView`] is taken under one lock, so it holds each record once, even during a seal or merge;
 //! - a part stays readable until the last view that holds it is dropped; only then are its files deleted;
 //! - a file is synced before the manifest names it; files that the manifest does not name are deleted at the next start;
-//! - a deleted record is in no answer about a later view, whether it is in the head or in a part.
+//! - a deleted record is in no result about a later view, whether it is in the head or in a part.
 //!
 //! Seals, expiry and deletes exclude each other. A merge writes without the lock and takes it only to begin and to commit, so
 //! a seal never waits for the work of a merge.
@@ -53,7 +53,7 @@ pub use tombstones::{orphan_tombstones, prepare_tombstones, tombstone_files};
 use crate::hidden::HiddenSequences;
 use crate::manifest::{Edit, Manifest, ManifestState, PartEntry, PartId};
 use crate::retention::{DaysLeft, RetentionRules, RetentionSettings, days_left};
-use basics::{Disk, DiskEntry, MemoryBudget, TenantId, Timestamp, carry_on};
+use basics::{Disk, DiskEntry, MemoryBudget, TenantId, Timestamp, ignore_error};
 use parking_lot::{Mutex, MutexGuard, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use remote::RemoteSlot;
 use std::collections::{BTreeMap, BTreeSet};
@@ -127,7 +127,7 @@ pub struct TenantView<K: PartKind, H> {
     pub hidden: Arc<HiddenSequences>,
     /// The deleted series of all tenants. Parts may still hold them.
     pub deleted_series: SeriesTombstones,
-    /// The parts in quarantine. An answer about their times must say that it is incomplete.
+    /// The parts in quarantine. A result about their times must say that it is incomplete.
     pub quarantined: Vec<Arc<PartEntry>>,
 }
 
@@ -254,7 +254,7 @@ impl<K: PartKind> Store<K> {
     /// `None` without a disk, or when the disk does not report its free space.
     pub fn days_left(&self, settings: RetentionSettings, others_per_day: f64, now: Timestamp) -> Option<DaysLeft> {
         let dir = self.dir()?;
-        let free_bytes = carry_on(dir.disk.free_bytes(&dir.path), "the caller reports the figure as unknown")?;
+        let free_bytes = ignore_error(dir.disk.free_bytes(&dir.path), "the caller reports the figure as unknown")?;
         let free_bytes = if self.is_bounded_by_eviction(free_bytes) { u64::MAX } else { free_bytes };
         let mut parts = Vec::new();
         self.each_retained(&mut |part, expiry| match expiry {
@@ -442,7 +442,7 @@ impl StoreDir {
     }
 
     fn remove_part(&self, id: PartId) {
-        carry_on(
+        ignore_error(
             self.disk.remove_dir_all(&self.part_dir(id)),
             "the next start deletes what the manifest does not name",
         );

@@ -88,12 +88,12 @@ pub(crate) struct Edge {
 
 impl Edge {
     /// `None` for calls within a service, and for those to an unknown callee.
-    pub(crate) fn of(call: &Side, answer: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
+    pub(crate) fn of(call: &Side, result: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
         let client = call.service.label.clone();
-        if let Some(answer) = answer {
-            let connection = answer.is_message.then_some("messaging_system");
-            let server = answer.service.label.clone();
-            return (!call.service.id.may_be(&answer.service.id)).then_some(Edge { client, server, connection });
+        if let Some(result) = result {
+            let connection = result.is_message.then_some("messaging_system");
+            let server = result.service.label.clone();
+            return (!call.service.id.may_be(&result.service.id)).then_some(Edge { client, server, connection });
         }
         let peer = call.peer.as_ref()?;
         if peer.kind == PeerKind::External
@@ -131,9 +131,9 @@ pub(crate) fn key_of(trace_id: &[u8; 16], span_id: &[u8; 8]) -> Option<SpanKey> 
 pub(crate) enum Outcome {
     /// The caller's side and the callee's.
     Answered(Side, Side),
-    /// No answer came in time.
+    /// No result came in time.
     Unanswered(Side),
-    /// There was no space to wait for the answer.
+    /// There was no space to wait for the result.
     Evicted(Side),
     /// A proxy has repeated its call this many times.
     Retried(Side, u32),
@@ -300,8 +300,8 @@ impl Calls {
         self.attempts.get_or_insert(key, now, || parent);
         let waiting = self.waiting.get_or_insert(parent, now, Box::default);
         waiting.attempts = waiting.attempts.saturating_add(1);
-        let answer = self.waiting.by_key.remove(&key)?.answer?;
-        self.answer(parent, answer, now)
+        let result = self.waiting.by_key.remove(&key)?.answer?;
+        self.answer(parent, result, now)
     }
 
     /// Remembers the service of a request, for answers that have it as their parent.
@@ -314,12 +314,12 @@ impl Calls {
         if !waiting.answer.as_ref()?.answers(waiting.call.as_ref()?) {
             return None;
         }
-        let (call, answer) = waiting.call.take().zip(waiting.answer.take())?;
+        let (call, result) = waiting.call.take().zip(waiting.answer.take())?;
         match call.service.proxy {
             Some(_) => waiting.paired = Some(Box::new(call.clone())),
             None => drop(self.waiting.by_key.remove(&key)),
         }
-        Some(Outcome::Answered(call, answer))
+        Some(Outcome::Answered(call, result))
     }
 
     /// Removes the calls that have waited long enough, and those beyond the limit.
@@ -346,7 +346,7 @@ impl Calls {
                 (None, None) => {}
             }
         }
-        // A request is looked up only after an answer has timed out, so it must stay twice as long.
+        // A request is looked up only after a result has timed out, so it must stay twice as long.
         while self.requests.expire_next(oldest.saturating_sub(CALL_WAIT), WAITING_CALLS_MAX).is_some() {}
         while self.attempts.expire_next(oldest, WAITING_CALLS_MAX).is_some() {}
         while self.producers.expire_next(now.saturating_sub(MESSAGE_WAIT), producers_max).is_some() {}

@@ -426,7 +426,7 @@ fn record_total(series: &mut Series, family: &Family, time_ms: i64, sink: &mut d
     if tally.moved.histogram.count > 0.0 {
         let moved = std::mem::replace(&mut tally.moved, Native::for_spans()).histogram;
         let mut negated = moved.emptied();
-        basics::carry_on(negated.subtract(&moved), "both have one layout");
+        basics::ignore_error(negated.subtract(&moved), "both have one layout");
         recorded.record_whole(&named, correction_at(time_ms - 1, &correction(negated, family.kind)), sink);
     }
     for (time_ms, start_ms, total) in zero.into_iter().chain([(time_ms, since_ms, total)]) {

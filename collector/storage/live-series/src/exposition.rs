@@ -19,7 +19,7 @@ use crate::table::{Family, FamilyKind, Source, Table};
 use basics::Timestamp;
 use classic::ClassicView;
 use model::PointExemplar;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use protobuf::ProtobufWriter;
 use std::sync::Arc;
 use text::TextWriter;

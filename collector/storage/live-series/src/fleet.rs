@@ -20,30 +20,30 @@ use std::sync::{Arc, OnceLock};
 
 /// What an operator may set.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct FleetSettings {
+pub struct LiveSeriesSettings {
     /// Most series of a tenant.
     pub series_max: u32,
     /// The attributes of resources that become labels of each series sent by OTLP.
     pub resource_labels: Vec<Box<str>>,
 }
 
-impl Default for FleetSettings {
+impl Default for LiveSeriesSettings {
     fn default() -> Self {
-        FleetSettings { series_max: SERIES_MAX, resource_labels: Vec::new() }
+        LiveSeriesSettings { series_max: SERIES_MAX, resource_labels: Vec::new() }
     }
 }
 
 /// The newest values of all series. One thread adds points; any thread may scrape.
 #[derive(Debug)]
-pub struct FleetMetrics {
-    settings: FleetSettings,
+pub struct LiveSeries {
+    settings: LiveSeriesSettings,
     seed: u64,
     budget: MemoryBudget,
     /// Estimate of what the tables take.
     bytes: AtomicU64,
     /// The series of the largest table, or more until the next eviction.
     most_series: AtomicU64,
-    /// See [`FleetMetrics::set_replay_budget`]; 0 outside a replay.
+    /// See [`LiveSeries::set_replay_budget`]; 0 outside a replay.
     replay_budget_bytes: AtomicU64,
     /// What the tables took after they were last shed.
     shed_bytes: AtomicU64,
@@ -67,7 +67,7 @@ pub trait PeerFamilies: std::fmt::Debug + Send + Sync {
 
 /// Figures for operators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct FleetStats {
+pub struct LiveSeriesStats {
     /// Series in memory.
     pub series: u64,
     /// Estimate of what they take.
@@ -128,11 +128,11 @@ pub struct LimitReached {
     pub values: u64,
 }
 
-impl FleetMetrics {
+impl LiveSeries {
     /// Starts without any series. `seed` must be hard to guess: it keeps attackers from choosing names whose hashes
     /// collide.
-    pub fn new(settings: FleetSettings, budget: MemoryBudget, seed: u64) -> FleetMetrics {
-        FleetMetrics {
+    pub fn new(settings: LiveSeriesSettings, budget: MemoryBudget, seed: u64) -> LiveSeries {
+        LiveSeries {
             settings,
             seed,
             budget,
@@ -155,13 +155,13 @@ impl FleetMetrics {
         self.collector.get_or_init(|| collector.into());
     }
 
-    /// Includes the metadata of other collectors in [`FleetMetrics::families`].
+    /// Includes the metadata of other collectors in [`LiveSeries::families`].
     pub fn include_families(&self, peers: Box<dyn PeerFamilies>) {
         self.peers.get_or_init(|| peers);
     }
 
     /// Adds points, and passes the resulting samples to `sink`. Returns the rows that were dropped at a limit of the
-    /// tables or of `sink`. Call it within [`FleetMetrics::advance`].
+    /// tables or of `sink`. Call it within [`LiveSeries::advance`].
     pub fn take(
         &self,
         tenant: TenantId,
@@ -184,7 +184,7 @@ impl FleetMetrics {
         SharedBytes { limit, used: self.bytes.load(Ordering::Relaxed) }.room_for(limit)
     }
 
-    /// Keeps the metadata of a remote write request. Call it within [`FleetMetrics::advance`].
+    /// Keeps the metadata of a remote write request. Call it within [`LiveSeries::advance`].
     pub fn describe(&self, tenant: TenantId, received: Timestamp, metadata: &[WrittenMetadata<'_>]) {
         if !metadata.is_empty() {
             self.change(&self.table(tenant), |table| metadata.iter().for_each(|sent| table.describe(sent, received)));
@@ -200,7 +200,7 @@ impl FleetMetrics {
     }
 
     /// Adds spans to the rates, errors and durations of their services. Late ones go to `history` at once. Call it within
-    /// [`FleetMetrics::advance`].
+    /// [`LiveSeries::advance`].
     pub fn count_spans(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
         let history: WithHistory<'_> = &mut |write| history(&mut |sink| with_label(self.collector.get(), sink, write));
         self.count(&self.table(arrival.tenant), |table| {
@@ -209,7 +209,7 @@ impl FleetMetrics {
         });
     }
 
-    /// Like [`FleetMetrics::count_spans`], for log records.
+    /// Like [`LiveSeries::count_spans`], for log records.
     pub fn count_logs(&self, arrival: Arrival, batch: &DecodedRecords, history: WithHistory<'_>) {
         let history: WithHistory<'_> = &mut |write| history(&mut |sink| with_label(self.collector.get(), sink, write));
         self.count(&self.table(arrival.tenant), |table| {
@@ -282,7 +282,7 @@ impl FleetMetrics {
         self.families_named(tenant, &|_| true)
     }
 
-    /// Like [`FleetMetrics::families`], for some names. The texts of the others are not copied while ingestion waits.
+    /// Like [`LiveSeries::families`], for some names. The texts of the others are not copied while ingestion waits.
     pub fn families_named(&self, tenant: TenantId, is_wanted: &dyn Fn(&str) -> bool) -> Vec<FamilyView> {
         let mut families = self.own_families_named(tenant, is_wanted);
         families.extend(self.peers.get().into_iter().flat_map(|peers| peers.families_named(tenant, is_wanted)));
@@ -317,7 +317,7 @@ impl FleetMetrics {
         families
     }
 
-    /// Evicts idle series, and returns the tenants that have reached the ceiling since the last call.
+    /// Evicts idle series, and returns the tenants that have reached the limit since the last call.
     pub fn tend(&self, now: Timestamp) -> Vec<LimitReached> {
         let mut reached = Vec::new();
         let most_series = self.tables().iter().map(|(_, table)| table.lock().series.len()).max();
@@ -357,8 +357,8 @@ impl FleetMetrics {
     }
 
     /// Figures over all tenants.
-    pub fn stats(&self) -> FleetStats {
-        let mut stats = FleetStats::default();
+    pub fn stats(&self) -> LiveSeriesStats {
+        let mut stats = LiveSeriesStats::default();
         for (_, table) in self.tables() {
             let table = table.lock();
             stats.series += table.series.len() as u64;
@@ -390,7 +390,7 @@ impl FleetMetrics {
         freeze(*next, &newest)
     }
 
-    /// Restores the bytes that [`FleetMetrics::freeze`] produced in an earlier run. Returns their position.
+    /// Restores the bytes that [`LiveSeries::freeze`] produced in an earlier run. Returns their position.
     ///
     /// # Errors
     /// What is wrong with the bytes; nothing is restored then.
@@ -414,7 +414,7 @@ impl FleetMetrics {
         self.tables.lock().iter().map(|(tenant, table)| (*tenant, table.clone())).collect()
     }
 
-    /// Like [`FleetMetrics::change`], for counts. A panic costs the rest of them, never the process or the records that were counted.
+    /// Like [`LiveSeries::change`], for counts. A panic costs the rest of them, never the process or the records that were counted.
     fn count(&self, table: &Mutex<Table>, count: impl FnOnce(&mut Table)) {
         self.change(table, |table| {
             if contain_panic(|| count(table)).is_none() {

@@ -9,13 +9,13 @@
 //! - a sum that is sent as deltas is accumulated, and its first delta counts: a scraper whose previous scrape was
 //!   before a series began sees it at 0 first;
 //! - an exponential histogram reaches the history as it was sent, as one series: a delta as a delta;
-//! - the output of [`FleetMetrics::freeze`] and the write-ahead log after its position hold all that was acknowledged;
-//! - memory is bounded: beyond the ceiling new series are left out and counted, and the metric and label at fault are
+//! - the output of [`LiveSeries::freeze`] and the write-ahead log after its position hold all that was acknowledged;
+//! - memory is bounded: beyond the limit new series are left out and counted, and the metric and label at fault are
 //!   named. A replay may exceed it, and then evicts series whose senders repeat their values (`fleet/replay.rs`).
 //!
 //! Not here: history. Scrapers keep it, and so does the store behind a `model::SeriesSink`.
 //!
-//! Start at [`FleetMetrics::advance`] and [`FleetMetrics::take`], then `table.rs`.
+//! Start at [`LiveSeries::advance`] and [`LiveSeries::take`], then `table.rs`.
 
 mod bounds;
 mod calls;
@@ -40,7 +40,7 @@ mod writers;
 
 pub use counted::{LateService, OTHER, Overflow, WithHistory};
 pub use exposition::{Format, Scrape};
-pub use fleet::{Arrival, FamilyView, FleetMetrics, FleetSettings, FleetStats, LimitReached, PeerFamilies};
+pub use fleet::{Arrival, FamilyView, LimitReached, LiveSeries, LiveSeriesSettings, LiveSeriesStats, PeerFamilies};
 pub use writers::TwoWriters;
 
 #[doc(hidden)]

@@ -1,4 +1,4 @@
-//! The ceilings of this crate, and what happens at each.
+//! The limits of this crate, and what happens at each.
 
 use basics::KIB;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use std::time::Duration;
 pub const SERIES_MAX: u32 = 200_000;
 
 /// The series of all tenants take at most this fraction of the memory for telemetry, and one tenant cannot take all of
-/// it. Beyond it, new series are treated as at [`SERIES_MAX`]. Series stay for an hour, and without this ceiling would
+/// it. Beyond it, new series are treated as at [`SERIES_MAX`]. Series stay for an hour, and without this limit would
 /// take the memory of requests.
 pub const SHARE_OF_BUDGET: u64 = 3;
 

@@ -102,7 +102,7 @@ impl Series {
 
     fn add_delta(&mut self, delta: &NativeHistogram, times: PointTimes) {
         if let SeriesValue::Native(native) = &mut self.value {
-            basics::carry_on(native.histogram.add(delta), "both are exponential");
+            basics::ignore_error(native.histogram.add(delta), "both are exponential");
         } else {
             (self.start, self.born, self.since_ms) = (times.start, times.shown, times.interval().start_ms);
             self.value = SeriesValue::Native(Box::new(Native { histogram: delta.clone(), ..Native::default() }));
@@ -198,7 +198,7 @@ impl Native {
     /// Adds other durations to the histogram.
     pub(crate) fn absorb(&mut self, durations: &NativeHistogram, growth: Growth) {
         let buckets_max = self.buckets_max(SPAN_BUCKETS_MAX, growth);
-        basics::carry_on(self.histogram.add(durations), "both are exponential");
+        basics::ignore_error(self.histogram.add(durations), "both are exponential");
         self.fit(buckets_max);
     }
 

@@ -339,10 +339,10 @@ impl Table {
     }
 
     fn count_outcome(&mut self, outcome: Outcome, received: Timestamp) {
-        let (call, answer, is_reported) = match outcome {
-            Outcome::Answered(call, answer) => {
-                let is_own = call.service.id.may_be(&answer.service.id);
-                (call, Some(answer), is_own)
+        let (call, result, is_reported) = match outcome {
+            Outcome::Answered(call, result) => {
+                let is_own = call.service.id.may_be(&result.service.id);
+                (call, Some(result), is_own)
             }
             Outcome::Unanswered(call) => (call, None, false),
             // A service that sends spans has most likely reported this request too.
@@ -366,7 +366,7 @@ impl Table {
             let key = OperationKey::proxied(&request.name, request.status);
             self.count_operation(&call.service, key, &SpanMeasurement::of(&call, received));
         }
-        self.count_call(&call, answer.as_ref(), received);
+        self.count_call(&call, result.as_ref(), received);
     }
 
     fn count_of_proxy(&mut self, metric: CountedMetric, service: &Service, reason: &str, measured: &SpanMeasurement) {
@@ -450,11 +450,11 @@ impl Table {
         self.counted_series(OF_OPERATION, &labels, tier, received)
     }
 
-    fn count_call(&mut self, call: &Side, answer: Option<&Side>, received: Timestamp) {
-        let Some(edge) = Edge::of(call, answer, &self.counted.names) else { return };
-        let callee = answer.unwrap_or(call);
+    fn count_call(&mut self, call: &Side, result: Option<&Side>, received: Timestamp) {
+        let Some(edge) = Edge::of(call, result, &self.counted.names) else { return };
+        let callee = result.unwrap_or(call);
         let measured = SpanMeasurement {
-            // The answer to a proxy may be that of an attempt which it then repeated with success.
+            // The result to a proxy may be that of an attempt which it then repeated with success.
             is_error: call.is_error || (call.service.proxy.is_none() && callee.is_error),
             // Both spans were sampled only as often as the rarer one.
             weight: call.weight.max(callee.weight),
@@ -466,15 +466,15 @@ impl Table {
     }
 
     /// `measured` has the caller's span.
-    fn count_edge(&mut self, edge: Edge, measured: &SpanMeasurement, answer: PointExemplar) {
-        if self.count_edge_in(Tier::Named, &edge, measured, answer).is_some() {
+    fn count_edge(&mut self, edge: Edge, measured: &SpanMeasurement, result: PointExemplar) {
+        if self.count_edge_in(Tier::Named, &edge, measured, result).is_some() {
             return;
         }
         let (rest, now) = (Edge { server: OTHER.into(), ..edge.clone() }, measured.received);
-        if let Some(count) = self.count_edge_in(Tier::Service, &rest, measured, answer) {
+        if let Some(count) = self.count_edge_in(Tier::Service, &rest, measured, result) {
             return self.counting.shares.overflow(&edge.client, ("server", &edge.server), count, now);
         }
-        if let Some(count) = self.count_edge_in(Tier::Rest, &Edge { client: OTHER.into(), ..rest }, measured, answer) {
+        if let Some(count) = self.count_edge_in(Tier::Rest, &Edge { client: OTHER.into(), ..rest }, measured, result) {
             self.counting.shares.overflow(OTHER, ("service", &edge.client), count, now);
         }
     }
@@ -485,7 +485,7 @@ impl Table {
         tier: Tier,
         edge: &Edge,
         measured: &SpanMeasurement,
-        answer: PointExemplar,
+        result: PointExemplar,
     ) -> Option<u32> {
         let places = match self.counted.edges.get_mut(edge) {
             Some(places) => places,
@@ -502,7 +502,7 @@ impl Table {
         // Without failures the series must still exist, and last as long as the others.
         self.count_in(failed, &Measurement { weight: if measured.is_error { measured.weight } else { 0 }, ..measured });
         self.count_in(client, &measured);
-        self.count_in(server, &Measurement { span: answer, ..measured });
+        self.count_in(server, &Measurement { span: result, ..measured });
         Some(measured.weight)
     }
 }

@@ -141,7 +141,7 @@ impl FamilyKind {
 /// Points that are not shown.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct LeftOut {
-    /// Of new series beyond the ceiling.
+    /// Of new series beyond the limit.
     pub(crate) over_limit: u64,
     /// Of metrics whose name another kind of metric has.
     pub(crate) conflicting: u64,
@@ -431,7 +431,7 @@ impl Table {
         number
     }
 
-    /// True below the ceilings of series and of memory.
+    /// True below the limits of series and of memory.
     pub(crate) fn has_capacity(&self) -> bool {
         self.has_capacity_beside(self.series.len())
     }

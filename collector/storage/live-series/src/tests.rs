@@ -1,7 +1,7 @@
 //! What a scraper sees of what senders have sent.
 
 use crate::limits::{FORGET_AFTER, SCRAPERS_MAX, STALE_AFTER};
-use crate::{Arrival, FleetMetrics, FleetSettings, Format};
+use crate::{Arrival, Format, LiveSeries, LiveSeriesSettings};
 use basics::{MIB, MemoryBudget, TenantId, Timestamp};
 use codecs::remote_write::{MetricType, WrittenMetadata};
 use model::{
@@ -17,7 +17,7 @@ pub(crate) const TENANT: TenantId = TenantId(16);
 
 /// A fleet and the time of day.
 pub(crate) struct Fleet {
-    pub(crate) metrics: FleetMetrics,
+    pub(crate) metrics: LiveSeries,
     pub(crate) now: Cell<Timestamp>,
     position: Cell<u64>,
     stream: Stream,
@@ -128,11 +128,11 @@ pub(crate) fn counter(name: &str, temporality: Temporality) -> MetricHead {
 
 impl Fleet {
     pub(crate) fn new() -> Fleet {
-        Fleet::with(FleetSettings::default())
+        Fleet::with(LiveSeriesSettings::default())
     }
 
-    pub(crate) fn with(settings: FleetSettings) -> Fleet {
-        let metrics = FleetMetrics::new(settings, MemoryBudget::new(64 * MIB), 7);
+    pub(crate) fn with(settings: LiveSeriesSettings) -> Fleet {
+        let metrics = LiveSeries::new(settings, MemoryBudget::new(64 * MIB), 7);
         let resource = vec![("service.name".into(), Value::Str("shop".into()))];
         let stream = Stream { resource, ..Stream::default() };
         let history = RefCell::default();
@@ -445,8 +445,8 @@ fn no_series_stands_there_twice_whatever_senders_call_it() {
 }
 
 #[test]
-fn at_the_ceiling_new_series_are_left_out_and_the_label_at_fault_is_named() {
-    let fleet = Fleet::with(FleetSettings { series_max: 10, ..FleetSettings::default() });
+fn at_the_limit_new_series_are_left_out_and_the_label_at_fault_is_named() {
+    let fleet = Fleet::with(LiveSeriesSettings { series_max: 10, ..LiveSeriesSettings::default() });
     let heads = [counter("logins", Temporality::Delta), counter("sent", Temporality::Delta)];
     fleet.send(&heads, vec![point(1, PointValue::Int(1))]);
     for user in 0..30 {
@@ -642,7 +642,7 @@ fn a_sender_may_use_the_names_that_are_counted_from_spans() {
 
 #[test]
 fn senders_that_call_themselves_anew_each_time_do_not_fill_the_memory() {
-    let fleet = Fleet::with(FleetSettings { series_max: 10, ..FleetSettings::default() });
+    let fleet = Fleet::with(LiveSeriesSettings { series_max: 10, ..LiveSeriesSettings::default() });
     for number in 0..1_000 {
         let source = from(&[("service.instance.id", number.to_string()), ("os.name", "linux".repeat(1_000))]);
         fleet.send_from(source, &[counter("sent", Temporality::Delta)], vec![point(0, PointValue::Int(1))]);
@@ -719,7 +719,7 @@ fn fleet_snapshot() {
 #[test]
 fn chosen_attributes_of_the_resource_are_labels_unless_the_point_has_its_own() {
     let resource_labels = ["service.name", "deployment.environment.name", "absent"].map(Box::from).into();
-    let fleet = Fleet::with(FleetSettings { resource_labels, ..FleetSettings::default() })
+    let fleet = Fleet::with(LiveSeriesSettings { resource_labels, ..LiveSeriesSettings::default() })
         .of(("deployment.environment.name", "live"))
         .of(("os.type", "linux"));
     let own = point(0, PointValue::Int(2)).with("deployment_environment.name", "canary");

@@ -18,7 +18,7 @@ mod values;
 use crate::snapshot::{SeriesSnapshot, metric_of};
 use bounds::{Bound, bounds_of};
 use model::{
-    FoundSeries, LabelMatcher, LabelSet, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource,
+    FoundSeries, LabelMatcher, LabelSet, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource,
 };
 use parking_lot::RwLock;
 use std::collections::{BTreeSet, HashMap};
@@ -77,7 +77,7 @@ impl<'a> ClassicView<'a> {
     pub fn label_names(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<Box<str>>, SeriesError> {
         let mut names: BTreeSet<Box<str>> = self.stored.label_names(selection, watch)?.into_iter().collect();
         for name in self.classic_names(selection, watch)? {
@@ -95,7 +95,7 @@ impl<'a> ClassicView<'a> {
         &self,
         label: &str,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<Box<str>>, SeriesError> {
         let mut values: BTreeSet<Box<str>> = self.stored.label_values(label, selection, watch)?.into_iter().collect();
         let value_in = |series: &FoundSeries| series.labels.value(label).map(|value| Box::from(&**value));
@@ -118,7 +118,7 @@ impl<'a> ClassicView<'a> {
     fn classic_names(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<ClassicName>, SeriesError> {
         let mut names = match selection.matchers.iter().find_map(metric_of) {
             Some(name) => ClassicName::parse(name).into_iter().collect(),
@@ -133,7 +133,7 @@ impl<'a> ClassicView<'a> {
     fn all_classic_names(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<ClassicName>, SeriesError> {
         let is_kept = |matcher: &&LabelMatcher| !is_on_name(matcher) && !is_on_bound(matcher);
         let matchers = selection.matchers.iter().filter(is_kept).cloned().collect();
@@ -151,7 +151,7 @@ impl<'a> ClassicView<'a> {
         name: &ClassicName,
         selection: &SeriesSelection,
         found: &mut Vec<FoundSeries>,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<(), SeriesError> {
         let of_histograms = name.histograms_in(selection);
         let mut histograms = self.stored.find_histograms(&of_histograms, watch)?;
@@ -204,7 +204,7 @@ impl<'a> ClassicView<'a> {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         let computed: Vec<Computed> = {
@@ -243,7 +243,7 @@ impl<'a> ClassicView<'a> {
 }
 
 impl SeriesSource for ClassicView<'_> {
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let mut found = self.stored.find(selection, watch)?;
         for name in self.classic_names(selection, watch)? {
             self.add_computed(&name, selection, &mut found, watch)?;
@@ -255,7 +255,7 @@ impl SeriesSource for ClassicView<'_> {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         let mut first = 0;

@@ -7,7 +7,7 @@ use crate::{MetricStore, MetricStoreError, SeriesSnapshot};
 use basics::{TenantId, Timestamp};
 use engine::DeletedSeries;
 use engine::series::stored_hash;
-use model::{LabelMatcher, LabelSet, QuestionWatch, SeriesError, SeriesSelection};
+use model::{LabelMatcher, LabelSet, QueryWatch, SeriesError, SeriesSelection};
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
@@ -37,7 +37,7 @@ impl SeriesDelete {
     fn series_in(
         &self,
         mut snapshot: SeriesSnapshot,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<LabelSet>, SeriesError> {
         let mut series = BTreeSet::new();
         snapshot.quarantined.clear();
@@ -50,11 +50,7 @@ impl SeriesDelete {
 
 impl MetricStore {
     /// The series that a delete would affect. Parts in quarantine are not searched.
-    pub fn matching(
-        &self,
-        delete: &SeriesDelete,
-        watch: &dyn QuestionWatch,
-    ) -> Result<BTreeSet<LabelSet>, SeriesError> {
+    pub fn matching(&self, delete: &SeriesDelete, watch: &dyn QueryWatch) -> Result<BTreeSet<LabelSet>, SeriesError> {
         delete.series_in(self.snapshot(delete.tenant), watch)
     }
 
@@ -68,7 +64,7 @@ impl MetricStore {
         delete: &SeriesDelete,
         now: Timestamp,
         between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
         self.hide(self.matching(delete, watch)?, delete, now, between_writes, watch)
     }
@@ -79,7 +75,7 @@ impl MetricStore {
         delete: &SeriesDelete,
         now: Timestamp,
         between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
         self.hide(delete.series_in(self.own_snapshot(delete.tenant), watch)?, delete, now, between_writes, watch)
     }
@@ -90,7 +86,7 @@ impl MetricStore {
         delete: &SeriesDelete,
         now: Timestamp,
         between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<BTreeSet<LabelSet>, MetricStoreError> {
         self.delete_by_hashes(series.iter().map(stored_hash).collect(), delete, now, between_writes, watch)?;
         Ok(series)
@@ -103,7 +99,7 @@ impl MetricStore {
         delete: &SeriesDelete,
         now: Timestamp,
         between_writes: &dyn Fn(FreezeNow<'_>) -> bool,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<(), MetricStoreError> {
         self.store.check_room_to_hide(hashes.len())?;
         let freeze: FreezeNow<'_> = &|next, newest| self.freeze_now(next, newest);

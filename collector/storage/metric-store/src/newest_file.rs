@@ -5,7 +5,7 @@
 //! its file exists.
 
 use crate::MetricStoreError;
-use basics::{Disk, StateError, StateFormat, StateLayout, carry_on};
+use basics::{Disk, StateError, StateFormat, StateLayout, ignore_error};
 use engine::StoreError;
 use std::path::{Path, PathBuf};
 
@@ -42,11 +42,11 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path, position: u64) -> Result<Option<
 /// Removes the files of all positions but one.
 pub(crate) fn remove_others(disk: &dyn Disk, dir: &Path, position: u64) {
     let kept = path_of(dir, position);
-    let Some(found) = carry_on(disk.list(dir), "old files only take space until the next seal") else { return };
+    let Some(found) = ignore_error(disk.list(dir), "old files only take space until the next seal") else { return };
     for entry in found.into_iter().filter(|entry| !entry.is_dir && entry.name.starts_with(PREFIX)) {
         let path = dir.join(entry.name);
         if path != kept {
-            carry_on(disk.remove_file(&path), "it only takes space until the next seal");
+            ignore_error(disk.remove_file(&path), "it only takes space until the next seal");
         }
     }
 }

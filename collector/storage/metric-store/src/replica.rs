@@ -16,8 +16,8 @@ use basics::{ByteReader, MemoryBudget, TenantId};
 use engine::manifest::ManifestState;
 use engine::series::{LabelHash, PartDeletes};
 use engine::{DeletedSeries, RemoteParts, SideFiles, Store};
-use model::{QuestionWatch, Sample, SampleValue, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
-use parking_lot::{Mutex, MutexGuard};
+use model::{QueryWatch, Sample, SampleValue, SeriesError, SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
+use parking_lot::Mutex;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
@@ -217,7 +217,7 @@ pub fn fuzz_changes(bytes: &[u8]) {
 
         fn prefetch(&self, _: &[engine::RemoteFile]) {}
     }
-    impl QuestionWatch for Nothing {
+    impl QueryWatch for Nothing {
         fn worked(&self, _: usize) -> Result<(), SeriesError> {
             Ok(())
         }

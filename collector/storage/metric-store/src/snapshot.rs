@@ -19,10 +19,10 @@ use engine::manifest::PartEntry;
 use engine::series::{FoundRow, GroupFinder, PartDeletes, RowKinds};
 use engine::{PartError, SeriesTombstones, TenantView};
 use model::{
-    FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
+    FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection,
     SeriesSource,
 };
-use parking_lot::{Mutex, MutexGuard, RwLock};
+use parking_lot::{Mutex, RwLock};
 use series_table::SeriesTable;
 use std::cmp::Ordering;
 use std::collections::hash_map::{Entry, HashMap};
@@ -78,7 +78,7 @@ fn signed(bytes: usize) -> isize {
     isize::try_from(bytes).unwrap_or(isize::MAX)
 }
 
-fn hold(watch: &dyn QuestionWatch, series: usize) -> Result<(), SeriesError> {
+fn hold(watch: &dyn QueryWatch, series: usize) -> Result<(), SeriesError> {
     watch.holds(signed(series).saturating_mul(FOUND_BYTES))
 }
 
@@ -171,7 +171,7 @@ impl SeriesSnapshot {
         selection: &SeriesSelection,
         place: usize,
         known: &mut RegexResults,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<(), SeriesError> {
         let matcher = &selection.matchers[place];
         if !matches!(matcher.test, LabelTest::Pattern(_)) {
@@ -202,7 +202,7 @@ impl SeriesSnapshot {
         &self,
         selection: &SeriesSelection,
         kinds: RowKinds,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: EachOpen<'_>,
     ) -> Result<(), SeriesError> {
         let metric = selection.matchers.iter().find_map(metric_of);
@@ -237,7 +237,7 @@ impl SeriesSnapshot {
         &self,
         selection: &SeriesSelection,
         kinds: RowKinds,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: EachGroup<'_>,
     ) -> Result<(), SeriesError> {
         let mut found = Vec::new();
@@ -274,7 +274,7 @@ impl SeriesSnapshot {
         selection: &SeriesSelection,
         kinds: RowKinds,
         among: Option<SeriesTable>,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<SeriesTable, SeriesError> {
         let (may_add, mut table) = (among.is_none(), among.unwrap_or_default());
         table.sources.fill_with(Sources::default);
@@ -330,7 +330,7 @@ impl SeriesSnapshot {
     pub(crate) fn stored_series(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<LabelSet>, SeriesError> {
         Ok(self.collect(selection, RowKinds::ALL, None, watch)?.labels)
     }
@@ -339,7 +339,7 @@ impl SeriesSnapshot {
     pub fn find_histograms(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<FoundSeries>, SeriesError> {
         let table = self.collect(selection, RowKinds::HISTOGRAMS, None, watch)?;
         if table.labels.is_empty() {
@@ -350,7 +350,7 @@ impl SeriesSnapshot {
 }
 
 impl SeriesSource for SeriesSnapshot {
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         Ok(self.keep(self.collect(selection, RowKinds::SAMPLES, None, watch)?))
     }
 
@@ -358,7 +358,7 @@ impl SeriesSource for SeriesSnapshot {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         self.read_samples(selection, series, watch, each)

@@ -5,7 +5,7 @@ use basics::{Disk, GIB, MemoryBudget, TenantId, Timestamp};
 use engine::MergeOutcome;
 use engine::series::{SeriesSettings, thin_exemplars};
 use model::{Bucket, BucketLayout, Exemplar, NativeHistogram, ResetHint, Sample, SampleValue};
-use model::{LabelMatcher, LabelSet, LabelTest, QuestionWatch, STALE, SeriesError, SeriesSelection, SeriesSource};
+use model::{LabelMatcher, LabelSet, LabelTest, QueryWatch, STALE, SeriesError, SeriesSelection, SeriesSource};
 use proptest::prelude::*;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -32,10 +32,10 @@ pub(crate) const SETTINGS: MetricStoreSettings = MetricStoreSettings {
     parts: SeriesSettings { zstd_level: 1, group_samples: 24, page_samples: 5 },
 };
 
-/// Never ends a question.
+/// Never ends a query.
 pub(crate) struct Patient;
 
-impl QuestionWatch for Patient {
+impl QueryWatch for Patient {
     fn worked(&self, _: usize) -> Result<(), SeriesError> {
         Ok(())
     }

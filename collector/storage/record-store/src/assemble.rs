@@ -237,7 +237,7 @@ impl WholeRequest {
         (own + of_attributes) as u64
     }
 
-    /// Cuts rows into ranges that each fit a batch. A batch passes the ceiling on text by one record at most.
+    /// Cuts rows into ranges that each fit a batch. A batch passes the limit on text by one record at most.
     fn cut(&self, rows: &[usize]) -> Vec<std::ops::Range<usize>> {
         let mut cuts = Vec::new();
         let is_text_short = self.text_bytes() <= BATCH_TEXT_BYTES_MAX;

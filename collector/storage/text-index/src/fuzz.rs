@@ -20,12 +20,12 @@ fn read_shapes(bytes: Vec<u8>) {
     }
     for needle in ["timeout ", "node-23", "검색", "*"] {
         let matcher = ShapeMatcher::new(Needle { text: needle, is_open_start: false, is_open_end: true });
-        if let Ok(answer) = index.find(&matcher, EscapedWords::Possible, None) {
+        if let Ok(result) = index.find(&matcher, EscapedWords::Possible, None) {
             assert!(
-                answer
+                result
                     .always
                     .iter()
-                    .chain(answer.depends.iter().map(|(number, _)| number))
+                    .chain(result.depends.iter().map(|(number, _)| number))
                     .all(|number| *number < count),
                 "a number has a text"
             );

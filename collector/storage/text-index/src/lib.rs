@@ -61,7 +61,7 @@ pub use matcher::{Matcher, Needle};
 pub use name_index::{NameIndex, NameIndexBuilder, NameIndexError, NameMatch};
 pub use readings::{any_reading, has_escapes};
 pub use shape_forms::ShapeForms;
-pub use shape_index::{ShapeAnswer, ShapeIndex, ShapeList};
+pub use shape_index::{ShapeIndex, ShapeList, ShapeResult};
 pub use shape_matcher::{EscapedWords, NEEDLES_MAX, NeedleSet, ShapeMatcher, ShapeNeedle, ShapeVerdict};
 pub use shape_table::{ShapeTable, SortedShapes};
 pub use shape_text::{ShapePiece, ShapeText};

@@ -1,4 +1,4 @@
-//! Ceilings, and what happens at them.
+//! Limits, and what happens at them.
 
 /// Longest needle, in bytes, that is compared in place. In-place comparison may look at each byte of the text once per
 /// byte of the needle; a longer needle takes the path that folds the text first and stays linear.

@@ -175,12 +175,12 @@ impl NameIndex {
     /// Lists the matches among the names that `is_wanted` accepts, by rising number. A query without letters or digits
     /// matches every name. A query that matches nothing is tried in the other keyboard layout: `rufwp` finds `결제`.
     ///
-    /// `may_go_on` is called every few milliseconds. After it has returned false, the result is incomplete.
+    /// `may_continue` is called every few milliseconds. After it has returned false, the result is incomplete.
     pub fn search(
         &self,
         query: &str,
         is_wanted: &dyn Fn(usize) -> bool,
-        may_go_on: &dyn Fn() -> bool,
+        may_continue: &dyn Fn() -> bool,
     ) -> Result<Vec<NameMatch>, NameIndexError> {
         let Some(reader) = &self.reader else { return Ok(Vec::new()) };
         let matches_of = |costs: Vec<u16>| -> Vec<NameMatch> {
@@ -191,10 +191,10 @@ impl NameIndex {
         if key.letters.is_empty() {
             return Ok(matches_of(vec![0; self.keys.ends.len()]));
         }
-        let mut matches = matches_of(self.costs(reader, &key, may_go_on)?);
+        let mut matches = matches_of(self.costs(reader, &key, may_continue)?);
         if matches.is_empty() && key.letters.len() >= INFIX_LETTERS_MIN {
             // The wrong layout is the one error allowed.
-            matches = matches_of(self.costs(reader, &key.in_other_layout(), may_go_on)?);
+            matches = matches_of(self.costs(reader, &key.in_other_layout(), may_continue)?);
             matches.retain(|found| !found.has_typo());
             matches.iter_mut().for_each(|found| found.cost += TYPO_COST);
         }
@@ -206,16 +206,16 @@ impl NameIndex {
         &self,
         reader: &SegmentReader,
         query: &NameKey,
-        may_go_on: &dyn Fn() -> bool,
+        may_continue: &dyn Fn() -> bool,
     ) -> tantivy::Result<Vec<u16>> {
         let mut costs = vec![BY_WORDS_COST; self.keys.ends.len()];
         for word in query.words().take(NAME_QUERY_WORDS_MAX) {
             let mut of_word = vec![NO_MATCH; costs.len()];
-            apply(&WORD_RULES, reader, word, &mut of_word, may_go_on)?;
+            apply(&WORD_RULES, reader, word, &mut of_word, may_continue)?;
             self.keys.apply_infix(word, &mut of_word);
             costs.iter_mut().zip(of_word).for_each(|(sum, cost)| *sum = sum.saturating_add(cost));
         }
-        apply(&WHOLE_RULES, reader, &query.letters, &mut costs, may_go_on)?;
+        apply(&WHOLE_RULES, reader, &query.letters, &mut costs, may_continue)?;
         Ok(costs)
     }
 }
@@ -226,7 +226,7 @@ fn apply(
     reader: &SegmentReader,
     text: &str,
     costs: &mut [u16],
-    may_go_on: &dyn Fn() -> bool,
+    may_continue: &dyn Fn() -> bool,
 ) -> tantivy::Result<()> {
     let letters = text.chars().count();
     // A number with one digit changed is another number.
@@ -239,7 +239,7 @@ fn apply(
         2
     };
     let applying = rules.iter().filter(|rule| letters >= rule.letters_min && rule.typos <= typos_max);
-    for rule in applying.take_while(|_| may_go_on()) {
+    for rule in applying.take_while(|_| may_continue()) {
         let term = Term::from_field_text(rule.field, text);
         let query = match rule.is_prefix {
             true => FuzzyTermQuery::new_prefix(term, rule.typos, true),

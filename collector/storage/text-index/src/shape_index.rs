@@ -35,14 +35,14 @@ pub struct ShapeIndex {
 
 /// The numbers of shapes, ascending, by their verdict for a search. The texts of all other shapes do not match.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct ShapeAnswer {
+pub struct ShapeResult {
     /// Each of their texts matches.
     pub always: Vec<u32>,
     /// Their texts may match, and only with the help of variables for these needles.
     pub depends: Vec<(u32, NeedleSet)>,
 }
 
-impl ShapeAnswer {
+impl ShapeResult {
     fn take(&mut self, number: u32, verdict: ShapeVerdict) {
         match verdict {
             ShapeVerdict::Always => self.always.push(number),
@@ -118,20 +118,20 @@ impl ShapeIndex {
         matcher: &ShapeMatcher,
         escaped: EscapedWords,
         forms: Option<&ShapeForms>,
-    ) -> Result<ShapeAnswer, StoredError> {
-        let mut answer = ShapeAnswer::default();
+    ) -> Result<ShapeResult, StoredError> {
+        let mut result = ShapeResult::default();
         let forms_of = |number| forms.and_then(|forms| forms.of(number));
         if matcher.is_only_in_variables() {
             for number in 0..self.count() {
-                answer.take(number, matcher.verdict_of_variables(forms_of(number)));
+                result.take(number, matcher.verdict_of_variables(forms_of(number)));
             }
-            return Ok(answer);
+            return Ok(result);
         }
         let mut judge =
-            |number, text: &str| answer.take(number, matcher.verdict(ShapeText::new(text, forms_of(number))));
+            |number, text: &str| result.take(number, matcher.verdict(ShapeText::new(text, forms_of(number))));
         let Some(mut with_words) = self.numbers_with_all(&matcher.words())? else {
             self.for_each(&mut judge)?;
-            return Ok(answer);
+            return Ok(result);
         };
         let mut undecided = match escaped {
             EscapedWords::Absent => Vec::new(),
@@ -143,9 +143,9 @@ impl ShapeIndex {
             undecided.sort();
         }
         self.for_some(&undecided, &mut judge)?;
-        answer.always.append(&mut with_words);
-        answer.always.sort();
-        Ok(answer)
+        result.always.append(&mut with_words);
+        result.always.sort();
+        Ok(result)
     }
 
     /// The shapes that hold all of these folded words, ascending; `None` without words, or without an index of them.

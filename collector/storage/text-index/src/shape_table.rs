@@ -1,7 +1,7 @@
 //! Numbers shapes while a part is written.
 //!
 //! Always true: a number stands for one text, compared in full; a text that was refused may be refused again or
-//! accepted later, and no answer depends on it.
+//! accepted later, and no result depends on it.
 
 use crate::limits::{SHAPE_BYTES_MAX, ShapeLimits, TABLE_PROBES_MAX};
 use crate::shape_forms::ShapeForms;

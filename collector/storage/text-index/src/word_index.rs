@@ -2,7 +2,7 @@
 //!
 //! Shapes are numbered in the order of their texts, so those with a word mostly follow each other, and a word's shapes
 //! are stored as runs of numbers. Words are divided among small blocks by their keys: a lookup unpacks one block,
-//! whatever the size of the part, and nothing needs to be cached. Words are stored and compared in full, so the answer
+//! whatever the size of the part, and nothing needs to be cached. Words are stored and compared in full, so the result
 //! is exact. There are no positions; a phrase is checked on the texts.
 //!
 //! A text with escapes gets an extra word, [`ESCAPED`], which no other text has.

@@ -45,10 +45,10 @@ impl Access {
         Err(ApiError::new(ErrorClass::Forbidden, "the credential no longer permits this"))
     }
 
-    /// Logs that an answer was ended because its token was revoked.
-    pub fn tell_revoked(&self, answer: &'static str) {
+    /// Logs that a response was ended because its token was revoked.
+    pub fn tell_revoked(&self, response: &'static str) {
         let Caller { tenant, name, peer, .. } = &self.0;
-        tracing::info!(target: AUDIT_TARGET, answer, caller = &**name, %tenant, %peer, "ended: the token no longer permits it");
+        tracing::info!(target: AUDIT_TARGET, response, caller = &**name, %tenant, %peer, "ended: the token no longer permits it");
     }
 
     /// The tenant whose data the caller sees.

@@ -3,7 +3,7 @@
 use crate::limits::ADVICE_SERVICES_MAX;
 use api_types::ingestion::{Advice, Problem};
 use basics::TenantId;
-use live_series::FleetMetrics;
+use live_series::LiveSeries;
 
 /// Describes a problem for one service. `count` and `name` appear in the message.
 pub fn advice_for(problem: Problem, service: &str, count: u64, name: &str) -> Advice {
@@ -69,13 +69,13 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
 }
 
 /// Returns advice if the tenant has reached its limit of series.
-pub fn series_limit(metrics: &FleetMetrics, tenant: TenantId) -> Option<Advice> {
+pub fn series_limit(metrics: &LiveSeries, tenant: TenantId) -> Option<Advice> {
     let reached = metrics.limit_reached(tenant)?;
     Some(advice_for(Problem::SeriesLimit, "", reached.values, &format!("{}{{{}}}", reached.metric, reached.label)))
 }
 
 /// Returns advice for each service that has too many distinct names.
-pub fn overflows(metrics: &FleetMetrics, tenant: TenantId) -> impl Iterator<Item = Advice> {
+pub fn overflows(metrics: &LiveSeries, tenant: TenantId) -> impl Iterator<Item = Advice> {
     let found = metrics.overflows(tenant).into_iter().take(ADVICE_SERVICES_MAX);
     found.map(|found| Advice {
         remedy: found.advice().to_owned(),

@@ -19,21 +19,22 @@ pub fn parameter(text: Option<&str>) -> Result<Option<RecordPosition>, ApiError>
 /// Without a bucket, such a place is the sequence of a record. With one it is `COLLECTOR.SEQUENCE` for each collector and
 /// `tMILLISECONDS` for the others, joined by `_`, and any collector can continue from it.
 #[derive(Debug, Clone, Copy)]
-pub struct ArrivalText {
+pub struct CursorCodec {
     own: CollectorId,
     /// The present time, if there is a bucket.
     pub now: Option<Timestamp>,
 }
 
-impl ArrivalText {
+impl CursorCodec {
     /// Creates the codec for the signal of `state`.
-    pub fn of(state: &QueryState) -> ArrivalText {
+    pub fn of(state: &QueryState) -> CursorCodec {
         let is_shared = state.peers.is_some() || !state.store.replicas().all().is_empty();
-        ArrivalText::new(state.store.collector(), is_shared.then(|| state.clock.now()))
+        CursorCodec::new(state.store.collector(), is_shared.then(|| state.clock.now()))
     }
 
-    pub fn new(own: CollectorId, now: Option<Timestamp>) -> ArrivalText {
-        ArrivalText { own, now }
+    /// Creates the codec of the collector `own`. `now` is `None` without a bucket.
+    pub fn new(own: CollectorId, now: Option<Timestamp>) -> CursorCodec {
+        CursorCodec { own, now }
     }
 
     /// `None` for the place before all records.

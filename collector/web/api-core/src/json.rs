@@ -7,7 +7,7 @@ use serde::Serialize;
 use service::json::Time;
 use std::time::Duration;
 
-/// The media type of answers with one JSON value per line.
+/// The media type of responses with one JSON value per line.
 pub const NDJSON: &str = "application/x-ndjson";
 
 /// Converts a range.
@@ -31,7 +31,7 @@ pub fn end_after_list(summary: &impl Serialize) -> String {
     text_of(summary).replacen('{', "],", 1)
 }
 
-/// Returns the last line of an NDJSON answer. It keeps an incomplete answer from passing for a complete one.
+/// Returns the last line of an NDJSON answer. It keeps an incomplete response from passing for a complete one.
 pub fn summary_line(summary: &impl Serialize) -> String {
     text_of(&SummaryLine { summary }) + "\n"
 }

@@ -2,34 +2,34 @@
 
 use std::time::Duration;
 
-/// Records in one answer when the caller names no limit.
+/// Records in one response when the caller names no limit.
 pub const LIMIT_DEFAULT: usize = 100;
-/// Most records in one answer; more are reached with the cursor.
+/// Most records in one response; more are reached with the cursor.
 pub const LIMIT_MAX: usize = 5_000;
-/// Most rows in the answer of a query with pipes: as many as `top` gives.
+/// Most rows in the response of a query with pipes: as many as `top` gives.
 pub const ROWS_MAX: usize = 10_000;
 /// How far back a search goes when the caller names no time.
 pub const SINCE_DEFAULT: Duration = Duration::from_secs(3_600);
 /// Largest request body of a search; the query text itself is limited by the language.
 pub const BODY_BYTES_MAX: usize = 64 * 1024;
-/// The text of an answer is written, charged and sent in chunks of this size.
+/// The text of a response is written, charged and sent in chunks of this size.
 pub const CHUNK_BYTES: usize = 64 * 1024;
 
-/// Maximum number of fields in one answer.
+/// Maximum number of fields in one response.
 pub const FIELDS_MAX: usize = 10_000;
 /// Default number of records sampled for fields, which takes a few tenths of a second.
 pub const FIELDS_SAMPLE_DEFAULT: usize = 20_000;
 /// Most buckets of a trend.
 pub const PATTERN_BUCKETS_MAX: u32 = 500;
 
-/// Default number of traces in one answer.
+/// Default number of traces in one response.
 pub const TRACES_DEFAULT: usize = 20;
-/// Maximum number of traces in one answer.
+/// Maximum number of traces in one response.
 pub const TRACES_MAX: usize = 1_000;
-/// Most spans of a trace in one answer; of a longer one the oldest are missing, and the answer says so.
+/// Most spans of a trace in one response; of a longer one the oldest are missing, and the response says so.
 pub const TRACE_SPANS_MAX: usize = 50_000;
 
-/// Maximum number of findings of each kind in one answer.
+/// Maximum number of findings of each kind in one response.
 pub const FINDINGS_MAX: usize = 50;
 
 /// Concurrent tail clients; one more is refused with a hint.

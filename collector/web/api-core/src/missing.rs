@@ -1,7 +1,7 @@
 //! How answers say that they lack the newest data of other collectors.
 //!
 //! Queries know nothing of it: they answer from what is there, so paging, rules and findings go on. The note is added when
-//! the answer is written, from what was missing before the query took its snapshot.
+//! the response is written, from what was missing before the query took its snapshot.
 
 use api_types::completeness::{Completeness, CutShortReason, MISSING, MissingCollector};
 use basics::Timestamp;
@@ -12,16 +12,16 @@ use service::json::Time;
 
 /// What one answer lacks.
 #[derive(Debug, Clone, Default)]
-pub struct Lacks(pub Vec<Missing>);
+pub struct DataGaps(pub Vec<Missing>);
 
-impl Lacks {
-    /// Keeps what matters to an answer about a range.
+impl DataGaps {
+    /// Keeps what matters to a response about a range.
     pub fn keep_within(&mut self, range: TimeRange) {
         self.0.retain(|missing| missing.meets(range));
     }
 
-    /// Keeps what matters to an answer about the neighbours of these records, such as their trace. Without any, all does.
-    pub fn near<'r>(mut self, records: impl IntoIterator<Item = &'r Record>) -> Lacks {
+    /// Keeps what matters to a response about the neighbours of these records, such as their trace. Without any, all does.
+    pub fn near<'r>(mut self, records: impl IntoIterator<Item = &'r Record>) -> DataGaps {
         let end_of =
             |record: &Record| record.position.time.0.saturating_add(record.span.map_or(0, |span| span.duration_nanos));
         if let Some(end) = records.into_iter().map(end_of).max() {
@@ -36,7 +36,7 @@ impl Lacks {
     }
 
     /// True when both name the same collectors, whatever their times.
-    pub fn names_the_same_as(&self, other: &Lacks) -> bool {
+    pub fn names_the_same_as(&self, other: &DataGaps) -> bool {
         self.0.iter().map(|missing| &missing.collector).eq(other.0.iter().map(|missing| &missing.collector))
     }
 

@@ -3,7 +3,7 @@
 use crate::render::ServiceLabels;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use basics::Timestamp;
-use executor::TraceAnswer;
+use executor::TraceResult;
 use model::{AddedAttribute, Record, SpanStatus, TraceId, UNNAMED_SERVICE, Value};
 use serde_json::{Value as Json, json};
 use std::io::{self, Write};
@@ -19,7 +19,7 @@ pub struct Dialect {
 }
 
 /// Writes the items of `resourceSpans` for a trace: one for each stream, in the order of their first spans.
-pub fn write_trace(id: TraceId, trace: &TraceAnswer, dialect: Dialect, out: &mut impl Write) -> io::Result<()> {
+pub fn write_trace(id: TraceId, trace: &TraceResult, dialect: Dialect, out: &mut impl Write) -> io::Result<()> {
     let labels = ServiceLabels::of(trace.records.iter());
     let (warnings, warned) = (warnings(trace), warned_span(trace));
     let mut records: Vec<&Record> = trace.records.iter().collect();
@@ -177,7 +177,7 @@ fn any_value(value: &Value) -> Json {
 }
 
 /// Says why spans of a trace are missing, and which clocks are wrong.
-pub fn warnings(trace: &TraceAnswer) -> Vec<String> {
+pub fn warnings(trace: &TraceResult) -> Vec<String> {
     let too_long = trace.has_more.then(|| {
         let count = trace.records.len();
         format!(
@@ -193,7 +193,7 @@ pub fn warnings(trace: &TraceAnswer) -> Vec<String> {
 }
 
 /// The span that carries the warnings of its trace, since Grafana shows only those of spans: the root, or the first.
-pub fn warned_span(trace: &TraceAnswer) -> Option<&Record> {
+pub fn warned_span(trace: &TraceResult) -> Option<&Record> {
     let is_root = |record: &&Record| record.span.is_some_and(|span| span.parent_span_id.is_none());
     trace.records.iter().find(is_root).or(trace.records.first())
 }

@@ -11,7 +11,6 @@ use axum::http::{HeaderMap, header};
 use basics::{ErrorClass, Timestamp};
 use model::TraceId;
 use model::{Field, Filter, Present, Signal, TimeRange, Zone};
-use record_store::{RecordStore, Snapshot};
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer};
 use service::ApiError;
@@ -24,7 +23,7 @@ pub type Params<T> = Result<Query<T>, QueryRejection>;
 /// The parameters of every question about records. Routes flatten it into their own.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[schemars(description = "")]
-pub struct QuestionParams {
+pub struct FilterParams {
     /// The query, in the search language, up to 16 KiB. Empty matches every record.
     #[serde(default)]
     pub q: String,
@@ -46,7 +45,7 @@ pub struct QuestionParams {
     explain: Option<String>,
 }
 
-impl QuestionParams {
+impl FilterParams {
     /// Parses the time range; see [`parse_range`].
     pub fn range(&self, present: Present) -> Result<TimeRange, ApiError> {
         parse_range(self.since.as_deref(), self.start.as_deref(), self.end.as_deref(), present)
@@ -81,7 +80,7 @@ impl RangeParams {
 
 /// Takes the parameters, or says what is wrong with them.
 pub fn given<T: JsonSchema>(params: Params<T>) -> Result<T, ApiError> {
-    let invalid = |complaint: String| ApiError::new(ErrorClass::Invalid, mistake_in(&with_allowed::<T>(complaint)));
+    let invalid = |complaint: String| ApiError::new(ErrorClass::Invalid, error_in(&with_allowed::<T>(complaint)));
     let Query(params) = params.map_err(|error| invalid(error.body_text()))?;
     Ok(params)
 }
@@ -95,7 +94,7 @@ pub fn with_allowed<T: JsonSchema>(complaint: String) -> String {
 }
 
 /// The framework's complaint about a query string, in the words of the API.
-fn mistake_in(complaint: &str) -> String {
+fn error_in(complaint: &str) -> String {
     let complaint = complaint.strip_prefix("Failed to deserialize query string: ").unwrap_or(complaint);
     match complaint.split_once("unknown field ") {
         Some((_, found)) => {
@@ -114,7 +113,7 @@ pub fn syntax_error(error: &search_lang::SearchLangError) -> ApiError {
 
 /// Parses a query without pipes.
 pub fn parse_filter(text: &str, present: Present) -> Result<Filter, ApiError> {
-    search_lang::parse(text, present).map_err(|mistake| syntax_error(&mistake))
+    search_lang::parse(text, present).map_err(|error| syntax_error(&error))
 }
 
 /// The range of a query: `since`, or `start` and `end`, or the last hour. Without an end it is open, so that records
@@ -198,7 +197,7 @@ pub fn flag(name: &'static str, text: Option<&str>) -> Result<bool, ApiError> {
 /// The name of a field as it is written in a query.
 pub fn field(name: &'static str, text: Option<&str>, signal: Signal) -> Result<Field, ApiError> {
     let text = text.ok_or_else(|| ApiError::parameter(name, format!("{name} is the name of a field")))?;
-    search_lang::parse_field(text, signal).map_err(|mistake| ApiError::parameter(name, mistake.to_string()))
+    search_lang::parse_field(text, signal).map_err(|error| ApiError::parameter(name, error.to_string()))
 }
 
 /// The range with an end: an open one would make buckets up to the end of time.

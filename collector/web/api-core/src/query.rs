@@ -1,16 +1,16 @@
-//! What all queries share: authorisation, where they run, and how their answers are written.
+//! What all queries share: authorisation, where they run, and how their responses are written.
 //!
-//! The event loop only splits parameters. Parsing the query, executing it and writing the answer happen on a query
+//! The event loop only splits parameters. Parsing the query, executing it and writing the response happen on a query
 //! thread, whose time is limited and shared.
 //!
-//! Start at [`add_question`] and [`QueryState::ask`].
+//! Start at [`add_query`] and [`QueryState::run_query`].
 
 use crate::access::Access;
 use crate::json;
 use crate::limits::TRACE_SPANS_MAX;
-use crate::missing::Lacks;
-use crate::params::{QuestionParams, closed, given, parse_filter};
-use crate::response::{Answer, AnswerText};
+use crate::missing::DataGaps;
+use crate::params::{FilterParams, closed, given, parse_filter};
+use crate::response::{BufferedResponse, ResponseWriter};
 use crate::state::{QueryState, Routes};
 use crate::stats::explanation_of;
 use api_types::stats::Effort;
@@ -18,8 +18,8 @@ use axum::body::{Body, Bytes};
 use axum::extract::{Query, State};
 use axum::http::Uri;
 use basics::{ErrorClass, MemoryBudget, TenantId, Timestamp};
-use executor::{CutShort, QueryGuard, SeriesGuard, TraceAnswer};
-use model::{Filter, Present, QuestionWatch, TimeRange, TraceId};
+use executor::{CutShort, QueryGuard, SeriesGuard, TraceResult};
+use model::{Filter, Present, QueryWatch, TimeRange, TraceId};
 use record_store::Snapshot;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -34,10 +34,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The error statuses of a route that takes a query: invalid, too long, overloaded.
-pub const QUESTION_ERRORS: &[u16] = &[400, 413, 503];
+pub const QUERY_ERRORS: &[u16] = &[400, 413, 503];
 
-/// A question while it is worked on.
-pub struct Question<'g> {
+/// The context of a running query.
+pub struct QueryContext<'g> {
     /// The state for the signal being queried.
     pub state: QueryState,
     /// `None` for a tenant that never sent anything.
@@ -46,23 +46,23 @@ pub struct Question<'g> {
     pub guard: &'g QueryGuard,
     /// Holds the memory of its regular expressions.
     regexes: SeriesGuard,
-    asked: Duration,
+    received: Duration,
     text_memory: MemoryBudget,
     /// What was missing before any snapshot was taken.
-    lacks: RefCell<Lacks>,
+    lacks: RefCell<DataGaps>,
 }
 
-/// A question with its parameters. It is not generic, so the query pool is compiled once instead of once per route.
-struct Asked {
-    /// Equal for questions that have the same answer.
+/// A query with its parameters. It is not generic, so the query pool is compiled once instead of once per route.
+struct PendingQuery {
+    /// Equal for queries that have the same response.
     key: String,
     work: Box<Work>,
 }
 
-type Work = dyn Fn(&Question<'_>) -> Result<Answer, ApiError> + Send;
-type ReadUri = dyn Fn(&Uri) -> Result<Asked, ApiError> + Send + Sync;
+type Work = dyn Fn(&QueryContext<'_>) -> Result<BufferedResponse, ApiError> + Send;
+type ReadUri = dyn Fn(&Uri) -> Result<PendingQuery, ApiError> + Send + Sync;
 
-/// The shared parameters of a question, checked.
+/// The shared parameters of a query, checked.
 pub struct Selection {
     /// The time, zone and signal with which the query was parsed.
     pub present: Present,
@@ -76,40 +76,40 @@ pub struct Selection {
     pub is_explained: bool,
 }
 
-/// Routes a question whose input is its query string, and documents `P` as its parameters. `name` must be unique, as for
-/// [`QueryState::ask`].
-pub fn add_question<P: DeserializeOwned + JsonSchema + Clone + Debug + Send + 'static>(
+/// Routes a query whose input is its query string, and documents `P` as its parameters. `name` must be unique, as for
+/// [`QueryState::run_query`].
+pub fn add_query<P: DeserializeOwned + JsonSchema + Clone + Debug + Send + 'static>(
     routes: &mut Routes,
     operation: Operation,
     name: &'static str,
-    work: fn(&Question<'_>, P) -> Result<Answer, ApiError>,
+    work: fn(&QueryContext<'_>, P) -> Result<BufferedResponse, ApiError>,
 ) {
-    let read = move |uri: &Uri| Ok(Asked::new(name, given::<P>(Query::try_from_uri(uri))?, work));
+    let read = move |uri: &Uri| Ok(PendingQuery::new(name, given::<P>(Query::try_from_uri(uri))?, work));
     add_handler(routes, operation.query::<P>().errors(&[400, 503]), Arc::new(read));
 }
 
 /// Is not generic, so axum's machinery is compiled once for all these routes.
 fn add_handler(routes: &mut Routes, operation: Operation, read: Arc<ReadUri>) {
     let handler = move |State(state): State<QueryState>, access: Access, uri: Uri| async move {
-        state.answer(&access, read(&uri)?).await
+        state.execute(&access, read(&uri)?).await
     };
     routes.add(operation, handler);
 }
 
-impl Asked {
+impl PendingQuery {
     fn new<P: Clone + Debug + Send + 'static>(
         route: &'static str,
         params: P,
-        work: impl Fn(&Question<'_>, P) -> Result<Answer, ApiError> + Send + 'static,
-    ) -> Asked {
-        Asked { key: format!("{route} {params:?}"), work: Box::new(move |question| work(question, params.clone())) }
+        work: impl Fn(&QueryContext<'_>, P) -> Result<BufferedResponse, ApiError> + Send + 'static,
+    ) -> PendingQuery {
+        PendingQuery { key: format!("{route} {params:?}"), work: Box::new(move |ctx| work(ctx, params.clone())) }
     }
 }
 
 impl QueryState {
-    /// What an answer about a range may lack. Call this before taking the snapshot, which then has at least the rest.
-    pub fn lacks(&self, range: TimeRange) -> Lacks {
-        Lacks(self.missing.within(range))
+    /// What a response about a range may lack. Call this before taking the snapshot, which then has at least the rest.
+    pub fn lacks(&self, range: TimeRange) -> DataGaps {
+        DataGaps(self.missing.within(range))
     }
 
     /// Reads the body of a request, and charges it to the caller's tenant as it comes.
@@ -120,30 +120,34 @@ impl QueryState {
         Ok(paid(bytes, memory))
     }
 
-    /// Answers a question about the caller's tenant. `route` and `params` say all that the answer depends on, since equal questions that
+    /// Answers a query about the caller's tenant. `route` and `params` say all that the response depends on, since equal queries that
     /// wait are answered together.
-    pub fn ask<P: Clone + Debug + Send + 'static>(
+    pub fn run_query<P: Clone + Debug + Send + 'static>(
         &self,
         access: &Access,
         route: &'static str,
         params: P,
-        work: impl Fn(&Question<'_>, P) -> Result<Answer, ApiError> + Send + 'static,
-    ) -> impl Future<Output = Result<Answer, ApiError>> {
-        self.answer(access, Asked::new(route, params, work))
+        work: impl Fn(&QueryContext<'_>, P) -> Result<BufferedResponse, ApiError> + Send + 'static,
+    ) -> impl Future<Output = Result<BufferedResponse, ApiError>> {
+        self.execute(access, PendingQuery::new(route, params, work))
     }
 
-    async fn answer(&self, access: &Access, Asked { key, work }: Asked) -> Result<Answer, ApiError> {
+    async fn execute(
+        &self,
+        access: &Access,
+        PendingQuery { key, work }: PendingQuery,
+    ) -> Result<BufferedResponse, ApiError> {
         access.require(Scope::Query)?;
         let key = format!("{} {key}", self.store.signal().name());
         let (state, tenant) = (self.clone(), access.tenant().clone());
-        let asked = state.clock.monotonic();
+        let received = state.clock.monotonic();
         let run = move |guard: &QueryGuard| {
             let text_memory = state.pool.text_memory(&tenant);
             let tenant = state.ingest.tenants().find(&tenant);
             let (regexes, lacks) = (guard.for_series(), RefCell::new(state.lacks(TimeRange::ALL)));
-            work(&Question { state: state.clone(), tenant, guard, regexes, asked, text_memory, lacks })
+            work(&QueryContext { state: state.clone(), tenant, guard, regexes, received, text_memory, lacks })
         };
-        self.pool.answer(access.tenant(), key, run).await
+        self.pool.run_shared(access.tenant(), key, run).await
     }
 }
 
@@ -156,9 +160,9 @@ pub fn hold_regexes(holder: &SeriesGuard, bytes: usize) -> Result<(), ApiError> 
         .map_err(|_| ApiError::new(ErrorClass::Overloaded, message))
 }
 
-impl<'g> Question<'g> {
-    /// Checks the parameters that all questions about records share.
-    pub fn select(&self, params: &QuestionParams) -> Result<Selection, ApiError> {
+impl<'g> QueryContext<'g> {
+    /// Checks the parameters that all queries about records share.
+    pub fn select(&self, params: &FilterParams) -> Result<Selection, ApiError> {
         let present = self.state.present(params.tz.as_deref())?;
         let filter = self.filter(&params.q, present)?;
         let range = params.range(present)?;
@@ -167,29 +171,29 @@ impl<'g> Question<'g> {
         Ok(Selection { present, filter, range, closed_range, is_explained: params.is_explained()? })
     }
 
-    /// Limits [`Question::lacks`] to what matters for a range.
+    /// Limits [`QueryContext::lacks`] to what matters for a range.
     pub fn is_about(&self, range: TimeRange) {
         self.lacks.borrow_mut().keep_within(range);
     }
 
-    /// Like [`Question::is_about`], for all times up to one, inclusive.
+    /// Like [`QueryContext::is_about`], for all times up to one, inclusive.
     pub fn is_about_times_until(&self, last: Timestamp) {
         self.is_about(TimeRange { start: Timestamp::MIN, end: last.saturating_add(Duration::from_nanos(1)) });
     }
 
-    /// The data of other collectors that the answer may lack.
-    pub fn lacks(&self) -> Lacks {
+    /// The data of other collectors that the response may lack.
+    pub fn lacks(&self) -> DataGaps {
         self.lacks.borrow().clone()
     }
 
     /// Reads the spans of a trace, with a warning if another collector may have more.
-    pub fn trace(&self, snapshot: &Snapshot, id: TraceId) -> Result<TraceAnswer, ApiError> {
+    pub fn trace(&self, snapshot: &Snapshot, id: TraceId) -> Result<TraceResult, ApiError> {
         let mut trace = executor::trace(snapshot, id, TRACE_SPANS_MAX, self.guard)?;
         trace.warning = self.lacks().near(&trace.records).text();
         Ok(trace)
     }
 
-    /// Returns the fields that end an answer; `explained` is the work, if the caller asked for it.
+    /// Returns the fields that end a response; `explained` is the work, if the caller asked for it.
     pub fn effort(&self, scanned: u64, cut_short: Option<CutShort>, explained: Option<&executor::Work>) -> Effort {
         let (cut_short, explain) = (self.lacks().with(cut_short), explained.map(explanation_of));
         Effort { cut_short, explain, scanned, took_ms: self.took_ms() }
@@ -201,12 +205,12 @@ impl<'g> Question<'g> {
         self.hold_regexes_of(text, present).map(|()| filter)
     }
 
-    /// Reserves the memory of a query's regular expressions until the question ends.
+    /// Reserves the memory of a query's regular expressions until the query ends.
     pub fn hold_regexes_of(&self, text: &str, present: Present) -> Result<(), ApiError> {
         hold_regexes(&self.regexes, search_lang::regex_bytes(text, present))
     }
 
-    /// Like [`Question::hold_regexes_of`], for a query in another language.
+    /// Like [`QueryContext::hold_regexes_of`], for a query in another language.
     pub fn hold_regex_bytes(&self, bytes: usize) -> Result<(), ApiError> {
         hold_regexes(&self.regexes, bytes)
     }
@@ -216,23 +220,23 @@ impl<'g> Question<'g> {
         self.state.store.snapshot_of(self.tenant)
     }
 
-    /// How long ago it was asked.
+    /// The time since the query was received.
     pub fn took(&self) -> Duration {
-        self.state.clock.monotonic().saturating_sub(self.asked)
+        self.state.clock.monotonic().saturating_sub(self.received)
     }
 
-    /// Like [`Question::took`], in milliseconds.
+    /// Like [`QueryContext::took`], in milliseconds.
     pub fn took_ms(&self) -> f64 {
         json::milliseconds(self.took())
     }
 
-    /// An empty text for the answer.
-    pub fn text(&self) -> AnswerText<'g> {
-        AnswerText::new(self.text_memory.clone(), self.guard)
+    /// An empty text for the response.
+    pub fn text(&self) -> ResponseWriter<'g> {
+        ResponseWriter::new(self.text_memory.clone(), self.guard)
     }
 
-    /// A value as the answer.
-    pub fn json(&self, value: &impl Serialize) -> Result<Answer, ApiError> {
+    /// A value as the response.
+    pub fn json(&self, value: &impl Serialize) -> Result<BufferedResponse, ApiError> {
         self.text().json(value)
     }
 }

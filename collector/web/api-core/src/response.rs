@@ -1,13 +1,13 @@
-//! The text of a large answer, written in chunks. Each is charged to the query memory until it is written to the
+//! The text of a large response, written in chunks. Each is charged to the query memory until it is written to the
 //! socket.
 //!
 //! Always true:
 //! - a chunk is reserved before it is allocated, and released when the server, its last holder, has passed it to the
 //!   operating system;
-//! - a piece that does not fit is rolled back whole: the text never ends within a piece that [`AnswerText::piece`]
+//! - a piece that does not fit is rolled back whole: the text never ends within a piece that [`ResponseWriter::piece`]
 //!   refused.
 //!
-//! Start at [`AnswerText::piece`].
+//! Start at [`ResponseWriter::piece`].
 
 use crate::limits::CHUNK_BYTES;
 use axum::body::Body;
@@ -29,7 +29,7 @@ use std::task::{Context, Poll};
 pub use service::openapi::JSON;
 
 /// A text that grows under a budget.
-pub struct AnswerText<'a> {
+pub struct ResponseWriter<'a> {
     memory: MemoryBudget,
     guard: &'a QueryGuard,
     chunks: Vec<Chunk>,
@@ -58,15 +58,15 @@ impl AsRef<[u8]> for Chunk {
     }
 }
 
-impl<'a> AnswerText<'a> {
+impl<'a> ResponseWriter<'a> {
     /// An empty text. Its chunks are reserved from `memory`; it ends early when `guard` is cancelled.
-    pub fn new(memory: MemoryBudget, guard: &'a QueryGuard) -> AnswerText<'a> {
-        AnswerText { memory, guard, chunks: Vec::new(), stopped: None, may_pause: true }
+    pub fn new(memory: MemoryBudget, guard: &'a QueryGuard) -> ResponseWriter<'a> {
+        ResponseWriter { memory, guard, chunks: Vec::new(), stopped: None, may_pause: true }
     }
 
     /// Appends what `write` writes, or nothing of it.
     pub fn piece(&mut self, write: impl FnOnce(&mut Self) -> io::Result<()>) -> Result<(), Stopped> {
-        self.look()?;
+        self.check()?;
         let (chunk_count, last_bytes) = (self.chunks.len(), self.chunks.last().map_or(0, |chunk| chunk.bytes.len()));
         if write(self).is_ok() {
             return Ok(());
@@ -79,18 +79,18 @@ impl<'a> AnswerText<'a> {
         Err(self.stopped.take().unwrap_or(Stopped::Memory))
     }
 
-    /// A value as JSON, whole. It is written within one turn: the value is not charged, and each parked question would hold one.
-    pub fn json(mut self, value: &impl Serialize) -> Result<Answer, ApiError> {
+    /// A value as JSON, whole. It is written within one turn: the value is not charged, and each parked query would hold one.
+    pub fn json(mut self, value: &impl Serialize) -> Result<BufferedResponse, ApiError> {
         self.may_pause = false;
         self.piece(|text| Ok(serde_json::to_writer(text, value)?))?;
-        Ok(self.into_answer(JSON, String::new()))
+        Ok(self.finish(JSON, String::new()))
     }
 
-    /// Turns the text and its ending into an answer. The ending is short and always fits.
-    pub fn into_answer(self, content_type: &'static str, end: String) -> Answer {
+    /// Turns the text and its ending into a response. The ending is short and always fits.
+    pub fn finish(self, content_type: &'static str, end: String) -> BufferedResponse {
         let last = (!end.is_empty()).then(|| Bytes::from(end));
         let chunks = self.chunks.into_iter().map(Bytes::from_owner).chain(last).collect();
-        Answer { status: StatusCode::OK, content_type, chunks }
+        BufferedResponse { status: StatusCode::OK, content_type, chunks }
     }
 
     /// Returns only the chunks, for texts that are streamed in several steps.
@@ -98,26 +98,31 @@ impl<'a> AnswerText<'a> {
         self.chunks.into_iter().map(Bytes::from_owner).collect()
     }
 
-    /// How long it is.
+    /// Whether nothing has been written.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// The bytes that have been written.
     pub fn len(&self) -> usize {
         let whole = self.chunks.len().saturating_sub(1) * CHUNK_BYTES;
         whole + self.chunks.last().map_or(0, |chunk| chunk.bytes.len())
     }
 
-    fn look(&self) -> Result<(), Stopped> {
-        let is_wanted = if self.may_pause { self.guard.may_go_on() } else { !self.guard.is_cancelled() };
+    fn check(&self) -> Result<(), Stopped> {
+        let is_wanted = if self.may_pause { self.guard.may_continue() } else { !self.guard.is_cancelled() };
         if is_wanted { Ok(()) } else { Err(Stopped::Cancelled) }
     }
 
     fn begin_chunk(&mut self) -> Result<(), Stopped> {
-        self.look()?;
+        self.check()?;
         let memory = self.memory.try_reserve(CHUNK_BYTES as u64).ok_or(Stopped::Memory)?;
         self.chunks.push(Chunk { bytes: Vec::with_capacity(CHUNK_BYTES), _memory: memory });
         Ok(())
     }
 }
 
-impl io::Write for AnswerText<'_> {
+impl io::Write for ResponseWriter<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let free = |chunk: &Chunk| CHUNK_BYTES - chunk.bytes.len();
         if self.chunks.last().is_none_or(|chunk| free(chunk) == 0)
@@ -149,9 +154,9 @@ impl From<Stopped> for ApiError {
     }
 }
 
-/// An answer that is written. Clones share its text, which is charged until the last of them is sent.
+/// A response that is written. Clones share its text, which is charged until the last of them is sent.
 #[derive(Debug, Clone)]
-pub struct Answer {
+pub struct BufferedResponse {
     /// The HTTP status.
     pub status: StatusCode,
     /// The media type of the body.
@@ -160,7 +165,7 @@ pub struct Answer {
     pub chunks: Vec<Bytes>,
 }
 
-impl IntoResponse for Answer {
+impl IntoResponse for BufferedResponse {
     fn into_response(self) -> Response {
         let body = Body::new(Chunks { left: self.chunks.into() });
         (self.status, [(header::CONTENT_TYPE, self.content_type)], body).into_response()
@@ -190,7 +195,11 @@ impl http_body::Body for Chunks {
 }
 
 /// Writes `begin`, then the items with commas between them.
-pub fn put_list(text: &mut AnswerText<'_>, begin: &str, items: impl Iterator<Item: Serialize>) -> Result<(), Stopped> {
+pub fn put_list(
+    text: &mut ResponseWriter<'_>,
+    begin: &str,
+    items: impl Iterator<Item: Serialize>,
+) -> Result<(), Stopped> {
     text.piece(|text| text.write_all(begin.as_bytes()))?;
     for (index, item) in items.enumerate() {
         text.piece(|text| {

@@ -7,14 +7,14 @@ use crate::limits::{
 };
 use crate::params::present;
 use crate::peers::{PeerDelete, Peers};
-use crate::response::Answer;
+use crate::response::BufferedResponse;
 use basics::{Clock, ErrorClass, MemoryBudget, TenantName};
-use live_series::FleetMetrics;
+use live_series::LiveSeries;
 use metric_store::MetricStore;
 use model::{Present, Signal};
 use pipeline::Ingest;
 use record_store::{MissingData, Peer, RecordStore, RetentionSettings};
-use scheduler::{ApiSettings, QueryPool, Slots};
+use scheduler::{QueryPool, QuerySettings, Slots};
 use service::ApiError;
 use service::Shutdown;
 use std::sync::Arc;
@@ -37,7 +37,7 @@ pub struct SignalStore {
 #[derive(Clone)]
 pub struct MetricStores {
     /// The latest value of each series.
-    pub latest: Arc<FleetMetrics>,
+    pub latest: Arc<LiveSeries>,
     /// All samples.
     pub history: Arc<MetricStore>,
     /// Their ingestion, whose ledger is shown.
@@ -58,7 +58,7 @@ pub struct QueryState {
     /// Metrics.
     pub metrics: MetricStores,
     /// Runs the queries.
-    pub pool: Arc<QueryPool<Answer>>,
+    pub pool: Arc<QueryPool<BufferedResponse>>,
     /// The source of "now" in queries.
     pub clock: Arc<dyn Clock>,
     /// The data of other collectors that has not arrived yet.
@@ -81,7 +81,7 @@ impl QueryState {
         metrics: MetricStores,
         clock: Arc<dyn Clock>,
         budget: &MemoryBudget,
-        settings: ApiSettings,
+        settings: QuerySettings,
     ) -> QueryState {
         QueryState {
             store: logs.store.clone(),

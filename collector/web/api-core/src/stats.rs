@@ -1,4 +1,4 @@
-//! What answering a question cost, as JSON.
+//! What answering a query cost, as JSON.
 
 use api_types::stats::{BytesRead, Explanation, PartCounts, RowGroupCounts};
 use executor::Work;

@@ -12,9 +12,9 @@
 //! Start at [`follow`].
 
 use crate::access::Access;
-use crate::cursor::ArrivalText;
+use crate::cursor::CursorCodec;
 use crate::limits::{TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX, TAIL_INTERVAL, TAIL_QUIET_MAX, TAIL_ROUND_MAX};
-use crate::missing::Lacks;
+use crate::missing::DataGaps;
 use crate::query::hold_regexes;
 use crate::state::QueryState;
 use axum::body::Body;
@@ -24,7 +24,7 @@ use executor::{ArrivalCursor, QueryGuard};
 use http_body::Frame;
 use model::TimeRange;
 use record_store::Snapshot;
-use scheduler::{Asker, Slot};
+use scheduler::{JobSpec, Slot};
 use service::ApiError;
 use service::Scope;
 use std::convert::Infallible;
@@ -42,7 +42,7 @@ pub trait TailProtocol: Send + Sync {
     fn poll(&self, snapshot: &Snapshot, after: &ArrivalCursor, ctx: &TailContext<'_>) -> Result<TailPoll, ApiError>;
 
     /// Writes the message that names the collectors whose data is missing.
-    fn missing(&self, lacks: &Lacks) -> Option<String>;
+    fn missing(&self, lacks: &DataGaps) -> Option<String>;
 
     /// Writes the message that keeps an idle connection open, if the protocol needs one. `id` is the stream's position.
     fn heartbeat(&self, _id: Option<String>) -> Option<String> {
@@ -58,7 +58,7 @@ pub trait TailProtocol: Send + Sync {
 /// The resources of one poll.
 pub struct TailContext<'a> {
     /// Writes positions in the stream.
-    pub arrivals: ArrivalText,
+    pub arrivals: CursorCodec,
     /// Messages are charged to this until they are sent.
     pub memory: &'a MemoryBudget,
     /// Ends the poll at its limits.
@@ -107,7 +107,7 @@ pub fn follow(
     regex_bytes: usize,
 ) -> Body {
     let (after, quiet) = (ArrivalCursor::default(), Duration::ZERO);
-    let (has_begun, has_ended, lacks) = (false, false, Lacks::default());
+    let (has_begun, has_ended, lacks) = (false, false, DataGaps::default());
     let follower = Follower { state, access, slot, protocol, regex_bytes, after, quiet, has_begun, has_ended, lacks };
     Body::new(TailBody { step: Some(Box::pin(follower.next())) })
 }
@@ -126,7 +126,7 @@ struct Follower {
     quiet: Duration,
     has_ended: bool,
     /// What the client was last told to be missing.
-    lacks: Lacks,
+    lacks: DataGaps,
 }
 
 type Step = Pin<Box<dyn Future<Output = Option<(Follower, Bytes)>> + Send>>;
@@ -176,7 +176,7 @@ impl Follower {
             }
             if self.quiet >= TAIL_QUIET_MAX {
                 self.quiet = Duration::ZERO;
-                if let Some(text) = self.protocol.heartbeat(ArrivalText::of(&self.state).write(&self.after)) {
+                if let Some(text) = self.protocol.heartbeat(CursorCodec::of(&self.state).write(&self.after)) {
                     return Some((self, text.into()));
                 }
             }
@@ -190,7 +190,7 @@ impl Follower {
 
     fn ended(mut self, reason: &'static str) -> Option<(Follower, Bytes)> {
         self.has_ended = true;
-        let text = self.protocol.end(ArrivalText::of(&self.state).write(&self.after), reason)?;
+        let text = self.protocol.end(CursorCodec::of(&self.state).write(&self.after), reason)?;
         Some((self, text.into()))
     }
 
@@ -199,7 +199,7 @@ impl Follower {
         let (store, has_begun, after) = (self.state.store.clone(), self.has_begun, self.after.clone());
         let pool = &self.state.pool;
         let (protocol, memory) = (self.protocol.clone(), pool.text_memory(&self.slot.tenant));
-        let (regex_bytes, arrivals) = (self.regex_bytes, ArrivalText::of(&self.state));
+        let (regex_bytes, arrivals) = (self.regex_bytes, CursorCodec::of(&self.state));
         let work = move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes)?;
@@ -210,10 +210,10 @@ impl Follower {
             let ctx = TailContext { arrivals, memory: &memory, guard };
             if has_begun { protocol.poll(&snapshot, &after, &ctx) } else { Ok(protocol.begin(snapshot, &ctx)) }
         };
-        let asker = Asker { within: TAIL_ROUND_MAX, ..pool.asker(&self.slot.tenant) };
+        let job_spec = JobSpec { within: TAIL_ROUND_MAX, ..pool.job_spec(&self.slot.tenant) };
         // If there is no turn now, or the poll fails, the next poll covers these records.
         let nothing = |_| TailPoll::Arrived { text: None, next: self.after.clone(), has_more: false };
-        pool.run(asker, work).await.unwrap_or_else(nothing)
+        pool.run(job_spec, work).await.unwrap_or_else(nothing)
     }
 }
 

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::json::Time;
 
-/// The value of `cut_short` when nothing else is wrong with the answer.
+/// The value of `cut_short` when nothing else is wrong with the response.
 pub const MISSING: &str = "missing";
 
 /// The fields that say whether an answer is complete.

@@ -38,10 +38,10 @@ use service::{
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Longest wait for the whole answer of a bridge.
+/// Longest wait for the whole response of a bridge.
 const DEADLINE: Duration = Duration::from_secs(10);
 /// Longest answer: a page of dead letters with their payloads in base64.
-const ANSWER_BYTES_MAX: u64 = 24 * 1024 * 1024;
+const RESPONSE_BYTES_MAX: u64 = 24 * 1024 * 1024;
 /// Concurrent requests, each with its own connection; one more is refused with a hint. One tenant may use half.
 const REQUESTS_MAX: usize = 64;
 /// The name of a bridge in the same process.
@@ -148,8 +148,7 @@ impl Bridges {
             Kind::Cache => &self.caches,
             Kind::Queue => &self.queues,
         };
-        let Some((name, question)) = rest.strip_prefix('/').map(|rest| rest.split_once('/').unwrap_or((rest, "")))
-        else {
+        let Some((name, ctx)) = rest.strip_prefix('/').map(|rest| rest.split_once('/').unwrap_or((rest, ""))) else {
             let names: Vec<&str> = bridges.iter().map(|bridge| bridge.name.as_str()).collect();
             return Ok(answer_with(StatusCode::OK, text_of(&BridgeList { bridges: names })));
         };
@@ -159,19 +158,19 @@ impl Bridges {
                 format!("no {} has this name; {CACHES} and {QUEUES} list them", kind.name()),
             )
         })?;
-        let target = question_of(kind, request.method(), question).ok_or_else(no_page)?;
+        let target = question_of(kind, request.method(), ctx).ok_or_else(no_page)?;
         let shows_token = request.extensions().get::<ShownCredential>().is_some();
         let target = match request.uri().query() {
             Some(query) => format!("{target}?{query}"),
             None => target,
         };
-        let asked = tokio::time::timeout(DEADLINE, self.ask(bridge, &target, request));
+        let asked = tokio::time::timeout(DEADLINE, self.request(bridge, &target, request));
         let told = asked.await.unwrap_or(Err(BridgeFailure::Late)).map_err(|failure| failure.of(kind, &bridge.name))?;
         judge(kind, &bridge.name, told, shows_token)
     }
 
     /// Sends a request to a bridge and reads its whole reply.
-    async fn ask(
+    async fn request(
         &self,
         bridge: &Bridge,
         target: &str,
@@ -184,9 +183,9 @@ impl Bridges {
                 *request.uri_mut() = target.parse::<Uri>().map_err(|_| BridgeFailure::Unclear)?;
                 answer(request).await.into_parts()
             }
-            Transport::Remote(remote) => remote.ask(target, request).await?.into_parts(),
+            Transport::Remote(remote) => remote.request(target, request).await?.into_parts(),
         };
-        let limits = BodyLimits { budget: self.memory.of(&tenant), bytes_max: ANSWER_BYTES_MAX };
+        let limits = BodyLimits { budget: self.memory.of(&tenant), bytes_max: RESPONSE_BYTES_MAX };
         let claimed_bytes = body.size_hint().exact();
         let (body, memory) = collect(body, claimed_bytes, &limits).await.map_err(|error| match error {
             CollectError::TooLarge { .. } => BridgeFailure::TooLong,
@@ -227,7 +226,7 @@ impl BridgeFailure {
                 ApiError::new(ErrorClass::Unavailable, format!("{who} has not answered within {seconds} s"))
             }
             BridgeFailure::TooLong => {
-                let most = ANSWER_BYTES_MAX / 1024 / 1024;
+                let most = RESPONSE_BYTES_MAX / 1024 / 1024;
                 ApiError::new(
                     ErrorClass::TooLarge,
                     format!("{who} answered with more than {most} MiB; ask for less at a time"),
@@ -301,16 +300,16 @@ fn kind_of(path: &str) -> Option<(Kind, &str)> {
 }
 
 /// The bridge's path for a request; `None` for requests that the page does not make.
-fn question_of(kind: Kind, method: &Method, question: &str) -> Option<String> {
-    let segments: Vec<&str> = question.split('/').collect();
+fn question_of(kind: Kind, method: &Method, ctx: &str) -> Option<String> {
+    let segments: Vec<&str> = ctx.split('/').collect();
     if !segments.iter().all(|segment| is_name(segment)) {
         return None;
     }
     match (kind, method.as_str(), segments.as_slice()) {
-        (Kind::Cache, "GET", ["overview" | "hot" | "key"]) => Some(format!("/v1/{question}")),
+        (Kind::Cache, "GET", ["overview" | "hot" | "key"]) => Some(format!("/v1/{ctx}")),
         (Kind::Queue, "GET", ["topics"] | ["topics", _, "subscriptions", _, "dead-letters"])
         | (Kind::Queue, "POST", ["topics", _, "subscriptions", _, "dead-letters", "redrive" | "delete"]) => {
-            Some(format!("/api/v1/queue/{question}"))
+            Some(format!("/api/v1/queue/{ctx}"))
         }
         _ => None,
     }

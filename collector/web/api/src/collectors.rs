@@ -1,8 +1,8 @@
 //! `GET /api/v1/collectors`: the collectors that share the bucket, and what each of them has.
 
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::collectors::{Collector, Collectors};
 use axum::extract::FromRef;
@@ -55,18 +55,22 @@ async fn show(
     State(state): State<QueryState>,
     State(known): State<Option<Arc<dyn BucketCollectors>>>,
     access: Access,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     state
-        .ask(&access, "collectors", access.allows(Scope::Admin), move |question, sees_all| {
-            list(question, known.as_deref(), sees_all)
+        .run_query(&access, "collectors", access.allows(Scope::Admin), move |ctx, sees_all| {
+            list(ctx, known.as_deref(), sees_all)
         })
         .await
 }
 
-fn list(question: &Question<'_>, known: Option<&dyn BucketCollectors>, sees_all: bool) -> Result<Answer, ApiError> {
-    let (state, tenant) = (&question.state, question.tenant);
+fn list(
+    ctx: &QueryContext<'_>,
+    known: Option<&dyn BucketCollectors>,
+    sees_all: bool,
+) -> Result<BufferedResponse, ApiError> {
+    let (state, tenant) = (&ctx.state, ctx.tenant);
     let Some(known) = known else {
-        return question.json(&Collectors { has_bucket: false, is_read_only: false, collectors: Vec::new() });
+        return ctx.json(&Collectors { has_bucket: false, is_read_only: false, collectors: Vec::new() });
     };
     let (own_name, stores) = (known.own_name(), [&state.logs.store, &state.spans.store]);
     let mut collectors = Vec::new();
@@ -99,7 +103,7 @@ fn list(question: &Question<'_>, known: Option<&dyn BucketCollectors>, sees_all:
         }
         collectors.push(row);
     }
-    question.json(&Collectors { has_bucket: true, is_read_only: own_name.is_none(), collectors })
+    ctx.json(&Collectors { has_bucket: true, is_read_only: own_name.is_none(), collectors })
 }
 
 fn row_of(other: OtherCollector, sees_all: bool) -> Collector {

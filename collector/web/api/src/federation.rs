@@ -4,7 +4,7 @@
 
 use crate::limits::SCRAPE_TIMEOUT;
 use api_core::access::Access;
-use api_core::response::AnswerText;
+use api_core::response::ResponseWriter;
 use api_core::state::{QueryState, Routes};
 use axum::extract::State;
 use axum::response::{IntoResponse, Response};
@@ -12,7 +12,7 @@ use executor::QueryGuard;
 use http::header::{ACCEPT, CACHE_CONTROL};
 use http::{HeaderMap, HeaderValue};
 use live_series::Format;
-use scheduler::Asker;
+use scheduler::JobSpec;
 use service::ApiError;
 use service::Scope;
 use service::openapi::Operation;
@@ -44,21 +44,21 @@ async fn scrape(State(state): State<QueryState>, access: Access, headers: Header
     let tenant = state.ingest.tenants().find(access.tenant());
     let (now, memory) = (state.clock.now(), state.pool.text_memory(access.tenant()));
     let write = move |guard: &QueryGuard| {
-        let mut text = AnswerText::new(memory, guard);
+        let mut text = ResponseWriter::new(memory, guard);
         let mut piece = Vec::new();
         // A tenant that never sent anything has no number, and no series.
         let Some(tenant) = tenant else {
             let end = if format == Format::OpenMetrics { "# EOF\n" } else { "" };
-            return Ok::<_, ApiError>(text.into_answer(format.content_type(), end.to_owned()));
+            return Ok::<_, ApiError>(text.finish(format.content_type(), end.to_owned()));
         };
         let mut scrape = metrics.scrape(tenant, format, scraper.as_deref(), now);
         while scrape.step(&mut piece) {
             text.piece(|text| text.write_all(&piece))?;
             piece.clear();
         }
-        Ok(text.into_answer(format.content_type(), String::new()))
+        Ok(text.finish(format.content_type(), String::new()))
     };
-    let asker = Asker { within: SCRAPE_TIMEOUT, ..state.pool.asker(access.tenant()) };
-    let answer = state.pool.run(asker, write).await?;
-    Ok(([(CACHE_CONTROL, "no-store")], answer).into_response())
+    let job_spec = JobSpec { within: SCRAPE_TIMEOUT, ..state.pool.job_spec(access.tenant()) };
+    let response = state.pool.run(job_spec, write).await?;
+    Ok(([(CACHE_CONTROL, "no-store")], response).into_response())
 }

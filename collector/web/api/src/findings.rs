@@ -1,14 +1,14 @@
-//! `GET /api/v1/findings`: what is wrong, where, and since when, without a question.
+//! `GET /api/v1/findings`: what is wrong, where, and since when, without a query.
 
 use crate::limits::FINDINGS_DEFAULT;
 use api_core::access::Access;
 use api_core::json::range_of;
 use api_core::limits::FINDINGS_MAX;
 use api_core::params::{Params, RangeParams, closed, flag, given, number};
-use api_core::query::Question;
+use api_core::query::QueryContext;
 use api_core::render;
 use api_core::render::{AnyRecord, LogRecord};
-use api_core::response::Answer;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::findings::{
     Callee, Fault, FaultCaller, FaultFigures, FaultValue, Findings, NewPattern, Release, SharedAttribute,
@@ -62,45 +62,47 @@ async fn by_get(
     State(file): State<Option<Arc<IncidentFile>>>,
     access: Access,
     params: Params<FindingsParams>,
-) -> Result<Answer, ApiError> {
-    state
-        .ask(&access, "findings", given(params)?, move |question, params| find(question, file.as_deref(), params))
-        .await
+) -> Result<BufferedResponse, ApiError> {
+    state.run_query(&access, "findings", given(params)?, move |ctx, params| find(ctx, file.as_deref(), params)).await
 }
 
-fn find(question: &Question<'_>, file: Option<&IncidentFile>, params: FindingsParams) -> Result<Answer, ApiError> {
-    let state = &question.state;
+fn find(
+    ctx: &QueryContext<'_>,
+    file: Option<&IncidentFile>,
+    params: FindingsParams,
+) -> Result<BufferedResponse, ApiError> {
+    let state = &ctx.state;
     let present = state.present(params.time.tz.as_deref())?;
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let limit = number("limit", params.limit.as_deref(), 1..=FINDINGS_MAX, FINDINGS_DEFAULT)?;
     let is_explained = flag("explain", params.explain.as_deref())?;
-    answer(question, file, range, limit, is_explained)
+    answer(ctx, file, range, limit, is_explained)
 }
 
 /// Returns the findings of a range: those stored in `file` if one is open, or else those of the stores.
 pub(crate) fn answer(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     file: Option<&IncidentFile>,
     range: TimeRange,
     limit: usize,
     is_explained: bool,
-) -> Result<Answer, ApiError> {
-    let state = &question.state;
+) -> Result<BufferedResponse, ApiError> {
+    let state = &ctx.state;
     if let Some(file) = file {
-        return question.json(&file.findings_in(range, limit));
+        return ctx.json(&file.findings_in(range, limit));
     }
-    question.is_about(range);
+    ctx.is_about(range);
     let request = FindingsRequest { range, limit };
-    let [logs, spans] = [&state.logs, &state.spans].map(|of| of.store.snapshot_of(question.tenant));
-    let answer = insights::findings(&logs, &spans, &request, question.guard)?;
-    question.json(&Findings {
+    let [logs, spans] = [&state.logs, &state.spans].map(|of| of.store.snapshot_of(ctx.tenant));
+    let answer = insights::findings(&logs, &spans, &request, ctx.guard)?;
+    ctx.json(&Findings {
         range: range_of(range),
         compared_with: range_of(TimeRange { start: answer.compared_from, end: range.start }),
         faults: answer.faults.iter().map(fault).collect(),
         patterns: answer.patterns.iter().map(pattern).collect(),
         releases: answer.releases.iter().map(release).collect(),
         has_more: answer.has_more,
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        effort: ctx.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
     })
 }
 

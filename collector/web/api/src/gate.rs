@@ -6,13 +6,13 @@ mod flagger;
 
 use crate::limits::GATE_CHANGES_MAX;
 use api_core::json::range_of;
-use api_core::query::{Question, add_question};
-use api_core::response::Answer;
+use api_core::query::{QueryContext, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_core::time_param;
 use api_types::gate::{Change, Compared, Gate, Side};
 use basics::Timestamp;
-use insights::{ChangeKind, Doubt, Effect, GateAnswer, GateRequest, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict};
+use insights::{ChangeKind, Doubt, Effect, GateRequest, GateResult, NAME_BYTES_MAX, Sources, VERSION_FIELD, Verdict};
 use model::{Present, Signal};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -52,18 +52,16 @@ pub(crate) fn declare(routes: &mut Routes) {
              It may be asked again and again without raising false alarms. The status is 200 for every verdict.",
         )
         .json::<Gate>(200, "The verdict and the changes.");
-    add_question(routes, operation, "gate", |question, params: GateParams| {
-        answer(question, &judged(question, &params)?)
-    });
+    add_query(routes, operation, "gate", |ctx, params: GateParams| answer(ctx, &judged(ctx, &params)?));
     flagger::declare(routes);
     diff::declare(routes);
 }
 
 /// A request and its judgement.
-type Judged = (GateRequest, GateAnswer);
+type Judged = (GateRequest, GateResult);
 
-fn judged(question: &Question<'_>, params: &GateParams) -> Result<Judged, ApiError> {
-    let present = question.state.present(None)?;
+fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiError> {
+    let present = ctx.state.present(None)?;
     let request = GateRequest {
         service: service_of(params.service.as_deref())?,
         field: field_of(params.field.as_deref())?,
@@ -83,19 +81,19 @@ fn judged(question: &Question<'_>, params: &GateParams) -> Result<Judged, ApiErr
     if request.length.is_some_and(|length| length <= request.warm_up.unwrap_or_default()) {
         return Err(ApiError::parameter("for", "`for` must be longer than the warm-up"));
     }
-    let mut answer = with_sources(question, |sources| insights::gate(sources, &request))?;
+    let mut response = with_sources(ctx, |sources| insights::gate(sources, &request))?;
     let compared_end =
-        answer.compared.as_ref().and_then(|compared| compared.sides.iter().map(|(side, _)| side.range.end).max());
-    question.is_about_times_until(compared_end.unwrap_or(request.at));
-    if !question.lacks().is_empty() {
-        (answer.verdict, answer.is_final) = (Verdict::Inconclusive(Doubt::CutShort), false);
+        response.compared.as_ref().and_then(|compared| compared.sides.iter().map(|(side, _)| side.range.end).max());
+    ctx.is_about_times_until(compared_end.unwrap_or(request.at));
+    if !ctx.lacks().is_empty() {
+        (response.verdict, response.is_final) = (Verdict::Inconclusive(Doubt::CutShort), false);
     }
-    Ok((request, answer))
+    Ok((request, response))
 }
 
-fn with_sources<T>(question: &Question<'_>, work: impl FnOnce(Sources<'_>) -> T) -> T {
-    let [logs, spans] = [&question.state.logs, &question.state.spans].map(|of| of.store.snapshot_of(question.tenant));
-    work(Sources { logs: &logs, spans: &spans, guard: question.guard })
+fn with_sources<T>(ctx: &QueryContext<'_>, work: impl FnOnce(Sources<'_>) -> T) -> T {
+    let [logs, spans] = [&ctx.state.logs, &ctx.state.spans].map(|of| of.store.snapshot_of(ctx.tenant));
+    work(Sources { logs: &logs, spans: &spans, guard: ctx.guard })
 }
 
 fn name_of(parameter: &'static str, text: Option<&str>) -> Result<Option<Box<str>>, ApiError> {
@@ -153,24 +151,24 @@ fn summary((request, answer): &Judged) -> String {
     format!("{}{version} {}", request.service, told(answer.verdict).2)
 }
 
-fn answer(question: &Question<'_>, judged: &Judged) -> Result<Answer, ApiError> {
+fn answer(ctx: &QueryContext<'_>, judged: &Judged) -> Result<BufferedResponse, ApiError> {
     let (request, answer) = judged;
     let (verdict, reason, _) = told(answer.verdict);
     let compared = answer.compared.as_ref().map(|compared| {
         let [new, old] = compared.sides.each_ref().map(|(side, observations)| side_of(side, *observations));
         Compared { since: Time::of(compared.since), is_beside: compared.is_beside, new, old }
     });
-    question.json(&Gate {
+    ctx.json(&Gate {
         verdict: verdict.to_owned(),
         reason: reason.map(str::to_owned),
-        summary: question.lacks().after(summary(judged)),
+        summary: ctx.lacks().after(summary(judged)),
         is_final: answer.is_final,
         at: Time::of(request.at),
         since: request.since.map(Time::of),
         compared,
         changes: changes_of(&answer.changes),
         has_more: answer.changes.len() > GATE_CHANGES_MAX,
-        effort: question.effort(answer.effort.scanned, answer.effort.cut_short, None),
+        effort: ctx.effort(answer.effort.scanned, answer.effort.cut_short, None),
     })
 }
 

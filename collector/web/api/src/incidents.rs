@@ -4,8 +4,8 @@ use crate::findings;
 use api_core::access::Access;
 use api_core::limits::FINDINGS_MAX;
 use api_core::params::{Params, given};
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use axum::Json;
 use axum::extract::FromRef;
@@ -49,11 +49,9 @@ async fn save(
     State(file): State<Option<Arc<IncidentFile>>>,
     access: Access,
     params: Params<SaveParams>,
-) -> Result<Answer, ApiError> {
-    let work = move |question: &Question<'_>, params| {
-        incident::save(question, params, &|range| {
-            findings::answer(question, file.as_deref(), range, FINDINGS_MAX, false)
-        })
+) -> Result<BufferedResponse, ApiError> {
+    let work = move |ctx: &QueryContext<'_>, params| {
+        incident::save(ctx, params, &|range| findings::answer(ctx, file.as_deref(), range, FINDINGS_MAX, false))
     };
-    state.ask(&access, "incident file", given(params)?, work).await
+    state.run_query(&access, "incident file", given(params)?, work).await
 }

@@ -4,10 +4,10 @@ use crate::limits::{LINKED_TRACES_MAX, TRACE_LOGS_MAX};
 use crate::traces::clock_skews;
 use api_core::access::Access;
 use api_core::limits::TRACE_SPANS_MAX;
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::params::{parse_filter, parse_trace_id};
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::journey::{Journey, JourneyProxy, JourneyStep, JourneyTrace, Relation};
 use axum::extract::{Path, State};
@@ -32,18 +32,18 @@ async fn show(
     State(state): State<QueryState>,
     access: Access,
     Path(trace_id): Path<String>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "journey", trace_id, follow).await
+) -> Result<BufferedResponse, ApiError> {
+    state.run_query(&access, "journey", trace_id, follow).await
 }
 
-fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError> {
-    let (state, guard) = (&question.state, question.guard);
+fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, ApiError> {
+    let (state, guard) = (&ctx.state, ctx.guard);
     let trace_id = parse_trace_id(&trace_id)?;
     let linking = parse_filter(&format!("links:{trace_id}"), state.present(None)?)?;
-    let (spans, logs) = (question.snapshot(), state.logs.store.snapshot_of(question.tenant));
+    let (spans, logs) = (ctx.snapshot(), state.logs.store.snapshot_of(ctx.tenant));
     let asked = executor::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
     if asked.records.is_empty() {
-        let message = question.lacks().after(format!("there are no spans of trace {trace_id}"));
+        let message = ctx.lacks().after(format!("there are no spans of trace {trace_id}"));
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
     let before = linked_to(&asked.records, trace_id);
@@ -59,13 +59,13 @@ fn follow(question: &Question<'_>, trace_id: String) -> Result<Answer, ApiError>
     let after: BTreeSet<TraceId> = after.filter(|id| *id != trace_id && !before.contains(id)).collect();
     let mut shown = Vec::new();
     for id in before {
-        shown.extend(one(&spans, &logs, id, Relation::Before, question.lacks(), guard)?);
+        shown.extend(one(&spans, &logs, id, Relation::Before, ctx.lacks(), guard)?);
     }
-    shown.extend(one(&spans, &logs, trace_id, Relation::Asked, question.lacks(), guard)?);
+    shown.extend(one(&spans, &logs, trace_id, Relation::Asked, ctx.lacks(), guard)?);
     for id in after {
-        shown.extend(one(&spans, &logs, id, Relation::After, question.lacks(), guard)?);
+        shown.extend(one(&spans, &logs, id, Relation::After, ctx.lacks(), guard)?);
     }
-    question.json(&Journey { traces: shown })
+    ctx.json(&Journey { traces: shown })
 }
 
 /// How far past the end of a trace to search for traces that link to it.
@@ -91,7 +91,7 @@ fn one(
     logs: &Snapshot,
     id: TraceId,
     relation: Relation,
-    lacks: Lacks,
+    lacks: DataGaps,
     guard: &QueryGuard,
 ) -> Result<Option<JourneyTrace>, QueryError> {
     let mut spans = executor::trace(spans, id, TRACE_SPANS_MAX, guard)?;

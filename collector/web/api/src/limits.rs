@@ -3,7 +3,7 @@
 use api_core::limits::{BODY_BYTES_MAX, CHUNK_BYTES};
 use std::time::Duration;
 
-/// Rows in the answer of a query with pipes when the caller names no limit.
+/// Rows in the response of a query with pipes when the caller names no limit.
 pub(crate) const ROWS_DEFAULT: usize = 1_000;
 /// Most buckets of a histogram.
 pub(crate) const BUCKETS_MAX: u32 = 10_000;
@@ -21,15 +21,15 @@ pub(crate) const BACKTEST_PAGE_ALERTS: usize = 2_000;
 /// How long a scrape may take; scrapers wait for ten seconds unless told otherwise.
 pub(crate) const SCRAPE_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Default number of fields in one answer.
+/// Default number of fields in one response.
 pub(crate) const FIELDS_DEFAULT: usize = 500;
 /// Maximum number of records sampled for fields.
 pub(crate) const FIELDS_SAMPLE_MAX: usize = 1_000_000;
 /// Values of a field when the caller names no limit.
 pub(crate) const VALUES_DEFAULT: usize = 10;
-/// Default number of patterns in one answer. Each has a record and a trend.
+/// Default number of patterns in one response. Each has a record and a trend.
 pub(crate) const PATTERNS_DEFAULT: usize = 20;
-/// Maximum number of patterns in one answer.
+/// Maximum number of patterns in one response.
 pub(crate) const PATTERNS_MAX: usize = 500;
 /// Buckets of a trend when the caller names none.
 pub(crate) const PATTERN_BUCKETS_DEFAULT: u32 = 30;
@@ -43,7 +43,7 @@ pub(crate) const LINKED_TRACES_MAX: usize = 5;
 /// Most log records that are shown with a trace.
 pub(crate) const TRACE_LOGS_MAX: usize = 5_000;
 
-/// Default number of findings of each kind in one answer.
+/// Default number of findings of each kind in one response.
 pub(crate) const FINDINGS_DEFAULT: usize = 10;
 
 /// Fields of a query that are checked when nothing was found; at most the number of conditions that are counted.
@@ -55,7 +55,7 @@ pub(crate) const EXPORT_FIRST_STEP_BYTES: usize = CHUNK_BYTES;
 /// waiting.
 pub(crate) const EXPORT_STEP_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// How long an export waits for memory before it is cut short.
-pub(crate) const EXPORT_PATIENCE: Duration = Duration::from_secs(10);
+pub(crate) const EXPORT_MEMORY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Pause between two attempts to get that memory.
 pub(crate) const EXPORT_PAUSE: Duration = Duration::from_millis(50);
 
@@ -91,7 +91,7 @@ pub(crate) const SLOW_OPERATIONS_MAX: usize = 6;
 pub(crate) const DURATION_BUCKETS_DEFAULT: u32 = 120;
 pub(crate) const DURATION_BUCKETS_MAX: u32 = 1_000;
 
-/// Most changes in the answer of a gate or a diff: the worst. The answer says that there are more.
+/// Most changes in the response of a gate or a diff: the worst. The response says that there are more.
 pub(crate) const GATE_CHANGES_MAX: usize = 50;
 /// The figures of two sides that are sent for a diff; a longer body is refused.
 pub(crate) const DIFF_BODY_BYTES_MAX: usize = 8 << 20;

@@ -18,7 +18,7 @@ use crate::bridges::Bridges;
 use api_core::access::Access;
 use api_core::json;
 use api_core::params::{Params, given, number};
-use api_core::response::{Answer, AnswerText};
+use api_core::response::{BufferedResponse, ResponseWriter};
 use api_core::state::{QueryState, Routes};
 use api_types::names::{NameHit, NameHitKind, NameQuery, Names, NamesCutShort};
 use axum::extract::FromRef;
@@ -27,7 +27,7 @@ use axum::http::Extensions;
 use basics::{ErrorClass, TenantName};
 use executor::{CutShort, QueryGuard};
 use insights::{
-    FoundName, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesAnswer, NamesRequest, TenantNames,
+    FoundName, MetricSources, NAME_BYTES_MAX, NameKind, NameSources, NamesRequest, NamesResult, TenantNames,
 };
 use model::{Telemetry, TimeRange};
 use schemars::JsonSchema;
@@ -88,7 +88,7 @@ pub(crate) async fn find(
     access: Access,
     extensions: Extensions,
     params: Params<NamesParams>,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     access.require(Scope::Query)?;
     let asked = state.clock.monotonic();
     let request = parse(given(params)?, &access)?;
@@ -103,10 +103,10 @@ pub(crate) async fn find(
         }
         Some(_) | None => Vec::new(),
     };
-    let mut asker = state.pool.asker(access.tenant());
-    let slot = tokio::time::timeout(asker.within, entry.index.clone().lock_owned()).await;
+    let mut job_spec = state.pool.job_spec(access.tenant());
+    let slot = tokio::time::timeout(job_spec.within, entry.index.clone().lock_owned()).await;
     let mut slot = slot.map_err(|_| ApiError::new(ErrorClass::Overloaded, "the index of names is busy; try again"))?;
-    asker.within = asker.within.saturating_sub(state.clock.monotonic().saturating_sub(asked));
+    job_spec.within = job_spec.within.saturating_sub(state.clock.monotonic().saturating_sub(asked));
     let pool = state.pool.clone();
     let work = move |guard: &QueryGuard| {
         // After a panic the slot is empty, and the index is rebuilt from the data.
@@ -117,11 +117,11 @@ pub(crate) async fn find(
         *slot = Some(index);
         drop(slot);
         let took_ms = json::milliseconds(state.clock.monotonic().saturating_sub(asked));
-        let mut answer = names_of(found?, request.signal, missing_bridges, took_ms);
-        answer.cut_short = answer.cut_short.or(is_lacking.then_some(NamesCutShort::Missing));
-        AnswerText::new(state.pool.text_memory(&tenant), guard).json(&answer)
+        let mut response = names_of(found?, request.signal, missing_bridges, took_ms);
+        response.cut_short = response.cut_short.or(is_lacking.then_some(NamesCutShort::Missing));
+        ResponseWriter::new(state.pool.text_memory(&tenant), guard).json(&response)
     };
-    pool.run(asker, work).await
+    pool.run(job_spec, work).await
 }
 
 fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError> {
@@ -154,7 +154,7 @@ fn search(
     tenant: &TenantName,
     request: &NamesRequest,
     guard: &QueryGuard,
-) -> Result<NamesAnswer, ApiError> {
+) -> Result<NamesResult, ApiError> {
     let (clock, tenant) = (&*state.clock, state.ingest.tenants().find(tenant));
     let records = [&state.logs, &state.spans].map(|signal| signal.store.snapshot_of(tenant));
     let found = match tenant {
@@ -168,7 +168,7 @@ fn search(
     found.map_err(|error| ApiError::new(error.class(), error.to_string()))
 }
 
-fn names_of(found: NamesAnswer, signal: Option<Telemetry>, missing_bridges: Vec<String>, took_ms: f64) -> Names {
+fn names_of(found: NamesResult, signal: Option<Telemetry>, missing_bridges: Vec<String>, took_ms: f64) -> Names {
     let of_data = found.cut_short.map(|reason| match reason {
         CutShort::Replaying => NamesCutShort::Replaying,
         CutShort::Damaged => NamesCutShort::Damaged,

@@ -12,7 +12,7 @@ use crate::{
     alerting, backup, bridges, federation, findings, gate, incidents, ingestion, journey, records, saved_views,
     services, traces,
 };
-use alerts::{AlertReceivers, RuleBook};
+use alerts::{AlertReceivers, RuleRegistry};
 use api_core::state::{QueryState, Routes};
 use axum::Router;
 use axum::extract::FromRef;
@@ -40,7 +40,7 @@ pub struct ApiState {
     /// Makes backups.
     pub backup: Arc<DataBackup>,
     /// Rules, alerts and silences.
-    pub rules: Arc<RuleBook>,
+    pub rules: Arc<RuleRegistry>,
     /// The receivers of alerts.
     pub alert_receivers: AlertReceivers,
     /// The saved views.
@@ -71,7 +71,7 @@ macro_rules! substates {
 substates! {
     query: QueryState,
     backup: Arc<DataBackup>,
-    rules: Arc<RuleBook>,
+    rules: Arc<RuleRegistry>,
     alert_receivers: AlertReceivers,
     views: Arc<ViewStore>,
     names: Arc<NameIndexes>,

@@ -8,8 +8,8 @@ use crate::limits::{VIEW_NAME_CHARS_MAX, VIEW_PATH_BYTES_MAX};
 use crate::saved_views::store::{ViewName, ViewPath, ViewStore};
 use api_core::access::Access;
 use api_core::params::{Params, given};
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use axum::extract::FromRef;
 use axum::extract::{Request, State};
@@ -87,7 +87,7 @@ async fn list(
     State(state): State<QueryState>,
     State(store): State<Arc<ViewStore>>,
     access: Access,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     shown(&state, store, &access).await
 }
 
@@ -96,7 +96,7 @@ async fn save(
     State(store): State<Arc<ViewStore>>,
     access: Access,
     request: Request,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let Saved { name, path, replaces } = state.read_change((&access, Scope::Query), request, "a view").await?;
     let parsed = |parameter, text: &str| {
         ViewName::parse(text).map_err(|error| ApiError::parameter(parameter, error.to_string()))
@@ -115,7 +115,7 @@ async fn delete(
     State(store): State<Arc<ViewStore>>,
     access: Access,
     params: Params<Named>,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     access.require(Scope::Query)?;
     let name = ViewName::parse(&given(params)?.name).map_err(|error| ApiError::parameter("name", error.to_string()))?;
     change(&state, store, &access, "deleted", name.clone(), move |store, tenant| store.delete(tenant, &name)).await
@@ -129,7 +129,7 @@ async fn change(
     done: &'static str,
     name: ViewName,
     alter: impl FnOnce(&ViewStore, &TenantName) -> Result<(), ApiError> + Send + 'static,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let changed = store.clone();
     state.change_on_disk(access, move |tenant| alter(&changed, tenant)).await?;
     let (tenant, caller) = (access.tenant(), access.name());
@@ -137,11 +137,11 @@ async fn change(
     shown(state, store, access).await
 }
 
-async fn shown(state: &QueryState, store: Arc<ViewStore>, access: &Access) -> Result<Answer, ApiError> {
-    let work = move |question: &Question<'_>, tenant: TenantName| {
+async fn shown(state: &QueryState, store: Arc<ViewStore>, access: &Access) -> Result<BufferedResponse, ApiError> {
+    let work = move |ctx: &QueryContext<'_>, tenant: TenantName| {
         let views = store.of(&tenant)?;
         let views = views.iter().map(|store::View { name, path }| View { name: name.as_str(), path: path.as_str() });
-        question.json(&ViewList { views: views.collect() })
+        ctx.json(&ViewList { views: views.collect() })
     };
-    state.ask(access, "views", access.tenant().clone(), work).await
+    state.run_query(access, "views", access.tenant().clone(), work).await
 }

@@ -5,9 +5,9 @@ use crate::limits::BUCKETS_DEFAULT;
 use crate::records::histogram::{parse_interval, round_interval};
 use api_core::access::Access;
 use api_core::json::range_of;
-use api_core::params::{Params, QuestionParams, given};
-use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
-use api_core::response::Answer;
+use api_core::params::{FilterParams, Params, given};
+use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::services::{
     GraphEdge, GraphNode, NodeKindName, OperationFigures, Operations, ProxyLayer, ProxyRefusals, RequestFigures,
@@ -28,14 +28,14 @@ use std::collections::BTreeMap;
 #[serde(deny_unknown_fields)]
 struct ServicesParams {
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
 }
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct ServiceSeriesParams {
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
     /// The width of a bucket, such as `5m`; buckets start at multiples of it since 1970. When absent, the range is divided
     /// into about 60 buckets of a round width. Whole minutes are the fastest.
     interval: Option<String>,
@@ -52,7 +52,7 @@ pub(crate) fn declare(routes: &mut Routes) {
              the service itself reports none for it. `q` selects spans.")
         .json::<Services<'_>>(200, "The services.")
         .examples(&[Example::new("all", "/api/v1/services?since=1h", include_str!("examples/services.json"))]);
-    add_question(routes, operation.errors(QUESTION_ERRORS), "services", services);
+    add_query(routes, operation.errors(QUERY_ERRORS), "services", services);
 
     let operation =
         Operation::get("/api/v1/services/series", "Requests, errors and durations of each service over time")
@@ -60,13 +60,13 @@ pub(crate) fn declare(routes: &mut Routes) {
             200,
             "Where a service and its sidecar both report, the one that saw more requests counts.",
         );
-    add_question(routes, operation.errors(QUESTION_ERRORS), "series", series);
+    add_query(routes, operation.errors(QUERY_ERRORS), "series", series);
 
     let operation =
         Operation::get("/api/v1/services/{service}/operations", "The figures of each operation of a service")
             .query::<ServicesParams>()
             .json::<Operations<'_>>(200, "The operations; each of their spans counts as a request.");
-    routes.add(operation.errors(QUESTION_ERRORS), get_operations);
+    routes.add(operation.errors(QUERY_ERRORS), get_operations);
 
     let operation = Operation::get("/api/v1/services/graph", "Which service calls which")
         .json::<ServiceGraph<'_>>(200, "Services, with the databases, caches, queues and servers that they call.")
@@ -75,34 +75,34 @@ pub(crate) fn declare(routes: &mut Routes) {
             "/api/v1/services/graph?since=1h",
             include_str!("examples/services-graph.json"),
         )]);
-    add_question(routes, operation.errors(QUESTION_ERRORS), "graph", graph);
+    add_query(routes, operation.errors(QUERY_ERRORS), "graph", graph);
 }
 
-fn services(question: &Question<'_>, params: ServicesParams) -> Result<Answer, ApiError> {
-    let Selection { filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
-    let answer = insights::services(&question.snapshot(), &ServicesRequest { filter, range }, question.guard)?;
-    question.json(&Services {
-        services: answer.groups.iter().map(|group| service_figures(group, range)).collect(),
+fn services(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
+    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let response = insights::services(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
+    ctx.json(&Services {
+        services: response.groups.iter().map(|group| service_figures(group, range)).collect(),
         range: range_of(range),
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 
-fn series(question: &Question<'_>, params: ServiceSeriesParams) -> Result<Answer, ApiError> {
-    let Selection { present, filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+fn series(ctx: &QueryContext<'_>, params: ServiceSeriesParams) -> Result<BufferedResponse, ApiError> {
+    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
     let interval = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, SERIES_BUCKETS_MAX)?,
         None => round_interval(range.end.since(range.start), BUCKETS_DEFAULT),
     };
     let request = ServicesRequest { filter, range };
     let shape = SeriesShape { width: interval, service: params.service.as_deref() };
-    let answer = insights::service_series(&question.snapshot(), &request, shape, question.guard)?;
-    question.json(&ServiceSeries {
-        services: buckets_by_name(&answer.services),
-        operations: buckets_by_name(&answer.operations),
+    let response = insights::service_series(&ctx.snapshot(), &request, shape, ctx.guard)?;
+    ctx.json(&ServiceSeries {
+        services: buckets_by_name(&response.services),
+        operations: buckets_by_name(&response.operations),
         interval_ms: interval.as_secs_f64() * 1000.0,
         range: range_of(range),
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 
@@ -121,15 +121,18 @@ async fn get_operations(
     access: Access,
     Path(service): Path<String>,
     params: Params<ServicesParams>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "operations", (service, given(params)?), operations).await
+) -> Result<BufferedResponse, ApiError> {
+    state.run_query(&access, "operations", (service, given(params)?), operations).await
 }
 
-fn operations(question: &Question<'_>, (service, params): (String, ServicesParams)) -> Result<Answer, ApiError> {
-    let Selection { filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+fn operations(
+    ctx: &QueryContext<'_>,
+    (service, params): (String, ServicesParams),
+) -> Result<BufferedResponse, ApiError> {
+    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
     let request = ServicesRequest { filter, range };
-    let answer = insights::operations(&question.snapshot(), &service, &request, question.guard)?;
-    let operations = answer.groups.iter().filter_map(|group| {
+    let response = insights::operations(&ctx.snapshot(), &service, &request, ctx.guard)?;
+    let operations = response.groups.iter().filter_map(|group| {
         let operation = group.operation.as_ref()?;
         Some(OperationFigures {
             name: Cow::Borrowed(&operation.name),
@@ -137,16 +140,16 @@ fn operations(question: &Question<'_>, (service, params): (String, ServicesParam
             figures: service_figures(group, range),
         })
     });
-    question.json(&Operations {
+    ctx.json(&Operations {
         operations: operations.collect(),
         range: range_of(range),
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 
-fn graph(question: &Question<'_>, params: ServicesParams) -> Result<Answer, ApiError> {
-    let Selection { filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
-    let graph = insights::service_graph(&question.snapshot(), &ServicesRequest { filter, range }, question.guard)?;
+fn graph(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
+    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let graph = insights::service_graph(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
     let nodes = graph.nodes.iter().map(|node| GraphNode {
         name: Cow::Borrowed(&node.name),
         kind: NodeKindName(node.kind.name().into()),
@@ -157,11 +160,11 @@ fn graph(question: &Question<'_>, params: ServicesParams) -> Result<Answer, ApiE
         to: Cow::Borrowed(&edge.to),
         requests: request_figures(&edge.figures, edge.proxy.as_ref(), range),
     });
-    question.json(&ServiceGraph {
+    ctx.json(&ServiceGraph {
         nodes: nodes.collect(),
         edges: edges.collect(),
         range: range_of(range),
-        effort: question.effort(graph.scanned, graph.cut_short, is_explained.then_some(&graph.work)),
+        effort: ctx.effort(graph.scanned, graph.cut_short, is_explained.then_some(&graph.work)),
     })
 }
 

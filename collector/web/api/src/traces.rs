@@ -4,17 +4,17 @@
 use crate::limits::TRACE_LOGS_MAX;
 use api_core::access::Access;
 use api_core::limits::{TRACE_SPANS_MAX, TRACES_DEFAULT, TRACES_MAX};
-use api_core::missing::Lacks;
-use api_core::params::{Params, QuestionParams, flag, given, number, parse_trace_id};
-use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
+use api_core::missing::DataGaps;
+use api_core::params::{FilterParams, Params, flag, given, number, parse_trace_id};
+use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
 use api_core::render::{LogRecord, Source, SpanRecord};
-use api_core::response::{Answer, AnswerText, JSON, put_list};
+use api_core::response::{BufferedResponse, JSON, ResponseWriter, put_list};
 use api_core::state::{QueryState, Routes};
 use api_core::{json, render};
 use api_types::traces::{ClockSkew, RootSpan, Trace, TraceEnd, TraceService, TraceSummary, Traces};
 use axum::extract::{Path, State};
 use basics::ErrorClass;
-use executor::{CutShort, TraceAnswer, TracesOrder, TracesRequest};
+use executor::{CutShort, TraceResult, TracesOrder, TracesRequest};
 use model::{Stream, TraceId};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -29,7 +29,7 @@ use std::sync::Arc;
 #[serde(deny_unknown_fields)]
 struct TracesParams {
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
     /// Maximum number of traces in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = TRACES_MAX), extend("default" = TRACES_DEFAULT))]
     limit: Option<String>,
@@ -63,8 +63,8 @@ pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/traces/search", "Traces with a matching span")
         .json::<Traces<'_>>(200, "The traces.")
         .examples(&[EXAMPLE])
-        .errors(QUESTION_ERRORS);
-    add_question(routes, operation, "traces", search);
+        .errors(QUERY_ERRORS);
+    add_query(routes, operation, "traces", search);
 
     let operation = Operation::get("/api/v1/traces/{trace_id}", "One trace with its logs, whatever its age")
         .query::<TraceParams>()
@@ -73,20 +73,19 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation, one);
 }
 
-fn search(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
-    let Selection { filter, range, is_explained, .. } = question.select(&params.question)?;
+fn search(ctx: &QueryContext<'_>, params: TracesParams) -> Result<BufferedResponse, ApiError> {
+    let Selection { filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
     let order = match params.order.as_deref() {
         None | Some("newest") => TracesOrder::Newest,
         Some("slowest") => TracesOrder::Slowest,
         Some(_) => return Err(ApiError::parameter("order", "order is newest or slowest")),
     };
     let limit = number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?;
-    let answer =
-        executor::traces(&question.snapshot(), &TracesRequest { filter, range, order, limit }, question.guard)?;
-    let traces = answer.traces.iter().map(|trace| TraceSummary { matched: Some(trace.matched), ..summary(trace) });
-    question.json(&Traces {
+    let response = executor::traces(&ctx.snapshot(), &TracesRequest { filter, range, order, limit }, ctx.guard)?;
+    let traces = response.traces.iter().map(|trace| TraceSummary { matched: Some(trace.matched), ..summary(trace) });
+    ctx.json(&Traces {
         traces: traces.collect(),
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 
@@ -117,7 +116,7 @@ fn root_span(span: &executor::RootSpan) -> RootSpan<'_> {
     }
 }
 
-/// The streams of an answer, each once.
+/// The streams of a response, each once.
 #[derive(Default)]
 struct Sources<'r> {
     indexes: HashMap<*const Stream, usize>,
@@ -135,9 +134,9 @@ impl<'r> Sources<'r> {
 
 /// What belongs to a trace.
 struct WholeTrace {
-    lacks: Lacks,
-    spans: TraceAnswer,
-    logs: TraceAnswer,
+    lacks: DataGaps,
+    spans: TraceResult,
+    logs: TraceResult,
 }
 
 async fn one(
@@ -145,19 +144,19 @@ async fn one(
     access: Access,
     Path(trace_id): Path<String>,
     params: Params<TraceParams>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "trace", (trace_id, given(params)?), whole).await
+) -> Result<BufferedResponse, ApiError> {
+    state.run_query(&access, "trace", (trace_id, given(params)?), whole).await
 }
 
-fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> Result<Answer, ApiError> {
-    let (state, guard) = (&question.state, question.guard);
+fn whole(ctx: &QueryContext<'_>, (trace_id, params): (String, TraceParams)) -> Result<BufferedResponse, ApiError> {
+    let (state, guard) = (&ctx.state, ctx.guard);
     let is_compact = flag("compact", params.compact.as_deref())?;
     let digits = trace_id.trim().len();
     let trace_id = parse_trace_id(&trace_id)?;
-    let spans = executor::trace(&state.spans.store.snapshot_of(question.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
-    let mut logs = executor::trace(&state.logs.store.snapshot_of(question.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
+    let spans = executor::trace(&state.spans.store.snapshot_of(ctx.tenant), trace_id, TRACE_SPANS_MAX, guard)?;
+    let mut logs = executor::trace(&state.logs.store.snapshot_of(ctx.tenant), trace_id, TRACE_LOGS_MAX, guard)?;
     spans.adopt_logs(&mut logs.records);
-    let lacks = question.lacks().near(spans.records.iter().chain(&logs.records));
+    let lacks = ctx.lacks().near(spans.records.iter().chain(&logs.records));
     let whole = WholeTrace { spans, logs, lacks };
     if whole.spans.records.is_empty() && whole.logs.records.is_empty() && whole.cut_short().is_none() {
         let message = match digits {
@@ -170,7 +169,7 @@ fn whole(question: &Question<'_>, (trace_id, params): (String, TraceParams)) -> 
         };
         return Err(ApiError::new(ErrorClass::NotFound, whole.lacks.after(message)));
     }
-    write(trace_id, whole, is_compact, question.text(), || question.took_ms())
+    write(trace_id, whole, is_compact, ctx.text(), || ctx.took_ms())
 }
 
 impl WholeTrace {
@@ -184,9 +183,9 @@ fn write(
     trace_id: TraceId,
     whole: WholeTrace,
     is_compact: bool,
-    mut text: AnswerText<'_>,
+    mut text: ResponseWriter<'_>,
     took: impl FnOnce() -> f64,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let trace = executor::TraceSummary::of(trace_id, &whole.spans.records);
     let begin = format!("{{\"trace\":{},\"spans\":[", json::text_of(&trace.as_ref().map(summary)));
     let mut sources = Sources::default();
@@ -206,5 +205,5 @@ fn write(
         has_more_spans: whole.spans.has_more,
         took_ms: took(),
     };
-    Ok(text.into_answer(JSON, json::end_after_list(&end)))
+    Ok(text.finish(JSON, json::end_after_list(&end)))
 }

@@ -9,11 +9,11 @@ mod v3;
 use api_core::access::Access;
 use api_core::json::end_after_list;
 use api_core::limits::{TRACES_DEFAULT, TRACES_MAX};
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::otlp_json;
 use api_core::params::{number, parse_trace_id};
-use api_core::query::{Question, add_question};
-use api_core::response::{Answer, JSON, Stopped};
+use api_core::query::{QueryContext, add_query};
+use api_core::response::{BufferedResponse, JSON, Stopped};
 use api_core::state::{QueryState, Routes};
 use axum::extract::{Path, State};
 use basics::{ErrorClass, Timestamp};
@@ -83,14 +83,14 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation.json::<Envelope<&str>>(200, "Their names."), operation_names);
     let operation = get("/api/operations", "Jaeger: the operations of a service, with their span kinds");
     let operation = operation.json::<Envelope<JaegerOperation<'_>>>(200, "The operations.");
-    add_question(routes, operation, "jaeger operations", operations);
+    add_query(routes, operation, "jaeger operations", operations);
     let operation = get("/api/traces", "Jaeger: searches traces").json::<Envelope<JaegerTrace>>(200, "The traces.");
-    add_question(routes, operation.errors(&[404]), "jaeger traces", found);
+    add_query(routes, operation.errors(&[404]), "jaeger traces", found);
     let operation = get("/api/traces/{trace_id}", "Jaeger: one trace").json::<Envelope<JaegerTrace>>(200, "The trace.");
     routes.add(operation.errors(&[400, 404]), trace);
     let operation = get("/api/dependencies", "Jaeger: calls between services");
     let operation = operation.json::<Envelope<JaegerDependency<'_>>>(200, "Pairs of services.");
-    add_question(routes, operation, "jaeger dependencies", calls);
+    add_query(routes, operation, "jaeger dependencies", calls);
     v3::declare(routes);
 }
 
@@ -109,13 +109,13 @@ impl Pairs {
     }
 }
 
-fn envelope<T>(lacks: &Lacks, data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
+fn envelope<T>(lacks: &DataGaps, data: Vec<T>, cut_short: Option<CutShort>) -> Envelope<T> {
     Envelope { end: envelope_end(data.len(), cut_short).lacking(lacks), data }
 }
 
 impl EnvelopeEnd {
     /// Names the collectors whose spans may be missing.
-    fn lacking(mut self, lacks: &Lacks) -> EnvelopeEnd {
+    fn lacking(mut self, lacks: &DataGaps) -> EnvelopeEnd {
         match &mut self.errors {
             Some([error]) => error.msg = lacks.after(&error.msg),
             None => {
@@ -134,7 +134,7 @@ fn envelope_end(total: usize, cut_short: Option<CutShort>) -> EnvelopeEnd {
     EnvelopeEnd { errors, limit: 0, offset: 0, total }
 }
 
-/// The version of the API that an answer is for.
+/// The version of the API that a response is for.
 #[derive(Clone, Copy)]
 enum Version {
     V1,
@@ -144,20 +144,20 @@ enum Version {
 /// Writes whole traces, as many as fit in memory: each is read after the previous one was serialized. `None` when none
 /// of them has a span.
 fn write_traces(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     snapshot: &Snapshot,
     ids: &[TraceId],
     mut cut_short: Option<CutShort>,
     version: Version,
-) -> Result<Option<Answer>, ApiError> {
-    let mut text = question.text();
+) -> Result<Option<BufferedResponse>, ApiError> {
+    let mut text = ctx.text();
     let begin = match version {
         Version::V1 => "{\"data\":[",
         Version::V3 => "{\"result\":{\"resourceSpans\":[",
     };
     let mut total = 0;
     for id in ids {
-        let trace = question.trace(snapshot, *id)?;
+        let trace = ctx.trace(snapshot, *id)?;
         cut_short = cut_short.into_iter().chain(trace.cut_short).min();
         // Clients take the first span of each trace without asking whether there is one.
         if trace.records.is_empty() {
@@ -184,22 +184,22 @@ fn write_traces(
     }
     let begin = if total == 0 { begin } else { "" };
     let end = match version {
-        Version::V1 => format!("{begin}{}", end_after_list(&envelope_end(total, cut_short).lacking(&question.lacks()))),
-        Version::V3 => format!("{begin}]}}{}}}", v3::last_members(cut_short, &question.lacks())),
+        Version::V1 => format!("{begin}{}", end_after_list(&envelope_end(total, cut_short).lacking(&ctx.lacks()))),
+        Version::V3 => format!("{begin}]}}{}}}", v3::last_members(cut_short, &ctx.lacks())),
     };
-    Ok(Some(text.into_answer(JSON, end)))
+    Ok(Some(text.finish(JSON, end)))
 }
 
 /// Names are listed as long as their spans are kept. Parts answer from their summaries.
 static ALL_SPANS: ServicesRequest = ServicesRequest { filter: Filter::All, range: TimeRange::ALL };
 
 /// `GET /api/services`
-async fn services(State(state): State<QueryState>, access: Access) -> Result<Answer, ApiError> {
-    let work = |question: &Question<'_>, ()| {
-        let (names, cut_short) = insights::service_labels(&question.snapshot(), &ALL_SPANS, question.guard)?;
-        question.json(&envelope(&question.lacks(), names, cut_short))
+async fn services(State(state): State<QueryState>, access: Access) -> Result<BufferedResponse, ApiError> {
+    let work = |ctx: &QueryContext<'_>, ()| {
+        let (names, cut_short) = insights::service_labels(&ctx.snapshot(), &ALL_SPANS, ctx.guard)?;
+        ctx.json(&envelope(&ctx.lacks(), names, cut_short))
     };
-    state.ask(&access, "jaeger services", (), work).await
+    state.run_query(&access, "jaeger services", (), work).await
 }
 
 /// `GET /api/services/{service}/operations`
@@ -207,15 +207,15 @@ async fn operation_names(
     State(state): State<QueryState>,
     access: Access,
     Path(service): Path<String>,
-) -> Result<Answer, ApiError> {
-    let work = |question: &Question<'_>, service: String| {
-        let answer = insights::operations(&question.snapshot(), &service, &ALL_SPANS, question.guard)?;
-        let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
+) -> Result<BufferedResponse, ApiError> {
+    let work = |ctx: &QueryContext<'_>, service: String| {
+        let response = insights::operations(&ctx.snapshot(), &service, &ALL_SPANS, ctx.guard)?;
+        let operations = response.groups.iter().filter_map(|group| group.operation.as_ref());
         let mut names: Vec<&str> = operations.map(|operation| &*operation.name).collect();
         names.dedup();
-        question.json(&envelope(&question.lacks(), names, answer.cut_short))
+        ctx.json(&envelope(&ctx.lacks(), names, response.cut_short))
     };
-    state.ask(&access, "jaeger operation names", service, work).await
+    state.run_query(&access, "jaeger operation names", service, work).await
 }
 
 #[derive(Debug, Clone, JsonSchema)]
@@ -234,26 +234,24 @@ impl<'de> Deserialize<'de> for OperationsParams {
     }
 }
 
-fn operations(question: &Question<'_>, params: OperationsParams) -> Result<Answer, ApiError> {
-    with_operations(question, params, |operations, cut_short| {
-        question.json(&envelope(&question.lacks(), operations, cut_short))
-    })
+fn operations(ctx: &QueryContext<'_>, params: OperationsParams) -> Result<BufferedResponse, ApiError> {
+    with_operations(ctx, params, |operations, cut_short| ctx.json(&envelope(&ctx.lacks(), operations, cut_short)))
 }
 
 fn with_operations(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     params: OperationsParams,
-    write: impl FnOnce(Vec<JaegerOperation<'_>>, Option<CutShort>) -> Result<Answer, ApiError>,
-) -> Result<Answer, ApiError> {
+    write: impl FnOnce(Vec<JaegerOperation<'_>>, Option<CutShort>) -> Result<BufferedResponse, ApiError>,
+) -> Result<BufferedResponse, ApiError> {
     let OperationsParams { service, span_kind } = params;
     let service = service.ok_or_else(|| ApiError::parameter("service", "service is the name of a service"))?;
-    let answer = insights::operations(&question.snapshot(), &service, &ALL_SPANS, question.guard)?;
-    let operations = answer.groups.iter().filter_map(|group| group.operation.as_ref());
+    let response = insights::operations(&ctx.snapshot(), &service, &ALL_SPANS, ctx.guard)?;
+    let operations = response.groups.iter().filter_map(|group| group.operation.as_ref());
     let wanted = operations.filter(|operation| {
         span_kind.as_deref().is_none_or(|kind| kind.is_empty() || kind.eq_ignore_ascii_case(operation.kind.name()))
     });
     let shown = wanted.map(|operation| JaegerOperation { name: &operation.name, span_kind: operation.kind.name() });
-    write(shown.collect(), answer.cut_short)
+    write(shown.collect(), response.cut_short)
 }
 
 /// The parameters of `GET /api/traces`. Unknown ones are ignored, as in Jaeger.
@@ -298,36 +296,36 @@ impl<'de> Deserialize<'de> for TracesParams {
     }
 }
 
-fn found(question: &Question<'_>, params: TracesParams) -> Result<Answer, ApiError> {
+fn found(ctx: &QueryContext<'_>, params: TracesParams) -> Result<BufferedResponse, ApiError> {
     if !params.trace_ids.is_empty() {
-        return by_ids(question, &params.trace_ids, Version::V1);
+        return by_ids(ctx, &params.trace_ids, Version::V1);
     }
     let times = (micros("start", params.start.as_deref())?, micros("end", params.end.as_deref())?);
-    match search(question, &params, times, Version::V1)? {
+    match search(ctx, &params, times, Version::V1)? {
         Some(written) => Ok(written),
-        None => question.json(&envelope(&question.lacks(), Vec::<&str>::new(), None)),
+        None => ctx.json(&envelope(&ctx.lacks(), Vec::<&str>::new(), None)),
     }
 }
 
 /// `None` when nothing matches.
 fn search(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     params: &TracesParams,
     (start, end): (Option<Timestamp>, Option<Timestamp>),
     version: Version,
-) -> Result<Option<Answer>, ApiError> {
-    let start = start.unwrap_or_else(|| question.state.clock.now().saturating_sub(LOOK_BACK));
+) -> Result<Option<BufferedResponse>, ApiError> {
+    let start = start.unwrap_or_else(|| ctx.state.clock.now().saturating_sub(LOOK_BACK));
     let request = TracesRequest {
         filter: filter_of(params)?,
         range: TimeRange { start, end: end.unwrap_or(Timestamp::MAX) },
         order: TracesOrder::Newest,
         limit: number("limit", params.limit.as_deref(), 1..=usize::MAX, TRACES_DEFAULT)?.min(TRACES_MAX),
     };
-    question.is_about(request.range);
-    let snapshot = question.snapshot();
-    let found = executor::traces(&snapshot, &request, question.guard)?;
+    ctx.is_about(request.range);
+    let snapshot = ctx.snapshot();
+    let found = executor::traces(&snapshot, &request, ctx.guard)?;
     let ids: Vec<TraceId> = found.traces.iter().map(|trace| trace.trace_id).collect();
-    write_traces(question, &snapshot, &ids, found.cut_short, version)
+    write_traces(ctx, &snapshot, &ids, found.cut_short, version)
 }
 
 /// `GET /api/traces/{trace_id}`
@@ -335,21 +333,21 @@ async fn trace(
     State(state): State<QueryState>,
     access: Access,
     Path(trace_id): Path<String>,
-) -> Result<Answer, ApiError> {
-    state.ask(&access, "jaeger trace", trace_id, |question, id| by_ids(question, &[id], Version::V1)).await
+) -> Result<BufferedResponse, ApiError> {
+    state.run_query(&access, "jaeger trace", trace_id, |ctx, id| by_ids(ctx, &[id], Version::V1)).await
 }
 
 /// Writes each of these traces that exists, once. Fails when none does.
-fn by_ids(question: &Question<'_>, texts: &[String], version: Version) -> Result<Answer, ApiError> {
+fn by_ids(ctx: &QueryContext<'_>, texts: &[String], version: Version) -> Result<BufferedResponse, ApiError> {
     if texts.len() > TRACES_MAX {
         return Err(ApiError::parameter("traceID", format!("a request names at most {TRACES_MAX} traces")));
     }
     let mut ids = texts.iter().map(|text| parse_trace_id(text)).collect::<Result<Vec<_>, _>>()?;
     let mut seen = HashSet::new();
     ids.retain(|id| seen.insert(*id));
-    write_traces(question, &question.snapshot(), &ids, None, version)?.ok_or_else(|| {
+    write_traces(ctx, &ctx.snapshot(), &ids, None, version)?.ok_or_else(|| {
         let ids: Vec<String> = ids.iter().map(TraceId::to_string).collect();
-        ApiError::new(ErrorClass::NotFound, question.lacks().after(format!("there is no trace {}", ids.join(" or "))))
+        ApiError::new(ErrorClass::NotFound, ctx.lacks().after(format!("there is no trace {}", ids.join(" or "))))
     })
 }
 
@@ -370,24 +368,24 @@ impl<'de> Deserialize<'de> for DependenciesParams {
     }
 }
 
-fn calls(question: &Question<'_>, params: DependenciesParams) -> Result<Answer, ApiError> {
+fn calls(ctx: &QueryContext<'_>, params: DependenciesParams) -> Result<BufferedResponse, ApiError> {
     let DependenciesParams { end, lookback } = params;
     let millis = |name: &'static str, text: Option<String>| {
         let parsed = text.map(|text| text.parse::<u64>().map(Duration::from_millis)).transpose();
         parsed.map_err(|_| ApiError::parameter(name, format!("{name} is a number of milliseconds")))
     };
-    let end = millis("endTs", end)?.map_or_else(|| question.state.clock.now(), |end| Timestamp(0).saturating_add(end));
+    let end = millis("endTs", end)?.map_or_else(|| ctx.state.clock.now(), |end| Timestamp(0).saturating_add(end));
     let start = end.saturating_sub(millis("lookback", lookback)?.unwrap_or(LOOK_BACK));
     let request = ServicesRequest { filter: Filter::All, range: TimeRange { start, end } };
-    question.is_about(request.range);
-    let graph = insights::service_graph(&question.snapshot(), &request, question.guard)?;
+    ctx.is_about(request.range);
+    let graph = insights::service_graph(&ctx.snapshot(), &request, ctx.guard)?;
     let shown = graph.dependencies.iter().map(|edge| JaegerDependency {
         call_count: edge.calls,
         child: &edge.to,
         parent: &edge.from,
         source: "",
     });
-    question.json(&envelope(&question.lacks(), shown.collect(), graph.cut_short))
+    ctx.json(&envelope(&ctx.lacks(), shown.collect(), graph.cut_short))
 }
 
 fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, ApiError> {

@@ -18,22 +18,22 @@ pub(crate) const LOOKBACK_MS: i64 = 300_000;
 pub(crate) const LOKI_STEPS_USUAL: u64 = 250;
 /// How far back Loki's labels and series go when the caller names no time.
 pub(crate) const LOKI_LISTING_SINCE: Duration = Duration::from_secs(6 * 3_600);
-/// Most series in the answer to a LogQL query; more are refused. Without a `sum`, each line may be a series of its own.
+/// Most series in the response to a LogQL query; more are refused. Without a `sum`, each line may be a series of its own.
 pub(crate) const LOKI_SERIES_MAX: usize = 2_000;
-/// Most labels, values, streams or fields in a list; the answer warns of more.
+/// Most labels, values, streams or fields in a list; the response warns of more.
 pub(crate) const LOKI_LIST_MAX: usize = 10_000;
-/// Patterns in an answer of Loki's API: the most frequent.
+/// Patterns in a response of Loki's API: the most frequent.
 pub(crate) const LOKI_PATTERNS_MAX: usize = 300;
 /// The newest lines that are examined for their fields and their mean length.
 pub(crate) const LOKI_SAMPLE_LINES: usize = 1_000;
 /// Volumes are exact up to this many lines, whose texts are read in a tenth of a second. Beyond it they are estimated.
 pub(crate) const LOKI_EXACT_BYTES_LINES: u64 = 200_000;
-/// How long a LogQL query may take beyond its deadline to make an answer of what was found in time.
+/// How long a LogQL query may take beyond its deadline to make a response of what was found in time.
 pub(crate) const LOKI_WRITING_GRACE: Duration = Duration::from_secs(4);
 
-/// Most exemplars of an answer, apart from one for each series. Of more, the largest of each stretch of time are shown.
+/// Most exemplars of a response, apart from one for each series. Of more, the largest of each stretch of time are shown.
 pub(crate) const EXEMPLARS_MAX: usize = 20_000;
-/// The answer to a delete names this many of its series.
+/// The response to a delete names this many of its series.
 pub(crate) const DELETE_EXAMPLES_MAX: usize = 10;
 /// `clean_tombstones` waits this long. The removal continues after it has answered.
 pub(crate) const REMOVAL_WAIT: Duration = Duration::from_secs(120);

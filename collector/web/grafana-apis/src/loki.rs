@@ -2,7 +2,7 @@
 //!
 //! Always true:
 //! - an error is plain text, as Loki's clients print it;
-//! - an incomplete answer says so in `warnings`, and that of a metric query is an error;
+//! - an incomplete response says so in `warnings`, and that of a metric query is an error;
 //! - a query runs under the same turns, deadline and memory as those of the native API.
 //!
 //! Start at [`declare`]. `logql` defines which labels a record has.
@@ -17,11 +17,11 @@ mod streams;
 mod tail;
 mod volume;
 
-use crate::prometheus::answer::{QueryResult, Success};
+use crate::prometheus::response::{QueryResult, Success};
 use crate::prometheus::{Params, PrometheusError};
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use axum::extract::{RawPathParams, State};
 use axum::http::{HeaderMap, HeaderValue, Method, header};
@@ -59,7 +59,7 @@ enum LokiRangeResult {
     Numbers(QueryResult),
 }
 
-type Work = fn(&Question<'_>, &Request) -> Result<Answer, ApiError>;
+type Work = fn(&QueryContext<'_>, &Request) -> Result<BufferedResponse, ApiError>;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let time = ("time", "Nanoseconds or seconds since 1970, or RFC 3339; now when absent.");
@@ -96,7 +96,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     tail::declare(routes);
 }
 
-/// Routes an endpoint for GET, and for POST with a form. `A` is its answer.
+/// Routes an endpoint for GET, and for POST with a form. `A` is its response.
 fn add<A: JsonSchema>(routes: &mut Routes, path: &'static str, summary: &'static str, all: &[Parameter], work: Work) {
     for method in [Method::GET, Method::POST] {
         let operation = operation(method, path, summary, all).json::<A>(200, "The answer, as Loki gives it.");
@@ -123,18 +123,18 @@ fn add_handler(routes: &mut Routes, operation: Operation, route: &'static str, w
                         params: Result<Params, PrometheusError>| async move {
         let name = path.iter().next().map_or("", |(_, name)| name);
         let request = Request::new(params.map_err(ApiError::from)?, name, &headers);
-        let work = move |question: &Question<'_>, (_, request): (&str, Request)| work(question, &request);
-        Ok::<Answer, LokiError>(state.ask(&access, "loki", (route, request), work).await?)
+        let work = move |ctx: &QueryContext<'_>, (_, request): (&str, Request)| work(ctx, &request);
+        Ok::<BufferedResponse, LokiError>(state.run_query(&access, "loki", (route, request), work).await?)
     };
     routes.add(operation, handler);
 }
 
 /// `query`
-fn instant(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let memory = question.guard.for_series();
-    let time = request.time("time")?.unwrap_or_else(|| question.state.clock.now());
+fn instant(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let memory = ctx.guard.for_series();
+    let time = request.time("time")?.unwrap_or_else(|| ctx.state.clock.now());
     match selection::parse(request.query()?, &memory)? {
-        Query::Metric(metric) => metrics::instant(question, &metric, time, &memory),
+        Query::Metric(metric) => metrics::instant(ctx, &metric, time, &memory),
         Query::Logs(_) => {
             Err(params::invalid("a log query needs a range of time; send it to /loki/api/v1/query_range"))
         }
@@ -142,12 +142,12 @@ fn instant(question: &Question<'_>, request: &Request) -> Result<Answer, ApiErro
 }
 
 /// `query_range`
-fn range(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let memory = question.guard.for_series();
-    let range = request.range(question.state.clock.now())?;
+fn range(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let memory = ctx.guard.for_series();
+    let range = request.range(ctx.state.clock.now())?;
     match selection::parse(request.query()?, &memory)? {
-        Query::Metric(metric) => metrics::over_time(question, &metric, range, request.step(range)?, &memory),
-        Query::Logs(logs) => streams::answer(question, request, &logs, range),
+        Query::Metric(metric) => metrics::over_time(ctx, &metric, range, request.step(range)?, &memory),
+        Query::Logs(logs) => streams::answer(ctx, request, &logs, range),
     }
 }
 

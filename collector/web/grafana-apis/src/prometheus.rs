@@ -4,11 +4,10 @@
 //! Always true:
 //! - answers and errors use Prometheus' envelope, wherever the request is refused;
 //! - times are in seconds, values are strings, and labels are sorted by name;
-//! - an incomplete answer is an error that names the limit it reached.
+//! - an incomplete response is an error that names the limit it reached.
 //!
 //! Start at [`declare`].
 
-pub(crate) mod answer;
 mod delete;
 mod error;
 mod exemplars;
@@ -18,17 +17,18 @@ mod numbers;
 mod otel_names;
 mod params;
 mod queries;
+pub(crate) mod response;
 mod rules;
 
 use crate::state::GrafanaState;
-use answer::Success;
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use axum::handler::Handler;
 use error::PrometheusErrorBody;
 use http::Method;
+use response::Success;
 use schemars::JsonSchema;
 use service::json::Labels;
 use service::openapi::Operation;
@@ -41,15 +41,15 @@ pub use otel_names::{NamedSeries, with_series};
 pub(crate) use params::Params;
 
 /// Answers a query of this API, with errors in Prometheus' envelope too.
-async fn ask(
+async fn run_query(
     state: &QueryState,
     access: &Access,
     route: &'static str,
     params: Params,
-    work: impl Fn(&Question<'_>, &Params) -> Result<Answer, PrometheusError> + Send + 'static,
-) -> Result<Answer, PrometheusError> {
-    let work = move |question: &Question<'_>, params| work(question, &params).or_else(PrometheusError::into_answer);
-    Ok(state.ask(access, route, params, work).await?)
+    work: impl Fn(&QueryContext<'_>, &Params) -> Result<BufferedResponse, PrometheusError> + Send + 'static,
+) -> Result<BufferedResponse, PrometheusError> {
+    let work = move |ctx: &QueryContext<'_>, params| work(ctx, &params).or_else(PrometheusError::finish);
+    Ok(state.run_query(access, route, params, work).await?)
 }
 
 /// A parameter: its name and its description.
@@ -77,11 +77,11 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
     let endpoint = |methods, path, summary, parameters| Endpoint { methods, path, summary, parameters };
     let time = &[QUERY, ("time", "Seconds since 1970, or RFC 3339; now when absent."), LOOKBACK];
     endpoint(GET_OR_POST, "query", "Prometheus: an instant query", time)
-        .add::<answer::QueryResult, _>(routes, queries::instant);
+        .add::<response::QueryResult, _>(routes, queries::instant);
     let steps =
         &[QUERY, START, END, ("step", "Seconds, or a duration such as `5m`; about 240 steps when absent."), LOOKBACK];
     endpoint(GET_OR_POST, "query_range", "Prometheus: a range query", steps)
-        .add::<answer::QueryResult, _>(routes, queries::range);
+        .add::<response::QueryResult, _>(routes, queries::range);
     endpoint(GET_OR_POST, "query_exemplars", "Prometheus: the exemplars of a query's series", &[QUERY, START, END])
         .add::<Vec<exemplars::SeriesExemplars<'_>>, _>(routes, exemplars::exemplars);
     let selection = &[MATCH, START, END, LIMIT];
@@ -109,7 +109,7 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
 }
 
 impl Endpoint {
-    /// Routes it under both prefixes. `D` is the `data` of its answer.
+    /// Routes it under both prefixes. `D` is the `data` of its response.
     fn add<D: JsonSchema, T: 'static>(
         &self,
         routes: &mut Routes<GrafanaState>,

@@ -1,6 +1,6 @@
 //! The state of these APIs. Only Prometheus' routes for rules and deletes need more than the [`QueryState`].
 
-use alerts::RuleBook;
+use alerts::RuleRegistry;
 use api_core::state::QueryState;
 use axum::extract::FromRef;
 use basics::TenantName;
@@ -13,7 +13,7 @@ pub struct GrafanaState {
     /// The stores and the query pool.
     pub query: QueryState,
     /// The rules and alerts that Prometheus' API lists.
-    pub rules: Arc<RuleBook>,
+    pub rules: Arc<RuleRegistry>,
     /// Tells when acknowledged samples have reached the store. A delete waits for that.
     pub backup: Arc<DataBackup>,
     /// Called after series of a tenant were deleted, so that caches can drop their names.

@@ -8,7 +8,7 @@ mod tags;
 mod trace;
 
 use api_core::access::Access;
-use api_core::query::Question;
+use api_core::query::QueryContext;
 use api_core::state::Routes;
 use axum::Json;
 use basics::{ErrorClass, Timestamp};
@@ -62,13 +62,13 @@ pub(crate) fn declare(routes: &mut Routes) {
     tags::declare(routes);
 }
 
-/// Fails for an answer that ended early and is empty: Grafana would say that nothing matches. Each collector whose data
+/// Fails for a response that ended early and is empty: Grafana would say that nothing matches. Each collector whose data
 /// is missing counts as an unfinished job.
-fn progress(question: &Question<'_>, found: usize, cut_short: Option<CutShort>) -> Result<Progress, ApiError> {
+fn progress(ctx: &QueryContext<'_>, found: usize, cut_short: Option<CutShort>) -> Result<Progress, ApiError> {
     match cut_short.filter(|_| found == 0) {
         None => Ok(Progress {
             completed_jobs: cut_short.is_none().into(),
-            total_jobs: question.lacks().0.iter().fold(1, |jobs, _| jobs + 1),
+            total_jobs: ctx.lacks().0.iter().fold(1, |jobs, _| jobs + 1),
         }),
         Some(reason) => {
             let message = format!("the search ended early ({}); try again, or use a shorter time range", reason.name());
@@ -82,7 +82,7 @@ fn set(text: Option<&String>) -> Option<&str> {
     text.map(|text| text.trim()).filter(|text| !matches!(*text, "" | "0"))
 }
 
-fn range_of(question: &Question<'_>, start: Option<&String>, end: Option<&String>) -> Result<TimeRange, ApiError> {
+fn range_of(ctx: &QueryContext<'_>, start: Option<&String>, end: Option<&String>) -> Result<TimeRange, ApiError> {
     let time = |name: &'static str, text: Option<&String>| {
         let seconds = set(text).map(str::parse::<u32>).transpose();
         let seconds =
@@ -90,9 +90,9 @@ fn range_of(question: &Question<'_>, start: Option<&String>, end: Option<&String
         Ok::<_, ApiError>(seconds.map(|seconds| Timestamp::from_seconds(seconds.into())))
     };
     let (start, end) = (time("start", start)?, time("end", end)?);
-    let start = start.unwrap_or_else(|| end.unwrap_or_else(|| question.state.clock.now()).saturating_sub(LOOK_BACK));
+    let start = start.unwrap_or_else(|| end.unwrap_or_else(|| ctx.state.clock.now()).saturating_sub(LOOK_BACK));
     let range = TimeRange { start, end: end.unwrap_or(Timestamp::MAX) };
-    question.is_about(range);
+    ctx.is_about(range);
     Ok(range)
 }
 
@@ -101,11 +101,11 @@ fn count_of(name: &'static str, text: Option<&String>, default: usize, most: usi
     Ok(api_core::params::number(name, set(text), 1..=usize::MAX, default)?.min(most))
 }
 
-/// Compiles a query. Its regular expressions are charged `copies` times, until the question ends.
-fn compile(question: &Question<'_>, text: &str, copies: usize) -> Result<TraceQuery, ApiError> {
-    let query = traceql::parse(text).map_err(|mistake| match mistake.class() {
-        ErrorClass::Invalid => api_core::params::syntax_error(&mistake),
-        _ => ApiError::parameter("q", mistake.message),
+/// Compiles a query. Its regular expressions are charged `copies` times, until the query ends.
+fn compile(ctx: &QueryContext<'_>, text: &str, copies: usize) -> Result<TraceQuery, ApiError> {
+    let query = traceql::parse(text).map_err(|error| match error.class() {
+        ErrorClass::Invalid => api_core::params::syntax_error(&error),
+        _ => ApiError::parameter("q", error.message),
     })?;
-    question.hold_regex_bytes(query.regex_bytes.saturating_mul(copies)).map(|()| query)
+    ctx.hold_regex_bytes(query.regex_bytes.saturating_mul(copies)).map(|()| query)
 }

@@ -1,10 +1,10 @@
-//! The findings of an incident file. They compare its range with an earlier time that the file lacks, so the answer is stored.
+//! The findings of an incident file. They compare its range with an earlier time that the file lacks, so the response is stored.
 
 use crate::limits::INCIDENT_JSON_BYTES_MAX;
 use crate::masking::Masker;
 use crate::output::too_large;
 use crate::read::IncidentFile;
-use api_core::response::Answer;
+use api_core::response::BufferedResponse;
 use api_types::completeness::MISSING;
 use api_types::findings::{Findings, NewPattern};
 use codecs::mask::MARKER;
@@ -22,7 +22,7 @@ const RECORD_KEYS: [&str; 7] = ["id", "sequence", "time", "time_unix_nano", "obs
 /// Narrows a query to warnings and errors.
 const WARNINGS: &str = " level>=warn";
 
-pub(crate) fn parse(response: Answer) -> Result<Findings, ApiError> {
+pub(crate) fn parse(response: BufferedResponse) -> Result<Findings, ApiError> {
     let text = response.chunks.concat();
     // Masking may lengthen it.
     let found = Some(text).filter(|text| text.len() <= INCIDENT_JSON_BYTES_MAX / 2);

@@ -5,13 +5,13 @@ use crate::limits::{INCIDENT_ALERTS_MAX, INCIDENT_JSON_BYTES_MAX, INCIDENT_MEMOR
 use crate::masking::Masker;
 use crate::summary::FiredAlert;
 use crate::{archive, read};
-use api_core::response::AnswerText;
+use api_core::response::ResponseWriter;
 use basics::ErrorClass;
 use service::ApiError;
 
 /// The file that is being written.
 pub(crate) struct Output<'g> {
-    pub(crate) archive: ArchiveWriter<AnswerText<'g>>,
+    pub(crate) archive: ArchiveWriter<ResponseWriter<'g>>,
     pub(crate) masker: Masker,
     /// What a reader will charge for the members so far.
     pub(crate) memory_bytes: u64,
@@ -24,14 +24,14 @@ impl Output<'_> {
     /// Masks a request and adds it. The first pass only collects values from it.
     pub(crate) fn add_request(&mut self, member: Member, request: &[u8]) -> Result<(), ApiError> {
         let bug = |error: String| ApiError::new(ErrorClass::Internal, format!("the incident cannot be saved: {error}"));
-        let rejected = read::survey(member, request).map_err(|error| bug(error.to_string()))?.rejected();
+        let rejected = read::validate(member, request).map_err(|error| bug(error.to_string()))?.rejected();
         if self.masker.is_collecting() {
             return self.masker.collect(member.form(), request, &rejected).map_err(|error| bug(error.to_string()));
         }
         let masked = self.masker.request(member.form(), request, &rejected).map_err(|error| bug(error.to_string()))?;
-        let surveyed = read::survey(member, &masked).map_err(|error| bug(error.to_string()))?;
-        self.left_out += rejected.len() + surveyed.rejected().len();
-        self.memory_bytes += surveyed.memory_bytes();
+        let validated = read::validate(member, &masked).map_err(|error| bug(error.to_string()))?;
+        self.left_out += rejected.len() + validated.rejected().len();
+        self.memory_bytes += validated.memory_bytes();
         self.add(member, &masked)
     }
 

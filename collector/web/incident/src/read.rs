@@ -1,4 +1,4 @@
-//! Reads an incident file. The file is untrusted: its requests pass the same survey as those from the network.
+//! Reads an incident file. The file is untrusted: its requests pass the same validation as those from the network.
 
 use crate::archive;
 use crate::archive::{ArchiveReader, IncidentError, Member};
@@ -6,9 +6,9 @@ use crate::limits::{INCIDENT_JSON_BYTES_MAX, INCIDENT_MEMORY_BYTES_MAX};
 use crate::summary::{IncidentSummary, is_view};
 use api_types::findings::Findings;
 use basics::Timestamp;
-use codecs::WireError;
+use codecs::CodecError;
 use codecs::mask::RequestForm;
-use codecs::otlp::records::{self, RecordLimits, Survey};
+use codecs::otlp::records::{self, RecordLimits, Validation};
 use codecs::remote_write::{self, WrittenMetadata, WrittenSample};
 use model::{DecodedRecords, Exemplar, LabelSet, ResetHint, Signal, Telemetry};
 use pipeline::limits::{ATTRIBUTES_MAX, DEPTH_MAX, RECORD_BYTES_MAX, RECORDS_MAX};
@@ -26,7 +26,7 @@ pub struct IncidentFile {
     pub summary: IncidentSummary,
     /// The end of its range.
     pub end: Timestamp,
-    /// The answer of `/api/v1/findings` when it was saved.
+    /// The response of `/api/v1/findings` when it was saved.
     pub(crate) findings: Findings,
 }
 
@@ -55,12 +55,12 @@ pub fn read_incident(input: impl Read, take: &mut dyn FnMut(IncidentData<'_>)) -
             Member::Findings if findings.is_none() => findings = Some(json(&bytes)?),
             Member::Findings | Member::Version => return Err(IncidentError::damaged("a member comes twice")),
             Member::Logs | Member::Spans | Member::Metrics | Member::Deltas => {
-                let surveyed = survey(member, &bytes).map_err(IncidentError::damaged)?;
-                memory_bytes += surveyed.memory_bytes();
+                let validated = validate(member, &bytes).map_err(IncidentError::damaged)?;
+                memory_bytes += validated.memory_bytes();
                 if memory_bytes > INCIDENT_MEMORY_BYTES_MAX {
                     return Err(IncidentError::TooLarge);
                 }
-                decode(member, &bytes, &surveyed.rejected(), take).map_err(IncidentError::damaged)?;
+                decode(member, &bytes, &validated.rejected(), take).map_err(IncidentError::damaged)?;
             }
         }
     };
@@ -82,9 +82,9 @@ fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, IncidentError> {
 }
 
 /// The verdict on a request.
-pub(crate) struct Surveyed(Survey);
+pub(crate) struct Validated(Validation);
 
-impl Surveyed {
+impl Validated {
     pub(crate) fn rejected(&self) -> Vec<u32> {
         self.0.rejected.iter().map(|rejection| rejection.ordinal).collect()
     }
@@ -109,10 +109,10 @@ pub(crate) fn limits(member: Member) -> RecordLimits {
     }
 }
 
-pub(crate) fn survey(member: Member, request: &[u8]) -> Result<Surveyed, WireError> {
+pub(crate) fn validate(member: Member, request: &[u8]) -> Result<Validated, CodecError> {
     match member.form() {
-        RequestForm::Otlp(_) => records::survey(request, &limits(member), Timestamp(0)).map(Surveyed),
-        RequestForm::RemoteWrite => remote_write::survey(request, &limits(member)).map(Surveyed),
+        RequestForm::Otlp(_) => records::validate(request, &limits(member), Timestamp(0)).map(Validated),
+        RequestForm::RemoteWrite => remote_write::validate(request, &limits(member)).map(Validated),
     }
 }
 
@@ -121,7 +121,7 @@ fn decode(
     request: &[u8],
     rejected: &[u32],
     take: &mut dyn FnMut(IncidentData<'_>),
-) -> Result<(), WireError> {
+) -> Result<(), CodecError> {
     if let RequestForm::Otlp(_) = member.form() {
         let signal = if member == Member::Logs { Signal::Logs } else { Signal::Spans };
         take(IncidentData::Records(signal, Box::new(records::decode(signal, request, rejected)?)));

@@ -6,7 +6,7 @@ use crate::masking::Masker;
 use crate::output::{Output, too_large};
 use crate::read;
 use api_core::otlp_json;
-use api_core::query::Question;
+use api_core::query::QueryContext;
 use basics::{ErrorClass, Timestamp};
 use executor::{ExportEnd, ExportRequest, ExportRow};
 use model::{Filter, Record, Signal, Stream, TimeRange};
@@ -17,13 +17,13 @@ use std::sync::Arc;
 
 /// Returns the number of records.
 pub(crate) fn write(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     signal: Signal,
     range: TimeRange,
     out: &mut Output<'_>,
 ) -> Result<u64, ApiError> {
     let (mut request, mut count) = (Request::default(), 0);
-    each_of_incident(question, signal, range, &mut |record| {
+    each_of_incident(ctx, signal, range, &mut |record| {
         // Records of one time stay in one request if they can, which keeps their order.
         let is_same_time = request.last_time == Some(record.position.time);
         if request.bytes >= INCIDENT_REQUEST_BYTES * (1 + usize::from(is_same_time)) {
@@ -39,11 +39,11 @@ pub(crate) fn write(
 type Take<'a> = &'a mut dyn FnMut(Record) -> Result<(), ApiError>;
 
 /// Passes on the records of the range, and then the spans just outside it that belong to its traces.
-fn each_of_incident(question: &Question<'_>, signal: Signal, range: TimeRange, take: Take<'_>) -> Result<(), ApiError> {
+fn each_of_incident(ctx: &QueryContext<'_>, signal: Signal, range: TimeRange, take: Take<'_>) -> Result<(), ApiError> {
     let TimeRange { start, end } = range;
     let middle = TimeRange { start: start.saturating_add(INCIDENT_EDGE), end: end.saturating_sub(INCIDENT_EDGE) };
     let mut at_edges = HashSet::new();
-    each(question, signal, range, &mut |record| {
+    each(ctx, signal, range, &mut |record| {
         if signal == Signal::Spans
             && !middle.contains(record.position.time)
             && at_edges.len() < INCIDENT_EDGE_TRACES_MAX
@@ -55,25 +55,25 @@ fn each_of_incident(question: &Question<'_>, signal: Signal, range: TimeRange, t
     let after = TimeRange { start: end, end: end.saturating_add(INCIDENT_EDGE) };
     let before = TimeRange { start: start.saturating_sub(INCIDENT_EDGE), end: start };
     for edge in [after, before].into_iter().filter(|_| !at_edges.is_empty()) {
-        each(question, signal, edge, &mut |record| {
+        each(ctx, signal, edge, &mut |record| {
             if record.trace_id.is_some_and(|id| at_edges.contains(&id)) { take(record) } else { Ok(()) }
         })?;
     }
     Ok(())
 }
 
-fn each(question: &Question<'_>, signal: Signal, range: TimeRange, take: Take<'_>) -> Result<(), ApiError> {
-    let snapshot = question.state.about(signal).store.snapshot_of(question.tenant);
+fn each(ctx: &QueryContext<'_>, signal: Signal, range: TimeRange, take: Take<'_>) -> Result<(), ApiError> {
+    let snapshot = ctx.state.about(signal).store.snapshot_of(ctx.tenant);
     let request = ExportRequest { filter: Filter::All, range, before: None, columns: None };
     let mut outcome = Ok(());
-    let answer = executor::export(&snapshot, &request, question.guard, &mut |row| {
+    let response = executor::export(&snapshot, &request, ctx.guard, &mut |row| {
         if let ExportRow::Record(record) = row {
             outcome = take(record);
         }
         if outcome.is_ok() { ControlFlow::Continue(()) } else { ControlFlow::Break(ExportEnd::Refused) }
     })?;
     outcome?;
-    answer.cut_short.map_or(Ok(()), |reason| Err(too_large(reason.name())))
+    response.cut_short.map_or(Ok(()), |reason| Err(too_large(reason.name())))
 }
 
 /// The records of one request in OTLP's JSON, newest first.

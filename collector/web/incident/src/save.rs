@@ -7,8 +7,8 @@ use crate::output::{Output, too_large};
 use crate::summary::{IncidentSummary, is_view};
 use crate::{findings, records, series};
 use api_core::params::{flag, parse_range};
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use basics::Timestamp;
 use model::{Present, Signal, TimeRange};
 use schemars::JsonSchema;
@@ -49,12 +49,12 @@ pub struct SaveParams {
 /// # Errors
 /// When a parameter is invalid, or the range does not fit the time and the memory of one query.
 pub fn save(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     params: SaveParams,
-    findings_of: &dyn Fn(TimeRange) -> Result<Answer, ApiError>,
-) -> Result<Answer, ApiError> {
-    let range = range_of(&params, question.state.present(params.tz.as_deref())?)?;
-    question.is_about(range);
+    findings_of: &dyn Fn(TimeRange) -> Result<BufferedResponse, ApiError>,
+) -> Result<BufferedResponse, ApiError> {
+    let range = range_of(&params, ctx.state.present(params.tz.as_deref())?)?;
+    ctx.is_about(range);
     let (start, end) = (range.start.to_string(), range.end.to_string());
     let view = params.view.unwrap_or_else(|| format!("{VIEW_DEFAULT}?start={start}&end={end}"));
     if !is_view(&view) {
@@ -64,24 +64,24 @@ pub fn save(
     if params.about.len() > INCIDENT_ABOUT_BYTES_MAX {
         return Err(ApiError::parameter("about", format!("about has at most {INCIDENT_ABOUT_BYTES_MAX} bytes")));
     }
-    let _memory = question.guard.reserve(INCIDENT_WORK_BYTES).map_err(|_| too_large("memory"))?;
+    let _memory = ctx.guard.reserve(INCIDENT_WORK_BYTES).map_err(|_| too_large("memory"))?;
     let masker = Masker::new(&params.mask, flag("keep_secrets", params.keep_secrets.as_deref())?)?;
     let found = findings::parse(findings_of(range)?)?;
-    let archive = ArchiveWriter::new(question.text()).map_err(|_| too_large("memory"))?;
+    let archive = ArchiveWriter::new(ctx.text()).map_err(|_| too_large("memory"))?;
     let mut out = Output { archive, masker, memory_bytes: 0, left_out: 0, alerts: Vec::new() };
     if out.masker.is_collecting() {
-        records::write(question, Signal::Logs, range, &mut out)?;
-        records::write(question, Signal::Spans, range, &mut out)?;
-        series::write(question, range, &mut out)?;
+        records::write(ctx, Signal::Logs, range, &mut out)?;
+        records::write(ctx, Signal::Spans, range, &mut out)?;
+        series::write(ctx, range, &mut out)?;
         findings::collect_values(&found, &mut out.masker);
         out.masker.collect_text(&params.about);
         out.masker.follow_values()?;
         out.alerts.clear();
     }
     let found = findings::mask(found, &out.masker);
-    let logs = records::write(question, Signal::Logs, range, &mut out)?;
-    let spans = records::write(question, Signal::Spans, range, &mut out)?;
-    let (series, samples) = series::write(question, range, &mut out)?;
+    let logs = records::write(ctx, Signal::Logs, range, &mut out)?;
+    let spans = records::write(ctx, Signal::Spans, range, &mut out)?;
+    let (series, samples) = series::write(ctx, range, &mut out)?;
     out.alerts.sort_by(|one, other| one.since.cmp(&other.since));
     let summary = IncidentSummary {
         about: out.masker.text(&params.about),
@@ -95,12 +95,12 @@ pub fn save(
         samples,
         alerts: out.alerts.clone(),
         masked: out.masker.counts(),
-        lacks: out.lacks().into_iter().chain(question.lacks().phrases()).collect(),
+        lacks: out.lacks().into_iter().chain(ctx.lacks().phrases()).collect(),
     };
     out.add(Member::Findings, found.to_string().as_bytes())?;
     out.add(Member::Summary, api_core::json::text_of(&summary).as_bytes())?;
     let text = out.archive.finish().map_err(|_| too_large("memory"))?;
-    Ok(text.into_answer(MEDIA_TYPE, String::new()))
+    Ok(text.finish(MEDIA_TYPE, String::new()))
 }
 
 fn range_of(params: &SaveParams, present: Present) -> Result<TimeRange, ApiError> {

@@ -4,7 +4,7 @@ use crate::archive::Member;
 use crate::limits::{INCIDENT_ALERTS_MAX, INCIDENT_METRICS_LEAD, INCIDENT_REQUEST_BYTES};
 use crate::output::{Output, too_large};
 use crate::summary::FiredAlert;
-use api_core::query::Question;
+use api_core::query::QueryContext;
 use basics::Timestamp;
 use codecs::MessageWriter;
 use codecs::remote_write::MetricType;
@@ -25,20 +25,20 @@ fn selection(range: TimeRange) -> SeriesSelection {
     SeriesSelection { matchers: Vec::new(), first_ms, last_ms: ms(range.end) }
 }
 
-fn refused(question: &Question<'_>, error: &SeriesError) -> ApiError {
+fn refused(ctx: &QueryContext<'_>, error: &SeriesError) -> ApiError {
     too_large(match error {
-        SeriesError::Stopped(_) if question.guard.look().is_err() => "deadline",
+        SeriesError::Stopped(_) if ctx.guard.check().is_err() => "deadline",
         SeriesError::Stopped(_) => "memory",
         SeriesError::Damaged(_) => "damaged",
     })
 }
 
 /// Returns the numbers of series and samples.
-pub(crate) fn write(question: &Question<'_>, range: TimeRange, out: &mut Output<'_>) -> Result<(u64, u64), ApiError> {
-    let Some(tenant) = question.tenant else { return Ok((0, 0)) };
-    let store = &question.state.metrics.history;
-    let (snapshot, selection, watch) = (store.snapshot(tenant), selection(range), question.guard.for_series());
-    let found = snapshot.find(&selection, &watch).map_err(|error| refused(question, &error))?;
+pub(crate) fn write(ctx: &QueryContext<'_>, range: TimeRange, out: &mut Output<'_>) -> Result<(u64, u64), ApiError> {
+    let Some(tenant) = ctx.tenant else { return Ok((0, 0)) };
+    let store = &ctx.state.metrics.history;
+    let (snapshot, selection, watch) = (store.snapshot(tenant), selection(range), ctx.guard.for_series());
+    let found = snapshot.find(&selection, &watch).map_err(|error| refused(ctx, &error))?;
     let (mut plain, mut deltas) = (Request::new(Member::Metrics), Request::new(Member::Deltas));
     let (mut counts, mut outcome) = ((0, 0), Ok(()));
     let read = snapshot.read(&selection, &found, &watch, &mut |place, samples| {
@@ -54,11 +54,11 @@ pub(crate) fn write(question: &Question<'_>, range: TimeRange, out: &mut Output<
         outcome.as_ref().map_err(|_| SeriesError::Stopped(String::new())).copied()
     });
     outcome?;
-    read.map_err(|error| refused(question, &error))?;
-    for (labels, exemplars) in snapshot.exemplars(&selection, &watch).map_err(|error| refused(question, &error))? {
+    read.map_err(|error| refused(ctx, &error))?;
+    for (labels, exemplars) in snapshot.exemplars(&selection, &watch).map_err(|error| refused(ctx, &error))? {
         plain.series(&labels, &exemplars, exemplar, out)?;
     }
-    for family in question.state.metrics.latest.families(tenant) {
+    for family in ctx.state.metrics.latest.families(tenant) {
         plain.add(3, out, |metadata| {
             metadata.varint(1, (0..8).find(|kind| MetricType::from_number(*kind).name() == family.kind).unwrap_or(0));
             for (number, text) in [(2, &family.name), (4, &family.help), (5, &family.unit)] {

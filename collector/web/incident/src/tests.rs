@@ -29,7 +29,7 @@ fn altered_bytes_do_not_panic() {
         let mut altered = archive.clone();
         altered[place] ^= 1 << (place % 8);
         let file = zstd::bulk::compress(&altered, 1).unwrap();
-        basics::carry_on(read_incident(&*file, &mut |_| {}), "only a panic is a failure");
+        basics::ignore_error(read_incident(&*file, &mut |_| {}), "only a panic is a failure");
     }
 }
 

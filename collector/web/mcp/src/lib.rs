@@ -5,7 +5,7 @@
 //! Always true:
 //! - nothing is kept between requests, so any replica or restart can answer the next one;
 //! - a tool sees what its caller's token sees, and changes nothing;
-//! - text from telemetry appears only in the fields that the answer marks as data.
+//! - text from telemetry appears only in the fields that the response marks as data.
 //!
 //! Start at `TOOLS` in tools.rs.
 

@@ -1,6 +1,6 @@
 //! The limits of the results of tools.
 
-/// The data in the answer of an MCP tool: about 4,000 tokens. Lists are cut to fit, and the answer says so.
+/// The data in the response of an MCP tool: about 4,000 tokens. Lists are cut to fit, and the response says so.
 pub(crate) const TOOL_DATA_BYTES_MAX: usize = 12_000;
 /// One text from telemetry in it; the middle of a longer one is cut out.
 pub(crate) const TOOL_TEXT_BYTES_MAX: usize = 600;

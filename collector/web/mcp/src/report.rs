@@ -1,4 +1,4 @@
-//! The answer of a tool: data, what was left out, calls that lead further, and a link for people.
+//! The response of a tool: data, what was left out, calls that lead further, and a link for people.
 //!
 //! Always true:
 //! - `left_out` and `why` are our own words and numbers; text from telemetry is in `data` or in `arguments`;
@@ -63,8 +63,8 @@ impl Report {
     }
 
     /// Adds these fields of a route's answer, shortened. Fields that are missing are skipped.
-    pub(crate) fn copy(&mut self, answer: &Value, names: &[&str]) {
-        names.iter().for_each(|name| self.add(name, &answer[*name]));
+    pub(crate) fn copy(&mut self, response: &Value, names: &[&str]) {
+        names.iter().for_each(|name| self.add(name, &response[*name]));
     }
 
     /// Adds a value, shortened, unless it is null.
@@ -169,12 +169,12 @@ pub(crate) fn mistake(tool: &str, body: &Value) -> String {
     serde_json::to_string(&shown).unwrap_or_default()
 }
 
-/// The entries of a list in an answer.
-pub(crate) fn entries<'a>(answer: &'a Value, name: &str) -> &'a [Value] {
-    answer[name].as_array().map_or(&[], Vec::as_slice)
+/// The entries of a list in a response.
+pub(crate) fn entries<'a>(response: &'a Value, name: &str) -> &'a [Value] {
+    response[name].as_array().map_or(&[], Vec::as_slice)
 }
 
-/// A text in an answer, or empty.
+/// A text in a response, or empty.
 pub(crate) fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
 }

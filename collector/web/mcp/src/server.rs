@@ -6,7 +6,7 @@ use crate::report;
 use crate::tools::{TOOLS, Tool};
 use api_core::access::Access;
 use api_core::limits::BODY_BYTES_MAX;
-use api_core::query::{QUESTION_ERRORS, Question};
+use api_core::query::{QUERY_ERRORS, QueryContext};
 use api_core::state::{QueryState, Routes};
 use axum::Router;
 use axum::body::{Body, Bytes};
@@ -18,7 +18,7 @@ use http::HeaderValue;
 use http::request::Parts;
 use http::{StatusCode, header};
 use http_body_util::Full;
-use model::QuestionWatch;
+use model::QueryWatch;
 use rmcp::model::{
     CallToolRequestParams, CallToolResponse, CallToolResult, ContentBlock, Implementation, ListToolsResult,
     PaginatedRequestParams, ServerCapabilities, ServerConfig, ToolAnnotations,
@@ -68,7 +68,7 @@ struct Server {
 #[derive(Clone)]
 struct Bodies(Vec<Bytes>);
 
-/// The query pool tells questions apart by this text. The call determines its bodies, so they are left out.
+/// The query pool tells queries apart by this text. The call determines its bodies, so they are left out.
 impl fmt::Debug for Bodies {
     fn fmt(&self, _: &mut fmt::Formatter<'_>) -> fmt::Result {
         Ok(())
@@ -94,12 +94,12 @@ fn table() -> Routes<McpState> {
         .body::<Value>()
         .json::<Value>(200, "The JSON-RPC response.")
         .empty(202, "A notification was accepted.")
-        .errors(QUESTION_ERRORS);
+        .errors(QUERY_ERRORS);
     routes.add(operation, serve);
     routes
 }
 
-/// The answer to any method but `POST`. Clients try `GET` for a stream of notifications, and expect exactly this.
+/// The response to any method but `POST`. Clients try `GET` for a stream of notifications, and expect exactly this.
 async fn only_post() -> Response {
     let text = "this is an MCP server without sessions or notifications; send JSON-RPC by POST\n";
     (StatusCode::METHOD_NOT_ALLOWED, [(header::ALLOW, "POST")], text).into_response()
@@ -164,7 +164,7 @@ impl ServerHandler for Server {
         match context.ct.run_until_cancelled(self.run(tool, request.arguments.unwrap_or_default())).await {
             Some(Ok(text)) => Ok(CallToolResult::success(vec![ContentBlock::text(text)]).into()),
             // A model can correct an error that comes as a result; a protocol error may never reach it.
-            Some(Err(Mistake(error))) => {
+            Some(Err(ToolError(error))) => {
                 Ok(CallToolResult::error(vec![ContentBlock::text(report::mistake(tool.name, &error))]).into())
             }
             None => Err(ErrorData::internal_error("the call was cancelled", None)),
@@ -173,35 +173,33 @@ impl ServerHandler for Server {
 }
 
 /// The error body of a route, or of the tool itself.
-struct Mistake(Value);
+struct ToolError(Value);
 
-impl From<ApiError> for Mistake {
-    fn from(error: ApiError) -> Mistake {
-        Mistake(serde_json::to_value(error.into_body()).unwrap_or_default())
+impl From<ApiError> for ToolError {
+    fn from(error: ApiError) -> ToolError {
+        ToolError(serde_json::to_value(error.into_body()).unwrap_or_default())
     }
 }
 
 impl Server {
-    async fn run(&self, tool: &'static Tool, arguments: Map<String, Value>) -> Result<String, Mistake> {
+    async fn run(&self, tool: &'static Tool, arguments: Map<String, Value>) -> Result<String, ToolError> {
         let access = Access::of(self.caller.clone());
         let present = self.state.query.present(None)?;
         let now = self.state.incident_end.unwrap_or(present.now);
-        let ctx = CallContext { present, now, tenant: &self.caller.tenant, origin: &self.origin };
-        let call = Call::read(tool.parameters().collect(), arguments, &ctx)?;
+        let call_context = CallContext { present, now, tenant: &self.caller.tenant, origin: &self.origin };
+        let call = Call::read(tool.parameters().collect(), arguments, &call_context)?;
         let mut bodies = Vec::new();
         for target in (tool.targets)(&call)? {
             bodies.push(self.get(&access, &target).await?);
         }
-        let work = move |question: &Question<'_>, (_, call, bodies)| {
-            question.json(&shortened(question, tool, &call, &bodies)?)
-        };
-        let answer = self.state.query.ask(&access, "tool", (tool.name, call, Bodies(bodies)), work).await?;
+        let work = move |ctx: &QueryContext<'_>, (_, call, bodies)| ctx.json(&shortened(ctx, tool, &call, &bodies)?);
+        let response = self.state.query.run_query(&access, "tool", (tool.name, call, Bodies(bodies)), work).await?;
         let text =
-            self.state.query.read_body(&access, answer.into_response().into_body(), TOOL_INPUT_BYTES_MAX).await?;
+            self.state.query.read_body(&access, response.into_response().into_body(), TOOL_INPUT_BYTES_MAX).await?;
         Ok(String::from_utf8_lossy(&text).into_owned())
     }
 
-    async fn get(&self, access: &Access, target: &str) -> Result<Bytes, Mistake> {
+    async fn get(&self, access: &Access, target: &str) -> Result<Bytes, ToolError> {
         let request = Request::get(target).extension(self.caller.clone()).body(Body::empty());
         let request = request.map_err(|_| ApiError::new(ErrorClass::TooLarge, "the arguments are too long"))?;
         let response = self.state.api.clone().call(request).await.unwrap_or_else(|never| match never {});
@@ -211,12 +209,12 @@ impl Server {
                 let message = "the result is too large for a tool; lower the limit, or narrow the query or the time";
                 if error.class() == ErrorClass::TooLarge { ApiError::new(ErrorClass::TooLarge, message) } else { error }
             })?;
-        if is_success { Ok(body) } else { Err(Mistake(serde_json::from_slice(&body).unwrap_or_default())) }
+        if is_success { Ok(body) } else { Err(ToolError(serde_json::from_slice(&body).unwrap_or_default())) }
     }
 }
 
-fn shortened(question: &Question<'_>, tool: &Tool, call: &Call, bodies: &Bodies) -> Result<report::Shown, ApiError> {
-    let memory = question.guard.for_series();
+fn shortened(ctx: &QueryContext<'_>, tool: &Tool, call: &Call, bodies: &Bodies) -> Result<report::Shown, ApiError> {
+    let memory = ctx.guard.for_series();
     let bytes = bodies.0.iter().map(Bytes::len).sum::<usize>() * TOOL_PARSED_TIMES;
     memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(|_| {
         ApiError::new(ErrorClass::Overloaded, "the memory of searches is too small for this result; ask for less")

@@ -24,7 +24,7 @@ const NOISE: [&str; 9] = [
 /// Fields that hold one of our times.
 const TIMES: [&str; 6] = ["time", "since", "until", "last_time", "start", "end"];
 
-/// Shortens the values of one answer, and remembers whether it cut any.
+/// Shortens the values of one response, and remembers whether it cut any.
 #[derive(Default)]
 pub(crate) struct Shortener {
     /// Keeps far more of each value.
@@ -147,7 +147,7 @@ impl Shortener {
     }
 }
 
-/// Whether a model would read a character that a person who checks the answer cannot see.
+/// Whether a model would read a character that a person who checks the response cannot see.
 fn is_hidden(sign: char) -> bool {
     let is_invisible = matches!(sign, '\u{200b}' | '\u{2060}'..='\u{2064}' | '\u{e0000}'..='\u{e01ef}');
     is_invisible || (is_dangerous(sign) && !matches!(sign, '\n' | '\t' | '\r'))

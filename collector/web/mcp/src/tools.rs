@@ -1,4 +1,4 @@
-//! The list of tools: what a model reads about each, the routes that it asks, and how their answers are shortened.
+//! The list of tools: what a model reads about each, the routes that it asks, and how their responses are shortened.
 
 use crate::arguments::Call;
 use crate::parameter::{Kind, Parameter, optional, required};

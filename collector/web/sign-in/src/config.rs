@@ -126,7 +126,7 @@ impl Default for OidcConfig {
 }
 
 impl SignInConfig {
-    /// Reports the mistakes that the schema cannot express. The provider is not asked.
+    /// Reports the errors that the schema cannot express. The provider is not asked.
     pub fn check(&self, check: &mut Check<'_>) {
         let Some(oidc) = &self.oidc else { return };
         let mut refuse = |key: &str, message: String, allowed: &str| {

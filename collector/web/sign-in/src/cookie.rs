@@ -79,7 +79,7 @@ pub(crate) enum Cookie<'a> {
     Failure,
 }
 
-/// The cookies of one request, and how to set them in its answer.
+/// The cookies of one request, and how to set them in its response.
 pub(crate) struct Jar<'a> {
     cookies: Option<&'a Cookies>,
     /// Browsers do not keep the cookies of a host's ports apart, so the port is part of each name.

@@ -1,4 +1,4 @@
-//! The ceilings and deadlines of signing in.
+//! The limits and deadlines of signing in.
 
 use basics::{KIB, MIB};
 use std::time::Duration;
@@ -29,9 +29,9 @@ pub(crate) const FAILURE_TIME: Duration = Duration::from_secs(60);
 /// A cookie outlives its session by this much, so that the page can say that the session has expired.
 pub(crate) const COOKIE_EXTRA_TIME: Duration = Duration::from_secs(7 * 24 * 3_600);
 
-/// An answer of the provider.
-pub(crate) const ANSWER_BYTES_MAX: u64 = 512 * KIB;
-/// One request to the provider, with its answer.
+/// A response of the provider.
+pub(crate) const RESPONSE_BYTES_MAX: u64 = 512 * KIB;
+/// One request to the provider, with its response.
 pub(crate) const PROVIDER_DEADLINE: Duration = Duration::from_secs(10);
 /// The provider's description and keys are fetched again after this time. The old ones serve while that fails.
 pub(crate) const DOCUMENT_AGE_MAX: Duration = Duration::from_secs(3_600);

@@ -11,7 +11,7 @@ use crate::cookie::BrowserKey;
 use crate::holder::{Identity, Person, Renewal};
 use crate::id_token::{self, ALGORITHMS, Expected, IdTokenError, claim_at, identity_of};
 use crate::limits::{
-    ANSWER_BYTES_MAX, DOCUMENT_AGE_MAX, FETCH_INTERVAL_MIN, PROVIDER_DEADLINE, PROVIDER_TOKEN_BYTES_MAX,
+    DOCUMENT_AGE_MAX, FETCH_INTERVAL_MIN, PROVIDER_DEADLINE, PROVIDER_TOKEN_BYTES_MAX, RESPONSE_BYTES_MAX,
 };
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
@@ -242,13 +242,13 @@ impl Provider {
                 request = request.header(AUTHORIZATION, format!("Basic {}", STANDARD.encode(pair)));
             }
         }
-        let (status, mut answer) = self.send(request, form(fields.iter().copied())).await?;
+        let (status, mut response) = self.send(request, form(fields.iter().copied())).await?;
         let secrets = fields.iter().filter(|(name, _)| SECRET_FIELDS.contains(name)).map(|(_, value)| *value);
-        hide(&mut answer, secrets.chain(self.secret.as_ref().map(|secret| secret.expose().as_str())));
-        if is_about_the_person(status, &answer) {
-            return Err(ProviderError::Refused(oauth_error(&answer)));
+        hide(&mut response, secrets.chain(self.secret.as_ref().map(|secret| secret.expose().as_str())));
+        if is_about_the_person(status, &response) {
+            return Err(ProviderError::Refused(oauth_error(&response)));
         }
-        successful("the token endpoint", status, answer)
+        successful("the token endpoint", status, response)
     }
 
     async fn description(&self) -> Result<Arc<Value>, ProviderError> {
@@ -266,8 +266,8 @@ impl Provider {
     }
 
     async fn fetch(&self, url: &str) -> Result<Value, ProviderError> {
-        let (status, answer) = self.send(Request::get(url), String::new()).await?;
-        successful(url, status, answer)
+        let (status, response) = self.send(Request::get(url), String::new()).await?;
+        successful(url, status, response)
     }
 
     /// Returns the status, and the body as JSON; null if it is something else.
@@ -277,7 +277,7 @@ impl Provider {
         let exchange = async {
             let response = self.client.request(request).await.map_err(|error| error_chain(&error))?;
             let (head, body) = response.into_parts();
-            let body = Limited::new(body, usize::try_from(ANSWER_BYTES_MAX).unwrap_or(usize::MAX));
+            let body = Limited::new(body, usize::try_from(RESPONSE_BYTES_MAX).unwrap_or(usize::MAX));
             let bytes = body.collect().await.map_err(|error| error.to_string())?.to_bytes();
             Ok((head.status, serde_json::from_slice(&bytes).unwrap_or_default()))
         };
@@ -326,17 +326,21 @@ fn lists(description: &Value, list: &str, wanted: &str) -> bool {
     description[list].as_array().is_some_and(|values| values.iter().any(|value| value == wanted))
 }
 
-fn successful(what: &str, status: StatusCode, answer: Value) -> Result<Value, ProviderError> {
+fn successful(what: &str, status: StatusCode, response: Value) -> Result<Value, ProviderError> {
     if status.is_success() {
-        return if answer.is_object() { Ok(answer) } else { Err(unusable(format!("{what} does not answer in JSON"))) };
+        return if response.is_object() {
+            Ok(response)
+        } else {
+            Err(unusable(format!("{what} does not answer in JSON")))
+        };
     }
-    let message = format!("{what} answers {status} {}", oauth_error(&answer)).trim_end().to_owned();
+    let message = format!("{what} answers {status} {}", oauth_error(&response)).trim_end().to_owned();
     Err(if status.is_server_error() { ProviderError::Away(message) } else { ProviderError::Unusable(message) })
 }
 
 /// Tells whether the token endpoint refuses this person. Errors about our client or the provider's load must not sign
 /// everyone out.
-fn is_about_the_person(status: StatusCode, answer: &Value) -> bool {
+fn is_about_the_person(status: StatusCode, response: &Value) -> bool {
     // RFC 6749 prescribes the first. Dex uses the second for a revoked refresh token. Policies cause the others.
     const ERRORS: [&str; 6] = [
         "invalid_grant",
@@ -347,20 +351,20 @@ fn is_about_the_person(status: StatusCode, answer: &Value) -> bool {
         "consent_required",
     ];
     let is_refusal = matches!(status, StatusCode::BAD_REQUEST | StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN);
-    is_refusal && ERRORS.iter().any(|error| answer["error"] == *error)
+    is_refusal && ERRORS.iter().any(|error| response["error"] == *error)
 }
 
 /// Removes secrets from the description of an error. Some providers quote the token that they refuse.
-fn hide<'a>(answer: &mut Value, secrets: impl Iterator<Item = &'a str>) {
-    let Some(Value::String(description)) = answer.get_mut("error_description") else { return };
+fn hide<'a>(response: &mut Value, secrets: impl Iterator<Item = &'a str>) {
+    let Some(Value::String(description)) = response.get_mut("error_description") else { return };
     for secret in secrets.filter(|secret| !secret.is_empty()) {
         *description = description.replace(secret, "*");
     }
 }
 
-/// The error of RFC 6749 in an answer, in the provider's words.
-pub(crate) fn oauth_error(answer: &Value) -> String {
-    let words: Vec<&str> = ["error", "error_description"].iter().filter_map(|key| answer[key].as_str()).collect();
+/// The error of RFC 6749 in a response, in the provider's words.
+pub(crate) fn oauth_error(response: &Value) -> String {
+    let words: Vec<&str> = ["error", "error_description"].iter().filter_map(|key| response[key].as_str()).collect();
     shortened(&words.join(": "))
 }
 

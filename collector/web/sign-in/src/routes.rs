@@ -57,7 +57,7 @@ impl RouteError {
 
     fn answer(self) -> Answer {
         let RouteError(status, class, message) = self;
-        let mut answer = json_answer(&json!(service::ApiError::new(class, message).into_body()));
+        let mut answer = json_response(&json!(service::ApiError::new(class, message).into_body()));
         *answer.status_mut() = status;
         if class.is_retryable() {
             answer.headers_mut().insert(RETRY_AFTER, HeaderValue::from_static("1"));
@@ -109,7 +109,7 @@ impl SignIn {
             signed_in: current.and_then(Result::ok).map(|(_, current)| SignedIn::of(&current.rights)),
             failure: failure.as_ref().and_then(|text| serde_json::from_slice(&URL_SAFE_NO_PAD.decode(text).ok()?).ok()),
         };
-        with_cookies(json_answer(&state), failure.map(|_| jar.remove(Cookie::Failure)))
+        with_cookies(json_response(&state), failure.map(|_| jar.remove(Cookie::Failure)))
     }
 
     async fn sign_in_by_token(&self, request: &Parts, typed: TokenSignIn, peer: IpAddr) -> Result<Answer, RouteError> {
@@ -123,7 +123,7 @@ impl SignIn {
             return Err(RouteError::new(StatusCode::FORBIDDEN, message));
         }
         let cookie = self.begin_session(request, &Holder::Token(typed.token), &rights, peer).await;
-        Ok(with_cookies(json_answer(&SignedIn::of(&rights)), [cookie]))
+        Ok(with_cookies(json_response(&SignedIn::of(&rights)), [cookie]))
     }
 
     async fn begin_session(&self, request: &Parts, holder: &Holder, rights: &Rights, peer: IpAddr) -> HeaderValue {
@@ -146,14 +146,14 @@ impl SignIn {
         let origin = provider.config.public_origin();
         // The provider sends people back to the public URL, where a cookie set under another name would be missing.
         if request.headers.get(ORIGIN).is_none_or(|own| own != origin.as_str()) {
-            return Ok(json_answer(&LoginPage { url: format!("{origin}{return_to}") }));
+            return Ok(json_response(&LoginPage { url: format!("{origin}{return_to}") }));
         }
         let login = BrowserKey::random();
         let url = provider.login_url(&login, asked.other_account.then_some("login")).await;
         let url = url.map_err(|error| RouteError::new(StatusCode::SERVICE_UNAVAILABLE, logged(&error)))?;
         let value = format!("{}.{}", login.text(), URL_SAFE_NO_PAD.encode(return_to));
         let cookie = self.jar(request).set(Cookie::Login(&login.derive_text("state")), &value, LOGIN_TIME);
-        Ok(with_cookies(json_answer(&LoginPage { url }), [cookie]))
+        Ok(with_cookies(json_response(&LoginPage { url }), [cookie]))
     }
 
     /// Always leads back to the page. The reason of a failure travels in a cookie, where no link can forge it.
@@ -173,10 +173,10 @@ impl SignIn {
             jar.set(Cookie::Failure, &URL_SAFE_NO_PAD.encode(json!(failure).to_string()), FAILURE_TIME)
         });
         let return_to = inside_page(login.as_ref().map_or(PAGE, |(_, return_to)| return_to));
-        let mut answer = empty_answer(StatusCode::SEE_OTHER);
-        answer.headers_mut().insert(LOCATION, return_to.parse().expect("an address inside the page is ASCII"));
-        answer.headers_mut().insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
-        with_cookies(answer, [cookie, jar.remove(Cookie::Login(state))])
+        let mut response = empty_answer(StatusCode::SEE_OTHER);
+        response.headers_mut().insert(LOCATION, return_to.parse().expect("an address inside the page is ASCII"));
+        response.headers_mut().insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
+        with_cookies(response, [cookie, jar.remove(Cookie::Login(state))])
     }
 
     /// Redeems the provider's answer, and returns the cookie of the new session.
@@ -253,23 +253,23 @@ async fn read<T: DeserializeOwned>(body: Body) -> Result<T, RouteError> {
     })
 }
 
-fn json_answer(body: &impl Serialize) -> Answer {
-    let mut answer = Response::new(full(json!(body).to_string()));
-    answer.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    answer
+fn json_response(body: &impl Serialize) -> Answer {
+    let mut response = Response::new(full(json!(body).to_string()));
+    response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
+    response
 }
 
 fn empty_answer(status: StatusCode) -> Answer {
-    let mut answer = Response::new(full(""));
-    *answer.status_mut() = status;
-    answer
+    let mut response = Response::new(full(""));
+    *response.status_mut() = status;
+    response
 }
 
-fn with_cookies(mut answer: Answer, cookies: impl IntoIterator<Item = HeaderValue>) -> Answer {
+fn with_cookies(mut response: Answer, cookies: impl IntoIterator<Item = HeaderValue>) -> Answer {
     for cookie in cookies {
-        answer.headers_mut().append(SET_COOKIE, cookie);
+        response.headers_mut().append(SET_COOKIE, cookie);
     }
-    answer
+    response
 }
 
 #[cfg(test)]

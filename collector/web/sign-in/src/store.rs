@@ -9,7 +9,7 @@ use crate::cookie::BrowserKey;
 use crate::holder::Holder;
 use crate::limits::{FILE_BYTES_MAX, SESSIONS_MAX};
 use basics::{ByteReader, Disk, StateError, StateFormat, StateLayout, Timestamp, error_chain};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use ring::digest::{SHA256, digest};
 use std::cmp::Reverse;
 use std::collections::HashMap;

@@ -62,7 +62,10 @@ impl Snapshot {
         }
         move_contents(&dir, &snapshot.dir).map_err(|error| cannot_back_up(data_dir, &error))?;
         let copied = crate::data_version::copy(&OsDisk, data_dir, &snapshot.dir);
-        basics::carry_on(copied, "a backup without the file is complete, and each of its files has its own version");
+        basics::ignore_error(
+            copied,
+            "a backup without the file is complete, and each of its files has its own version",
+        );
         Ok(snapshot)
     }
 
@@ -115,7 +118,7 @@ impl Snapshot {
 impl Drop for Snapshot {
     fn drop(&mut self) {
         if self.is_temporary {
-            basics::carry_on(fs::remove_dir_all(&self.dir), "it only takes space, and no backup includes it");
+            basics::ignore_error(fs::remove_dir_all(&self.dir), "it only takes space, and no backup includes it");
         }
     }
 }

@@ -278,16 +278,16 @@ impl<'s> Request<'s> {
     ) -> Ended {
         let service = self.emitted.spans[parent].service;
         let caller = self.open(service, SpanKind::Client, route.method, Some(parent), at);
-        let answer = self.open(route.to, SpanKind::Server, route.name, Some(caller), at + LATENCY);
-        let ended = work(self, answer, at + 2 * LATENCY);
+        let response = self.open(route.to, SpanKind::Server, route.name, Some(caller), at + LATENCY);
+        let ended = work(self, response, at + 2 * LATENCY);
         let status = ended.status();
-        for span in [caller, answer] {
+        for span in [caller, response] {
             self.set(span, "http.request.method", route.method);
             self.set(span, "http.response.status_code", status);
         }
         self.set(caller, "server.address", route.to.name());
-        self.set(answer, "http.route", route.route);
-        self.close(answer, ended.at + LATENCY, ended.failed.as_ref().map(|(_, why)| why.clone()));
+        self.set(response, "http.route", route.route);
+        self.close(response, ended.at + LATENCY, ended.failed.as_ref().map(|(_, why)| why.clone()));
         self.close(
             caller,
             ended.at + 2 * LATENCY,

@@ -3,7 +3,7 @@ use rustls::{Error as TlsError, InvalidMessage};
 use std::io;
 
 #[test]
-fn each_mistake_is_answered_with_what_mends_it() {
+fn each_error_is_answered_with_what_mends_it() {
     let certificate = TlsError::InvalidCertificate;
     for (error, want) in [
         (certificate(CertificateError::UnknownIssuer), "--ca-file FILE"),

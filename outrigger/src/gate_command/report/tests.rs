@@ -29,8 +29,8 @@ fn a_message_from_telemetry_cannot_leave_its_place_in_any_format() {
 
 #[test]
 fn json_keeps_its_meaning_but_forges_no_command() {
-    let answer = serde_json::json!({ "text": "###[error]a ##vso[task.complete] \\##[b" });
-    let line = json(&answer);
+    let response = serde_json::json!({ "text": "###[error]a ##vso[task.complete] \\##[b" });
+    let line = json(&response);
     assert!(!line.contains("##[") && !line.contains("##vso["), "{line}");
-    assert_eq!(serde_json::from_str::<Value>(&line).unwrap(), answer);
+    assert_eq!(serde_json::from_str::<Value>(&line).unwrap(), response);
 }

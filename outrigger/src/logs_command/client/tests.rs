@@ -3,12 +3,12 @@ use crate::tests::fixtures::response;
 use std::path::Path;
 
 #[test]
-fn a_mistake_in_the_query_is_marked_in_place() {
-    let answer = json!({ "error": {
+fn an_error_in_the_query_is_marked_in_place() {
+    let response = json!({ "error": {
         "class": "invalid", "code": "invalid", "message": "no level is called wran",
         "span": { "start": 7, "end": 11 }, "suggestion": "level>=warn",
     } });
-    let failure = client(None).unwrap().refusal(StatusCode::BAD_REQUEST, &answer, "level>=wran");
+    let failure = client(None).unwrap().refusal(StatusCode::BAD_REQUEST, &response, "level>=wran");
     let want =
         "the collector says 400: no level is called wran\n  level>=wran\n         ^^^^\n  did you mean: level>=warn";
     assert_eq!(failure.message, want);
@@ -40,8 +40,8 @@ async fn a_url_is_of_http_or_https() {
 }
 
 #[track_caller]
-fn check_refusal(client: &ApiClient, status: u16, answer: Value, want: &str) {
-    assert_eq!(client.refusal(StatusCode::from_u16(status).unwrap(), &answer, "x").message, want);
+fn check_refusal(client: &ApiClient, status: u16, response: Value, want: &str) {
+    assert_eq!(client.refusal(StatusCode::from_u16(status).unwrap(), &response, "x").message, want);
 }
 
 #[tokio::test]
@@ -53,8 +53,8 @@ async fn a_port_for_otlp_is_told_from_one_for_searches() {
         )
     };
     let client = client(None).unwrap();
-    let answer = json!({ "code": 12, "message": "there is no /api/v1/logs/search; OTLP logs go to /v1/logs" });
-    check_refusal(&client, 404, answer, &want(404));
+    let response = json!({ "code": 12, "message": "there is no /api/v1/logs/search; OTLP logs go to /v1/logs" });
+    check_refusal(&client, 404, response, &want(404));
     check_refusal(&client, 401, json!({ "code": 16, "message": "a token is needed" }), &want(401));
     let other = json!({ "error": { "message": "there is no such page" } });
     check_refusal(&client, 404, other, "the collector says 404: there is no such page");
@@ -97,7 +97,7 @@ fn a_mark_behind_wide_letters_stands_under_its_place() {
 }
 
 #[test]
-fn an_answer_becomes_a_page() {
+fn a_response_becomes_a_page() {
     let page = page_of(response(json!({
         "records": [{ "sequence": "7" }, { "sequence": "6" }],
         "next": "1_2",

@@ -22,7 +22,7 @@ fn an_explanation_is_told_in_lines() {
 }
 
 #[test]
-fn the_pages_of_an_answer_are_explained_together() {
+fn the_pages_of_a_response_are_explained_together() {
     let both = sum(Some(explained(3)), Some(explained(4))).unwrap();
     assert_eq!((both.row_groups.all, both.batches_in_memory), (7, 2));
     assert_eq!(sum(None, Some(explained(3))), Some(explained(3)));

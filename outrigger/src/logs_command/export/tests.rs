@@ -8,12 +8,12 @@ fn exported(text: &str, format: Format, step: usize) -> (String, Option<String>)
 }
 
 #[track_caller]
-fn check(text: &str, format: Format, shown: &str, mistake: Option<&str>) {
+fn check(text: &str, format: Format, shown: &str, error: Option<&str>) {
     for step in 1..=text.len().max(1) {
         let (written, failure) = exported(text, format, step);
         assert_eq!(written, shown, "in steps of {step}");
-        assert_eq!(failure.is_some(), mistake.is_some(), "{failure:?}");
-        assert!(failure.unwrap_or_default().contains(mistake.unwrap_or_default()));
+        assert_eq!(failure.is_some(), error.is_some(), "{failure:?}");
+        assert!(failure.unwrap_or_default().contains(error.unwrap_or_default()));
     }
 }
 

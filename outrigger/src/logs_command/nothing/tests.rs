@@ -55,7 +55,7 @@ fn what_stands_in_the_store_cannot_command_the_terminal() {
 }
 
 #[test]
-fn without_an_answer_to_that_there_is_advice() {
+fn without_a_response_to_that_there_is_advice() {
     assert!(describe(None).contains("widen --since"));
     assert!(describe(Some(&no_results(json!({ "conditions": [] })))).contains("widen --since"));
 }

@@ -20,12 +20,12 @@ fn spans_stand_below_their_parents_and_logs_below_their_spans() {
     failed["status_message"] = json!("card declined");
     let summary =
         json!({ "spans": 4, "errors": 1, "duration_nano": 1000, "root": { "service": "gateway", "name": "do" } });
-    let answer = json!({
+    let response = json!({
         "trace": trace_summary(summary),
         "spans": [span("a", "", "gateway", 0, 1000), span("b", "a", "pay", 100, 800), failed, span("d", "gone", "late", 900, 1)],
         "logs": [{ "span_id": "c", "body": "limit reached", "time": "2026-12-22T10:00:00Z", "level": "error" }],
     });
-    let text = drawn(&whole(answer), 80);
+    let text = drawn(&whole(response), 80);
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[0].contains("4 spans, 1 failed, 1 log record "), "{text}");
     assert!(lines[1].starts_with("gateway do") && lines[2].starts_with("  pay do"), "{text}");
@@ -39,10 +39,10 @@ fn spans_stand_below_their_parents_and_logs_below_their_spans() {
 
 #[test]
 fn parents_in_a_circle_and_spans_without_ids_are_drawn_once() {
-    let answer = json!({ "trace": null, "spans": [
+    let response = json!({ "trace": null, "spans": [
         span("a", "b", "x", 0, 1), span("b", "a", "x", 0, 1), span("", "", "x", 0, 1), span("c", "c", "x", 0, 1),
     ], "logs": [] });
-    let text = drawn(&whole(answer), 80);
+    let text = drawn(&whole(response), 80);
     assert_eq!(text.lines().count(), 5, "{text}");
 }
 

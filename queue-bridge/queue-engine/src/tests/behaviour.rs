@@ -585,7 +585,7 @@ fn a_dead_letter_that_is_sent_back_arrives_although_its_time_to_live_is_over() {
 }
 
 #[test]
-fn dead_letters_have_ceilings_in_age_and_bytes_beyond_which_the_oldest_expire_and_are_counted() {
+fn dead_letters_have_limits_in_age_and_bytes_beyond_which_the_oldest_expire_and_are_counted() {
     let queue = Queue::new();
     let settings =
         SubscriptionSettings { dead_kept_for: 3_600 * SECOND, dead_bytes_max: 250, ..SubscriptionSettings::default() };

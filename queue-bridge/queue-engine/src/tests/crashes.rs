@@ -13,11 +13,11 @@ use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 struct Acknowledged {
     /// Answered yes.
     published: BTreeSet<String>,
-    /// Tried, whatever the answer.
+    /// Tried, whatever the response.
     attempted: BTreeSet<String>,
     /// Settled as done, or deleted as a dead letter, and answered yes.
     settled: BTreeSet<String>,
-    /// Attempts to settle or delete, whatever the answer.
+    /// Attempts to settle or delete, whatever the response.
     settling: BTreeSet<String>,
     dead: BTreeSet<String>,
 }
@@ -110,12 +110,12 @@ fn end_outage(disk: &FaultyDisk, queue: &Queue) {
 fn live(disk: &FaultyDisk, acknowledged: &mut Acknowledged) {
     let clock = Arc::new(HandClock::default());
     let Ok(queue) = Queue::open_at(disk, settings(), clock) else { return };
-    basics::carry_on(set_retention(&queue, Duration::ZERO), "the acknowledged judges by messages");
+    basics::ignore_error(set_retention(&queue, Duration::ZERO), "the acknowledged judges by messages");
     let reject = Action::Reject { error: "bad".to_owned(), reason: DeadReason::Rejected };
     let retry = Action::Nack { delay: None, error: "later".to_owned() };
     // Between two steps an outage ends that has cost a few calls.
     let checkpoint = || {
-        basics::carry_on(queue.engine.checkpoint(), "the next one tries again");
+        basics::ignore_error(queue.engine.checkpoint(), "the next one tries again");
         end_outage(disk, &queue);
     };
     acknowledged.publish(&queue, &["a", "b", "c", "d", "e", "f"]);

@@ -1,4 +1,4 @@
-//! One tenant reaches a ceiling, and another one goes on.
+//! One tenant reaches a limit, and another one goes on.
 
 use super::harness::{Queue, SECOND, message, name, settings, tenant};
 use crate::limits::{DEFINITION_BYTES, OPEN_MESSAGE_BYTES};

@@ -14,8 +14,8 @@ fn a_topic_before_rabbitmq_delays_filters_replays_and_stores_repeated_messages_o
     let broker = Broker::start();
     let bridge = bridge(&broker);
     let send = |headers: &[(&str, &str)]| {
-        let answer = bridge.request("POST", "/api/v1/queue/topics/mails/messages", headers, b"mail");
-        assert!(answer.status < 300, "{}", answer.text());
+        let response = bridge.request("POST", "/api/v1/queue/topics/mails/messages", headers, b"mail");
+        assert!(response.status < 300, "{}", response.text());
     };
     send(&[("idempotency-key", "a"), ("outrigger-ttl", "1h")]);
     send(&[("idempotency-key", "a"), ("outrigger-ttl", "1h")]);
@@ -27,9 +27,9 @@ fn a_topic_before_rabbitmq_delays_filters_replays_and_stores_repeated_messages_o
     eventually("the delayed one is forwarded", || count(&broker, "out") == 2);
 
     let route = "/api/v1/queue/topics/mails/subscriptions/rabbitmq";
-    let answer =
+    let response =
         bridge.request("POST", &format!("{route}/seek"), &[], json!({ "to": "earliest" }).to_string().as_bytes());
-    assert_eq!(answer.status, 200, "{}", answer.text());
+    assert_eq!(response.status, 200, "{}", response.text());
     eventually("both are forwarded again", || count(&broker, "out") == 4);
 
     let filter = json!({ "filter": { "exact": { "type": "order.paid" } } }).to_string();

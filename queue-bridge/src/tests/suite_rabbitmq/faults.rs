@@ -40,7 +40,7 @@ const WHILE: Duration = Duration::from_millis(700);
 /// Ids of messages that were answered with yes.
 type Answered = Mutex<BTreeSet<String>>;
 
-/// Publishes to `topic` until it is told to stop. An answer that does not come, or is not yes, is asked for again.
+/// Publishes to `topic` until it is told to stop. A response that does not come, or is not yes, is asked for again.
 fn publish_by_http(address: SocketAddr, topic: &str, name: &str, stop: &AtomicBool, answered: &Answered) {
     let path = format!("/api/v1/queue/topics/{topic}/messages");
     let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
@@ -48,11 +48,11 @@ fn publish_by_http(address: SocketAddr, topic: &str, name: &str, stop: &AtomicBo
     while !stop.load(Ordering::Relaxed) {
         let id = format!("{name}-{number}");
         match connection.request("POST", &path, &[("idempotency-key", &id)], id.as_bytes()) {
-            Ok(answer) if answer.status < 300 => {
+            Ok(response) if response.status < 300 => {
                 answered.lock().unwrap().insert(id);
                 number += 1;
             }
-            Ok(answer) => panic!("{}", answer.text()),
+            Ok(response) => panic!("{}", response.text()),
             Err(_) => match HttpConnection::connect(address, DEADLINE) {
                 Ok(again) => connection = again,
                 Err(_) => std::thread::sleep(Duration::from_millis(20)),
@@ -166,7 +166,7 @@ fn wait_for_enough(answered: &Answered) {
     eventually("enough messages are published", || answered.lock().unwrap().len() > TOO_FEW);
 }
 
-/// Accounts for every message that was answered with yes. `found` may hold messages whose answer was lost.
+/// Accounts for every message that was answered with yes. `found` may hold messages whose response was lost.
 #[track_caller]
 fn check_account(what: &str, answered: &Answered, found: &[String], doubled_max: usize) {
     let answered = answered.lock().unwrap();
@@ -397,8 +397,8 @@ struct Killed(Child);
 
 impl Killed {
     fn kill(&mut self) {
-        basics::carry_on(self.0.kill(), "it has ended already");
-        basics::carry_on(self.0.wait(), "it has been waited for already");
+        basics::ignore_error(self.0.kill(), "it has ended already");
+        basics::ignore_error(self.0.wait(), "it has been waited for already");
     }
 }
 
@@ -428,7 +428,7 @@ fn no_message_is_lost_or_overtaken_when_the_queue_bridge_is_killed_under_load() 
     let broker = Broker::start();
     let (dir, address) = (tempfile::tempdir().unwrap(), reserve_address().unwrap());
     let (stop, answered, from_in) = (AtomicBool::new(false), Answered::default(), Answered::default());
-    let is_ready = || get(address, "/readyz", DEADLINE).is_ok_and(|answer| answer.status == 200);
+    let is_ready = || get(address, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200);
     let mut process = start_process(dir.path(), address, &broker.url());
     eventually("the queue-bridge is ready", is_ready);
     std::thread::sleep(REST);

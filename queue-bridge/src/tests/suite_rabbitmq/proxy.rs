@@ -50,8 +50,8 @@ impl Proxy {
 }
 
 fn pass_on(mut from: TcpStream, mut to: TcpStream) {
-    basics::carry_on(std::io::copy(&mut from, &mut to), "a side that has gone takes the other with it");
-    basics::carry_on(to.shutdown(Shutdown::Both), "it has gone already");
+    basics::ignore_error(std::io::copy(&mut from, &mut to), "a side that has gone takes the other with it");
+    basics::ignore_error(to.shutdown(Shutdown::Both), "it has gone already");
 }
 
 fn pass_until_cut(mut server: TcpStream, mut client: TcpStream, wanted: &AtomicU32) {
@@ -66,7 +66,7 @@ fn pass_until_cut(mut server: TcpStream, mut client: TcpStream, wanted: &AtomicU
         }
     }
     for side in [&server, &client] {
-        basics::carry_on(side.shutdown(Shutdown::Both), "it has gone already");
+        basics::ignore_error(side.shutdown(Shutdown::Both), "it has gone already");
     }
 }
 

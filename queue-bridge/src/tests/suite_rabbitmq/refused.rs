@@ -142,8 +142,8 @@ fn a_message_with_a_binary_correlation_id_is_parked_and_arrives_by_a_retake() {
 
 fn publish(bridge: &Harness, messages: &Value) {
     let body = json!({ "messages": messages }).to_string();
-    let answer = bridge.request("POST", "/api/v1/queue/topics/mails/messages/batch", &[], body.as_bytes());
-    assert_eq!(answer.status, 200, "{}", answer.text());
+    let response = bridge.request("POST", "/api/v1/queue/topics/mails/messages/batch", &[], body.as_bytes());
+    assert_eq!(response.status, 200, "{}", response.text());
 }
 
 fn forwarding(bridge: &Harness, what: &str) -> Value {

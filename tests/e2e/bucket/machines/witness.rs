@@ -73,7 +73,7 @@ impl Witness {
         self.sent.each_ref().map(|sent| sent.iter().map(|request| request.record_count).sum())
     }
 
-    /// Says what is wrong, unless the process shows each record once, and calls its answers complete.
+    /// Says what is wrong, unless the process shows each record once, and calls its responses complete.
     pub(super) fn check(&self, web: SocketAddr) -> Result<(), String> {
         let mut faults = Vec::new();
         for (what, sent) in Exported::ALL.into_iter().zip(&self.sent) {
@@ -86,7 +86,7 @@ impl Witness {
         if faults.is_empty() { Ok(()) } else { Err(faults.join("\n")) }
     }
 
-    /// The records of one signal, and what the answer says that it lacks.
+    /// The records of one signal, and what the response says that it lacks.
     fn find(&self, what: Exported, web: SocketAddr) -> io::Result<(Vec<Value>, Value)> {
         let query = format!("load.id:{}*", self.name);
         match what {
@@ -100,9 +100,9 @@ impl Witness {
             }
             Exported::Samples => {
                 let query = percent_encoded(&format!("{METRIC}{{source=~\"{}.*\"}}[1d]", self.name));
-                let answer = get(web, &format!("/api/v1/query?query={query}"), DEADLINE)?.json()?;
-                let lack = answer.get("error").or(answer.get("warnings")).cloned().unwrap_or_default();
-                Ok((as_records(&answer), lack))
+                let response = get(web, &format!("/api/v1/query?query={query}"), DEADLINE)?.json()?;
+                let lack = response.get("error").or(response.get("warnings")).cloned().unwrap_or_default();
+                Ok((as_records(&response), lack))
             }
         }
     }

@@ -39,7 +39,7 @@ fn a_million_peers_take_bounded_memory_and_push_out_the_oldest() {
 }
 
 #[tokio::test]
-async fn the_answer_to_a_guesser_is_late_and_others_are_answered_at_once() {
+async fn the_response_to_a_guesser_is_late_and_others_are_answered_at_once() {
     let failures = Failures::default();
     for _ in 0..FREE_FAILURES_PER_MINUTE {
         failures.delay(peer(1)).await;

@@ -68,11 +68,11 @@ fn what_token_new_prints_can_be_appended_again_and_again() {
     let tokens = TokenFile::open(&file.path()).unwrap();
     assert_eq!(tokens.count(), 3);
     assert!([&first, &second, &third].into_iter().all(|token| is_known(&tokens, token)));
-    // A mistake further down is told with its own line.
+    // An error further down is told with its own line.
     file.write(&format!("{}tokens:\n  - nam: x\n", printed(&first)));
     let lines = printed(&first).lines().count();
-    let mistakes = TokenFile::open(&file.path()).err().unwrap().to_string();
-    assert!(mistakes.contains(&format!(":{}:", lines + 2)), "{mistakes}");
+    let errors = TokenFile::open(&file.path()).err().unwrap().to_string();
+    assert!(errors.contains(&format!(":{}:", lines + 2)), "{errors}");
 }
 
 #[test]
@@ -104,14 +104,14 @@ fn a_broken_or_missing_file_keeps_the_old_tokens_and_says_so_once() {
     let tokens = TokenFile::open(&file.path()).unwrap();
 
     file.write("tokens:\n  - name: gateway\n    hashs: []\n");
-    let mistakes = tokens.reload_if_changed().unwrap_err().to_string();
-    assert!(mistakes.contains("tokens.yaml:3:5: tokens[0].hashs: unknown key, did you mean `hashes`?"), "{mistakes}");
+    let errors = tokens.reload_if_changed().unwrap_err().to_string();
+    assert!(errors.contains("tokens.yaml:3:5: tokens[0].hashs: unknown key, did you mean `hashes`?"), "{errors}");
     assert!(is_known(&tokens, &token));
     assert!(!tokens.reload_if_changed().unwrap(), "told once");
 
     file.write("");
-    let mistakes = tokens.reload_if_changed().unwrap_err().to_string();
-    assert!(mistakes.contains("tokens: the key is missing"), "{mistakes}");
+    let errors = tokens.reload_if_changed().unwrap_err().to_string();
+    assert!(errors.contains("tokens: the key is missing"), "{errors}");
     assert!(is_known(&tokens, &token), "a file that is just being written locks nobody out");
 
     std::fs::remove_file(file.path()).unwrap();
@@ -157,7 +157,7 @@ fn a_revoked_token_is_refused_as_soon_as_the_file_can_be_read() {
     let tokens = TokenFile::open(&file.path()).unwrap();
     file.write(&format!("tokens:\n{}", kept.entry));
     let passing = |path: &Path| {
-        Err(Mistakes::of_file(
+        Err(ValidationErrors::of_file(
             &path.display().to_string(),
             "cannot read: too many open files",
             "a file that can be read",
@@ -176,10 +176,10 @@ fn a_file_that_everybody_may_write_is_refused() {
     let set_mode = |mode| std::fs::set_permissions(file.path(), std::fs::Permissions::from_mode(mode)).unwrap();
     for mode in [0o602, 0o666] {
         set_mode(mode);
-        let mistakes = TokenFile::open(&file.path()).unwrap_err().to_string();
+        let errors = TokenFile::open(&file.path()).unwrap_err().to_string();
         assert!(
-            mistakes.contains(&format!("(mode {mode:03o}); allowed: a file that only its owner may write: chmod go-w")),
-            "{mistakes}"
+            errors.contains(&format!("(mode {mode:03o}); allowed: a file that only its owner may write: chmod go-w")),
+            "{errors}"
         );
     }
     for mode in [0o600, 0o400, 0o640, 0o644] {
@@ -201,7 +201,7 @@ fn check(entry: &str, want: &str) {
 }
 
 #[test]
-fn mistakes_have_a_place_and_what_is_allowed() {
+fn errors_have_a_place_and_what_is_allowed() {
     let hash = made("x").hash;
     check(
         &format!(
@@ -258,9 +258,9 @@ fn a_token_in_the_place_of_something_else_is_refused_and_not_repeated() {
         secret.clone(),
     ] {
         let file = File::new(&text);
-        let mistakes = TokenFile::open(&file.path()).unwrap_err().to_string();
-        assert!(!mistakes.contains(&secret[..8]), "a log line is no place for a token: {mistakes}");
-        assert!(mistakes.contains("otr_...") || mistakes.contains("this is not a token hash"), "{mistakes}");
+        let errors = TokenFile::open(&file.path()).unwrap_err().to_string();
+        assert!(!errors.contains(&secret[..8]), "a log line is no place for a token: {errors}");
+        assert!(errors.contains("otr_...") || errors.contains("this is not a token hash"), "{errors}");
     }
     assert_eq!(without_tokens("otr_a-b_C9\" and otr_x, otr"), "otr_...\" and otr_..., otr");
 }

@@ -1,4 +1,4 @@
-//! What a body and an answer hold of the memory budget.
+//! What a body and a response hold of the memory budget.
 
 use super::*;
 use basics::MIB;
@@ -37,7 +37,7 @@ async fn an_announced_length_reserves_nothing() {
 }
 
 #[tokio::test]
-async fn a_body_beyond_its_ceiling_is_refused_with_and_without_an_announcement() {
+async fn a_body_beyond_its_limit_is_refused_with_and_without_an_announcement() {
     let budget = MemoryBudget::new(MIB);
     let limits = BodyLimits { budget: budget.clone(), bytes_max: 5 };
     for announced in [None, Some(6), Some(1)] {
@@ -49,7 +49,7 @@ async fn a_body_beyond_its_ceiling_is_refused_with_and_without_an_announcement()
 }
 
 #[tokio::test]
-async fn an_answer_holds_its_memory_until_its_last_copy_is_gone() {
+async fn a_response_holds_its_memory_until_its_last_copy_is_gone() {
     let budget = MemoryBudget::new(100);
     let bytes = paid(Bytes::from_static(b"0123456789"), budget.try_reserve(10).unwrap());
     let copy = bytes.slice(2..4);

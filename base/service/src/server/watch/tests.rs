@@ -78,7 +78,7 @@ fn a_connection_whose_last_bytes_are_on_their_way_does_not_rest() {
 }
 
 #[test]
-fn a_peer_that_takes_no_answer_goes_after_half_a_minute_even_while_it_sends() {
+fn a_peer_that_takes_no_response_goes_after_half_a_minute_even_while_it_sends() {
     let working = Notes { age: seconds(40), has_bytes: true, in_flight: 2, ..Notes::default() };
     check(Notes { write_blocked: Some(seconds(30)), ..working }, Verdict::Abort("stalled_write"));
     check(Notes { oldest_unsent: Some(seconds(30)), ..working }, Verdict::Abort("stalled_write"));
@@ -99,7 +99,7 @@ fn a_slow_body_costs_the_connection_its_future() {
 }
 
 #[test]
-fn an_answer_that_moves_is_forgotten_and_one_that_waits_is_counted_from_its_last_move() {
+fn a_response_that_moves_is_forgotten_and_one_that_waits_is_counted_from_its_last_move() {
     let watch = watch();
     let first = watch.note_request();
     let second = watch.note_request();

@@ -1,7 +1,7 @@
 //! What an operator may write about telemetry.
 
 use super::*;
-use crate::config::{Config, Mistakes, default_yaml, parse};
+use crate::config::{Config, ValidationErrors, default_yaml, parse};
 
 #[derive(Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -15,7 +15,7 @@ impl Config for File {
     }
 }
 
-fn read(text: &str) -> Result<TelemetryConfig, Mistakes> {
+fn read(text: &str) -> Result<TelemetryConfig, ValidationErrors> {
     parse::<File>("o.yaml", text, &|_| None).map(|file| file.telemetry)
 }
 
@@ -47,7 +47,7 @@ fn every_key_can_be_set() {
 }
 
 #[test]
-fn mistakes_say_where_they_are_and_what_is_allowed() {
+fn errors_say_where_they_are_and_what_is_allowed() {
     check(
         "telemetry:\n  log: {level: verbose}\n",
         "o.yaml:2:16: telemetry.log.level: \"verbose\" is not one of the allowed values; allowed: error, warn, info, debug, trace",

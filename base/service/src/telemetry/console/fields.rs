@@ -90,7 +90,7 @@ impl Visit for Fields {
     }
 }
 
-/// Formats up to the ceiling and stops there, so that a huge value costs no huge text.
+/// Formats up to the limit and stops there, so that a huge value costs no huge text.
 fn bounded(arguments: fmt::Arguments<'_>) -> String {
     let mut out = Bounded { text: String::new(), is_cut: false };
     let written = out.write_fmt(arguments);

@@ -1,10 +1,10 @@
 use super::*;
-use crate::fleet::FleetSettings;
+use crate::fleet::LiveSeriesSettings;
 use basics::Timestamp;
 use std::time::Duration;
 
 fn fleet() -> Fleet {
-    Fleet::new(FleetSettings {
+    Fleet::new(LiveSeriesSettings {
         seed: 9,
         records: 20_000,
         records_per_request: 1_000,

@@ -1,4 +1,4 @@
-//! What a comparison with a real server cannot show of streams: the clock, blocked clients and ceilings.
+//! What a comparison with a real server cannot show of streams: the clock, blocked clients and limits.
 
 use super::*;
 

@@ -8,12 +8,12 @@ use service::json::{Labels, Time, labels_of};
 use std::time::Duration;
 
 /// Builds the body for version 2 of Alertmanager's API.
-pub(super) fn for_alertmanager(alerts: &[Alert], patience: Duration, external_url: &str) -> Value {
-    let patience_ms = i64::try_from(patience.as_millis()).unwrap_or(i64::MAX);
+pub(super) fn for_alertmanager(alerts: &[Alert], timeout: Duration, external_url: &str) -> Value {
+    let timeout_ms = i64::try_from(timeout.as_millis()).unwrap_or(i64::MAX);
     let one = |alert: &Alert| {
         let last_ms = match alert.state {
             AlertState::Resolved { at_ms } => at_ms,
-            AlertState::Pending | AlertState::Firing => alert.told_ms().saturating_add(patience_ms),
+            AlertState::Pending | AlertState::Firing => alert.told_ms().saturating_add(timeout_ms),
         };
         let mut posted = json!({
             "labels": labels_of(alert.labels.iter()), "annotations": labels_of(alert.annotations.iter()),

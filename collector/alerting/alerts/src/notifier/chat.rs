@@ -3,7 +3,7 @@
 //! Always true: a chat hears of an alert when it fires, when it ends, and after each `repeat_interval` in between. What
 //! it has heard is kept in memory, so it hears it once more after a restart.
 
-use super::AlertNews;
+use super::AlertBatch;
 use super::formats::ChatFormat;
 use crate::silences::millis;
 use model::LabelSet;
@@ -73,7 +73,7 @@ struct HeardAlert {
 
 impl Heard {
     /// The alerts that are news to this chat, and the firing ones of the same names.
-    pub(super) fn select<'a>(&mut self, chat: &Chat, news: &'a AlertNews) -> Vec<&'a Alert> {
+    pub(super) fn select<'a>(&mut self, chat: &Chat, news: &'a AlertBatch) -> Vec<&'a Alert> {
         let now_ms = news.alerts.iter().map(Alert::told_ms).max().unwrap_or(i64::MIN);
         self.0.retain(|_, heard| heard.forget_ms > now_ms);
         let is_wanted =
@@ -93,7 +93,7 @@ impl Heard {
     }
 
     /// Keeps remembering an alert that the rules have resent.
-    pub(super) fn prolong(&mut self, alert: &Alert, news: &AlertNews) {
+    pub(super) fn prolong(&mut self, alert: &Alert, news: &AlertBatch) {
         self.0.entry(key_of(alert)).and_modify(|heard| heard.forget_ms = forget_ms(alert, news));
     }
 
@@ -103,7 +103,7 @@ impl Heard {
     }
 
     /// Notes that an alert was queued.
-    pub(super) fn note(&mut self, alert: &Alert, news: &AlertNews) {
+    pub(super) fn note(&mut self, alert: &Alert, news: &AlertBatch) {
         if self.0.len() < HEARD_MAX || self.0.contains_key(&key_of(alert)) {
             let (state, told_ms) = (alert.state, alert.told_ms());
             self.0.insert(key_of(alert), HeardAlert { state, told_ms, forget_ms: forget_ms(alert, news) });
@@ -116,7 +116,7 @@ fn key_of(alert: &Alert) -> AlertKey {
 }
 
 /// Rules resend an alert several times within their patience. The hour allows for a slow evaluation.
-fn forget_ms(alert: &Alert, news: &AlertNews) -> i64 {
+fn forget_ms(alert: &Alert, news: &AlertBatch) -> i64 {
     alert.told_ms().saturating_add(millis(news.patience + Duration::from_secs(3_600)))
 }
 

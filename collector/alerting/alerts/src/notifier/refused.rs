@@ -52,7 +52,7 @@ impl Refused {
         self.0.retain(|kept| kept.alert.labels != alert.labels);
     }
 
-    /// Removes the oldest beyond the ceilings; returns how many.
+    /// Removes the oldest beyond the limits; returns how many.
     pub(super) fn expire(&mut self, now: Instant) -> u64 {
         let (mut bytes, mut expired) = (self.0.iter().map(|kept| kept.bytes).sum::<usize>(), 0);
         while let Some(oldest) =

@@ -194,7 +194,7 @@ impl Receiver {
         Ok(plan)
     }
 
-    /// The outer error means that there was no answer; the inner one is a refusal.
+    /// The outer error means that there was no response; the inner one is a refusal.
     async fn call(&self, method: Method, path: &str, body: String) -> Result<Result<Bytes, String>, String> {
         let url = format!("{}{path}", self.url.strip_suffix("alerts").unwrap_or(&self.url));
         let request = Request::builder().method(method).uri(url).header("content-type", "application/json");

@@ -2,8 +2,8 @@
 
 use super::*;
 use model::{NAME_LABEL, SeriesSink};
-use promql::{Answer, Point, PromqlError, Query, Value as PromqlValue};
-use rules::{AlertRule, Asker, Group, Rule, RuleKind};
+use promql::{Point, PromqlError, Query, QueryOutput, Value as PromqlValue};
+use rules::{AlertRule, Group, Querier, Rule, RuleKind};
 use serde_json::json;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpListener;
@@ -16,22 +16,22 @@ const MESSAGES_MAX: usize = 10_000;
 /// Says that these jobs are down.
 struct Down(&'static [&'static str]);
 
-impl Asker for Down {
+impl Querier for Down {
     fn monotonic(&self) -> Duration {
         Duration::ZERO
     }
 
-    fn ask(&self, _: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+    fn ask(&self, _: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         let point = |job: &&str| {
             let labels = [("job", *job), (NAME_LABEL, "up")].map(|(name, value)| (name.into(), value.into()));
             Point { labels: LabelSet::new(labels.into()), time_ms, value: f64::NAN, histogram: None }
         };
         let value = PromqlValue::Vector(self.0.iter().map(point).collect());
-        Ok(Answer { value, warnings: Vec::new(), infos: Vec::new(), samples_read: 0 })
+        Ok(QueryOutput { value, warnings: Vec::new(), infos: Vec::new(), samples_read: 0 })
     }
 }
 
-pub(super) fn news(jobs: &'static [&'static str]) -> AlertNews {
+pub(super) fn news(jobs: &'static [&'static str]) -> AlertBatch {
     evaluated(&mut group(), 1, jobs)
 }
 
@@ -43,9 +43,9 @@ pub(super) fn group() -> Group {
     Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule])
 }
 
-pub(super) fn evaluated(group: &mut Group, minute: i64, jobs: &'static [&'static str]) -> AlertNews {
+pub(super) fn evaluated(group: &mut Group, minute: i64, jobs: &'static [&'static str]) -> AlertBatch {
     let told = group.evaluate(minute * 60_000, &Down(jobs), &mut |_: &mut dyn FnMut(&mut dyn SeriesSink)| ()).told;
-    AlertNews { alerts: told, patience: Duration::from_secs(240), external_url: String::new() }
+    AlertBatch { alerts: told, patience: Duration::from_secs(240), external_url: String::new() }
 }
 
 /// A webhook that tells what it has taken, and answers 400 to messages that name a poisoned job.
@@ -89,8 +89,8 @@ fn webhook() -> Webhook {
                 (true, false) if body.contains("eager") && number == 0 => "429 Too Many Requests\r\nretry-after: 2",
                 (true, false) => "200 OK",
             };
-            let answer = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
-            reader.get_mut().write_all(answer.as_bytes()).unwrap();
+            let response = format!("HTTP/1.1 {status}\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+            reader.get_mut().write_all(response.as_bytes()).unwrap();
             answered.fetch_add(1, Ordering::Release);
             if status.starts_with("200") && tell.send(body).is_err() {
                 return;
@@ -111,7 +111,7 @@ impl Webhook {
 }
 
 /// Tells these webhooks of news, and ends when all have heard.
-fn tell(urls: Vec<String>, all: Vec<AlertNews>) -> std::thread::JoinHandle<()> {
+fn tell(urls: Vec<String>, all: Vec<AlertBatch>) -> std::thread::JoinHandle<()> {
     std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
@@ -121,7 +121,7 @@ fn tell(urls: Vec<String>, all: Vec<AlertNews>) -> std::thread::JoinHandle<()> {
             }
             drop(news);
             let silences = Arc::new(crate::silences::tests::empty());
-            AlertSender::new(&[], &urls, &[], receiver, silences).run(Shutdown::new()).await;
+            Notifier::new(&[], &urls, &[], receiver, silences).run(Shutdown::new()).await;
         });
     })
 }
@@ -210,7 +210,7 @@ fn a_silence_holds_for_an_alert_that_already_waits_for_its_receiver() {
     hook.is_well.store(false, Ordering::Release);
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let (sent, receiver) = mpsc::channel(1);
-        let sender = AlertSender::new(&[], std::slice::from_ref(&hook.url), &[], receiver, silences.clone());
+        let sender = Notifier::new(&[], std::slice::from_ref(&hook.url), &[], receiver, silences.clone());
         let receivers = sender.receivers();
         let silence = async {
             sent.send(news(&["cart", "stock"])).await.unwrap();

@@ -27,14 +27,14 @@ fn a_check_runs_tests_over_the_rule_files_beside_them() {
     for expected in ["alert \"Bad\": expr: ", "rules.yml: valid rules: 1\n", "test.yml: tests: 1 passed, 1 failed\n"] {
         assert!(report.text.contains(expected), "{}", report.text);
     }
-    assert_eq!(report.mistakes, 2);
+    assert_eq!(report.errors, 2);
 }
 
 #[test]
 fn a_file_that_is_not_found_is_named_by_its_whole_path() {
-    let mistake = open(Path::new("rules/shop.yml")).unwrap_err();
+    let error = open(Path::new("rules/shop.yml")).unwrap_err();
     let whole = std::env::current_dir().unwrap().join("rules/shop.yml");
-    assert!(mistake.starts_with(&format!("cannot read {}: ", whole.display())), "{mistake}");
+    assert!(error.starts_with(&format!("cannot read {}: ", whole.display())), "{error}");
 }
 
 #[test]
@@ -44,7 +44,7 @@ fn a_check_reads_rules_from_a_pipe() {
     let (reader, mut writer) = std::io::pipe().unwrap();
     writer.write_all(b"groups: [{ name: g, rules: [{ alert: Bad, expr: 'sum(' }] }]").unwrap();
     drop(writer);
-    assert_eq!(check_rules(&[format!("/dev/fd/{}", reader.as_raw_fd()).into()]).mistakes, 1);
+    assert_eq!(check_rules(&[format!("/dev/fd/{}", reader.as_raw_fd()).into()]).errors, 1);
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn a_folder_that_cannot_be_listed_is_not_taken_for_an_empty_one() {
     let folder = dir.path().join("rules");
     std::os::unix::fs::symlink(&folder, &folder).unwrap();
     assert_eq!(expand(&[folder.join("*.yml")]), (vec![], vec![folder.clone()]));
-    assert_eq!(check_rules(&[folder.join("*.yml")]).mistakes, 1);
+    assert_eq!(check_rules(&[folder.join("*.yml")]).errors, 1);
 }
 
 #[test]

@@ -5,9 +5,9 @@
 //!   into the search, into reading its changed rules or into saving its alerts;
 //! - a change in the state of alerts is synced before its notification leaves, as for the rule files.
 
-use super::duty::HandOver;
+use super::leadership::HandOver;
 use super::published::{self, Health, Published};
-use super::{AlertFile, Duty, Evaluator, POLL_INTERVAL};
+use super::{AlertFile, Evaluator, Leadership, POLL_INTERVAL};
 use crate::saved_rules::{SAVED_RULES_FILE, SavedRule};
 use basics::{ByteReader, StateFormat, TenantName};
 use rules::{ALERT_STATE_FORMAT, RuleFile, RuleSet};
@@ -40,7 +40,7 @@ pub struct SavedRulesRunner {
     tenants: BTreeMap<TenantName, TenantRules>,
     save_at: Duration,
     /// Decides whether this process evaluates the saved rules.
-    pub duty: Duty,
+    pub leadership: Leadership,
 }
 
 #[derive(Default)]
@@ -86,8 +86,8 @@ impl Rests {
 
 impl SavedRulesRunner {
     pub(super) fn new(evaluator: Evaluator, file: AlertFile, interval: Duration) -> SavedRulesRunner {
-        let (tenants, duty) = (BTreeMap::new(), Duty::default());
-        SavedRulesRunner { evaluator, file, interval, tenants, save_at: Duration::ZERO, duty }
+        let (tenants, leadership) = (BTreeMap::new(), Leadership::default());
+        SavedRulesRunner { evaluator, file, interval, tenants, save_at: Duration::ZERO, leadership }
     }
 
     /// Evaluates the saved rules on the calling thread, until `stop` is set.
@@ -98,7 +98,7 @@ impl SavedRulesRunner {
             // While the file of saved rules is damaged, nothing is evaluated and their saved alerts stay as they are.
             let Some(all) = self.evaluator.book.saved.all() else { continue };
             let has_work = !all.is_empty() || self.tenants.values().any(|tenant| tenant.rules.has_state());
-            if let Some(hand_over) = self.duty.poll((!self.evaluator.ingest.is_replaying()).then_some(has_work)) {
+            if let Some(hand_over) = self.leadership.poll((!self.evaluator.ingest.is_replaying()).then_some(has_work)) {
                 self.follow(&hand_over);
             }
             for name in all.keys() {
@@ -116,7 +116,7 @@ impl SavedRulesRunner {
             if self.file.is_unsaved && clock.monotonic() >= self.save_at && !stop.is_set() {
                 self.save();
             }
-            if self.duty.is_publishing_due() && !stop.is_set() {
+            if self.leadership.is_publishing_due() && !stop.is_set() {
                 self.publish();
             }
         }
@@ -144,7 +144,7 @@ impl SavedRulesRunner {
 
     fn publish(&mut self) {
         let tenants: Vec<_> = self.tenants.iter().map(|(name, tenant)| (name, &tenant.rules)).collect();
-        self.duty.publish(published::encode(self.interval, &[], &tenants));
+        self.leadership.publish(published::encode(self.interval, &[], &tenants));
     }
 
     /// Puts a tenant's rules in effect if they have changed.
@@ -157,9 +157,9 @@ impl SavedRulesRunner {
         }
         let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file_of(&source), self.interval);
         self.file.is_unsaved |= tenant.rules.has_state();
-        tenant.parsed = self.duty.is_shared().then(|| file.clone());
+        tenant.parsed = self.leadership.is_shared().then(|| file.clone());
         tenant.rules.replace(vec![file], external);
-        self.duty.touch(&mut tenant.rules);
+        self.leadership.touch(&mut tenant.rules);
         (tenant.source, tenant.due) = (Some(source), vec![clock.monotonic(); tenant.rules.groups().len()]);
         book.set_saved(name, std::mem::take(&mut tenant.health).views_of(&tenant.rules));
     }
@@ -167,7 +167,7 @@ impl SavedRulesRunner {
     /// Evaluates a tenant's most overdue rule, if one is due. Returns when its next one is due.
     fn evaluate(&mut self, name: &TenantName, stop: &StopFlag) -> Option<Duration> {
         let (evaluator, now) = (&self.evaluator, self.evaluator.clock.monotonic());
-        if evaluator.ingest.is_replaying() || stop.is_set() || !self.duty.is_evaluating() {
+        if evaluator.ingest.is_replaying() || stop.is_set() || !self.leadership.is_evaluating() {
             return None;
         }
         // A tenant that has never sent anything has no matches.
@@ -177,7 +177,7 @@ impl SavedRulesRunner {
             return Some(due);
         }
         tenant.due[place] = now + tenant.rules.groups()[place].interval;
-        self.duty.prepare(&mut tenant.rules, place);
+        self.leadership.prepare(&mut tenant.rules, place);
         let (news, is_changed) = evaluator.evaluate(&mut tenant.rules, place, (name, id), stop)?;
         evaluator.book.set_saved(name, tenant.rules.views());
         let next = tenant.due.iter().copied().min();
@@ -185,9 +185,9 @@ impl SavedRulesRunner {
         if self.file.is_unsaved && !news.alerts.is_empty() {
             self.save();
         }
-        if !news.alerts.is_empty() && self.duty.is_shared() {
+        if !news.alerts.is_empty() && self.leadership.is_shared() {
             self.publish();
-            if !self.duty.confirm() {
+            if !self.leadership.confirm() {
                 return next;
             }
         }

@@ -177,12 +177,12 @@ fn an_acknowledged_silence_survives_a_power_cut_at_any_call() {
 fn a_damaged_file_silences_nothing_and_is_left_as_it_is() {
     let (disk, path) = (disk(), Path::new("/data/silences"));
     open(&disk, clock()).add(&tenant("default"), of_job("cart")).unwrap();
-    assert_eq!(crate::rule_book::RuleBook::check(&disk, Path::new(DIR))[0], ("silences", Ok(1)));
+    assert_eq!(crate::registry::RuleRegistry::check(&disk, Path::new(DIR))[0], ("silences", Ok(1)));
     disk.flip(path, 40, 1);
     let (damaged, silences) = (disk.bytes_of(path), open(&disk, clock()));
     assert!(!is_muted(&silences, "job=cart", AlertState::Firing));
     assert_eq!(silences.add(&tenant("default"), of_job("cart")).unwrap_err().class(), ErrorClass::Corrupt);
-    assert!(crate::rule_book::RuleBook::check(&disk, Path::new(DIR))[0].1.is_err());
+    assert!(crate::registry::RuleRegistry::check(&disk, Path::new(DIR))[0].1.is_err());
     assert_eq!(disk.bytes_of(path), damaged);
 }
 

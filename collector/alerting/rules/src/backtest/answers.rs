@@ -1,4 +1,4 @@
-//! The answers of a rule at many times, over the stored series and those that recording rules would have written.
+//! The results of a rule at many times, over the stored series and those that recording rules would have written.
 //!
 //! A selector that names a recorded metric makes its rules run over just the range that it reads. Their stored history
 //! is not used: it may be missing, or come from an earlier version of the rule. Only a rule that reads its own metric
@@ -10,7 +10,7 @@ use crate::file::RuleFile;
 use crate::limits::{BACKTEST_DEPTH_MAX, BACKTEST_RECORDING_LEVELS, BACKTEST_SUMMARY_CHARS_MAX};
 use crate::rule::{RuleKind, RuleQuery};
 use crate::search::{Search, Table};
-use model::{FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, STALE, Samples, SeriesError};
+use model::{FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, STALE, Samples, SeriesError};
 use model::{SeriesSelection, SeriesSource};
 use parking_lot::{Mutex, MutexGuard};
 use promql::{Alone, Engine, LEVELS_MAX, Series, Steps, Value};
@@ -184,11 +184,7 @@ fn text_of(selection: &SeriesSelection) -> String {
 }
 
 impl Answers<'_> {
-    fn find_any(
-        &self,
-        selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
-    ) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find_any(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let Some(name) = self.recorded_name(selection) else { return self.stored.source.find(selection, watch) };
         let series = self.record(name, selection);
         let series = series.map_err(|error| SeriesError::Stopped(format!("recording rule {name:?}: {error}")))?;
@@ -202,7 +198,7 @@ impl Answers<'_> {
 }
 
 impl SeriesSource for Answers<'_> {
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let found = self.find_any(selection, watch)?;
         let mut selectors = self.selectors.lock();
         *selectors.entry(text_of(selection)).or_default() |= !found.is_empty();
@@ -213,7 +209,7 @@ impl SeriesSource for Answers<'_> {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         if self.recorded_name(selection).is_none() {

@@ -3,7 +3,7 @@ use crate::limits::BACKTEST_DEPTH_MAX;
 use crate::search::tests::table;
 use crate::unit_test::store::{TestStore, Unwatched};
 use promql::notation::Item;
-use promql::{Alone, Answer, PromqlError, Query, Settings};
+use promql::{Alone, PromqlError, Query, QueryOutput, Settings};
 use std::sync::Mutex;
 
 const MINUTE: i64 = 60_000;
@@ -27,8 +27,8 @@ impl Stored {
     }
 }
 
-impl Asker for Stored {
-    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+impl Querier for Stored {
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         self.series.lock().unwrap().ask(query, time_ms)
     }
 

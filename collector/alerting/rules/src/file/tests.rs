@@ -54,7 +54,7 @@ fn the_rules_of_kubernetes_manifests_are_read() {
 }
 
 #[test]
-fn each_mistake_is_named_with_its_place_and_costs_only_its_rule() {
+fn each_error_is_named_with_its_place_and_costs_only_its_rule() {
     let text = r#"
 groups:
   - name: a
@@ -106,7 +106,7 @@ fn the_value_in_a_label_gets_a_warning_unless_it_only_chooses_a_text() {
 }
 
 #[test]
-fn a_text_that_is_no_rule_file_is_one_mistake() {
+fn a_text_that_is_no_rule_file_is_one_error() {
     let laughs = (1..30).map(|level| format!("a{level}: &a{level} [*a{0}, *a{0}]\n", level - 1));
     let laughs = format!("a0: &a0 x\n{}", laughs.collect::<String>());
     for text in ["groups: [", "group: []", "groups: 1", "- a", "groups: &a [*a]", &laughs, &"- ".repeat(200)] {
@@ -141,7 +141,7 @@ fn what_a_group_repeats_in_each_rule_counts_towards_the_size_of_the_file() {
 /// Refuses more than this many bytes.
 struct Budget(std::sync::Mutex<isize>);
 
-impl QuestionWatch for Budget {
+impl QueryWatch for Budget {
     fn worked(&self, _: usize) -> Result<(), model::SeriesError> {
         Ok(())
     }

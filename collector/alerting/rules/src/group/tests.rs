@@ -5,7 +5,7 @@ use std::cell::RefCell;
 
 const MINUTE: i64 = 60_000;
 
-/// Gives the same answer to each question until it is changed.
+/// Gives the same result to each query until it is changed.
 #[derive(Default)]
 pub(crate) struct Answers {
     pub(crate) points: RefCell<Vec<(&'static str, f64)>>,
@@ -13,12 +13,12 @@ pub(crate) struct Answers {
     histogram: Option<Arc<NativeHistogram>>,
 }
 
-impl Asker for Answers {
+impl Querier for Answers {
     fn monotonic(&self) -> Duration {
         Duration::ZERO
     }
 
-    fn ask(&self, _: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+    fn ask(&self, _: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         let labels = |job: &str| {
             LabelSet::new([("job", job), ("__name__", "up")].map(|(name, value)| (name.into(), value.into())).into())
         };
@@ -33,7 +33,7 @@ impl Asker for Answers {
                 histogram: self.histogram.clone(),
             })
             .collect();
-        Ok(Answer { value: Value::Vector(points), warnings: Vec::new(), infos: Vec::new(), samples_read: 0 })
+        Ok(QueryOutput { value: Value::Vector(points), warnings: Vec::new(), infos: Vec::new(), samples_read: 0 })
     }
 }
 
@@ -73,24 +73,24 @@ fn down(hold: Duration, keep_firing: Duration) -> Group {
     Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule])
 }
 
-fn evaluate(group: &mut Group, minute: i64, answers: &Answers, written: &mut Written) -> Vec<(String, &'static str)> {
-    let told = group.evaluate(minute * MINUTE, answers, &mut |work| work(written)).told;
+fn evaluate(group: &mut Group, minute: i64, results: &Answers, written: &mut Written) -> Vec<(String, &'static str)> {
+    let told = group.evaluate(minute * MINUTE, results, &mut |work| work(written)).told;
     told.iter().map(|alert| (alert.annotations[0].1.clone(), alert.state.name())).collect()
 }
 
 #[test]
 fn an_alert_waits_fires_is_told_again_and_its_end_is_told() {
-    let (answers, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (Answers::default(), Written::default());
     let mut group = down(Duration::from_secs(120), Duration::ZERO);
-    answers.points.replace(vec![("cart", 0.0)]);
-    assert_eq!(evaluate(&mut group, 1, &answers, &mut written), []);
+    results.points.replace(vec![("cart", 0.0)]);
+    assert_eq!(evaluate(&mut group, 1, &results, &mut written), []);
     assert_eq!(group.view().rules[0].alerts[0].state, AlertState::Pending);
-    assert_eq!(evaluate(&mut group, 2, &answers, &mut written), []);
+    assert_eq!(evaluate(&mut group, 2, &results, &mut written), []);
     let firing = [("cart has 0".to_owned(), "firing")];
-    assert_eq!(evaluate(&mut group, 3, &answers, &mut written), firing);
-    assert_eq!(evaluate(&mut group, 4, &answers, &mut written), firing);
-    answers.points.replace(Vec::new());
-    assert_eq!(evaluate(&mut group, 5, &answers, &mut written), [("cart has 0".to_owned(), "inactive")]);
+    assert_eq!(evaluate(&mut group, 3, &results, &mut written), firing);
+    assert_eq!(evaluate(&mut group, 4, &results, &mut written), firing);
+    results.points.replace(Vec::new());
+    assert_eq!(evaluate(&mut group, 5, &results, &mut written), [("cart has 0".to_owned(), "inactive")]);
     assert!(group.view().rules[0].alerts.is_empty());
     let alert = |state: &str| {
         let of = written
@@ -105,27 +105,27 @@ fn an_alert_waits_fires_is_told_again_and_its_end_is_told() {
 
 #[test]
 fn an_alert_that_is_to_last_goes_on_when_its_series_is_gone_for_a_moment() {
-    let (answers, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (Answers::default(), Written::default());
     let mut group = down(Duration::ZERO, Duration::from_secs(180));
-    answers.points.replace(vec![("cart", 0.0)]);
-    assert_eq!(evaluate(&mut group, 1, &answers, &mut written).len(), 1);
-    answers.points.replace(Vec::new());
+    results.points.replace(vec![("cart", 0.0)]);
+    assert_eq!(evaluate(&mut group, 1, &results, &mut written).len(), 1);
+    results.points.replace(Vec::new());
     for minute in 2..=4 {
-        evaluate(&mut group, minute, &answers, &mut written);
+        evaluate(&mut group, minute, &results, &mut written);
         assert_eq!(group.view().rules[0].alerts[0].state, AlertState::Firing, "{minute}");
     }
-    assert_eq!(evaluate(&mut group, 5, &answers, &mut written)[0].1, "inactive");
+    assert_eq!(evaluate(&mut group, 5, &results, &mut written)[0].1, "inactive");
 }
 
 #[test]
 fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away() {
-    let (answers, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (Answers::default(), Written::default());
     let (mut group, mut missing) = (down(Duration::ZERO, Duration::ZERO), crate::MissingCollectors::default());
     let mut at = |minute: i64, away: &[(&str, Option<i64>)], points: &[(&'static str, f64)]| {
         missing.update(away.iter().map(|(whose, since_ms)| ((*whose).to_owned(), *since_ms)), minute * MINUTE);
         missing.prepare(&mut group, minute * MINUTE);
-        answers.points.replace(points.to_vec());
-        evaluate(&mut group, minute, &answers, &mut written);
+        results.points.replace(points.to_vec());
+        evaluate(&mut group, minute, &results, &mut written);
         let rule = group.view().rules.remove(0);
         (rule.alerts.len(), rule.error)
     };
@@ -145,27 +145,27 @@ fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away
 
 #[test]
 fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
-    let (answers, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (Answers::default(), Written::default());
     let mut group = down(Duration::ZERO, Duration::ZERO);
     let RuleKind::Alert(rule) = &mut group.rules[0].rule.kind else { panic!() };
     rule.annotations[0].1 = Template::parse("{{ humanize $labels.job }}").unwrap();
-    answers.points.replace(vec![("cart", 0.0)]);
-    let evaluated = group.evaluate(MINUTE, &answers, &mut |work| work(&mut written));
+    results.points.replace(vec![("cart", 0.0)]);
+    let evaluated = group.evaluate(MINUTE, &results, &mut |work| work(&mut written));
     assert!(evaluated.told[0].annotations[0].1.starts_with("<error expanding template: "));
     assert_eq!((evaluated.failed.len(), evaluated.failed_templates.len()), (0, 1));
-    assert!(group.evaluate(2 * MINUTE, &answers, &mut |work| work(&mut written)).failed_templates.is_empty());
+    assert!(group.evaluate(2 * MINUTE, &results, &mut |work| work(&mut written)).failed_templates.is_empty());
 }
 
 #[test]
 fn a_group_has_no_more_series_than_it_may() {
-    let (answers, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (Answers::default(), Written::default());
     let mut group = down(Duration::ZERO, Duration::ZERO);
     group.limit = 1;
-    answers.points.replace(vec![("cart", 0.0), ("stock", 0.0)]);
-    let failed = group.evaluate(MINUTE, &answers, &mut |work| work(&mut written)).failed;
+    results.points.replace(vec![("cart", 0.0), ("stock", 0.0)]);
+    let failed = group.evaluate(MINUTE, &results, &mut |work| work(&mut written)).failed;
     assert_eq!(failed, [("Down".to_owned(), "2 series, and the group's limit is 1".to_owned())]);
     // An unchanged result causes no notification.
-    assert!(group.evaluate(2 * MINUTE, &answers, &mut |work| work(&mut written)).failed.is_empty());
+    assert!(group.evaluate(2 * MINUTE, &results, &mut |work| work(&mut written)).failed.is_empty());
 }
 
 /// One series whose value is a delta with more buckets than may be stored.
@@ -185,13 +185,13 @@ fn a_histogram_is_recorded_within_the_bucket_limit_and_never_as_a_delta() {
     let query = Ok(RuleQuery::Metrics(Query::parse("sum by (job) (latency)").unwrap()));
     let rule = Rule { query, labels: Vec::new(), kind: RuleKind::Record("job:latency:sum".to_owned()) };
     let mut group = Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule]);
-    let (answers, mut written) = (wide_delta(), Written::default());
-    evaluate(&mut group, 1, &answers, &mut written);
+    let (results, mut written) = (wide_delta(), Written::default());
+    evaluate(&mut group, 1, &results, &mut written);
     let [histogram] = &written.2[..] else { panic!("{:?}", written.2) };
     assert_eq!((histogram.reset_hint, histogram.count, histogram.bucket_count()), (ResetHint::Gauge, 6_000.0, 3_000));
     assert!(written.0.is_empty());
-    answers.points.take();
-    evaluate(&mut group, 2, &answers, &mut written);
+    results.points.take();
+    evaluate(&mut group, 2, &results, &mut written);
     assert!(matches!(written.0[..], [(_, _, value)] if is_stale(value)));
 }
 

@@ -80,7 +80,7 @@ fn after_a_restart_an_alert_waits_for_its_series_and_is_then_resolved() {
 }
 
 #[test]
-fn an_alert_follows_its_rule_through_edits_and_mistakes() {
+fn an_alert_follows_its_rule_through_edits_and_errors() {
     let edited = format!("{{ alert: Down, expr: up, for: 1d }}, {}", DOWN.replace("up", "up < 1"));
     for text in [file("moved", DOWN), file("g", &edited), file("g", &DOWN.replace("up", "up(")), "groups: [".to_owned()]
     {
@@ -116,7 +116,7 @@ fn a_state_that_is_cut_short_is_refused() {
 }
 
 #[test]
-fn a_mistake_that_hides_a_rule_does_not_resolve_its_alerts() {
+fn an_error_that_hides_a_rule_does_not_resolve_its_alerts() {
     let good = file("g", DOWN);
     for text in [good.replace("rules:", "rule:"), good.replace("alert:", "alerts:"), file("g", "Down")] {
         for change in [Collector::load, Collector::crash] {

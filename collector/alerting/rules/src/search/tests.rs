@@ -1,6 +1,6 @@
 use super::*;
-use crate::{Alert, Asker, External, RuleFile, RuleSet};
-use promql::{Answer, PromqlError, Query};
+use crate::{Alert, External, Querier, RuleFile, RuleSet};
+use promql::{PromqlError, Query, QueryOutput};
 use std::cell::{Cell, RefCell};
 
 const MINUTE: i64 = 60_000;
@@ -49,8 +49,8 @@ impl Records for Store {
     }
 }
 
-impl Asker for Store {
-    fn ask(&self, _: &Query, _: i64) -> Result<Answer, PromqlError> {
+impl Querier for Store {
+    fn ask(&self, _: &Query, _: i64) -> Result<QueryOutput, PromqlError> {
         panic!("these rules are searches")
     }
 
@@ -118,8 +118,8 @@ fn each_row_is_an_alert_with_its_groups_as_labels_and_its_first_figure_as_value(
     let summary = r#"'{{ $labels.order_type }}/{{ index $labels "order.type" }}: {{ $value }}'"#;
     let search = "'level>=error service:cart time>=-1h | stats count() as n, max(took) by order.type | where n > 10'";
     let mut collector = Collector::with(&format!("search: {search}, annotations: {{ summary: {summary} }}"));
-    let answer = table("order.type,n,max(took)\ngift,12,3\n404,11,3\n404,20,3\nnone,0,3");
-    collector.store.answer.replace(Some(Ok(answer)));
+    let result = table("order.type,n,max(took)\ngift,12,3\n404,11,3\n404,20,3\nnone,0,3");
+    collector.store.answer.replace(Some(Ok(result)));
     let told = collector.told(100);
     let summaries: Vec<&str> = told.iter().map(|alert| &*alert.annotations[0].1).collect();
     assert_eq!(summaries, ["404/404: 31", "gift/gift: 12"]);
@@ -132,7 +132,7 @@ fn each_row_is_an_alert_with_its_groups_as_labels_and_its_first_figure_as_value(
 
 #[test]
 fn only_a_count_is_silent_at_zero() {
-    for (search, answer, values) in [
+    for (search, result, values) in [
         ("'| stats min(stock) as low, count()'", "low,count()\n0,4", vec![0.0]),
         ("'| stats avg(took)'", "avg(took)\n ", vec![]),
         ("'| stats rate() as r | fields r as speed'", "speed\n0", vec![]),
@@ -140,7 +140,7 @@ fn only_a_count_is_silent_at_zero() {
         ("'| stats count() by route | fields route'", "route\n/a", vec![1.0]),
     ] {
         let mut collector = Collector::with(&format!("search: {search}"));
-        collector.store.answer.replace(Some(Ok(table(answer))));
+        collector.store.answer.replace(Some(Ok(table(result))));
         assert_eq!(collector.told(1).iter().map(|alert| alert.value).collect::<Vec<_>>(), values, "{search}");
     }
 }
@@ -200,8 +200,8 @@ fn a_search_that_fails_or_has_too_many_rows_resolves_nothing() {
     let mut collector = Collector::with("search: error");
     collector.arrives(0);
     assert_eq!(collector.values(1..=1), [1.0]);
-    for (answer, error) in [(Err("cut short".to_owned()), "cut"), (Ok(table(&"1\n".repeat(10_002))), "10000 rows")] {
-        collector.store.answer.replace(Some(answer));
+    for (result, error) in [(Err("cut short".to_owned()), "cut"), (Ok(table(&"1\n".repeat(10_002))), "10000 rows")] {
+        collector.store.answer.replace(Some(result));
         assert_eq!(collector.values(20..=21), [1.0; 2]);
         assert!(collector.rules.views()[0].rules[0].error.as_ref().unwrap().contains(error));
     }
@@ -209,17 +209,17 @@ fn a_search_that_fails_or_has_too_many_rows_resolves_nothing() {
 
 #[test]
 fn a_slow_search_leaves_most_of_the_time_to_other_rules() {
-    for answer in [Err("deadline".to_owned()), Ok(table("count\n1"))] {
+    for result in [Err("deadline".to_owned()), Ok(table("count\n1"))] {
         let mut collector = Collector::with("search: error");
-        collector.store.answer.replace(Some(answer.clone()));
+        collector.store.answer.replace(Some(result.clone()));
         collector.store.takes.set(Duration::from_secs(10));
         for round in 0..70 {
             collector.told(round);
             collector.store.clock.set(collector.store.clock.get() + Duration::from_secs(1));
         }
         let rule = collector.rules.views().remove(0).rules.remove(0);
-        assert_eq!((collector.store.searches.get(), rule.alerts.len()), (2, usize::from(answer.is_ok())));
-        assert_eq!(rule.error, answer.err());
+        assert_eq!((collector.store.searches.get(), rule.alerts.len()), (2, usize::from(result.is_ok())));
+        assert_eq!(rule.error, result.err());
     }
 }
 
@@ -275,7 +275,7 @@ fn the_end_of_an_alert_is_saved_until_the_receivers_are_back() {
 }
 
 #[test]
-fn mistakes_in_a_search_rule_say_what_to_do() {
+fn errors_in_a_search_rule_say_what_to_do() {
     for (rule, expected) in [
         ("search: 'level:eror'", "did you mean"),
         ("search: x, expr: up", "either `expr` or `search`"),

@@ -133,8 +133,8 @@ fn query(text: &str, expander: &mut Expander<'_>) -> Result<Value, String> {
         return Err(format!("the template makes more than {EXPANSION_QUERIES_MAX} queries"));
     }
     expander.check_deadline()?;
-    let answer = Query::parse(text).and_then(|query| expander.asker.ask(&query, expander.time_ms));
-    let points = points_of(answer.map_err(|error| error.to_string())?)?;
+    let result = Query::parse(text).and_then(|query| expander.querier.ask(&query, expander.time_ms));
+    let points = points_of(result.map_err(|error| error.to_string())?)?;
     Ok(Value::List(points.iter().map(|point| sample(&point.labels, number_of(point))).collect()))
 }
 

@@ -5,12 +5,12 @@
 
 use super::{Expander, External, Template, labels_value};
 use crate::alert::{Alert, AlertState};
-use crate::group::Asker;
+use crate::group::Querier;
 use crate::limits::REASON_CHARS_MAX;
 use basics::Timestamp;
 use go_template::Value;
 use model::LabelSet;
-use promql::{Answer, PromqlError, Query};
+use promql::{PromqlError, Query, QueryOutput};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,8 +30,8 @@ pub struct Notification<'a> {
 /// A notification is built where no store can be read. The limits of steps and bytes bound its time.
 struct NoStore;
 
-impl Asker for NoStore {
-    fn ask(&self, _: &Query, _: i64) -> Result<Answer, PromqlError> {
+impl Querier for NoStore {
+    fn ask(&self, _: &Query, _: i64) -> Result<QueryOutput, PromqlError> {
         Err(PromqlError::Evaluation("a notification cannot query; do it in an annotation of the rule".to_owned()))
     }
 

@@ -1,6 +1,6 @@
 use super::*;
 use crate::unit_test::store::TestStore;
-use promql::{Answer, PromqlError, Query};
+use promql::{PromqlError, Query, QueryOutput};
 use std::cell::Cell;
 
 /// Answers queries that select no series. Each takes `query_time`.
@@ -12,8 +12,8 @@ struct NoSeries {
     timeout: Option<Duration>,
 }
 
-impl Asker for NoSeries {
-    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+impl Querier for NoSeries {
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         self.now.set(self.now.get() + self.query_time);
         TestStore::new(60_000).ask(query, time_ms)
     }
@@ -27,13 +27,13 @@ impl Asker for NoSeries {
     }
 }
 
-fn expanded_by(asker: &NoSeries, text: &str) -> String {
+fn expanded_by(querier: &NoSeries, text: &str) -> String {
     let labels =
         |pairs: &[(&str, &str)]| LabelSet::new(pairs.iter().map(|&(name, text)| (name.into(), text.into())).collect());
     let external = External { labels: labels(&[("region", "eu")]), url: "http://example.org/p".to_owned() };
     let template = Template::parse(text).unwrap_or_else(|error| panic!("{text}: {error}"));
     let labels = labels(&[("job", "cart"), ("instance", "db-1.eu.example:5432")]);
-    Expander::new(asker, &external, 90_500).expand("A", &template, &labels, 1_234_567.5)
+    Expander::new(querier, &external, 90_500).expand("A", &template, &labels, 1_234_567.5)
 }
 
 fn expanded(text: &str) -> String {
@@ -60,7 +60,7 @@ fn templates_expand_as_in_prometheus() {
 }
 
 #[test]
-fn mistakes_are_found_when_the_rule_is_read() {
+fn errors_are_found_when_the_rule_is_read() {
     let deep = format!("{{{{ {}1{} }}}}", "(".repeat(10_000), ")".repeat(10_000));
     let cases = [
         ("{{ $labels.job", "unclosed action"),

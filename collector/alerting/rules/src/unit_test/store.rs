@@ -1,10 +1,10 @@
 //! The series of one unit test, in memory: its input, and what its rules record.
 
-use crate::group::Asker;
-use model::{Exemplar, FoundSeries, LabelSet, QuestionWatch, Sample, SampleValue, Samples, SeriesError};
+use crate::group::Querier;
+use model::{Exemplar, FoundSeries, LabelSet, QueryWatch, Sample, SampleValue, Samples, SeriesError};
 use model::{SeriesNumber, SeriesSelection, SeriesSink, SeriesSource};
 use promql::notation::Item;
-use promql::{Alone, Answer, Engine, PromqlError, Query, Settings};
+use promql::{Alone, Engine, PromqlError, Query, QueryOutput, Settings};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -53,8 +53,8 @@ impl TestSeries {
     }
 }
 
-impl Asker for TestStore {
-    fn ask(&self, query: &Query, time_ms: i64) -> Result<Answer, PromqlError> {
+impl Querier for TestStore {
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         let source = &*self.series.borrow();
         Engine { source, watch: &Unwatched, workers: &Alone, settings: &self.settings }.instant(query, time_ms)
     }
@@ -64,7 +64,7 @@ impl Asker for TestStore {
     }
 }
 
-impl QuestionWatch for Unwatched {
+impl QueryWatch for Unwatched {
     fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
         Ok(())
     }
@@ -94,7 +94,7 @@ impl SeriesSink for TestSeries {
 }
 
 impl SeriesSource for TestSeries {
-    fn find(&self, selection: &SeriesSelection, _: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find(&self, selection: &SeriesSelection, _: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let fits =
             |labels: &LabelSet| selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name)));
         let found = self.places.iter().filter(|(labels, _)| fits(labels));
@@ -105,7 +105,7 @@ impl SeriesSource for TestSeries {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        _: &dyn QuestionWatch,
+        _: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         for (index, found) in series.iter().enumerate() {

@@ -1,9 +1,9 @@
-//! Builds columns from a request that a survey has accepted.
+//! Builds columns from a request that validation has accepted.
 
 use super::attributes::AttributeReader;
 use super::ordinals::Ordinals;
 use super::streams::{RecordOrigin, each_record};
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::RECORDS_MAX;
 use crate::otlp::schema::{export_request, resource_records, scope_records};
 use crate::protobuf::Fields;
@@ -12,8 +12,8 @@ use model::{DecodedRecords, Signal, SpanColumns, TextColumn};
 
 /// Decodes all records except those whose ordinals are in the sorted list `rejected`.
 ///
-/// Never fails on a request that [`super::survey`] accepted, when `rejected` holds at least what it rejected.
-pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRecords, WireError> {
+/// Never fails on a request that [`super::validate`] accepted, when `rejected` holds at least what it rejected.
+pub fn decode(signal: Signal, body: &[u8], rejected: &[u32]) -> Result<DecodedRecords, CodecError> {
     prefetch(body);
     // No space is allocated for rejected records: a request may consist of nothing else.
     let records = count_records(body)?.saturating_sub(rejected.len());
@@ -61,7 +61,7 @@ fn prefetch(body: &[u8]) {
 }
 
 /// Counts the records without looking into them, so that columns are allocated once.
-fn count_records(body: &[u8]) -> Result<usize, WireError> {
+fn count_records(body: &[u8]) -> Result<usize, CodecError> {
     let mut count = 0;
     let mut fields = Fields::new(body);
     while let Some(field) = fields.next()? {
@@ -80,7 +80,7 @@ fn count_records(body: &[u8]) -> Result<usize, WireError> {
         }
     }
     if count > RECORDS_MAX as usize {
-        return Err(WireError::TooManyRecords { limit: RECORDS_MAX });
+        return Err(CodecError::TooManyRecords { limit: RECORDS_MAX });
     }
     Ok(count)
 }
@@ -124,7 +124,7 @@ fn empty_records(records: usize) -> DecodedRecords {
 }
 
 impl<'a> Decoder<'a> {
-    fn take(&mut self, record: &'a [u8], place: &mut RecordOrigin<'a, '_>) -> Result<(), WireError> {
+    fn take(&mut self, record: &'a [u8], place: &mut RecordOrigin<'a, '_>) -> Result<(), CodecError> {
         if self.ordinals.is_next_rejected() {
             return Ok(());
         }
@@ -132,7 +132,7 @@ impl<'a> Decoder<'a> {
         self.record(record, stream)
     }
 
-    fn record(&mut self, message: &'a [u8], stream: u32) -> Result<(), WireError> {
+    fn record(&mut self, message: &'a [u8], stream: u32) -> Result<(), CodecError> {
         match self.signal {
             Signal::Logs => self.log_record(message)?,
             Signal::Spans => self.span(message)?,

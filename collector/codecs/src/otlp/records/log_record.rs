@@ -1,7 +1,7 @@
 //! The fields of a log record.
 
 use super::decode::Decoder;
-use super::survey::{RecordFindings, Surveyor};
+use super::validate::{RecordFindings, Validator};
 use crate::limits::{
     ATTRIBUTE_CHARGE_BYTES, EXCEPTIONS_CHARGE_BYTES_MAX, KUBERNETES_CHARGE_BYTES, LINE_STREAM_CHARGE_BYTES,
     LINE_STREAMS_MAX, SEVERITY_TEXT_CHARGE_BYTES,
@@ -48,7 +48,7 @@ impl LineCharges {
     }
 }
 
-impl<'a> Surveyor<'a> {
+impl<'a> Validator<'a> {
     pub(super) fn read_log_record(
         &mut self,
         message: &'a [u8],
@@ -122,7 +122,7 @@ impl<'a> Decoder<'a> {
         batch.observed_time_unix_nano.push(record.observed_time_unix_nano);
         batch.severity.push(severity::number(record.severity.cast_signed(), record.severity_text));
         self.severity_texts.push(record.severity_text);
-        // An id of another length is dropped, as the survey has told the sender.
+        // An id of another length is dropped, as validation has told the sender.
         batch.trace_id.push(record.trace_id.try_into().unwrap_or_default());
         batch.span_id.push(record.span_id.try_into().unwrap_or_default());
         batch.flags.push(record.flags);

@@ -7,9 +7,9 @@ use super::attributes::AttributeReader;
 use super::ordinals::Ordinals;
 use super::point::{PointKind, read_value};
 use super::streams::{RecordOrigin, each_record};
-use super::survey::{RecordFindings, RecordForm, Surveyor};
+use super::validate::{RecordFindings, RecordForm, Validator};
 use super::{RejectReason, decode::column_end};
-use crate::WireError;
+use crate::CodecError;
 use crate::otlp::schema::{metric, metric_data};
 use crate::protobuf::{Fields, Malformed, text};
 use model::{DecodedMetrics, MetricHead, MetricKind, Temporality};
@@ -78,9 +78,9 @@ fn kind_of(number: u32, data: &[u8]) -> Result<(PointKind, MetricKind), Malforme
     })
 }
 
-impl<'a> Surveyor<'a> {
-    /// Surveys the points of a metric; tells whether any is accepted.
-    pub(super) fn metric(&mut self, message: &'a [u8]) -> Result<bool, WireError> {
+impl<'a> Validator<'a> {
+    /// Validates the points of a metric; tells whether any is accepted.
+    pub(super) fn metric(&mut self, message: &'a [u8]) -> Result<bool, CodecError> {
         let metric = match Metric::read(message) {
             Ok(metric) => metric,
             Err(malformed) => {
@@ -114,8 +114,8 @@ impl<'a> Surveyor<'a> {
 
 /// Decodes all points except those whose ordinals are in the sorted list `rejected`.
 ///
-/// Never fails on a request that [`super::survey`] accepted, when `rejected` holds at least what it rejected.
-pub fn decode_metrics(body: &[u8], rejected: &[u32]) -> Result<DecodedMetrics, WireError> {
+/// Never fails on a request that [`super::validate`] accepted, when `rejected` holds at least what it rejected.
+pub fn decode_metrics(body: &[u8], rejected: &[u32]) -> Result<DecodedMetrics, CodecError> {
     let mut decoder = Decoder {
         batch: DecodedMetrics::default(),
         attributes: AttributeReader::default(),
@@ -132,10 +132,10 @@ struct Decoder<'a> {
 }
 
 impl Decoder<'_> {
-    fn metric<'a>(&mut self, message: &'a [u8], place: &mut RecordOrigin<'a, '_>) -> Result<(), WireError> {
+    fn metric<'a>(&mut self, message: &'a [u8], place: &mut RecordOrigin<'a, '_>) -> Result<(), CodecError> {
         let metric = match Metric::read(message) {
             Ok(metric) => metric,
-            // Counted by the survey as one point, which it has rejected.
+            // Counted by validation as one point, which it has rejected.
             Err(_) if self.ordinals.is_next_rejected() => return Ok(()),
             Err(malformed) => return Err(malformed.into()),
         };
@@ -169,7 +169,7 @@ impl Decoder<'_> {
         number
     }
 
-    fn point(&mut self, message: &[u8], kind: PointKind, metric: u32) -> Result<(), WireError> {
+    fn point(&mut self, message: &[u8], kind: PointKind, metric: u32) -> Result<(), CodecError> {
         let batch = &mut self.batch;
         let place = column_end(batch.metric.len());
         let point = read_value(message, kind, &mut self.attributes)?;

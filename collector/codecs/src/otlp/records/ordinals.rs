@@ -1,6 +1,6 @@
 //! Counts the records of a request while it is decoded, and knows which are left out.
 
-/// Tracks a decoder's current ordinal against those that the survey rejected.
+/// Tracks a decoder's current ordinal against those that validation rejected.
 pub(super) struct Ordinals<'a> {
     /// The ordinal of the next record.
     next: u32,

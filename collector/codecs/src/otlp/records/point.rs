@@ -1,11 +1,11 @@
 //! The fields of a metric's point, of which there are four kinds.
 //!
-//! A survey and a decode read each field by the same function, so that what one accepts the other can read.
+//! Validation and a decode read each field by the same function, so that what one accepts the other can read.
 
 use super::RejectReason;
 use super::attributes::AttributeReader;
 use super::exponential::read_exponential;
-use super::survey::{RecordFindings, Surveyor};
+use super::validate::{RecordFindings, Validator};
 use crate::limits::BUCKETS_MAX;
 use crate::otlp::schema::{
     exemplar, exponential_point, histogram_point, number_point, point, quantile_value, summary_point,
@@ -47,7 +47,7 @@ impl PointKind {
 /// What a value in a list takes once it is decoded.
 const ITEM_BYTES: u64 = 8;
 
-impl<'a> Surveyor<'a> {
+impl<'a> Validator<'a> {
     pub(super) fn read_point(
         &mut self,
         message: &'a [u8],
@@ -87,7 +87,7 @@ impl<'a> Surveyor<'a> {
     }
 }
 
-/// What a survey counts of the lists of a point.
+/// What validation counts of the lists of a point.
 #[derive(Default)]
 struct Items {
     /// The items of all lists.

@@ -4,7 +4,7 @@
 //! which [`AddedAttribute`] lists.
 
 use super::decode::Decoder;
-use super::survey::{RecordFindings, Surveyor};
+use super::validate::{RecordFindings, Validator};
 use crate::otlp::schema::{span, span_event, span_link, span_status};
 use crate::otlp::value::{Weight, read_key_value};
 use crate::protobuf::{Fields, Malformed, text};
@@ -16,7 +16,7 @@ const NESTED_DEPTH: u32 = 4;
 /// What an event or a link takes as text besides its name, its trace state and its attributes.
 const NESTED_FRAME_BYTES: u64 = 224;
 
-impl<'a> Surveyor<'a> {
+impl<'a> Validator<'a> {
     pub(super) fn read_span(&mut self, message: &'a [u8], findings: &mut RecordFindings) -> Result<(), Malformed> {
         let mut added = AddedAttributes::default();
         let mut fields = Fields::new(message);
@@ -142,13 +142,13 @@ impl<'a> Decoder<'a> {
         let batch = &mut self.batch;
         batch.time_unix_nano.push(if start == 0 { end } else { start });
         batch.body.push(&text::lossy(span.name));
-        // An id of another length is dropped, as the survey has told the sender.
+        // An id of another length is dropped, as validation has told the sender.
         batch.trace_id.push(span.trace_id.try_into().unwrap_or_default());
         batch.span_id.push(span.span_id.try_into().unwrap_or_default());
         batch.flags.push(span.flags);
         batch.dropped_attributes.push(span.dropped_attributes);
         let spans = &mut batch.spans;
-        // The survey has checked that both fit 63 bits.
+        // Validation has checked that both fit 63 bits.
         spans.duration.push(if start == 0 || end == 0 {
             0
         } else {

@@ -5,7 +5,7 @@
 //!
 //! Start at [`each_record`].
 
-use crate::WireError;
+use crate::CodecError;
 use crate::otlp::schema::{entity_ref, export_request, resource, resource_records, scope, scope_records};
 use crate::otlp::value::read_key_value;
 use crate::protobuf::{Fields, Malformed, text};
@@ -26,7 +26,7 @@ pub(super) struct RecordOrigin<'a, 'w> {
 impl RecordOrigin<'_, '_> {
     /// The number of its stream in `streams`. The stream is created by the first call.
     #[inline]
-    pub(super) fn stream(&mut self, streams: &mut Vec<Stream>) -> Result<u32, WireError> {
+    pub(super) fn stream(&mut self, streams: &mut Vec<Stream>) -> Result<u32, CodecError> {
         if let Some(scope) = self.scope.take() {
             self.number = self.table.stream(self.resource, self.resource_stream, scope, streams)?;
         }
@@ -37,8 +37,8 @@ impl RecordOrigin<'_, '_> {
 /// Calls `take` with the bytes of each record, or metric, in the order sent.
 pub(super) fn each_record<'a>(
     request: &'a [u8],
-    mut take: impl FnMut(&'a [u8], &mut RecordOrigin<'a, '_>) -> Result<(), WireError>,
-) -> Result<(), WireError> {
+    mut take: impl FnMut(&'a [u8], &mut RecordOrigin<'a, '_>) -> Result<(), CodecError>,
+) -> Result<(), CodecError> {
     let mut table = StreamTable::default();
     let mut fields = Fields::new(request);
     while let Some(field) = fields.next()? {
@@ -52,8 +52,8 @@ pub(super) fn each_record<'a>(
 fn each_of_resource<'a>(
     message: &'a [u8],
     table: &mut StreamTable<'a>,
-    take: &mut impl FnMut(&'a [u8], &mut RecordOrigin<'a, '_>) -> Result<(), WireError>,
-) -> Result<(), WireError> {
+    take: &mut impl FnMut(&'a [u8], &mut RecordOrigin<'a, '_>) -> Result<(), CodecError>,
+) -> Result<(), CodecError> {
     // The resource may come after the records that it belongs to, so it is looked for first.
     let mut description = Description::default();
     let mut fields = Fields::new(message);
@@ -129,7 +129,7 @@ impl<'a> StreamTable<'a> {
         resource_stream: &Stream,
         scope: Description<'a>,
         streams: &mut Vec<Stream>,
-    ) -> Result<u32, WireError> {
+    ) -> Result<u32, CodecError> {
         let next = u32::try_from(streams.len()).expect("envelopes are limited");
         if let Some(known) = self.streams.get(&(resource, scope.clone())) {
             return Ok(*known);

@@ -1,11 +1,11 @@
 use super::JsonReader;
-use crate::WireError;
+use crate::CodecError;
 use crate::limits::JSON_SKIPPED_DEPTH_MAX;
 
 /// The string that is the whole text, or what is wrong with it.
 fn string(json: &[u8]) -> Result<(Vec<u8>, u32), String> {
     let mut reader = JsonReader::new(json);
-    let read = |reader: &mut JsonReader<'_>| -> Result<Vec<u8>, WireError> {
+    let read = |reader: &mut JsonReader<'_>| -> Result<Vec<u8>, CodecError> {
         let text = reader.string()?.into_owned();
         reader.end()?;
         Ok(text)

@@ -1,4 +1,4 @@
-//! The answers of the forwarding API, and its operations in the OpenAPI document.
+//! The responses of the forwarding API, and its operations in the OpenAPI document.
 
 use super::FORWARD_PATH;
 use schemars::JsonSchema;

@@ -22,7 +22,7 @@ fn what_may_be_repeated_is_repeated_when_the_other_side_says() {
 }
 
 #[test]
-fn remote_write_2_has_arrived_only_when_the_answer_has_counts() {
+fn remote_write_2_has_arrived_only_when_the_response_has_counts() {
     let mut headers = HeaderMap::new();
     assert!(matches!(told(Format::RemoteWrite2, 204, &headers), Outcome::Refused(why) if why.contains("only 1.0")));
     headers.insert("x-prometheus-remote-write-samples-written", 3.into());

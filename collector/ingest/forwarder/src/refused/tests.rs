@@ -1,4 +1,4 @@
-//! What is kept comes back as it was sent, and has a ceiling.
+//! What is kept comes back as it was sent, and has a limit.
 
 use super::*;
 use basics::OsDisk;

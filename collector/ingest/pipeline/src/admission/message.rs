@@ -1,7 +1,7 @@
 //! Words what a sender is told about a request that was accepted.
 
 use crate::limits::MESSAGE_BYTES_MAX;
-use codecs::otlp::records::{Rejection, Survey, SurveyNotes};
+use codecs::otlp::records::{Rejection, Validation, ValidationNotes};
 use model::Telemetry;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -14,9 +14,9 @@ pub(super) fn json_remarks(replaced_texts: u32, warnings: Vec<String>) -> Vec<St
 }
 
 /// Says why records were rejected and what else is odd; empty when there is nothing to say.
-pub(super) fn message_for_sender(signal: Telemetry, survey: &Survey, more_remarks: &[String]) -> String {
-    let mut message = rejection_text(signal, survey);
-    for remark in remarks(&survey.notes).iter().chain(more_remarks) {
+pub(super) fn message_for_sender(signal: Telemetry, validation: &Validation, more_remarks: &[String]) -> String {
+    let mut message = rejection_text(signal, validation);
+    for remark in remarks(&validation.notes).iter().chain(more_remarks) {
         if !message.is_empty() {
             message.push_str("; ");
         }
@@ -28,7 +28,7 @@ pub(super) fn message_for_sender(signal: Telemetry, survey: &Survey, more_remark
 }
 
 /// Warnings for the sender about records that are accepted anyway.
-fn remarks(notes: &SurveyNotes) -> Vec<String> {
+fn remarks(notes: &ValidationNotes) -> Vec<String> {
     let counted = [
         (notes.replaced_texts, "texts were not UTF-8; the bad bytes are replaced by U+FFFD"),
         (
@@ -52,10 +52,10 @@ fn remarks(notes: &SurveyNotes) -> Vec<String> {
 }
 
 /// One sentence per reason, with the first few ordinals to help find the records.
-fn rejection_text(signal: Telemetry, survey: &Survey) -> String {
+fn rejection_text(signal: Telemetry, validation: &Validation) -> String {
     const ORDINALS_SHOWN: usize = 5;
     let mut by_reason: BTreeMap<&'static str, (Rejection, Vec<u32>, u64)> = BTreeMap::new();
-    for rejection in &survey.rejected {
+    for rejection in &validation.rejected {
         let (_, ordinals, count) =
             by_reason.entry(rejection.reason.name()).or_insert_with(|| (*rejection, Vec::new(), 0));
         *count += 1;
@@ -71,7 +71,7 @@ fn rejection_text(signal: Telemetry, survey: &Survey) -> String {
         let written = write!(
             text,
             "{separator}{count} of {} {} rejected: {} (record {}{more})",
-            survey.received,
+            validation.received,
             signal.records(),
             first.reason.message(),
             places.join(", ")

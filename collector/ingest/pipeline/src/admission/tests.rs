@@ -4,8 +4,8 @@ use crate::limits::MESSAGE_BYTES_MAX;
 use crate::quota::{Allowance, Quota, QuotaSettings};
 use crate::tests::{DAY, NOW, Reply, Setup, Shop, TENANT, bad_record, encoded, record};
 use basics::{ErrorClass, KIB, MIB};
-use codecs::WireError;
-use codecs::otlp::records::{RejectReason, Rejection, Survey};
+use codecs::CodecError;
+use codecs::otlp::records::{RejectReason, Rejection, Validation};
 use opentelemetry_proto::tonic::common::v1::{AnyValue, any_value};
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use std::num::NonZeroU64;
@@ -110,7 +110,7 @@ fn what_cannot_be_read_is_refused_beside_the_ledger_and_gives_its_memory_back() 
     let shop = Shop::open(Setup::default());
     let broken = shop.admit(shop.request(Format::Protobuf, Coding::Identity, vec![0x0a, 0x7f]));
     assert_eq!(broken.error().class(), ErrorClass::Invalid);
-    assert!(matches!(shop.send_json("[").error(), IngestError::Wire(WireError::Json { .. })));
+    assert!(matches!(shop.send_json("[").error(), IngestError::Wire(CodecError::Json { .. })));
     let account = shop.account();
     assert_eq!(account.received, 0);
     assert_eq!((account.refused["malformed"].requests, account.refused["malformed"].bytes), (2, 3));
@@ -325,16 +325,16 @@ fn a_collector_that_stops_refuses_and_finishes_what_it_took() {
 }
 
 #[test]
-fn an_answer_about_a_request_is_never_longer_than_its_ceiling() {
-    let survey = Survey {
+fn a_response_about_a_request_is_never_longer_than_its_limit() {
+    let validation = Validation {
         received: 262_144,
         rejected: (0..72)
             .map(|ordinal| Rejection { ordinal, reason: RejectReason::ALL[ordinal as usize % RejectReason::ALL.len()] })
             .collect(),
-        ..Survey::default()
+        ..Validation::default()
     };
     let endless = "é".repeat(10_000);
-    let message = message_for_sender(Telemetry::Logs, &survey, &[endless]);
+    let message = message_for_sender(Telemetry::Logs, &validation, &[endless]);
     assert!((MESSAGE_BYTES_MAX - 1..=MESSAGE_BYTES_MAX).contains(&message.len()));
     for reason in RejectReason::ALL {
         assert!(message.contains(reason.message()), "{}", reason.name());

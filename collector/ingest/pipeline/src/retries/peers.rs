@@ -1,6 +1,6 @@
 //! The recent requests of the other collectors of a bucket.
 //!
-//! A sender whose answer was lost may repeat its request at another collector. If that one has seen the original entry, it gives
+//! A sender whose response was lost may repeat its request at another collector. If that one has seen the original entry, it gives
 //! the original answer. Otherwise both store the request, and the later one hides its own copy when it learns of the other.
 //!
 //! Always true: all collectors order two copies alike, by the time of receipt and then by their ids. The first copy is
@@ -65,7 +65,7 @@ impl Retries {
 }
 
 impl PeerRequests {
-    /// The answer that a peer gave to this request.
+    /// The response that a peer gave to this request.
     pub(super) fn receipt(&self, key: RequestKey, now: Timestamp) -> Option<&Receipt> {
         self.recent.values().find_map(|recent| recent.receipt(key, now))
     }

@@ -37,7 +37,7 @@ fn a_request_is_known_for_ten_minutes() {
 }
 
 #[test]
-fn at_the_ceiling_the_oldest_are_forgotten() {
+fn at_the_limit_the_oldest_are_forgotten() {
     let retries = Retries::default();
     for number in 0..RETRIES_MAX as u64 + 10 {
         retries.remember(key(number), known(number, Timestamp(NOW.0 + i64::try_from(number).unwrap())));

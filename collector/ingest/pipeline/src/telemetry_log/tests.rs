@@ -9,9 +9,9 @@ use crate::{
 use basics::{Disk, KIB, MIB, MemoryBudget};
 use bytes::Bytes;
 use codecs::inflate::Coding;
-use live_series::{FleetMetrics, FleetSettings};
+use live_series::{LiveSeries, LiveSeriesSettings};
 use metric_store::{MetricStore, MetricStoreSettings};
-use model::{LabelMatcher, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
+use model::{LabelMatcher, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
 use record_store::RecordStore;
 use serde_json::json;
 use std::error::Error;
@@ -29,7 +29,7 @@ type Answer = mpsc::Receiver<Result<Receipt, IngestError>>;
 
 struct Patient;
 
-impl QuestionWatch for Patient {
+impl QueryWatch for Patient {
     fn worked(&self, _: usize) -> Result<(), SeriesError> {
         Ok(())
     }
@@ -44,7 +44,7 @@ struct Pipeline {
     log: Arc<TelemetryLog>,
     ingests: [Arc<Ingest>; 3],
     records: [Arc<RecordStore>; 2],
-    fleet: Arc<FleetMetrics>,
+    fleet: Arc<LiveSeries>,
     history: Arc<MetricStore>,
     wal_writer: WalWriter,
     store_writer: StoreWriter,
@@ -73,7 +73,7 @@ impl Pipeline {
         let open = |signal: Signal| RecordStore::open(signal, disk.clone(), &data.join(signal.name())).map(Arc::new);
         let records = [open(Signal::Logs)?, open(Signal::Spans)?];
         let history = MetricStore::open(disk.clone(), &data.join("metrics"), MetricStoreSettings::default(), &budget)?;
-        let (history, fleet) = (Arc::new(history), Arc::new(FleetMetrics::new(FleetSettings::default(), budget, 7)));
+        let (history, fleet) = (Arc::new(history), Arc::new(LiveSeries::new(LiveSeriesSettings::default(), budget, 7)));
         if let Some(newest) = history.read_newest()? {
             fleet.restore(&newest)?;
         }
@@ -127,7 +127,7 @@ impl Pipeline {
             reservation,
         };
         let (tx, rx) = mpsc::sync_channel(1);
-        ingest.admit(request, move |answer| drop(tx.send(answer)));
+        ingest.admit(request, move |response| drop(tx.send(response)));
         rx
     }
 
@@ -155,17 +155,17 @@ impl Pipeline {
     }
 
     fn deliver(&mut self, signal: Telemetry, number: u64) -> Result<Receipt, IngestError> {
-        let answer = self.send(signal, number);
+        let response = self.send(signal, number);
         self.work();
-        answer.try_recv().unwrap()
+        response.try_recv().unwrap()
     }
 
     /// Delivers requests of logs, each of which takes a page of the log.
     fn fill_with_logs(&mut self, segments: u64) {
         for _ in 0..segments * SEGMENT_BYTES / (4 * KIB) {
-            let answer = self.admit(Logs, Format::Protobuf, encoded(vec![record("filler")]));
+            let response = self.admit(Logs, Format::Protobuf, encoded(vec![record("filler")]));
             self.work();
-            answer.try_recv().unwrap().unwrap();
+            response.try_recv().unwrap().unwrap();
         }
     }
 
@@ -206,9 +206,9 @@ impl Pipeline {
 #[test]
 fn a_sender_of_all_three_signals_waits_for_one_sync() {
     let mut pipeline = Pipeline::new(MIB);
-    let answers = Telemetry::ALL.map(|signal| pipeline.send(signal, 1));
+    let responses = Telemetry::ALL.map(|signal| pipeline.send(signal, 1));
     pipeline.work();
-    assert!(answers.iter().all(|answer| answer.try_recv().unwrap().unwrap().received == 1));
+    assert!(responses.iter().all(|response| response.try_recv().unwrap().unwrap().received == 1));
     assert_eq!((pipeline.log.view().syncs, pipeline.counts()), (1, [1, 1, 1]));
 }
 
@@ -348,9 +348,9 @@ fn requests_that_wait_for_a_replay_leave_it_the_memory_for_acknowledged_samples(
     let mut pipeline = Pipeline::open(&disk, 64 * MIB).unwrap();
     let budget = pipeline.ingest(Logs).budget().clone();
     let error = loop {
-        let answer = pipeline.admit(Logs, Format::Protobuf, encoded(vec![record(&"x".repeat(100_000))]));
+        let response = pipeline.admit(Logs, Format::Protobuf, encoded(vec![record(&"x".repeat(100_000))]));
         while pipeline.wal_writer.step() == Step::Worked {}
-        if let Err(error) = answer.try_recv().unwrap() {
+        if let Err(error) = response.try_recv().unwrap() {
             break error;
         }
     };

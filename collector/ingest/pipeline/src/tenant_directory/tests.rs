@@ -83,7 +83,7 @@ fn looking_a_tenant_up_does_not_wait_for_a_disk_that_takes_its_time() {
     let (begun, has_begun) = mpsc::sync_channel(1);
     let disk = SlowDisk { gate: Mutex::new(gate), begun };
     let directory = TenantDirectory::open(Arc::new(disk), dir.path()).unwrap();
-    let (found, answers) = mpsc::sync_channel(1);
+    let (found, responses) = mpsc::sync_channel(1);
     std::thread::scope(|scope| {
         let new = scope.spawn(|| directory.ensure(&name("shop")).unwrap());
         has_begun.recv().unwrap();
@@ -92,9 +92,9 @@ fn looking_a_tenant_up_does_not_wait_for_a_disk_that_takes_its_time() {
             let seen = (default, directory.name_of(TenantId::SELF), directory.find(&name("shop")));
             found.send((seen, directory.ensure(&name("default")).unwrap())).unwrap();
         });
-        let answer = answers.recv_timeout(testkit::DEADLINE);
+        let response = responses.recv_timeout(testkit::DEADLINE);
         open_gate.send(()).unwrap();
-        let ((default, own, shop), again) = answer.expect("lookups wait for the write");
+        let ((default, own, shop), again) = response.expect("lookups wait for the write");
         assert_eq!((default, own), (Some(TenantId::DEFAULT), Some(TenantName::self_tenant())));
         assert_eq!((shop, again), (None, TenantId::DEFAULT), "not before it is durable");
         let shop = new.join().unwrap();

@@ -135,7 +135,7 @@ fn the_equation_holds_while_everybody_works_at_once() {
     const REQUESTS: u64 = 150;
     let Shop { ingest, store, log_writer, wal, wal_writer, preparer, budget, .. } = Shop::open(Setup::default());
     let (is_done, looks) = (AtomicBool::new(false), AtomicU64::new(0));
-    let answers = Arc::new(AtomicU64::new(0));
+    let responses = Arc::new(AtomicU64::new(0));
     std::thread::scope(|scope| {
         scope.spawn(|| wal_writer.run());
         scope.spawn(|| preparer.run());
@@ -151,7 +151,7 @@ fn the_equation_holds_while_everybody_works_at_once() {
         });
         let senders: Vec<_> = (0..SENDERS)
             .map(|_| {
-                let (ingest, budget, answers) = (&ingest, &budget, answers.clone());
+                let (ingest, budget, responses) = (&ingest, &budget, responses.clone());
                 scope.spawn(move || {
                     for number in 0..REQUESTS {
                         let body = bytes::Bytes::from(encoded(vec![record(&number.to_string()), bad_record()]));
@@ -164,10 +164,10 @@ fn the_equation_holds_while_everybody_works_at_once() {
                             plain: body,
                             reservation,
                         };
-                        let answers = answers.clone();
+                        let responses = responses.clone();
                         ingest.admit(request, move |verdict| {
                             assert_eq!(verdict.unwrap().rejected, 1);
-                            answers.fetch_add(1, Ordering::AcqRel);
+                            responses.fetch_add(1, Ordering::AcqRel);
                         });
                     }
                 })
@@ -180,7 +180,7 @@ fn the_equation_holds_while_everybody_works_at_once() {
         ingest.log().stop_admission();
         wal.close();
         eventually("all requests are logged", || wal.stats().entries >= SENDERS * REQUESTS);
-        eventually("all requests are answered", || answers.load(Ordering::Acquire) >= SENDERS * REQUESTS);
+        eventually("all requests are answered", || responses.load(Ordering::Acquire) >= SENDERS * REQUESTS);
         ingest.log().close_queue();
         feeder.join().unwrap();
         is_done.store(true, Ordering::Release);

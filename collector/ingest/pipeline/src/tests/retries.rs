@@ -105,7 +105,7 @@ fn a_record_without_a_time_is_never_taken_for_a_retry() {
 fn a_retry_after_a_restart_is_stored_once_whether_it_comes_before_or_behind_the_replay() {
     let mut shop = Shop::open(Setup::default());
     let bodies = ["a", "b"].map(|text| encoded(vec![record(text), bad_record()]));
-    // The answers are lost with the process.
+    // The responses are lost with the process.
     bodies.iter().for_each(|body| drop(again(&shop, body)));
     finish(&mut shop);
 

@@ -3,14 +3,14 @@
 use super::Origin;
 use crate::store_queue::Pending;
 use basics::TenantId;
-use live_series::{Arrival, FleetMetrics};
+use live_series::{Arrival, LiveSeries};
 use metric_store::MetricStore;
 use model::{DecodedRecords, Telemetry};
 use std::sync::Arc;
 
 /// The stores that the counts go to.
 pub(super) struct RecordCounter {
-    pub(super) fleet: Arc<FleetMetrics>,
+    pub(super) fleet: Arc<LiveSeries>,
     pub(super) history: Arc<MetricStore>,
 }
 
@@ -24,8 +24,7 @@ impl RecordCounter {
     pub(super) fn count(&self, pending: &Pending, origin: Origin, batch: &DecodedRecords) {
         let tenant = pending.tenant;
         let arrival = Arrival { tenant, received: pending.received_at, is_replayed: origin == Origin::Replay };
-        let count =
-            if pending.signal == Telemetry::Spans { FleetMetrics::count_spans } else { FleetMetrics::count_logs };
+        let count = if pending.signal == Telemetry::Spans { LiveSeries::count_spans } else { LiveSeries::count_logs };
         self.fleet.advance(pending.position, || {
             count(&self.fleet, arrival, batch, &mut |write| self.history.write(tenant, |sink| write(sink)));
         });

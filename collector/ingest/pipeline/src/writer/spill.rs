@@ -6,7 +6,7 @@
 use crate::store_queue::StoreQueue;
 use crate::written_series::WrittenSeriesCache;
 use basics::error_chain;
-use live_series::FleetMetrics;
+use live_series::LiveSeries;
 use metric_store::{MetricStore, MetricStoreError};
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(5);
 
 /// The stores of metrics during a replay.
 pub(super) struct Spill<'a> {
-    fleet: &'a FleetMetrics,
+    fleet: &'a LiveSeries,
     history: &'a MetricStore,
     written: &'a WrittenSeriesCache,
     /// The largest memory budget that an entry has named so far.
@@ -24,7 +24,7 @@ pub(super) struct Spill<'a> {
 }
 
 impl<'a> Spill<'a> {
-    pub(super) fn new(fleet: &'a FleetMetrics, history: &'a MetricStore, written: &'a WrittenSeriesCache) -> Spill<'a> {
+    pub(super) fn new(fleet: &'a LiveSeries, history: &'a MetricStore, written: &'a WrittenSeriesCache) -> Spill<'a> {
         Spill { fleet, history, written, budget_bytes: 0, has_spilled: false }
     }
 

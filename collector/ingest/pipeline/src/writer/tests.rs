@@ -211,7 +211,7 @@ fn a_replay_ends_with_what_the_disk_says_when_it_does_not_recover() {
     let error = std::thread::scope(|scope| {
         let replay = scope.spawn(|| shop.log_writer.replay().unwrap_err());
         eventually("the replay gives up", || {
-            shop.clock.pass(REPLAY_READ_PATIENCE / 4);
+            shop.clock.pass(REPLAY_READ_TIMEOUT / 4);
             replay.is_finished()
         });
         replay.join().unwrap()

@@ -28,12 +28,12 @@ proptest! {
         prop_assume!(!dataset.records.is_empty());
         let position = of.get(&dataset.records).position;
         let request = ContextRequest { position, before, after, is_of_stream };
-        let answer = context(&dataset.snapshot, &request, &patient_guard()).unwrap();
+        let result = context(&dataset.snapshot, &request, &patient_guard()).unwrap();
         let (before, after) = naive(&dataset, &request);
-        prop_assert_eq!(answer.record.map(|record| record.position), Some(position));
-        prop_assert_eq!(exact(&answer.before), exact(&before));
-        prop_assert_eq!(exact(&answer.after), exact(&after));
-        prop_assert_eq!(answer.cut_short, None);
+        prop_assert_eq!(result.record.map(|record| record.position), Some(position));
+        prop_assert_eq!(exact(&result.before), exact(&before));
+        prop_assert_eq!(exact(&result.after), exact(&after));
+        prop_assert_eq!(result.cut_short, None);
     }
 }
 
@@ -60,10 +60,10 @@ fn neighbours_are_found_however_far_away_they_are() {
                 collector: model::CollectorId(0),
             };
             let request = ContextRequest { position, before: 2, after: 100, is_of_stream: true };
-            let answer = context(&snapshot, &request, &patient_guard()).unwrap();
+            let result = context(&snapshot, &request, &patient_guard()).unwrap();
             let near: Vec<Record> = records[place.saturating_sub(2)..place].iter().rev().cloned().collect();
             let later: Vec<Record> = records[place + 1..].iter().rev().cloned().collect();
-            assert_eq!((bodies(&answer.before), bodies(&answer.after)), (bodies(&near), bodies(&later)), "{place}");
+            assert_eq!((bodies(&result.before), bodies(&result.after)), (bodies(&near), bodies(&later)), "{place}");
         }
     }
 }
@@ -79,13 +79,13 @@ fn a_position_without_a_record_has_no_context() {
         RecordPosition { time: Timestamp(position.time.0 - 1), ..position },
     ] {
         let request = ContextRequest { position: wrong, before: 5, after: 5, is_of_stream: false };
-        let answer = context(&snapshot, &request, &patient_guard()).unwrap();
-        assert!(answer.record.is_none() && answer.before.is_empty() && answer.after.is_empty(), "{wrong:?}");
+        let result = context(&snapshot, &request, &patient_guard()).unwrap();
+        assert!(result.record.is_none() && result.before.is_empty() && result.after.is_empty(), "{wrong:?}");
     }
 }
 
 #[test]
-fn without_time_the_answer_says_so() {
+fn without_time_the_result_says_so() {
     let snapshot = snapshot_of(&[record("a"), record("b")]);
     let position = snapshot.batches()[0].position(0);
     let request = ContextRequest { position, before: 5, after: 5, is_of_stream: true };

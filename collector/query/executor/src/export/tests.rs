@@ -21,15 +21,15 @@ fn exported(
     let mut rows = Vec::new();
     for _ in 0..3_000 {
         let mut taken = 0;
-        let answer = export(snapshot, &request, &guard().in_slices_of(slice_records), &mut |row| {
+        let result = export(snapshot, &request, &guard().in_slices_of(slice_records), &mut |row| {
             rows.push(row);
             taken += 1;
             if taken == at_once { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
         });
-        let answer = answer.unwrap();
-        assert_eq!(answer.records, taken as u64);
-        assert!(answer.cut_short.is_none() || answer.next.is_some());
-        match answer.next {
+        let result = result.unwrap();
+        assert_eq!(result.records, taken as u64);
+        assert!(result.cut_short.is_none() || result.next.is_some());
+        match result.next {
             Some(next) => request.before = Some(next),
             None => return rows,
         }
@@ -106,9 +106,9 @@ fn a_row_that_is_refused_comes_again() {
             }
             ControlFlow::Continue(())
         };
-        let answer = export(&snapshot, &request, &patient_guard(), &mut take).unwrap();
-        assert_eq!(answer.records, offered.min(2));
-        match answer.next {
+        let result = export(&snapshot, &request, &patient_guard(), &mut take).unwrap();
+        assert_eq!(result.records, offered.min(2));
+        match result.next {
             Some(next) => request.before = Some(next),
             None => break,
         }
@@ -133,7 +133,7 @@ fn what_waits_is_bounded_by_what_overlaps() {
         rows += 1;
         ControlFlow::Continue(())
     };
-    let answer =
+    let result =
         export(&snapshot, &request(&Filter::All, TimeRange::ALL), &guard_of(1 << 30, 60_000), &mut count).unwrap();
-    assert_eq!((answer.cut_short, rows), (None, 2_000));
+    assert_eq!((result.cut_short, rows), (None, 2_000));
 }

@@ -22,14 +22,14 @@ proptest! {
         dataset in dataset(), filter in generate::filter(), range in range(), records_max in 1..40usize, slice_records in 1..12usize,
     ) {
         let request = FieldsRequest { filter: filter.clone(), range, records_max };
-        let answer = fields(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let result = fields(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
         let mut all = matching(&dataset, &filter);
         all.retain(|record| range.contains(record.position.time));
         let sample = &all[..all.len().min(records_max)];
-        prop_assert_eq!(answer.records, sample.len() as u64);
-        prop_assert!(answer.is_sample || all.len() <= records_max);
-        prop_assert_eq!(answer.cut_short, None);
-        for facts in &answer.fields {
+        prop_assert_eq!(result.records, sample.len() as u64);
+        prop_assert!(result.is_sample || all.len() <= records_max);
+        prop_assert_eq!(result.cut_short, None);
+        for facts in &result.fields {
             let mut want = kinds(sample, &facts.field);
             let mut got: BTreeMap<u8, u64> = facts.kinds.iter().map(|(kind, count)| (*kind as u8, *count)).collect();
             prop_assert_eq!(facts.records, got.values().sum::<u64>());
@@ -44,7 +44,7 @@ proptest! {
             }
             prop_assert_eq!(got, want, "{:?}", &facts.field);
         }
-        let listed = |field: Field| answer.fields.iter().any(|facts| facts.field == field);
+        let listed = |field: Field| result.fields.iter().any(|facts| facts.field == field);
         for record in sample {
             for (key, _) in record.attributes.iter().chain(&record.stream.resource).chain(&record.stream.scope) {
                 prop_assert!(listed(Field::Attribute(key.clone())), "{key}");
@@ -53,14 +53,14 @@ proptest! {
                 prop_assert_eq!(value(record, field).is_some() && !listed(field.clone()), false, "{:?}", field);
             }
         }
-        prop_assert!(answer.fields.windows(2).all(|pair| pair[0].records >= pair[1].records));
+        prop_assert!(result.fields.windows(2).all(|pair| pair[0].records >= pair[1].records));
     }
 }
 
-fn shown(answer: &FieldsAnswer) -> Vec<String> {
+fn shown(result: &FieldsResult) -> Vec<String> {
     let kinds =
         |facts: &FieldFacts| facts.kinds.iter().map(|(kind, count)| format!(" {kind:?}:{count}")).collect::<String>();
-    answer
+    result
         .fields
         .iter()
         .map(|facts| format!("{} {}{}", facts.field.column_name(), facts.records, kinds(facts)))
@@ -76,9 +76,9 @@ fn structured_bodies_have_their_fields_listed_by_the_names_that_find_them() {
         record_with(&[("k", text("x")), ("k", Value::Int(1))]),
     ];
     let request = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 100 };
-    let answer = fields(&snapshot_of(&records), &request, &patient_guard()).unwrap();
+    let result = fields(&snapshot_of(&records), &request, &patient_guard()).unwrap();
     assert_eq!(
-        shown(&answer),
+        shown(&result),
         [
             "level 4 Str:4",
             "body 3 Str:3",
@@ -89,16 +89,16 @@ fn structured_bodies_have_their_fields_listed_by_the_names_that_find_them() {
             "k 1 Str:1",
         ]
     );
-    assert_eq!((answer.records, answer.is_sample), (4, false));
+    assert_eq!((result.records, result.is_sample), (4, false));
 }
 
 #[test]
-fn without_time_or_memory_the_answer_says_so() {
+fn without_time_or_memory_the_result_says_so() {
     let records: Vec<Record> = (0..3_000).map(|number| record_with(&[(&format!("key{number}"), text("x"))])).collect();
     let request = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 10_000 };
     let snapshot = snapshot_of(&records);
-    let answer = fields(&snapshot, &request, &guard_of(2, 1 << 30)).unwrap();
-    assert_eq!((answer.cut_short, answer.is_sample), (Some(CutShort::Deadline), true));
-    let answer = fields(&snapshot, &request, &guard_of(1 << 30, 400_000)).unwrap();
-    assert_eq!(answer.cut_short, Some(CutShort::Memory), "{} fields", answer.fields.len());
+    let result = fields(&snapshot, &request, &guard_of(2, 1 << 30)).unwrap();
+    assert_eq!((result.cut_short, result.is_sample), (Some(CutShort::Deadline), true));
+    let result = fields(&snapshot, &request, &guard_of(1 << 30, 400_000)).unwrap();
+    assert_eq!(result.cut_short, Some(CutShort::Memory), "{} fields", result.fields.len());
 }

@@ -12,7 +12,7 @@ use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Scan, Window}
 use crate::work::Work;
 use basics::Reservation;
 use engine::KeyPlace;
-use filter::{CutShort, QueryError, QueryGuard, Question, Stop};
+use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use logql::{Grouping, Keys, LabelKind, LabelSource, Plan, RangeFunction, stream_labels};
 use model::{Field, LabelSet, Level, Severity, TimeRange, UNNAMED_SERVICE};
 use record_store::{RecordColumns, Snapshot};
@@ -38,7 +38,7 @@ pub struct CountRequest<'a> {
 
 /// What was counted.
 #[derive(Debug, Default)]
-pub struct CountAnswer {
+pub struct CountResult {
     /// The series in the order of their labels, each with the number and the value of every window that has lines.
     pub series: Vec<(LabelSet, Vec<(u32, f64)>)>,
     /// How many records were put to the filter.
@@ -53,39 +53,39 @@ pub struct CountAnswer {
 
 /// Computes a range aggregation.
 ///
-/// A deadline or a memory ceiling cuts the answer short; cancellation ends it with [`QueryError::Cancelled`].
+/// A deadline or a memory limit cuts the result short; cancellation ends it with [`QueryError::Cancelled`].
 pub fn count_lines(
     snapshot: &Snapshot,
     request: &CountRequest<'_>,
     guard: &QueryGuard,
-) -> Result<CountAnswer, QueryError> {
+) -> Result<CountResult, QueryError> {
     let mut scan =
         Scan::new(snapshot, &request.plan.filter, Window::of(request.windows.range().intersect(request.range)), guard)?;
     let mut total = Counter::new(request)?;
     let counted = total.take_rollups(&mut scan, guard);
     let (outputs, mut progress) = scan.in_any_order(guard, || Counter::new(request))?;
     scan.sources.close_all();
-    let mut answer = CountAnswer { scanned: progress.scanned, ..CountAnswer::default() };
+    let mut result = CountResult { scanned: progress.scanned, ..CountResult::default() };
     let late_guard = guard.later(PIPES_GRACE);
     let finished = Held::new(&scan.sources, guard).and_then(|mut held| {
         let added = counted.iter().try_for_each(|part| {
-            answer.scanned += total.add_rollup(part, scan.question(), &mut held, &late_guard)?;
+            result.scanned += total.add_rollup(part, scan.compiled(), &mut held, &late_guard)?;
             Ok(())
         });
         let tables = outputs.into_iter().chain([total.table]);
-        let finished = added.and_then(|()| finish(tables, request, &mut answer, &mut held, &late_guard));
+        let finished = added.and_then(|()| finish(tables, request, &mut result, &mut held, &late_guard));
         progress.memory.push(held.settle());
         finished
     });
-    answer.cut_short = scan.cut_short(Stop::first([progress.stop, finished.err()]))?;
-    Ok(CountAnswer { work: scan.sources.work(), _memory: progress.memory, ..answer })
+    result.cut_short = scan.cut_short(Stop::first([progress.stop, finished.err()]))?;
+    Ok(CountResult { work: scan.sources.work(), _memory: progress.memory, ..result })
 }
 
 /// Joins the tables of the workers, and adds up the windows.
 fn finish(
     tables: impl Iterator<Item = Table>,
     request: &CountRequest<'_>,
-    answer: &mut CountAnswer,
+    result: &mut CountResult,
     held: &mut Held<'_>,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
@@ -115,7 +115,7 @@ fn finish(
         } else {
             slide(&mut cells, add)?;
         }
-        answer.series.push((labels, values));
+        result.series.push((labels, values));
     }
     Ok(())
 }
@@ -224,11 +224,11 @@ impl<'a> Counter<'a> {
     fn add_rollup(
         &mut self,
         part: &CountedGroups,
-        question: &Question,
+        compiled: &CompiledFilter,
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<u64, Stop> {
-        let rows = part.matching(question, guard)?;
+        let rows = part.matching(compiled, guard)?;
         let mut series_of_rows = vec![None; part.columns().batch().len()];
         let mut scanned = 0;
         for slot in part.slots() {

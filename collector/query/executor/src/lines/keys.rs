@@ -37,7 +37,7 @@ pub fn label_keys<'n>(
         if streams.is_none() || !part.part().for_each_key(&mut |key| found.0.note(key)).unwrap_or(false) {
             unlisted.push(part.clone());
         }
-        guard.look()?;
+        guard.check()?;
     }
     Scan::unfiltered(&snapshot.restricted_to(&[], &unlisted), range, guard).newest_first(&mut found, guard).result()?;
     Ok(found.0)

@@ -25,9 +25,9 @@ fn plan_of(snapshot: &Snapshot, query: &str) -> Plan {
 
 fn found(snapshot: &Snapshot, query: &str, limit: usize, is_forward: bool) -> Vec<Timestamp> {
     let request = LinesRequest { plan: &plan_of(snapshot, query), range: TimeRange::ALL, limit, is_forward };
-    let answer = lines(snapshot, &request, &patient_guard()).unwrap();
-    assert_eq!(answer.cut_short, None);
-    answer.records.iter().map(|record| record.position.time).collect()
+    let result = lines(snapshot, &request, &patient_guard()).unwrap();
+    assert_eq!(result.cut_short, None);
+    result.records.iter().map(|record| record.position.time).collect()
 }
 
 /// Each record's time is its index after [`NOW`].
@@ -163,7 +163,7 @@ fn a_key_is_found_in_a_part_that_has_too_many_to_list() {
 }
 
 #[test]
-fn an_answer_without_time_or_memory_says_so() {
+fn a_result_without_time_or_memory_says_so() {
     let snapshot = sealed_snapshot_of(&samples());
     let plan = plan_of(&snapshot, "{} | json | user=``");
     for (guard, reason) in [(guard_of(0, 1 << 30), CutShort::Deadline), (guard_of(1 << 30, 1_000), CutShort::Memory)] {
@@ -243,10 +243,10 @@ fn rollups_and_columns_count_what_entries_show() {
     let (plan, keys) = (plan_of(&snapshot, "{}"), Default::default());
     let (grouping, function) = (&Grouping::Streams, RangeFunction::Count);
     let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows: whole, range: TimeRange::ALL };
-    let answer = count_lines(&snapshot, &request, &patient_guard()).unwrap();
-    let hosts: Vec<_> = answer.series.iter().map(|(labels, values)| (labels.get("host_name"), values[0].1)).collect();
+    let result = count_lines(&snapshot, &request, &patient_guard()).unwrap();
+    let hosts: Vec<_> = result.series.iter().map(|(labels, values)| (labels.get("host_name"), values[0].1)).collect();
     assert_eq!(hosts, [("a", 150.0), ("a", 150.0), ("", 150.0), ("", 150.0)]);
-    assert_eq!(answer.work.groups_opened, 0, "streams are listed without reading a record");
+    assert_eq!(result.work.groups_opened, 0, "streams are listed without reading a record");
 }
 
 proptest! {
@@ -306,8 +306,8 @@ mod suite_proofs {
                     let plan = plan_of(&snapshot, &query);
                     let request = LinesRequest { plan: &plan, range: TimeRange::ALL, limit: 1, is_forward: false };
                     // All else that the query does takes fewer looks at the clock.
-                    let answer = lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap();
-                    assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
+                    let result = lines(&snapshot, &request, &guard_of(30, 1 << 30)).unwrap();
+                    assert_eq!(result.cut_short, Some(CutShort::Deadline), "{query}");
                 }
             }
             let request = LinesRequest {

@@ -20,21 +20,21 @@ fn request(query: &str, records_max: Option<usize>) -> MatchingRequest {
 fn it_names_each_record_that_matches_and_no_other() {
     let records: Vec<Record> = (0..50).map(|index| record(if index % 7 == 0 { "disk full" } else { "fine" })).collect();
     let snapshot = snapshot_of(&records);
-    let answer = matching(&snapshot, &request("disk", Some(100)), &patient_guard()).unwrap();
+    let result = matching(&snapshot, &request("disk", Some(100)), &patient_guard()).unwrap();
     let found = search(&snapshot, &request_of(filter_of("disk")), &patient_guard()).unwrap();
     let mut want: Vec<u64> = found.records.iter().map(|record| record.position.sequence).collect();
-    let mut named = answer.sequences_of(model::CollectorId(0));
+    let mut named = result.sequences_of(model::CollectorId(0));
     want.sort_unstable();
     named.sort_unstable();
     assert_eq!((named.len(), named), (8, want));
-    assert_eq!((answer.matched, answer.scanned, answer.has_more, answer.cut_short), (8, 50, false, None));
-    assert_eq!(answer.times, Some((NOW, NOW)));
+    assert_eq!((result.matched, result.scanned, result.has_more, result.cut_short), (8, 50, false, None));
+    assert_eq!(result.times, Some((NOW, NOW)));
     let counted = matching(&snapshot, &request("disk", None), &patient_guard()).unwrap();
     assert_eq!((counted.matched, counted.sequences_of(model::CollectorId(0)).len(), counted.has_more), (8, 0, false));
 }
 
 #[test]
-fn at_its_ceiling_it_says_that_there_are_more() {
+fn at_its_limit_it_says_that_there_are_more() {
     let snapshot = snapshot_of(&(0..20).map(|_| record("x")).collect::<Vec<_>>());
     let exactly = matching(&snapshot, &request("x", Some(20)), &patient_guard()).unwrap();
     assert_eq!((exactly.sequences_of(model::CollectorId(0)).len(), exactly.has_more), (20, false));
@@ -123,7 +123,7 @@ proptest! {
     #![proptest_config(testkit::random_cases::costly_cases(200))]
 
     #[test]
-    fn what_was_deleted_is_in_no_answer_and_all_else_is(
+    fn what_was_deleted_is_in_no_result_and_all_else_is(
         steps in proptest::collection::vec(step(), 1..14), asked in generate::filter(),
     ) {
         let store = store_with_parts();

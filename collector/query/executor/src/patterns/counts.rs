@@ -10,10 +10,10 @@ use super::tally::{CountedPattern, NewestRecord, PatternCell, STRUCTURED, Tally}
 use crate::limits::PIPES_GRACE;
 use crate::pipeline::all_fields_of_filter;
 use crate::rollups::matching_rows;
-use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanAnswer, Sources, Window};
+use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, ScanResult, Sources, Window};
 use crate::summaries::{self, SummarizedPiece};
 use arrow_array::Array;
-use filter::{QueryError, QueryGuard, Question, Stop};
+use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
 use model::{Field, Filter, RecordField, Signal, TimeRange};
 use record_store::{PatternSummary, PatternText, RecordColumns, RowPatterns, Snapshot, message_of};
 use text_index::Splitter;
@@ -42,10 +42,10 @@ pub fn count_patterns(
     range: TimeRange,
     grouping: PatternGrouping<'_>,
     guard: &QueryGuard,
-) -> Result<ScanAnswer<CountedPattern>, QueryError> {
+) -> Result<ScanResult<CountedPattern>, QueryError> {
     let mut scan = Scan::new(snapshot, filter, Window::of(range), guard)?;
     let (outputs, Progress { scanned, stop, memory, .. }) = count(&mut scan, snapshot.signal(), grouping, guard)?;
-    Ok(ScanAnswer { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
+    Ok(ScanResult { outputs, scanned, cut_short: scan.cut_short(stop)?, work: scan.sources.work(), memory })
 }
 
 /// Like [`count_patterns`], for a caller that reads records from the scan afterwards.
@@ -64,10 +64,10 @@ pub(super) fn count(
     let mut total = Tally::new(grouping);
     let mut progress = Progress::default();
     if signal == Signal::Logs && is_answered_by_rows(scan.filter()) {
-        let question = Question::compile(scan.filter())?;
+        let compiled = CompiledFilter::compile(scan.filter())?;
         let mut matched = 0;
         progress = summaries::take(scan, guard, &mut |piece| {
-            let records = add_piece(&mut total, piece, &question, &mut held, guard)?;
+            let records = add_piece(&mut total, piece, &compiled, &mut held, guard)?;
             matched += records.unwrap_or(0);
             Ok(records.is_some())
         });
@@ -104,7 +104,7 @@ fn is_answered_by_rows(filter: &Filter) -> bool {
 fn add_piece(
     tally: &mut Tally<'_>,
     piece: &SummarizedPiece,
-    question: &Question,
+    compiled: &CompiledFilter,
     held: &mut Held<'_>,
     guard: &QueryGuard,
 ) -> Result<Option<u64>, Stop> {
@@ -116,7 +116,7 @@ fn add_piece(
     let cell_of = tally.grouping.cell_of;
     let one_cell = |times: TimeRange| cell_of(times.start.0).filter(|cell| cell_of(times.end.0 - 1) == Some(*cell));
     let Some(cells) = summary.slots().map(one_cell).collect::<Option<Vec<usize>>>() else { return Ok(None) };
-    let is_match = matching_rows(summary.rows(), question, guard)?;
+    let is_match = matching_rows(summary.rows(), compiled, guard)?;
     let Some(found) = summary.patterns((0..is_match.len()).filter(|row| is_match[*row])) else { return Ok(None) };
     guard.spend(table.bytes.len())?;
     if !learn_shapes(tally, piece, &found, held)? {

@@ -21,10 +21,10 @@ proptest! {
         prop_assume!(!range.is_empty());
         let bucket = TimeStep::utc(Duration::from_nanos(width));
         let request = PatternsRequest { filter: filter.clone(), range, count, bucket, now: NOW };
-        let answer = patterns(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let result = patterns(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
         let mut found = matching(&dataset, &filter);
         found.retain(|record| range.contains(record.position.time));
-        prop_assert_eq!(answer.matched, found.len() as u64);
+        prop_assert_eq!(result.matched, found.len() as u64);
         // By shape: the newest record first.
         let mut want: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
         let mut splitter = Splitter::new();
@@ -32,9 +32,9 @@ proptest! {
             let shape = shape_of(&mut splitter, &record.message()).to_owned();
             want.entry(shape).or_default().push(record);
         }
-        prop_assert_eq!(answer.patterns.len(), want.len().min(count));
-        prop_assert_eq!(answer.has_more, want.len() > count);
-        for pattern in &answer.patterns {
+        prop_assert_eq!(result.patterns.len(), want.len().min(count));
+        prop_assert_eq!(result.has_more, want.len() > count);
+        for pattern in &result.patterns {
             let shape = shape_of(&mut splitter, &pattern.example).to_owned();
             let records = &want[&shape];
             prop_assert_eq!(pattern.count, records.len() as u64);
@@ -44,7 +44,7 @@ proptest! {
             for record in records {
                 *trend.entry(record.position.time.0.div_euclid(width) * width).or_default() += 1;
             }
-            let got = answer.bucket_starts.iter().map(|start| start.0).zip(pattern.trend.iter().copied());
+            let got = result.bucket_starts.iter().map(|start| start.0).zip(pattern.trend.iter().copied());
             prop_assert_eq!(got.filter(|(_, count)| *count > 0).collect::<BTreeMap<i64, u64>>(), trend);
         }
     }
@@ -64,14 +64,14 @@ fn of_each_shape_of_a_part_one_body_is_enough() {
         bucket: model::TimeStep::utc(Duration::from_secs(1)),
         now: NOW,
     };
-    let answer = patterns(&snapshot, &request, &patient_guard()).unwrap();
+    let result = patterns(&snapshot, &request, &patient_guard()).unwrap();
     let shown: Vec<(&str, u64, &[u64])> =
-        answer.patterns.iter().map(|found| (&*found.pattern, found.count, &found.trend[..])).collect();
+        result.patterns.iter().map(|found| (&*found.pattern, found.count, &found.trend[..])).collect();
     assert_eq!(shown, [("took <_> on node-<_>", 300, &[300u64][..])]);
 }
 
 #[test]
-fn an_answer_that_is_cut_short_has_no_half_trends() {
+fn a_result_that_is_cut_short_has_no_half_trends() {
     let records: Vec<Record> = (0..500).map(|number| record(&format!("a{number}"))).collect();
     let snapshot = sealed_snapshot_of(&records);
     let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 1) };
@@ -83,13 +83,13 @@ fn an_answer_that_is_cut_short_has_no_half_trends() {
         now: NOW,
     };
     for looks in (1..1_500).step_by(3) {
-        let answer = patterns(&snapshot, &request, &guard_of(looks, 1 << 30)).unwrap();
-        match answer.cut_short {
+        let result = patterns(&snapshot, &request, &guard_of(looks, 1 << 30)).unwrap();
+        match result.cut_short {
             Some(reason) => {
                 assert_eq!(reason, CutShort::Deadline);
-                assert!(answer.patterns.iter().all(|pattern| pattern.trend.is_empty()), "{looks}");
+                assert!(result.patterns.iter().all(|pattern| pattern.trend.is_empty()), "{looks}");
             }
-            None => return assert_eq!(answer.patterns[0].trend, [500]),
+            None => return assert_eq!(result.patterns[0].trend, [500]),
         }
     }
     panic!("the answer is never whole");

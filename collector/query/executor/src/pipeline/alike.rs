@@ -7,7 +7,7 @@
 use arrow_array::{Array, Int64Array, StringArray};
 use arrow_buffer::NullBuffer;
 use engine::{AttributeColumn, Batch, KeyPlace, Strings};
-use filter::Mask;
+use filter::RowBitmap;
 use filter::limits::SLICE_RECORDS;
 use model::{Field, Severity, path};
 use record_store::RecordColumns;
@@ -47,7 +47,7 @@ impl Alike {
         &mut self,
         columns: RecordColumns<'_>,
         first: usize,
-        records: Mask,
+        records: RowBitmap,
         fields: &[Field],
         place: &dyn Fn(&str) -> KeyPlace,
         count: impl Fn(usize) -> u64,

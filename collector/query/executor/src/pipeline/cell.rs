@@ -3,7 +3,7 @@
 //! Two values are the same when they have the same type and text form: `5`, `5.0` and `"5"` all differ. The order is
 //! total and depends on nothing else, so groups always come in the same order.
 
-use crate::answer;
+use crate::result;
 use basics::Timestamp;
 use filter::{Number, QueryGuard, Stop};
 use model::{Amount, AmountKind, Value};
@@ -117,7 +117,7 @@ impl Cell {
     pub(crate) fn bytes(&self) -> u64 {
         match self {
             Cell::Missing | Cell::Time(_) | Cell::Duration(_) => 0,
-            Cell::Value(value) => answer::behind(value),
+            Cell::Value(value) => result::behind(value),
         }
     }
 

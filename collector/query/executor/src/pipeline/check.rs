@@ -1,7 +1,7 @@
 //! Refuses meaningless pipes before anything is read.
 //!
 //! The columns of a table are known from the pipe that makes it, so a later pipe that asks for another column is a
-//! mistake rather than an empty column.
+//! error rather than an empty column.
 
 use super::step::{self, RowStep};
 use super::{PipelineRequest, patterns, stats, stats::Stats, top};

@@ -9,7 +9,7 @@ use super::view::View;
 use crate::newest::FoundRecord;
 use crate::scan::Held;
 use basics::{Reservation, try_sort_unstable_by};
-use filter::{Mask, QueryGuard, Stop};
+use filter::{QueryGuard, RowBitmap, Stop};
 use model::{Field, RecordField, SortKey};
 use parking_lot::Mutex;
 use record_store::RecordColumns;
@@ -52,7 +52,7 @@ impl First {
     }
 
     /// The records that may be among the first; a numeric column rules out the others.
-    pub(crate) fn sift(&self, columns: RecordColumns<'_>, first_row: usize, records: Mask) -> Mask {
+    pub(crate) fn sift(&self, columns: RecordColumns<'_>, first_row: usize, records: RowBitmap) -> RowBitmap {
         let (Some(key), Some((last, _))) = (self.keys.first(), &self.last) else { return records };
         let (numbers, last) = match (&key.field, last.first()) {
             (Field::Time, Some(Cell::Time(last))) => (Some(columns.batch().times()), last.0),

@@ -16,7 +16,7 @@ use crate::found_rows::FoundRows;
 use crate::limits::{CONTEXT_HITS_MAX, PIPES_GRACE};
 use crate::newest::{FoundRecord, Newest};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator, Progress, Scan, Sources};
-use filter::{Mask, QueryError, QueryGuard, Stop};
+use filter::{QueryError, QueryGuard, RowBitmap, Stop};
 use model::{Pipe, RecordPosition, TimeRange};
 use parking_lot::Mutex;
 use record_store::RecordColumns;
@@ -180,7 +180,7 @@ impl Feed {
     fn add_each(
         &mut self,
         matches: &Matches<'_>,
-        mask: Mask,
+        mask: RowBitmap,
         held: &mut Held<'_>,
         guard: &QueryGuard,
     ) -> Result<(), Stop> {
@@ -243,7 +243,7 @@ impl Accumulator for Feed {
         match &mut self.target {
             Target::Groups(groups) if self.steps.is_empty() => {
                 if groups.add_stored(columns, start, left, guard, held)? {
-                    left = Mask::EMPTY;
+                    left = RowBitmap::EMPTY;
                 } else {
                     self.reads.touch(columns);
                 }

@@ -10,7 +10,7 @@ use super::view::View;
 use crate::limits::PIPES_GRACE;
 use crate::rollups::{self, CountedGroups, MatchingRows};
 use crate::scan::{Held, Progress, Scan};
-use filter::{Mask, QueryGuard, Stop};
+use filter::{QueryGuard, RowBitmap, Stop};
 use model::{Field, Filter, TimeRange, TimeStep};
 use record_store::RecordColumns;
 use std::sync::Arc;
@@ -58,7 +58,7 @@ impl Groups {
         }
         let result = Held::new(&scan.sources, guard).and_then(|mut held| {
             let added = parts.iter().try_for_each(|part| {
-                let rows = part.matching(scan.question(), guard)?;
+                let rows = part.matching(scan.compiled(), guard)?;
                 self.add_rollup(part, &rows, &mut progress, guard, &mut held)
             });
             let settled = self.settle(&guard.later(PIPES_GRACE), &mut held);
@@ -142,7 +142,7 @@ impl Groups {
         &mut self,
         columns: RecordColumns<'_>,
         first: usize,
-        records: Mask,
+        records: RowBitmap,
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<bool, Stop> {

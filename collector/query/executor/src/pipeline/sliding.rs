@@ -1,4 +1,4 @@
-//! The answers of one pipeline over a window that moves in equal steps, from one scan.
+//! The results of one pipeline over a window that moves in equal steps, from one scan.
 //!
 //! The records are counted into buckets whose width divides both the window and the step. The buckets of each window
 //! are added up, and the result goes through the pipes after the `stats`.
@@ -30,7 +30,7 @@ pub struct SlidingRequest {
 
 /// Passes the rows of each window to `each`, until that returns false. At most `rows_max + 1` rows are passed.
 ///
-/// Returns why not all windows were answered. No answer is built from a part of its records.
+/// Returns why not all windows were answered. No result is built from a part of its records.
 pub fn sliding(
     snapshot: &Snapshot,
     request: &SlidingRequest,
@@ -67,8 +67,8 @@ pub fn sliding(
     // Mostly a `where` follows and leaves no rows. It is compiled once instead of once per window.
     let steps: Vec<RowStep> = behind[1..].iter().map_while(|pipe| RowStep::new(pipe).ok().flatten()).collect();
     let sources = &scan.sources;
-    let answer = |range: TimeRange| -> Result<PipelineRows, Stop> {
-        guard.look()?;
+    let result = |range: TimeRange| -> Result<PipelineRows, Stop> {
+        guard.check()?;
         let (mut state, mut held) = (PipelineState::default(), Held::new(sources, guard)?);
         state.become_table(buckets.table(range, guard, &mut held)?);
         for step in &steps {
@@ -89,7 +89,7 @@ pub fn sliding(
         let places = buckets.within(range);
         let rows = match last.take().filter(|(known, _)| *known == places) {
             Some((_, rows)) => rows,
-            None => match answer(range) {
+            None => match result(range) {
                 Ok(rows) => rows,
                 Err(stop) => return stop.cut_short().map(Some),
             },

@@ -17,7 +17,7 @@ use crate::scan::Held;
 use basics::Timestamp;
 use engine::KeyPlace;
 use filter::limits::SLICE_RECORDS;
-use filter::{Mask, QueryError, QueryGuard, Stop};
+use filter::{QueryError, QueryGuard, RowBitmap, Stop};
 use measured::Measured;
 use model::{Field, GroupColumn, StatColumn, StatFunction, StatGroup, TimeRange, TimeStep};
 use record_store::RecordColumns;
@@ -115,7 +115,7 @@ impl Stats {
         &mut self,
         columns: RecordColumns<'_>,
         first: usize,
-        records: Mask,
+        records: RowBitmap,
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<bool, Stop> {
@@ -156,7 +156,7 @@ impl Stats {
         };
         let mut alike = std::mem::take(&mut self.alike);
         for (first, counts) in (0..).step_by(SLICE_RECORDS).zip(counts.chunks(SLICE_RECORDS)) {
-            let records = Mask::first(counts.len()).retain(|row| counts[row] > 0);
+            let records = RowBitmap::first(counts.len()).retain(|row| counts[row] > 0);
             if records.is_empty() {
                 continue;
             }
@@ -214,7 +214,7 @@ impl Stats {
 
     fn begin(&mut self, cells: Vec<Cell>, held: &mut Held<'_>) -> Result<usize, Stop> {
         let columns = cells.len() + self.functions.len();
-        // The cells are held twice: as such, and as a row of the answer, which is built before anything is released.
+        // The cells are held twice: as such, and as a row of the result, which is built before anything is released.
         let cell_bytes: u64 = cells.iter().map(Cell::bytes).sum();
         let row_bytes = (columns * size_of::<super::view::Made>()) as u64 + size_of::<super::view::Row>() as u64;
         let figures = (self.functions.len() * size_of::<Measured>()) as u64;
@@ -282,7 +282,7 @@ impl Stats {
 pub(super) struct Buckets {
     columns: Vec<Arc<Field>>,
     functions: Vec<StatFunction>,
-    /// The cells of each group, in the order of an answer.
+    /// The cells of each group, in the order of a result.
     groups: Vec<Vec<Cell>>,
     /// The start of a bucket, the number of a group, and its figures there; ordered by time.
     counted: Vec<(Timestamp, usize, Vec<Measured>)>,

@@ -3,16 +3,16 @@
 use super::fields::{Choice, leave_out};
 use super::parse::Parse;
 use super::view::{Base, Row, View, bytes_of_made, touch, touch_anywhere, touch_position};
-use crate::limits::ANSWER_COPIES;
+use crate::limits::RESPONSE_COPIES;
 use crate::scan::Held;
-use filter::{QueryError, QueryGuard, RowQuestion, Stop};
+use filter::{QueryError, QueryGuard, RowFilter, Stop};
 use model::{Field, Filter, Pipe, TextTarget};
 use record_store::RecordColumns;
 
 /// Such a pipe, compiled.
 #[derive(Debug)]
 pub(crate) enum RowStep {
-    Where(RowQuestion, Reads),
+    Where(RowFilter, Reads),
     Parse(Parse),
     Fields(Choice),
 }
@@ -29,7 +29,7 @@ impl RowStep {
     /// `None` for a pipe that looks at more than one row.
     pub(crate) fn new(pipe: &Pipe) -> Result<Option<RowStep>, QueryError> {
         Ok(Some(match pipe {
-            Pipe::Where(filter) => RowStep::Where(RowQuestion::compile(filter)?, Reads::of_filter(filter)),
+            Pipe::Where(filter) => RowStep::Where(RowFilter::compile(filter)?, Reads::of_filter(filter)),
             Pipe::Parse { syntax, from } => RowStep::Parse(Parse::new(syntax, from.as_ref())?),
             Pipe::Fields(chosen) => RowStep::Fields(Choice::new(chosen)?),
             Pipe::Stats { .. }
@@ -44,7 +44,7 @@ impl RowStep {
     /// Says whether the row is kept.
     pub(crate) fn run<'a>(&'a self, view: &mut View<'a>, guard: &QueryGuard) -> Result<bool, Stop> {
         match self {
-            RowStep::Where(question, _) => question.matches(view, guard),
+            RowStep::Where(compiled, _) => compiled.matches(view, guard),
             RowStep::Parse(parse) => parse.run(view, guard).map(|()| true),
             RowStep::Fields(choice) => choice.run(view, guard).map(|()| true),
         }
@@ -64,7 +64,7 @@ impl RowStep {
             choice.left_out().iter().for_each(|field| leave_out(record, field));
         }
         let after: u64 = row.made.iter().map(bytes_of_made).sum();
-        let more = after.saturating_sub(before) * ANSWER_COPIES;
+        let more = after.saturating_sub(before) * RESPONSE_COPIES;
         held.take(more)?;
         row.bytes += more;
         Ok(is_kept)

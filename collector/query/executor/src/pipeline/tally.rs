@@ -17,8 +17,8 @@ mod waiting;
 use crate::scan::Held;
 use arrow_array::StringArray;
 use basics::Reservation;
-use filter::{Mask, QueryGuard, Stop};
-use parking_lot::{Mutex, MutexGuard};
+use filter::{QueryGuard, RowBitmap, Stop};
+use parking_lot::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use table::{Hash, Hashed, Table};
@@ -132,7 +132,7 @@ impl Tally {
         &mut self,
         texts: &StringArray,
         first: usize,
-        records: Mask,
+        records: RowBitmap,
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<(), Stop> {

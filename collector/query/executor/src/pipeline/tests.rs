@@ -3,7 +3,7 @@
 mod damage;
 mod page;
 
-use super::{Cell, PipelineAnswer, PipelineRequest, PipelineRows};
+use super::{Cell, PipelineRequest, PipelineResult, PipelineRows};
 use crate::limits::CONTEXT_HITS_MAX;
 use crate::tests::fixture::{
     Dataset, NOW, dataset, exact, guard_of, guard_with_grace, patient_guard, record, record_with, sealed_snapshot_of,
@@ -26,21 +26,21 @@ fn request(filter: Filter, pipes: Vec<Pipe>) -> PipelineRequest {
     PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10_000, now: NOW }
 }
 
-fn run(snapshot: &Snapshot, request: &PipelineRequest, slice_records: usize) -> PipelineAnswer {
-    let answer = pipeline(snapshot, request, &patient_guard().in_slices_of(slice_records)).unwrap();
-    assert_eq!((answer.cut_short, answer.has_more), (None, false));
-    answer
+fn run(snapshot: &Snapshot, request: &PipelineRequest, slice_records: usize) -> PipelineResult {
+    let result = pipeline(snapshot, request, &patient_guard().in_slices_of(slice_records)).unwrap();
+    assert_eq!((result.cut_short, result.has_more), (None, false));
+    result
 }
 
-fn table(answer: &PipelineAnswer) -> (&[Box<str>], &[Vec<Cell>]) {
-    match &answer.rows {
+fn table(result: &PipelineResult) -> (&[Box<str>], &[Vec<Cell>]) {
+    match &result.rows {
         PipelineRows::Table { columns, rows } => (columns, rows),
         PipelineRows::Records(_) => panic!("a table is expected"),
     }
 }
 
-fn records(answer: PipelineAnswer) -> Vec<Record> {
-    match answer.rows {
+fn records(result: PipelineResult) -> Vec<Record> {
+    match result.rows {
         PipelineRows::Records(rows) => rows.into_iter().map(|row| row.record).collect(),
         PipelineRows::Table { .. } => panic!("records are expected"),
     }
@@ -150,9 +150,9 @@ proptest! {
         ];
         let mut groups = vec![unnamed(StatGroup::Field(group.clone()))];
         groups.extend(width.map(|width| unnamed(StatGroup::TimeBucket(TimeStep::utc(Duration::from_nanos(width))))));
-        let answer = run(&dataset.snapshot, &request(filter.clone(), vec![Pipe::Stats { columns, groups }]), slice_records);
+        let result = run(&dataset.snapshot, &request(filter.clone(), vec![Pipe::Stats { columns, groups }]), slice_records);
         let found = matching(&dataset, &filter);
-        prop_assert_eq!(answer.matched, found.len() as u64);
+        prop_assert_eq!(result.matched, found.len() as u64);
         let mut want: BTreeMap<Vec<String>, Vec<&Record>> = BTreeMap::new();
         for record in &found {
             let mut key = vec![shown_value(value(record, &group))];
@@ -162,7 +162,7 @@ proptest! {
             }
             want.entry(key).or_default().push(record);
         }
-        let (_, rows) = table(&answer);
+        let (_, rows) = table(&result);
         prop_assert_eq!(rows.len(), want.len());
         let key_cells = 1 + usize::from(width.is_some());
         for pair in rows.windows(2) {
@@ -205,12 +205,12 @@ proptest! {
         let fields = [first, second];
         let groups = fields.iter().map(|field| unnamed(StatGroup::Field(field.clone()))).collect();
         let pipe = Pipe::Stats { columns: vec![column(StatFunction::Count(None), "n 1")], groups };
-        let answer = run(&dataset.snapshot, &request(filter.clone(), vec![pipe]), slice_records);
+        let result = run(&dataset.snapshot, &request(filter.clone(), vec![pipe]), slice_records);
         let mut want: BTreeMap<Vec<String>, i64> = BTreeMap::new();
         for record in matching(&dataset, &filter) {
             *want.entry(fields.iter().map(|field| shown_value(value(&record, field))).collect()).or_default() += 1;
         }
-        let (_, rows) = table(&answer);
+        let (_, rows) = table(&result);
         let count = |cell: &Cell| if let Cell::Value(Value::Int(count)) = cell { *count } else { -1 };
         let got: BTreeMap<Vec<String>, i64> =
             rows.iter().map(|row| (row[..2].iter().map(shown).collect(), count(&row[2]))).collect();
@@ -222,12 +222,12 @@ proptest! {
         dataset in dataset(), field in generate::field(), count in 1..6u32, slice_records in 1..12usize,
     ) {
         let pipe = Pipe::Top { count, field: field.clone() };
-        let answer = run(&dataset.snapshot, &request(Filter::All, vec![pipe]), slice_records);
+        let result = run(&dataset.snapshot, &request(Filter::All, vec![pipe]), slice_records);
         let mut counts: BTreeMap<String, i64> = BTreeMap::new();
         for value in dataset.records.iter().filter_map(|record| value(record, &field)) {
             *counts.entry(value.to_string()).or_default() += 1;
         }
-        let (_, rows) = table(&answer);
+        let (_, rows) = table(&result);
         let mut most: Vec<i64> = counts.values().copied().collect();
         most.sort_by_key(|count| Reverse(*count));
         most.truncate(count as usize);
@@ -249,8 +249,8 @@ proptest! {
             // Rows that were taken out of their columns.
             pipes.insert(0, Pipe::Sort(vec![SortKey { field: Field::Time, is_descending: true }]));
         }
-        let answer = run(&dataset.snapshot, &request(Filter::All, pipes), slice_records);
-        prop_assert_eq!(exact(&records(answer)), exact(&matching(&dataset, &filter)));
+        let result = run(&dataset.snapshot, &request(Filter::All, pipes), slice_records);
+        prop_assert_eq!(exact(&records(result)), exact(&matching(&dataset, &filter)));
     }
 
     #[test]
@@ -260,7 +260,7 @@ proptest! {
     ) {
         let mut pipes = vec![Pipe::Sort(vec![SortKey { field: field.clone(), is_descending }])];
         pipes.extend(limit.map(Pipe::Limit));
-        let answer = run(&dataset.snapshot, &request(Filter::All, pipes), slice_records);
+        let result = run(&dataset.snapshot, &request(Filter::All, pipes), slice_records);
         let rank = |record: &Record| {
             let level = record.severity.level().or_else(|| model::Level::parse(&record.severity_text));
             match (&field, value(record, &field), level) {
@@ -281,7 +281,7 @@ proptest! {
             }
         });
         want.truncate(limit.map_or(usize::MAX, |limit| usize::try_from(limit).unwrap()));
-        prop_assert_eq!(exact(&records(answer)), exact(&want));
+        prop_assert_eq!(exact(&records(result)), exact(&want));
     }
 
     #[test]
@@ -291,10 +291,10 @@ proptest! {
     ) {
         let pipe = Pipe::Context { before: u32::try_from(before).unwrap(), after: u32::try_from(after).unwrap() };
         let request = request(filter.clone(), vec![pipe]);
-        let answer = pipeline(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let result = pipeline(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
         let all = matching(&dataset, &Filter::All);
         let hits = matching(&dataset, &filter);
-        prop_assert_eq!((answer.cut_short, answer.has_more), (None, hits.len() > CONTEXT_HITS_MAX));
+        prop_assert_eq!((result.cut_short, result.has_more), (None, hits.len() > CONTEXT_HITS_MAX));
         let mut want = BTreeSet::new();
         for hit in hits.iter().take(CONTEXT_HITS_MAX) {
             let own: Vec<&Record> =
@@ -303,7 +303,7 @@ proptest! {
             let newest = place.saturating_sub(after);
             want.extend(own[newest..(place + before + 1).min(own.len())].iter().map(|record| Reverse(record.position)));
         }
-        let got: Vec<_> = records(answer).into_iter().map(|record| Reverse(record.position)).collect();
+        let got: Vec<_> = records(result).into_iter().map(|record| Reverse(record.position)).collect();
         prop_assert_eq!(got, want.into_iter().collect::<Vec<_>>());
     }
 }
@@ -316,8 +316,8 @@ fn check(query: &str, records: &[Record], want: &[&str]) {
     // Nothing cannot be sealed.
     snapshots.extend((!records.is_empty()).then(|| sealed_snapshot_of(records)));
     for snapshot in snapshots {
-        let answer = run(&snapshot, &request(filter.clone(), pipes.clone()), 1_024);
-        let got: Vec<String> = match &answer.rows {
+        let result = run(&snapshot, &request(filter.clone(), pipes.clone()), 1_024);
+        let got: Vec<String> = match &result.rows {
             PipelineRows::Table { columns, rows } => {
                 let line = |row: &Vec<Cell>| row.iter().map(shown).collect::<Vec<_>>().join(" ");
                 std::iter::once(columns.join(" ")).chain(rows.iter().map(line)).collect()
@@ -396,8 +396,8 @@ fn a_rate_is_counted_over_the_range_or_the_step() {
     let snapshot = snapshot_of(&records);
     let ask = |pipes: &str, range| {
         let (filter, pipes) = search_lang::parse_pipeline(pipes, NOW).unwrap();
-        let answer = run(&snapshot, &PipelineRequest { range, ..request(filter, pipes) }, 1_024);
-        let (_, rows) = table(&answer);
+        let result = run(&snapshot, &PipelineRequest { range, ..request(filter, pipes) }, 1_024);
+        let (_, rows) = table(&result);
         shown(rows[0].last().unwrap())
     };
     let minute = TimeRange {
@@ -449,25 +449,25 @@ fn more_groups_than_memory_are_cut_short_and_the_memory_comes_back() {
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
         let guard = guard_of(1 << 30, 500_000);
-        let answer = pipeline(&snapshot, &request(filter, pipes), &guard).unwrap();
-        assert_eq!(answer.cut_short, Some(CutShort::Memory), "{query}");
-        let rows = match &answer.rows {
+        let result = pipeline(&snapshot, &request(filter, pipes), &guard).unwrap();
+        assert_eq!(result.cut_short, Some(CutShort::Memory), "{query}");
+        let rows = match &result.rows {
             PipelineRows::Table { rows, .. } => rows.len(),
             PipelineRows::Records(rows) => rows.len(),
         };
         assert!(rows < 10_000, "{query}: {rows} rows in half a megabyte");
-        drop(answer);
+        drop(result);
         assert!(guard.reserve(500_000).is_ok(), "{query}: all of it is free again");
     }
     // Each row makes columns of its own.
     let wide: Vec<Record> = (0..2_000).map(|number| record(&format!(r#"{{"a{number}":1}}"#))).collect();
     let (filter, pipes) = search_lang::parse_pipeline("| fields body | parse json", NOW).unwrap();
-    let answer = pipeline(&snapshot_of(&wide), &request(filter, pipes), &guard_of(1 << 30, 20_000_000)).unwrap();
-    assert_eq!((answer.cut_short, table(&answer).1.len()), (Some(CutShort::Memory), 0));
+    let result = pipeline(&snapshot_of(&wide), &request(filter, pipes), &guard_of(1 << 30, 20_000_000)).unwrap();
+    assert_eq!((result.cut_short, table(&result).1.len()), (Some(CutShort::Memory), 0));
     let (filter, pipes) = search_lang::parse_pipeline("| stats count() by id", NOW).unwrap();
-    let answer = pipeline(&snapshot, &request(filter, pipes), &guard_of(3, 1 << 30)).unwrap();
-    assert_eq!(answer.cut_short, Some(CutShort::Deadline));
-    let (_, rows) = table(&answer);
+    let result = pipeline(&snapshot, &request(filter, pipes), &guard_of(3, 1 << 30)).unwrap();
+    assert_eq!(result.cut_short, Some(CutShort::Deadline));
+    let (_, rows) = table(&result);
     assert!(!rows.is_empty() && rows.len() < 20_000, "{} groups were counted in time", rows.len());
 }
 
@@ -485,12 +485,12 @@ fn more_rows_than_are_wanted_are_said_to_be_there() {
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
         let asked = PipelineRequest { rows_max: 3, ..request(filter, pipes) };
-        let answer = pipeline(&snapshot, &asked, &patient_guard()).unwrap();
-        let rows = match &answer.rows {
+        let result = pipeline(&snapshot, &asked, &patient_guard()).unwrap();
+        let rows = match &result.rows {
             PipelineRows::Table { rows, .. } => rows.len(),
             PipelineRows::Records(rows) => rows.len(),
         };
-        assert_eq!((rows, answer.has_more), (3, has_more), "{query}");
+        assert_eq!((rows, result.has_more), (3, has_more), "{query}");
     }
 }
 
@@ -521,8 +521,8 @@ mod suite_proofs {
         let mut want: BTreeMap<String, i64> = BTreeMap::new();
         values.iter().for_each(|value| *want.entry(format!("{value:?}")).or_default() += 1);
         let (filter, pipes) = search_lang::parse_pipeline("| top 5000 by id", NOW).unwrap();
-        let answer = run(&sealed_snapshot_of(&records), &request(filter, pipes), 1_024);
-        let (_, rows) = table(&answer);
+        let result = run(&sealed_snapshot_of(&records), &request(filter, pipes), 1_024);
+        let (_, rows) = table(&result);
         let got: BTreeMap<String, i64> =
             rows.iter().map(|row| (shown(&row[0]), shown(&row[1]).parse().unwrap())).collect();
         assert_eq!(got, want);
@@ -530,7 +530,7 @@ mod suite_proofs {
 
     /// Of the newest records each value comes again and again; all others have one of their own.
     #[test]
-    fn an_answer_about_many_more_values_than_memory_is_exact_for_the_newest_records_and_never_called_whole() {
+    fn a_result_about_many_more_values_than_memory_is_exact_for_the_newest_records_and_never_called_whole() {
         const VALUES: usize = 200_000;
         const OFTEN: usize = 5_000;
         const MEMORY: u64 = 2 << 20;
@@ -543,13 +543,13 @@ mod suite_proofs {
         let ask = |query: &str, guard: &QueryGuard| {
             let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
             let request = PipelineRequest { rows_max: 1_000_000, ..request(filter, pipes) };
-            let answer = pipeline(&snapshot, &request, guard).unwrap();
-            let read = usize::try_from(answer.matched).unwrap();
+            let result = pipeline(&snapshot, &request, guard).unwrap();
+            let read = usize::try_from(result.matched).unwrap();
             assert!((OFTEN..VALUES).contains(&read), "{query}: {read} records were read");
-            (answer, read)
+            (result, read)
         };
-        let by_id = |answer: &PipelineAnswer| -> BTreeMap<String, usize> {
-            table(answer).1.iter().map(|row| (shown(&row[0]), shown(&row[1]).parse().unwrap())).collect()
+        let by_id = |result: &PipelineResult| -> BTreeMap<String, usize> {
+            table(result).1.iter().map(|row| (shown(&row[0]), shown(&row[1]).parse().unwrap())).collect()
         };
         let of_newest = |count: usize| {
             let mut want: BTreeMap<String, usize> = BTreeMap::new();
@@ -557,25 +557,25 @@ mod suite_proofs {
             want
         };
         for query in ["| stats count() by id", "| stats count() as n, max(id) by id | sort by n"] {
-            let (answer, read) = ask(query, &guard_of(1 << 30, MEMORY));
-            assert_eq!(answer.cut_short, Some(CutShort::Memory), "{query}");
-            let got = by_id(&answer);
+            let (result, read) = ask(query, &guard_of(1 << 30, MEMORY));
+            assert_eq!(result.cut_short, Some(CutShort::Memory), "{query}");
+            let got = by_id(&result);
             // Rows take memory as well; without any left there are none.
             assert!(got.is_empty() || got == of_newest(read), "{query}");
-            let (answer, read) = ask(query, &guard_with_grace(100, 1 << 30));
-            assert_eq!(answer.cut_short, Some(CutShort::Deadline), "{query}");
-            let got = by_id(&answer);
+            let (result, read) = ask(query, &guard_with_grace(100, 1 << 30));
+            assert_eq!(result.cut_short, Some(CutShort::Deadline), "{query}");
+            let got = by_id(&result);
             assert!(got == of_newest(read), "{query}: the groups are sorted within the grace period");
         }
         // What waits to be counted may be lost where the memory ends, and the last slice is counted in part.
-        let (answer, read) = ask("| top 10000 by id", &guard_of(1 << 30, MEMORY));
-        assert_eq!(answer.cut_short, Some(CutShort::Memory));
-        let (got, most) = (by_id(&answer), of_newest(read + SLICE_RECORDS));
+        let (result, read) = ask("| top 10000 by id", &guard_of(1 << 30, MEMORY));
+        assert_eq!(result.cut_short, Some(CutShort::Memory));
+        let (got, most) = (by_id(&result), of_newest(read + SLICE_RECORDS));
         assert!(
             got.iter().all(|(id, count)| most.get(id).is_some_and(|most| count <= most)),
             "none is counted too often"
         );
-        let (answer, _) = ask("| stats count_distinct(id)", &guard_of(1 << 30, MEMORY));
-        assert_eq!(answer.cut_short, Some(CutShort::Memory));
+        let (result, _) = ask("| stats count_distinct(id)", &guard_of(1 << 30, MEMORY));
+        assert_eq!(result.cut_short, Some(CutShort::Memory));
     }
 }

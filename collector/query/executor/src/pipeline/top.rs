@@ -11,7 +11,7 @@ use crate::limits::ENTRY_BYTES;
 use crate::scan::Held;
 use arrow_array::{Array, StringArray};
 use engine::{AttributeColumn, Strings};
-use filter::{Mask, QueryError, QueryGuard, Stop};
+use filter::{QueryError, QueryGuard, RowBitmap, Stop};
 use model::{Field, Value};
 use record_store::RecordColumns;
 use std::cmp::Ordering;
@@ -110,7 +110,7 @@ impl Top {
         &mut self,
         columns: RecordColumns<'_>,
         first: usize,
-        records: Mask,
+        records: RowBitmap,
         guard: &QueryGuard,
         held: &mut Held<'_>,
     ) -> Result<bool, Stop> {

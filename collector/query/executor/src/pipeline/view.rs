@@ -3,8 +3,8 @@
 //! A computed field hides a sent field of the same name.
 
 use super::cell::Cell;
-use crate::answer;
-use crate::limits::ANSWER_COPIES;
+use crate::limits::RESPONSE_COPIES;
+use crate::result;
 use crate::scan::Held;
 use basics::Timestamp;
 use engine::KeyPlace;
@@ -141,12 +141,12 @@ impl<'a> View<'a> {
         let made: u64 = self.made.iter().map(bytes_of_made).sum();
         let most = match self.base {
             Base::Nothing => 0,
-            Base::Stored(columns, row) => answer::bytes_at_most(&columns, row),
-            Base::Record(record) => answer::bytes_of(record),
+            Base::Stored(columns, row) => result::bytes_at_most(&columns, row),
+            Base::Record(record) => result::bytes_of(record),
         };
         let own = size_of::<Row>() as u64 + made;
         let position = self.position();
-        held.take((own + most) * ANSWER_COPIES)?;
+        held.take((own + most) * RESPONSE_COPIES)?;
         let mut record = match self.base {
             Base::Nothing => None,
             Base::Stored(columns, row) => Some(columns.record(row)),
@@ -157,12 +157,12 @@ impl<'a> View<'a> {
         }
         let record_bytes = record.as_ref().map_or(0, |record| {
             // A stream from which something was removed is the record's own copy.
-            let stream = if self.hidden.is_empty() { 0 } else { answer::bytes_of_stream(&record.stream) };
-            answer::bytes_of(record) + stream
+            let stream = if self.hidden.is_empty() { 0 } else { result::bytes_of_stream(&record.stream) };
+            result::bytes_of(record) + stream
         });
-        let bytes = (own + record_bytes) * ANSWER_COPIES;
-        held.take(bytes.saturating_sub((own + most) * ANSWER_COPIES))?;
-        held.give_back(((own + most) * ANSWER_COPIES).saturating_sub(bytes));
+        let bytes = (own + record_bytes) * RESPONSE_COPIES;
+        held.take(bytes.saturating_sub((own + most) * RESPONSE_COPIES))?;
+        held.give_back(((own + most) * RESPONSE_COPIES).saturating_sub(bytes));
         Ok(Row { position, record, made: self.made, bytes })
     }
 
@@ -195,7 +195,7 @@ impl<'a> View<'a> {
         guard.spend(match self.base {
             Base::Nothing => 0,
             Base::Stored(columns, row) => columns.body().value(row).len(),
-            Base::Record(record) => usize::try_from(answer::behind(&record.body)).unwrap_or(usize::MAX),
+            Base::Record(record) => usize::try_from(result::behind(&record.body)).unwrap_or(usize::MAX),
         })
     }
 

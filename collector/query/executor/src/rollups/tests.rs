@@ -1,5 +1,5 @@
 use crate::tests::fixture::{NOW, guard_of, patient_guard, record_with, sealed_snapshot_of, store_with_parts, text};
-use crate::{HistogramRequest, PipelineAnswer, PipelineRequest, PipelineRows, histogram, pipeline};
+use crate::{HistogramRequest, PipelineRequest, PipelineResult, PipelineRows, histogram, pipeline};
 use basics::Timestamp;
 use model::{Record, Severity, Stream, TimeRange, TimeStep};
 use record_store::Snapshot;
@@ -27,13 +27,13 @@ fn second(number: usize) -> Timestamp {
     NOW.saturating_add(Duration::from_secs(number as u64))
 }
 
-fn asked(snapshot: &Snapshot, query: &str, range: TimeRange) -> (PipelineAnswer, Vec<String>) {
+fn asked(snapshot: &Snapshot, query: &str, range: TimeRange) -> (PipelineResult, Vec<String>) {
     let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
     let request = PipelineRequest { filter, pipes, range, rows_max: 100, now: NOW };
-    let answer = pipeline(snapshot, &request, &patient_guard()).unwrap();
-    let PipelineRows::Table { rows, .. } = &answer.rows else { panic!("a table is expected") };
+    let result = pipeline(snapshot, &request, &patient_guard()).unwrap();
+    let PipelineRows::Table { rows, .. } = &result.rows else { panic!("a table is expected") };
     let rows = rows.iter().map(|row| format!("{row:?}")).collect();
-    (answer, rows)
+    (result, rows)
 }
 
 #[test]
@@ -48,10 +48,10 @@ fn what_was_counted_in_advance_is_answered_without_reading_a_record() {
         "| top 2 by route",
         "NOT service:cart* | stats count_distinct(route) as routes by level",
     ] {
-        let (answer, rows) = asked(&sealed, query, TimeRange::ALL);
+        let (result, rows) = asked(&sealed, query, TimeRange::ALL);
         let (want, want_rows) = asked(&in_memory, query, TimeRange::ALL);
-        assert_eq!((rows, answer.matched, answer.scanned), (want_rows, want.matched, want.scanned), "{query}");
-        let work = answer.work;
+        assert_eq!((rows, result.matched, result.scanned), (want_rows, want.matched, want.scanned), "{query}");
+        let work = result.work;
         assert_eq!((work.groups_opened, work.groups_counted), (0, work.groups), "{query}");
     }
 }
@@ -62,9 +62,9 @@ fn row_groups_at_the_edge_of_a_range_are_read() {
     let (sealed, in_memory) = (sealed_snapshot_of(&records), crate::tests::fixture::snapshot_of(&records));
     let range = TimeRange { start: second(13), end: second(101) };
     let query = "level:error | stats count() by service, 20s";
-    let (answer, rows) = asked(&sealed, query, range);
+    let (result, rows) = asked(&sealed, query, range);
     assert_eq!(rows, asked(&in_memory, query, range).1);
-    let work = answer.work;
+    let work = result.work;
     assert!(work.groups_opened > 0 && work.groups_counted > 0, "{work:?}");
 
     let (filter, _) = search_lang::parse_pipeline("service:stock", NOW).unwrap();
@@ -84,25 +84,25 @@ fn deleted_records_are_not_counted() {
     store.seal().unwrap();
     let deleted = 1 << 20 | 30;
     store.hide(crate::tests::fixture::TENANT, vec![deleted], (second(30), second(30)), NOW).unwrap();
-    let (answer, rows) = asked(&store.snapshot(crate::tests::fixture::TENANT), "| stats count()", TimeRange::ALL);
+    let (result, rows) = asked(&store.snapshot(crate::tests::fixture::TENANT), "| stats count()", TimeRange::ALL);
     assert_eq!(rows, ["[Value(Int(119))]"]);
-    assert_eq!(answer.work.groups_opened, 1, "the row group that held it");
+    assert_eq!(result.work.groups_opened, 1, "the row group that held it");
 }
 
 #[test]
-fn a_question_without_memory_or_time_is_cut_short_and_not_wrong() {
+fn a_query_without_memory_or_time_is_cut_short_and_not_wrong() {
     let sealed = sealed_snapshot_of(&records());
     let (filter, pipes) = search_lang::parse_pipeline("| stats count() by service", NOW).unwrap();
     let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 100, now: NOW };
     let rows = |memory_bytes: u64| {
-        let answer = pipeline(&sealed, &request, &guard_of(1 << 20, memory_bytes)).unwrap();
-        let PipelineRows::Table { rows, .. } = answer.rows else { panic!("a table is expected") };
-        (answer.cut_short.is_some(), format!("{rows:?}"))
+        let result = pipeline(&sealed, &request, &guard_of(1 << 20, memory_bytes)).unwrap();
+        let PipelineRows::Table { rows, .. } = result.rows else { panic!("a table is expected") };
+        (result.cut_short.is_some(), format!("{rows:?}"))
     };
     let whole = rows(1 << 30);
     assert!(!whole.0);
     assert_eq!(rows(64), (true, "[]".to_owned()));
-    // Without room for what was counted records are read, or there is no answer.
+    // Without room for what was counted records are read, or there is no result.
     for memory in [1 << 12, 1 << 15, 1 << 18, 1 << 21] {
         let found = rows(memory);
         assert!(found.0 || found == whole, "{memory}: {found:?}");
@@ -119,8 +119,8 @@ fn services_of_one_name_in_two_namespaces_are_counted_apart() {
     }
     let snapshot = sealed_snapshot_of(&records);
     for (service, want) in [("cart.admin", 10), ("cart.shop", 30), ("cart", 40)] {
-        let (answer, _) = asked(&snapshot, &format!("service={service} route=/a | stats count()"), TimeRange::ALL);
-        assert_eq!(answer.matched, want, "{service}");
+        let (result, _) = asked(&snapshot, &format!("service={service} route=/a | stats count()"), TimeRange::ALL);
+        assert_eq!(result.matched, want, "{service}");
         // Behind a pipe the filter is applied to each row.
         let (_, rows) = asked(
             &snapshot,

@@ -1,8 +1,8 @@
-//! The part of a scan that each question writes for itself: which columns it needs, and what it keeps of the matches.
+//! The part of a scan that each query writes for itself: which columns it needs, and what it keeps of the matches.
 
 use super::{Held, Sources};
 use crate::newest::FoundRecord;
-use filter::{Mask, QueryGuard, Slice, Stop};
+use filter::{QueryGuard, RowBitmap, Slice, Stop};
 use model::RecordPosition;
 use record_store::RecordColumns;
 
@@ -35,7 +35,7 @@ pub trait Accumulator {
 
 /// An accumulator that takes matches in any order, so that each worker can have one.
 pub trait ParallelAccumulator: Accumulator {
-    /// The worker's result, which the question merges with those of the others.
+    /// The worker's result, which the query merges with those of the others.
     type Output: Send;
 
     /// Drops the state that cannot leave the worker's thread.
@@ -47,7 +47,7 @@ pub trait ParallelAccumulator: Accumulator {
 pub struct Matches<'a> {
     pub(crate) slice: Slice<'a>,
     /// Counted from the start of the slice.
-    pub(crate) mask: Mask,
+    pub(crate) mask: RowBitmap,
     pub(crate) source: usize,
     pub(super) sources: &'a Sources,
 }

@@ -1,4 +1,4 @@
-//! The memory that a running question holds.
+//! The memory that a running query holds.
 
 use super::sources::Sources;
 use crate::limits::HELD_STEP_BYTES;
@@ -83,7 +83,7 @@ impl<'s> Held<'s> {
         self.reservation.absorb(memory);
     }
 
-    /// What stays reserved as long as the answer is held.
+    /// What stays reserved as long as the result is held.
     pub(crate) fn settle(mut self) -> Reservation {
         self.reservation.shrink_to(self.used);
         self.reservation

@@ -2,7 +2,7 @@
 //!
 //! Batches overlap in time, since senders are late and clocks differ. Reading whichever slice holds the newest unread
 //! record keeps one line between read and unread ([`ReadPlan::frontier`]): everything newer has been seen. That line
-//! makes early stops exact, and lets a search that ends early return an answer without gaps.
+//! makes early stops exact, and lets a search that ends early return a result without gaps.
 //!
 //! A row group of a part is not sorted. Until it is opened it counts as unread up to its newest time; after that, each
 //! of its slices does up to its own newest record.
@@ -12,7 +12,7 @@ use crate::arrivals::{Sequences, may_exceed};
 use crate::limits::WORK_PER_GROUP;
 use basics::Timestamp;
 use engine::Batch;
-use filter::{Mask, QueryGuard, Question, Slice, Stop};
+use filter::{CompiledFilter, QueryGuard, RowBitmap, Slice, Stop};
 use model::{CollectorId, RecordPosition, TimeRange};
 use record_store::RecordColumns;
 use std::collections::BinaryHeap;
@@ -43,7 +43,7 @@ pub(crate) struct Arrived {
 #[derive(Debug)]
 pub(super) struct ReadPlan<'s> {
     sources: &'s Sources,
-    question: &'s Question,
+    compiled: &'s CompiledFilter,
     window: Window,
     slice_records: usize,
     unread: BinaryHeap<Unread>,
@@ -74,7 +74,7 @@ pub(super) struct NextSlice {
     start: usize,
     end: usize,
     /// The records of the slice that are asked about.
-    pub(crate) candidates: Mask,
+    pub(crate) candidates: RowBitmap,
 }
 
 impl NextSlice {
@@ -158,8 +158,8 @@ impl Window {
     }
 
     /// The records of a slice that are inside, sequences aside.
-    fn candidates(&self, batch: &Batch, rows: Range<usize>) -> Mask {
-        let mut candidates = Mask::first(rows.len());
+    fn candidates(&self, batch: &Batch, rows: Range<usize>) -> RowBitmap {
+        let mut candidates = RowBitmap::first(rows.len());
         // Columns of a row group are read from disk on first use, so avoid needless ones.
         if !batch.is_sorted() && self.range.intersect(batch.time_range()) != batch.time_range() {
             let times = &batch.times()[rows.clone()];
@@ -190,7 +190,7 @@ fn first_row_from(batch: &Batch, position: RecordPosition) -> usize {
 impl<'s> ReadPlan<'s> {
     pub(crate) fn new(
         sources: &'s Sources,
-        question: &'s Question,
+        compiled: &'s CompiledFilter,
         window: Window,
         slice_records: usize,
     ) -> ReadPlan<'s> {
@@ -205,8 +205,8 @@ impl<'s> ReadPlan<'s> {
             Unread { newest, source, start: 0, end: group.records(), is_closed: true }
         });
         let unread = in_memory.chain(stored).collect();
-        let is_rare = !question.required_keys().is_empty();
-        ReadPlan { sources, question, window, slice_records, unread, has_passed_over: false, is_ordered: true, is_rare }
+        let is_rare = !compiled.required_keys().is_empty();
+        ReadPlan { sources, compiled, window, slice_records, unread, has_passed_over: false, is_ordered: true, is_rare }
     }
 
     /// Changes the plan for a query that takes records in any order: row groups need not be sorted.
@@ -239,7 +239,7 @@ impl<'s> ReadPlan<'s> {
                 return Ok(None);
             }
             let is_in_vain = unread.is_closed
-                && self.sources.group(unread.source).is_some_and(|group| !self.question.may_match(group, guard));
+                && self.sources.group(unread.source).is_some_and(|group| !self.compiled.may_match(group, guard));
             if is_in_vain {
                 guard.spend(WORK_PER_GROUP)?;
                 self.sources.note_in_vain();
@@ -265,7 +265,7 @@ impl<'s> ReadPlan<'s> {
     }
 
     /// The records of a slice that are asked about. Here, and nowhere else, deleted ones are left out.
-    fn candidates(&self, batch: &Batch, rows: Range<usize>) -> Mask {
+    fn candidates(&self, batch: &Batch, rows: Range<usize>) -> RowBitmap {
         let (arrived, collector) = (self.sources.arrived(), batch.collector());
         let window = self.window.for_sequences(arrived, collector, batch.sequence_range()).unwrap_or(self.window);
         let mut candidates = window.candidates(batch, rows.clone());
@@ -291,7 +291,7 @@ impl<'s> ReadPlan<'s> {
         for start in (0..batch.len()).step_by(self.slice_records) {
             let rows = start..batch.len().min(start + self.slice_records);
             let slice = Slice::new(RecordColumns::of(batch), rows);
-            if !self.question.matches(slice, Mask::first(slice.rows().len()), guard)?.is_empty() {
+            if !self.compiled.matches(slice, RowBitmap::first(slice.rows().len()), guard)?.is_empty() {
                 return Ok(true);
             }
         }

@@ -185,7 +185,7 @@ impl Sources {
         self.read_before.set(BytesRead::of_this_thread());
     }
 
-    /// The deleted records of a source's collector, which no answer may contain.
+    /// The deleted records of a source's collector, which no result may contain.
     pub(crate) fn hidden(&self, collector: CollectorId) -> &HiddenSequences {
         &self.list.hidden[&collector]
     }
@@ -382,7 +382,7 @@ pub fn prefetching<'a>(
     let (remote, local): (Vec<_>, Vec<_>) = parts.partition(|part| part.is_remote());
     remote.iter().take(PREFETCHED_PARTS).for_each(|part| part.prefetch_remote());
     let fetched = (0..remote.len()).map(move |number| {
-        let is_in_time = guard.look().is_ok();
+        let is_in_time = guard.check().is_ok();
         if let Some(later) = remote.get(number + PREFETCHED_PARTS).filter(|_| is_in_time) {
             later.prefetch_remote();
         }

@@ -38,12 +38,12 @@ proptest! {
         let want = arrived_since(&dataset, &filter, after.map(|after| after << 20));
         let mut found = Vec::new();
         loop {
-            let answer = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
-            prop_assert_eq!((answer.missed, answer.cut_short), (0, None));
-            prop_assert!(answer.records.len() <= records_max && answer.next.after >= request.after.after);
-            found.extend(answer.records);
-            request.after = answer.next;
-            if !answer.has_more {
+            let result = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            prop_assert_eq!((result.missed, result.cut_short), (0, None));
+            prop_assert!(result.records.len() <= records_max && result.next.after >= request.after.after);
+            found.extend(result.records);
+            request.after = result.next;
+            if !result.has_more {
                 break;
             }
         }
@@ -65,11 +65,11 @@ proptest! {
         let mut has_more = first.has_more;
         request.after = first.next;
         while has_more {
-            let answer = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
-            prop_assert_eq!(answer.missed, 0);
-            found.extend(answer.records);
-            request.after = answer.next;
-            has_more = answer.has_more;
+            let result = tail(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            prop_assert_eq!(result.missed, 0);
+            found.extend(result.records);
+            request.after = result.next;
+            has_more = result.has_more;
         }
         prop_assert_eq!(exact(&found), exact(&want[left_out..].to_vec()));
     }
@@ -83,11 +83,11 @@ fn what_there_is_no_memory_for_is_missed_and_nothing_else() {
     let mut request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
     let (mut found, mut missed) = (Vec::new(), 0);
     for _ in 0..10 {
-        let answer = tail(&snapshot, &request, &guard_of(1 << 30, 400_000)).unwrap();
-        assert_eq!(answer.cut_short, None);
-        found.extend(answer.records.iter().map(|record| record.body.to_string()));
-        missed += answer.missed;
-        request.after = answer.next;
+        let result = tail(&snapshot, &request, &guard_of(1 << 30, 400_000)).unwrap();
+        assert_eq!(result.cut_short, None);
+        found.extend(result.records.iter().map(|record| record.body.to_string()));
+        missed += result.missed;
+        request.after = result.next;
     }
     assert_eq!((found, missed), (["\"small\"", "\"last\"", "\"very last\""].map(str::to_owned).to_vec(), 1));
 }
@@ -96,8 +96,8 @@ fn what_there_is_no_memory_for_is_missed_and_nothing_else() {
 fn without_time_the_stream_goes_on_behind_what_was_not_looked_through() {
     let snapshot = snapshot_of(&[record("a")]);
     let request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
-    let answer = tail(&snapshot, &request, &guard_of(0, 1 << 30)).unwrap();
-    assert_eq!((answer.cut_short, answer.next), (Some(CutShort::Deadline), cursor(Some(1 << 20))));
+    let result = tail(&snapshot, &request, &guard_of(0, 1 << 30)).unwrap();
+    assert_eq!((result.cut_short, result.next), (Some(CutShort::Deadline), cursor(Some(1 << 20))));
 }
 
 #[test]
@@ -118,14 +118,14 @@ fn a_damaged_part_is_told_once_and_what_arrived_beside_it_is_given() {
         let Ok(store) = RecordStore::open(Signal::Logs, Arc::new(disk), dir) else { continue };
         store.append(vec![new_logs(2, &[record("in memory")], None)]);
         let mut request = TailRequest { filter: Filter::All, after: cursor(None), records_max: 10, backlog_max: 10 };
-        let answer = tail(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
-        let bodies: Vec<String> = answer.records.iter().map(|record| record.body.to_string()).collect();
+        let result = tail(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
+        let bodies: Vec<String> = result.records.iter().map(|record| record.body.to_string()).collect();
         let (in_part, in_memory) = bodies.split_at(bodies.len() - 1);
         assert_eq!(in_memory, ["\"in memory\""], "at {offset}");
         let whole = ["\"in the part\"", "\"in the part too\""];
-        assert_eq!(in_part, if answer.flaw.is_some() { &whole[..0] } else { &whole[..] }, "at {offset}");
-        told += u32::from(answer.flaw.is_some());
-        request.after = answer.next;
+        assert_eq!(in_part, if result.flaw.is_some() { &whole[..0] } else { &whole[..] }, "at {offset}");
+        told += u32::from(result.flaw.is_some());
+        request.after = result.next;
         let later = tail(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
         assert_eq!((later.records.len(), later.flaw), (0, None), "at {offset}");
     }

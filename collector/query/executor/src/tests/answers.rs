@@ -1,5 +1,5 @@
 use super::fixture::{Dataset, dataset, exact, guard_of, patient_guard, range, record, request_of, snapshot_of};
-use crate::{CutShort, QueryGuard, SearchAnswer, SearchRequest, search};
+use crate::{CutShort, QueryGuard, SearchRequest, SearchResult, search};
 use basics::Timestamp;
 use model::{Filter, Record, RecordPosition, Term, TextTarget, TimeRange};
 use proptest::collection::vec;
@@ -39,15 +39,15 @@ fn all_pages(
     request: &SearchRequest,
     slice_records: usize,
     guard: impl Fn() -> QueryGuard,
-    mut look_at: impl FnMut(&SearchAnswer),
+    mut look_at: impl FnMut(&SearchResult),
 ) -> Vec<Record> {
     let mut request = request.clone();
     let mut found = Vec::new();
     for _ in 0..2_000 {
-        let answer = search(&dataset.snapshot, &request, &guard().in_slices_of(slice_records)).unwrap();
-        look_at(&answer);
-        found.extend(answer.records);
-        match answer.next {
+        let result = search(&dataset.snapshot, &request, &guard().in_slices_of(slice_records)).unwrap();
+        look_at(&result);
+        found.extend(result.records);
+        match result.next {
             Some(next) => request.before = Some(next),
             None => return found,
         }
@@ -64,10 +64,10 @@ proptest! {
     ) {
         let want = dataset.answer(&request);
         let mut pages = Vec::new();
-        let found = all_pages(&dataset, &request, slice_records, patient_guard, |answer| {
-            assert_eq!(answer.cut_short, None);
-            assert!(answer.scanned >= answer.matched && answer.matched >= answer.records.len() as u64, "{answer:?}");
-            pages.push(answer.records.len());
+        let found = all_pages(&dataset, &request, slice_records, patient_guard, |result| {
+            assert_eq!(result.cut_short, None);
+            assert!(result.scanned >= result.matched && result.matched >= result.records.len() as u64, "{result:?}");
+            pages.push(result.records.len());
         });
         prop_assert_eq!(exact(&found), exact(&want), "{:?}", request);
         let last = pages.pop().unwrap_or_default();
@@ -79,11 +79,11 @@ proptest! {
     fn every_operator_is_judged_like_the_reference(dataset in dataset(), filters in vec(generate::simple_filter(), 24)) {
         for filter in filters {
             let request = request_of(filter);
-            let answer = search(&dataset.snapshot, &request, &patient_guard()).unwrap();
-            prop_assert_eq!(exact(&answer.records), exact(&dataset.answer(&request)), "{:?}", request.filter);
-            prop_assert_eq!(answer.matched, answer.records.len() as u64);
-            prop_assert_eq!(answer.next, None);
-            prop_assert!(answer.scanned <= dataset.records.len() as u64);
+            let result = search(&dataset.snapshot, &request, &patient_guard()).unwrap();
+            prop_assert_eq!(exact(&result.records), exact(&dataset.answer(&request)), "{:?}", request.filter);
+            prop_assert_eq!(result.matched, result.records.len() as u64);
+            prop_assert_eq!(result.next, None);
+            prop_assert!(result.scanned <= dataset.records.len() as u64);
         }
     }
 
@@ -93,15 +93,15 @@ proptest! {
     // Each case reads a world hundreds of times.
     #![proptest_config(testkit::random_cases::cases(32))]
 
-    /// The records of an answer that a deadline cut are a beginning without gaps, and the next one goes on there.
+    /// The records of a result that a deadline cut are a beginning without gaps, and the next one goes on there.
     #[test]
     fn pages_that_time_cuts_short_lose_and_double_nothing(
         (dataset, request) in dataset_and_request(), slice_records in 1..4usize, looks in 2..6u64,
     ) {
-        let found = all_pages(&dataset, &request, slice_records, || guard_of(looks, 1 << 30), |answer| {
-            assert!(matches!(answer.cut_short, None | Some(CutShort::Deadline)));
-            assert!(answer.cut_short.is_none() || answer.next.is_some(), "{answer:?}");
-            assert!(answer.cut_short.is_some() || answer.next.is_none() || answer.records.len() == request.limit);
+        let found = all_pages(&dataset, &request, slice_records, || guard_of(looks, 1 << 30), |result| {
+            assert!(matches!(result.cut_short, None | Some(CutShort::Deadline)));
+            assert!(result.cut_short.is_none() || result.next.is_some(), "{result:?}");
+            assert!(result.cut_short.is_some() || result.next.is_none() || result.records.len() == request.limit);
         });
         prop_assert_eq!(exact(&found), exact(&dataset.answer(&request)), "{:?}", request);
     }
@@ -111,15 +111,15 @@ proptest! {
         (dataset, request) in dataset_and_request(), memory_bytes in 100_000..200_000u64,
     ) {
         let request = SearchRequest { limit: request.limit * 8, ..request };
-        let found = all_pages(&dataset, &request, 3, || guard_of(1 << 30, memory_bytes), |answer| {
-            assert!(matches!(answer.cut_short, None | Some(CutShort::Memory)));
+        let found = all_pages(&dataset, &request, 3, || guard_of(1 << 30, memory_bytes), |result| {
+            assert!(matches!(result.cut_short, None | Some(CutShort::Memory)));
         });
         prop_assert_eq!(exact(&found), exact(&dataset.answer(&request)), "{:?}", request);
     }
 }
 
-fn bodies(answer: &SearchAnswer) -> Vec<String> {
-    answer.records.iter().map(|record| format!("{:?}", record.body)).collect()
+fn bodies(result: &SearchResult) -> Vec<String> {
+    result.records.iter().map(|record| format!("{:?}", record.body)).collect()
 }
 
 #[test]
@@ -135,10 +135,10 @@ fn a_search_stops_when_nothing_newer_can_follow() {
     let term = Term { text: "line".into(), is_open_start: false, is_open_end: false };
     let filter = Filter::Text { target: TextTarget::Anywhere, term };
     let request = SearchRequest { limit: 2, ..request_of(filter) };
-    let answer = search(&snapshot, &request, &patient_guard()).unwrap();
-    assert_eq!(bodies(&answer), [r#"Str("line 9999")"#, r#"Str("line 9998")"#]);
-    assert!(answer.scanned < 2_000, "{} records scanned", answer.scanned);
-    assert_eq!(answer.next, answer.records.last().map(|record| record.position));
+    let result = search(&snapshot, &request, &patient_guard()).unwrap();
+    assert_eq!(bodies(&result), [r#"Str("line 9999")"#, r#"Str("line 9998")"#]);
+    assert!(result.scanned < 2_000, "{} records scanned", result.scanned);
+    assert_eq!(result.next, result.records.last().map(|record| record.position));
 }
 
 #[test]
@@ -157,18 +157,18 @@ fn times_in_the_filter_keep_the_search_from_reading_the_rest() {
     };
     let filter =
         Filter::And(vec![compare(model::Comparison::Greater, 10), compare(model::Comparison::LessOrEqual, 20)]);
-    let answer = search(&snapshot_of(&records), &request_of(filter), &patient_guard()).unwrap();
-    assert_eq!((answer.scanned, answer.matched), (10, 10));
+    let result = search(&snapshot_of(&records), &request_of(filter), &patient_guard()).unwrap();
+    assert_eq!((result.scanned, result.matched), (10, 10));
 }
 
 #[test]
 fn a_limit_of_zero_finds_nothing_and_any_other_is_no_reason_to_reserve() {
     let snapshot = snapshot_of(&[record("a"), record("b")]);
     let request = |limit| SearchRequest { limit, ..request_of(Filter::All) };
-    let answer = search(&snapshot, &request(0), &patient_guard()).unwrap();
-    assert_eq!((answer.records.len(), answer.next), (0, None));
-    let answer = search(&snapshot, &request(usize::MAX), &guard_of(1 << 30, 1 << 20)).unwrap();
-    assert_eq!((answer.records.len(), answer.next, answer.cut_short), (2, None, None));
+    let result = search(&snapshot, &request(0), &patient_guard()).unwrap();
+    assert_eq!((result.records.len(), result.next), (0, None));
+    let result = search(&snapshot, &request(usize::MAX), &guard_of(1 << 30, 1 << 20)).unwrap();
+    assert_eq!((result.records.len(), result.next, result.cut_short), (2, None, None));
 }
 
 #[test]
@@ -179,8 +179,8 @@ fn a_range_leaves_out_its_end() {
     }
     let range = TimeRange { start: Timestamp(5), end: Timestamp(7) };
     let request = SearchRequest { range, ..request_of(Filter::All) };
-    let answer = search(&snapshot_of(&records), &request, &patient_guard()).unwrap();
-    assert_eq!(bodies(&answer), [r#"Str("b")"#, r#"Str("a")"#]);
+    let result = search(&snapshot_of(&records), &request, &patient_guard()).unwrap();
+    assert_eq!(bodies(&result), [r#"Str("b")"#, r#"Str("a")"#]);
 }
 
 #[test]
@@ -196,7 +196,7 @@ fn following_finds_exactly_what_arrived_later_whatever_its_time() {
             after_sequence: Some(crate::ArrivalCursor::after(model::CollectorId(0), after)),
             ..request_of(Filter::All)
         };
-        let answer = search(&snapshot, &request, &patient_guard()).unwrap();
-        assert_eq!((answer.records.len(), answer.scanned, answer.next), (want, want as u64, None), "after {after}");
+        let result = search(&snapshot, &request, &patient_guard()).unwrap();
+        assert_eq!((result.records.len(), result.scanned, result.next), (want, want as u64, None), "after {after}");
     }
 }

@@ -8,24 +8,24 @@ use crate::search;
 use model::{Record, TimeRange, Value};
 use record_store::Snapshot;
 
-fn found(snapshot: &Snapshot, question: &str) -> usize {
-    let filter = search_lang::parse(question, NOW).unwrap_or_else(|mistake| panic!("{question}: {mistake}"));
-    let answer = search(snapshot, &request_of(filter), &patient_guard()).unwrap();
-    assert_eq!(answer.cut_short, None, "{question}");
-    answer.records.len()
+fn found(snapshot: &Snapshot, compiled: &str) -> usize {
+    let filter = search_lang::parse(compiled, NOW).unwrap_or_else(|error| panic!("{compiled}: {error}"));
+    let result = search(snapshot, &request_of(filter), &patient_guard()).unwrap();
+    assert_eq!(result.cut_short, None, "{compiled}");
+    result.records.len()
 }
 
-/// The one record, among others that are alike but for the escapes, is found by these questions, and by none of those.
+/// The one record, among others that are alike but for the escapes, is found by these queries, and by none of those.
 #[track_caller]
 fn check(sought: Record, finding: &[&str], others: &[&str]) {
     let plain = (0..30).map(|number| record(&format!("request {number} took {}ms on node-{}", number * 7, number % 5)));
     let records: Vec<Record> = std::iter::once(sought).chain(plain).collect();
     for (place, snapshot) in [("head", snapshot_of(&records)), ("part", sealed_snapshot_of(&records))] {
-        for question in finding {
-            assert_eq!(found(&snapshot, question), 1, "{question} in the {place}, {:?}", records[0]);
+        for compiled in finding {
+            assert_eq!(found(&snapshot, compiled), 1, "{compiled} in the {place}, {:?}", records[0]);
         }
-        for question in others {
-            assert_eq!(found(&snapshot, question), 0, "{question} in the {place}, {:?}", records[0]);
+        for compiled in others {
+            assert_eq!(found(&snapshot, compiled), 0, "{compiled} in the {place}, {:?}", records[0]);
         }
     }
 }
@@ -100,11 +100,11 @@ fn coloured_messages_are_read_only_where_an_escape_hides_the_word() {
     let mut records: Vec<Record> = (0..40).map(coloured).collect();
     records.extend([record("timeout 1"), record("\u{1b}[31mrefused\u{1b}[0m 2")]);
     let snapshot = sealed_snapshot_of(&records);
-    for (question, groups) in [("timeout", 0), ("refused", 1)] {
-        let (filter, window) = (search_lang::parse(question, NOW).unwrap(), Window::of(TimeRange::ALL));
+    for (compiled, groups) in [("timeout", 0), ("refused", 1)] {
+        let (filter, window) = (search_lang::parse(compiled, NOW).unwrap(), Window::of(TimeRange::ALL));
         let scan = Scan::new(&snapshot, &filter, window, &super::fixture::patient_guard()).unwrap();
-        let (answer, _) = matches_of(&scan, None, &patient_guard()).unwrap();
-        assert_eq!((answer.matched, scan.sources.work().groups_with_texts), (1, groups), "{question}");
+        let (result, _) = matches_of(&scan, None, &patient_guard()).unwrap();
+        assert_eq!((result.matched, scan.sources.work().groups_with_texts), (1, groups), "{compiled}");
     }
 }
 
@@ -122,10 +122,10 @@ fn an_escape_stands_for_its_character() {
 
 #[test]
 fn a_path_of_windows_is_found_by_what_people_type() {
-    let questions = ["new", "table5", r"C:\new\table5", r"\new\table5", r"new\table5", "temp", r"C:\new\*"];
-    check(record(r"opened C:\new\table5 in temp"), &questions, &["newtable5", "tab"]);
-    check(record(r#"{"file":"C:\\new\\table5","in":"temp"}"#), &questions, &["tab"]);
-    check(record_with(&[("file", text(r"C:\new\table5 in temp"))]), &questions, &["tab"]);
+    let queries = ["new", "table5", r"C:\new\table5", r"\new\table5", r"new\table5", "temp", r"C:\new\*"];
+    check(record(r"opened C:\new\table5 in temp"), &queries, &["newtable5", "tab"]);
+    check(record(r#"{"file":"C:\\new\\table5","in":"temp"}"#), &queries, &["tab"]);
+    check(record_with(&[("file", text(r"C:\new\table5 in temp"))]), &queries, &["tab"]);
 }
 
 #[test]

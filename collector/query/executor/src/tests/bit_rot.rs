@@ -1,4 +1,4 @@
-//! Bit rot in each file of a store. Whatever is damaged, an answer is either correct, or marked incomplete and holds only correct records.
+//! Bit rot in each file of a store. Whatever is damaged, a result is either correct, or marked incomplete and holds only correct records.
 //!
 //! A store has a part that is damaged, and other records in another part or in memory. What is asked reads every column
 //! and every section of the index.
@@ -29,7 +29,7 @@ struct Whole {
     part: PartId,
     asked: Vec<Asked>,
     whole: Vec<Answer>,
-    /// The answers without the records of that part.
+    /// The results without the records of that part.
     rest: Vec<Answer>,
 }
 
@@ -45,7 +45,7 @@ enum Place {
 enum Outcome {
     /// Some answer told of it, and the part was put aside.
     Told,
-    /// No answer was touched, but a check of the store finds it.
+    /// No result was touched, but a check of the store finds it.
     FoundByCheck,
     /// The store does not open, and the error says why.
     Refused,
@@ -158,8 +158,8 @@ impl Whole {
         drop(made.answers(&without));
         assert_eq!(made.open(&without).unwrap().part_stats().quarantined, 1);
         made.rest = made.answers(&without);
-        assert!(made.whole.iter().all(|answer| answer.cut_short.is_none()));
-        assert!(made.rest.iter().all(|answer| answer.cut_short == Some(CutShort::Damaged)));
+        assert!(made.whole.iter().all(|result| result.cut_short.is_none()));
+        assert!(made.rest.iter().all(|result| result.cut_short == Some(CutShort::Damaged)));
         made
     }
 
@@ -169,7 +169,7 @@ impl Whole {
         Ok(store)
     }
 
-    /// Every answer; what is found damaged is put aside afterwards.
+    /// Every result; what is found damaged is put aside afterwards.
     fn answers(&self, disk: &FaultyDisk) -> Vec<Answer> {
         let store = self.open(disk).unwrap();
         let answers = self.asked.iter().map(|asked| asked.answer(&store)).collect();
@@ -183,7 +183,7 @@ impl Whole {
         self.disk.paths().into_iter().find(is_it).unwrap_or_else(|| panic!("there is no {name}"))
     }
 
-    /// Damages one bit, asks, and judges what was answered. All records are asked for unless other questions, `more` of
+    /// Damages one bit, asks, and judges what was answered. All records are asked for unless other queries, `more` of
     /// them, have shown the damage already; in turn also then.
     #[track_caller]
     fn judge(&self, path: &Path, offset: u64, bit: u32, more: usize) -> Outcome {
@@ -203,16 +203,16 @@ impl Whole {
             (0..=more).map(|number| if number == 0 { 0 } else { 1 + (turn + number) % (self.asked.len() - 1) });
         let chosen: Vec<usize> = chosen.collect();
         let mut is_told = false;
-        // What needs less of the part is asked first: what one question reads, the next one may find in memory.
+        // What needs less of the part is asked first: what one query reads, the next one may find in memory.
         for number in chosen.iter().rev() {
             if is_told && *number == 0 && !turn.is_multiple_of(4) {
                 continue;
             }
-            let answer = self.asked[*number].answer(&store);
+            let result = self.asked[*number].answer(&store);
             let (whole, rest) = (&self.whole[*number], &self.rest[*number]);
-            let verdict = answer.judged(whole, rest);
+            let verdict = result.judged(whole, rest);
             assert!(verdict.is_ok(), "{}, {}: {}", what(), self.asked[*number].text, verdict.unwrap_err());
-            is_told |= answer.cut_short.is_some();
+            is_told |= result.cut_short.is_some();
         }
         if is_told {
             let aside: Vec<(PartId, String)> =
@@ -222,8 +222,8 @@ impl Whole {
             assert!(aside[0].1.contains(name), "{}: {aside:?} does not name the file", what());
             // All of it, and in turn what else was asked.
             for number in chosen.into_iter().take(1 + usize::from(turn.is_multiple_of(8)) * more) {
-                let answer = self.asked[number].answer(&store);
-                assert_eq!(answer, self.rest[number], "{}, {}, put aside", what(), self.asked[number].text);
+                let result = self.asked[number].answer(&store);
+                assert_eq!(result, self.rest[number], "{}, {}, put aside", what(), self.asked[number].text);
             }
             assert_eq!(store.part_stats().quarantined, 1);
             return Outcome::Told;
@@ -266,7 +266,7 @@ mod suite_proofs {
 
     /// Every byte of the part in turn.
     #[test]
-    fn every_byte_of_a_small_part_may_change_and_no_answer_is_wrong() {
+    fn every_byte_of_a_small_part_may_change_and_no_result_is_wrong() {
         let whole = Whole::new(12, 7, Place::Head);
         let mut tallies = Vec::new();
         for name in ["records.parquet", "index"] {
@@ -289,7 +289,7 @@ mod suite_proofs {
 
     /// Every byte of the manifest in turn that is not one of many zeroes.
     #[test]
-    fn every_byte_of_a_small_manifest_may_change_and_no_answer_is_wrong() {
+    fn every_byte_of_a_small_manifest_may_change_and_no_result_is_wrong() {
         let whole = Whole::new(12, 7, Place::Head);
         let path = whole.file("manifest");
         let mut tally = Tally::default();
@@ -303,7 +303,7 @@ mod suite_proofs {
 
     /// 1,000 bits by lot, of each kind of file, in larger ones.
     #[test]
-    fn a_thousand_bits_of_each_file_may_change_and_no_answer_is_wrong() {
+    fn a_thousand_bits_of_each_file_may_change_and_no_result_is_wrong() {
         let whole = Whole::new(400, 100, Place::Part);
         let mut chance = Chance::new(11);
         for name in ["records.parquet", "index", "manifest"] {

@@ -204,9 +204,9 @@ fn any_span() -> impl Strategy<Value = Record> {
     })
 }
 
-/// The text of an answer without the sequences and collectors of its records.
-fn without_ids(answer: &impl std::fmt::Debug) -> String {
-    let text = exact(answer);
+/// The text of a result without the sequences and collectors of its records.
+fn without_ids(result: &impl std::fmt::Debug) -> String {
+    let text = exact(result);
     let pieces = text.split("sequence: ").enumerate();
     pieces
         .map(|(number, piece)| piece.split_once(" }").filter(|_| number > 0).map_or(piece, |(_, rest)| rest))
@@ -216,11 +216,11 @@ fn without_ids(answer: &impl std::fmt::Debug) -> String {
 fn all_pages(snapshot: &Snapshot, mut request: SearchRequest) -> Vec<Record> {
     let mut found = Vec::new();
     loop {
-        let answer = search(snapshot, &request, &patient_guard()).unwrap();
-        assert_eq!(answer.cut_short, None);
-        found.extend(answer.records);
+        let result = search(snapshot, &request, &patient_guard()).unwrap();
+        assert_eq!(result.cut_short, None);
+        found.extend(result.records);
         // The cursor travels as text.
-        let Some(next) = answer.next else { return found };
+        let Some(next) = result.next else { return found };
         request.before = RecordPosition::parse(&next.to_string());
     }
 }
@@ -230,13 +230,13 @@ fn follow(snapshot: &Snapshot, filter: &Filter, after: &mut ArrivalCursor, backl
     let (mut found, mut missed) = (Vec::new(), 0);
     loop {
         let request = TailRequest { filter: filter.clone(), after: after.clone(), records_max: 3, backlog_max };
-        let answer = tail(snapshot, &request, &patient_guard()).unwrap();
-        missed += answer.missed;
-        let Some(first) = answer.records.into_iter().next() else {
-            *after = answer.next;
+        let result = tail(snapshot, &request, &patient_guard()).unwrap();
+        missed += result.missed;
+        let Some(first) = result.records.into_iter().next() else {
+            *after = result.next;
             return (found, missed);
         };
-        *after = answer.start;
+        *after = result.start;
         after.pass(first.position);
         found.push(first);
     }
@@ -306,7 +306,7 @@ proptest! {
 
     #[test]
     fn figures_of_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Logs, plain_log())) {
-        let answers = |snapshot: &Snapshot| {
+        let results = |snapshot: &Snapshot| {
             let (guard, filter) = (patient_guard(), Filter::All);
             let (range, bucket) = (TimeRange { start: Timestamp(0), end: Timestamp(4) }, TimeStep::utc(Duration::from_nanos(4)));
             let piped = [
@@ -334,12 +334,12 @@ proptest! {
             drawn.sort();
             (piped, exact(&bars.buckets), exact(&listed.fields), without_ids(&found.patterns), drawn)
         };
-        prop_assert_eq!(answers(&fleet.snapshot()), answers(&fleet.in_one_store()));
+        prop_assert_eq!(results(&fleet.snapshot()), results(&fleet.in_one_store()));
     }
 
     #[test]
     fn traces_over_three_collectors_are_those_of_one_store(fleet in fleet(Signal::Spans, any_span())) {
-        let answers = |snapshot: &Snapshot| {
+        let results = |snapshot: &Snapshot| {
             let (guard, range) = (patient_guard(), TimeRange::ALL);
             let present = model::Present { signal: Signal::Spans, ..NOW.into() };
             let filter = search_lang::parse("service:pay", present).unwrap();
@@ -352,7 +352,7 @@ proptest! {
             let asked = SpansetsRequest { filter: TraceFilter::Spans(filter), range, limit: 3, spans_max: 3 };
             (listed, whole, without_ids(&spansets(snapshot, &asked, &guard).unwrap().traces))
         };
-        prop_assert_eq!(answers(&fleet.snapshot()), answers(&fleet.in_one_store()));
+        prop_assert_eq!(results(&fleet.snapshot()), results(&fleet.in_one_store()));
     }
 }
 
@@ -413,7 +413,7 @@ fn a_search_fetches_only_the_newest_parts_and_several_at_once() {
     assert_eq!(search(&fleet.snapshot(), &first, &patient_guard()).unwrap().records, want[..10]);
     assert_eq!(remote.opened.lock().unwrap().len(), 4);
     let (snapshot, guard) = (fleet.snapshot(), patient_guard());
-    engine::prefetching(snapshot.parts().iter(), &guard).next();
+    scanning::prefetching(snapshot.parts().iter(), &guard).next();
     assert_eq!(remote.prefetched.lock().unwrap().len(), 4 + 9);
     for limit in [7, 28, 1_000] {
         assert_eq!(all_pages(&snapshot, SearchRequest { limit, ..first.clone() }), want);
@@ -428,10 +428,10 @@ fn a_part_that_cannot_be_fetched_is_reported_and_never_counts_as_damaged() {
         let fleet = with_remote_parts(2);
         let (snapshot, want) = (fleet.snapshot(), fleet.matching(&filter, TimeRange::ALL));
         fleet.owners[1].1.failing.store(call, Relaxed);
-        let answer = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
-        assert_eq!(answer.cut_short, (answer.records != want).then_some(CutShort::Unreachable), "call {call}");
-        assert!(answer.records.iter().all(|record| want.contains(record)) && !answer.records.is_empty());
-        failures += u32::from(answer.cut_short.is_some());
+        let result = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
+        assert_eq!(result.cut_short, (result.records != want).then_some(CutShort::Unreachable), "call {call}");
+        assert!(result.records.iter().all(|record| want.contains(record)) && !result.records.is_empty());
+        failures += u32::from(result.cut_short.is_some());
         assert!(snapshot.parts().iter().all(|part| part.damage().is_none() && part.part().index_damage().is_none()));
         fleet.owners[1].1.failing.store(0, Relaxed);
         assert_eq!(all_pages(&snapshot, request_of(filter.clone())), want, "after call {call}");

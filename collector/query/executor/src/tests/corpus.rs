@@ -1,4 +1,4 @@
-//! The seeds of tests/fuzz and their neighbours: parts of any bytes, and any text as a question.
+//! The seeds of tests/fuzz and their neighbours: parts of any bytes, and any text as a query.
 
 use super::sample_part;
 use crate::fuzz::{Dataset, part};

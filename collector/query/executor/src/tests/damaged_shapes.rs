@@ -32,14 +32,14 @@ fn damaged_shapes_are_tried_once_for_a_part_and_nothing_is_missed() {
     let bytes = disk.bytes_of(&file);
     let shapes = bytes.windows(8).position(|magic| magic == b"OTRSHAPE").expect("its shapes");
     disk.flip(&file, shapes as u64, 0);
-    for (question, want) in [("full", 200), ("\"disk full\"", 200), ("NOT full", 100), ("\"7 fine\"", 100)] {
-        let filter = search_lang::parse(question, NOW).unwrap();
+    for (compiled, want) in [("full", 200), ("\"disk full\"", 200), ("NOT full", 100), ("\"7 fine\"", 100)] {
+        let filter = search_lang::parse(compiled, NOW).unwrap();
         let store = open();
         let snapshot = store.snapshot(TENANT);
         let scan = Scan::new(&snapshot, &filter, Window::of(TimeRange::ALL), &super::fixture::patient_guard()).unwrap();
-        let (answer, _) = matches_of(&scan, None, &patient_guard()).unwrap();
-        assert_eq!(answer.matched, want, "{question}");
+        let (result, _) = matches_of(&scan, None, &patient_guard()).unwrap();
+        assert_eq!(result.matched, want, "{compiled}");
         let read = scan.sources.work().index_bytes_read;
-        assert!(read < 2 * bytes.len() as u64, "{question} read {read} bytes of an index of {}", bytes.len());
+        assert!(read < 2 * bytes.len() as u64, "{compiled} read {read} bytes of an index of {}", bytes.len());
     }
 }

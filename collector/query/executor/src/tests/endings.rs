@@ -31,23 +31,23 @@ fn snapshot_of_count(count: i64) -> Snapshot {
 fn a_search_whose_time_is_up_gives_what_it_found_and_says_so() {
     let snapshot = snapshot_of_count(5_000);
     let request = request_of(Filter::All);
-    let answer = search(&snapshot, &request, &guard_of(1, 1 << 30)).unwrap();
-    assert_eq!((answer.records.len(), answer.scanned, answer.cut_short), (0, 0, Some(CutShort::Deadline)));
-    let resumed = SearchRequest { before: answer.next, limit: 1, ..request.clone() };
-    let answer = search(&snapshot, &resumed, &patient_guard()).unwrap();
-    assert_eq!(answer.records[0].position.time, Timestamp(5_000), "nothing is lost between the two");
+    let result = search(&snapshot, &request, &guard_of(1, 1 << 30)).unwrap();
+    assert_eq!((result.records.len(), result.scanned, result.cut_short), (0, 0, Some(CutShort::Deadline)));
+    let resumed = SearchRequest { before: result.next, limit: 1, ..request.clone() };
+    let result = search(&snapshot, &resumed, &patient_guard()).unwrap();
+    assert_eq!(result.records[0].position.time, Timestamp(5_000), "nothing is lost between the two");
 
     let rare = SearchRequest { filter: Filter::Exists(Field::SpanId), ..request };
-    let answer = search(&snapshot, &rare, &guard_of(3, 1 << 30)).unwrap();
-    assert_eq!(answer.cut_short, Some(CutShort::Deadline));
-    assert!((1_000..4_000).contains(&answer.scanned), "{} records scanned", answer.scanned);
-    let next = answer.next.expect("more may follow").time;
-    let want = Timestamp(5_000).saturating_sub(Duration::from_nanos(answer.scanned));
+    let result = search(&snapshot, &rare, &guard_of(3, 1 << 30)).unwrap();
+    assert_eq!(result.cut_short, Some(CutShort::Deadline));
+    assert!((1_000..4_000).contains(&result.scanned), "{} records scanned", result.scanned);
+    let next = result.next.expect("more may follow").time;
+    let want = Timestamp(5_000).saturating_sub(Duration::from_nanos(result.scanned));
     assert_eq!(next, want, "the next page goes on where this one ended");
 }
 
 #[test]
-fn a_search_whose_caller_is_gone_ends_without_an_answer() {
+fn a_search_whose_caller_is_gone_ends_without_a_result() {
     let is_cancelled = Arc::new(AtomicBool::new(false));
     let told = is_cancelled.clone();
     let clock = Arc::new(LookingClock {
@@ -74,31 +74,31 @@ fn a_search_whose_caller_is_gone_ends_without_an_answer() {
 fn a_search_without_memory_gives_what_fits_and_says_so() {
     let snapshot = snapshot_of_count(500);
     let request = request_of(Filter::All);
-    let answer = search(&snapshot, &request, &guard_of(1 << 30, 0)).unwrap();
-    assert_eq!((answer.records.len(), answer.cut_short), (0, Some(CutShort::Memory)));
-    let answer = search(&snapshot, &request, &guard_of(1 << 30, 100_000)).unwrap();
-    let count = i64::try_from(answer.records.len()).unwrap();
+    let result = search(&snapshot, &request, &guard_of(1 << 30, 0)).unwrap();
+    assert_eq!((result.records.len(), result.cut_short), (0, Some(CutShort::Memory)));
+    let result = search(&snapshot, &request, &guard_of(1 << 30, 100_000)).unwrap();
+    let count = i64::try_from(result.records.len()).unwrap();
     assert!((10..400).contains(&count), "{count} records in 100 kB");
-    assert_eq!(answer.cut_short, Some(CutShort::Memory));
-    let next = answer.next.expect("more may follow");
+    assert_eq!(result.cut_short, Some(CutShort::Memory));
+    let next = result.next.expect("more may follow");
     assert_eq!(next.time, Timestamp(500 - count + 1), "behind the last one given");
 }
 
 #[test]
-fn an_answer_is_charged_as_long_as_it_is_held() {
+fn a_result_is_charged_as_long_as_it_is_held() {
     let budget = MemoryBudget::new(1 << 30);
     let clock = Arc::new(LookingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
     let guard = QueryGuard::new(clock, Duration::MAX, Arc::default(), budget.clone());
     let snapshot = snapshot_of(&[record(&"x".repeat(100_000))]);
-    let answer = search(&snapshot, &request_of(Filter::All), &guard).unwrap();
+    let result = search(&snapshot, &request_of(Filter::All), &guard).unwrap();
     let held = budget.used_bytes();
     assert!((300_000..310_000).contains(&held), "{held} bytes for a record, its JSON and its text");
-    drop(answer);
+    drop(result);
     assert_eq!(budget.used_bytes(), 0);
 }
 
 #[test]
-fn while_a_replay_runs_every_answer_says_so_first() {
+fn while_a_replay_runs_every_result_says_so_first() {
     let store = RecordStore::new(model::Signal::Logs);
     let batch = log_batch_of(&[record("x")]);
     let new = NewRecords { tenant: TENANT, position: 1, received: NOW, batch, ordinals: None, reservation: None };
@@ -106,14 +106,14 @@ fn while_a_replay_runs_every_answer_says_so_first() {
     store.set_replaying(true);
     let snapshot = store.snapshot(TENANT);
     for guard in [patient_guard(), guard_of(1, 1 << 30), guard_of(1 << 30, 0)] {
-        let answer = search(&snapshot, &request_of(Filter::All), &guard).unwrap();
-        assert_eq!(answer.cut_short, Some(CutShort::Replaying));
+        let result = search(&snapshot, &request_of(Filter::All), &guard).unwrap();
+        assert_eq!(result.cut_short, Some(CutShort::Replaying));
     }
     let nothing = SearchRequest { limit: 0, ..request_of(Filter::All) };
     assert_eq!(search(&snapshot, &nothing, &patient_guard()).unwrap().cut_short, Some(CutShort::Replaying));
     store.set_replaying(false);
-    let answer = search(&store.snapshot(TENANT), &request_of(Filter::All), &patient_guard()).unwrap();
-    assert_eq!((answer.records.len(), answer.cut_short), (1, None));
+    let result = search(&store.snapshot(TENANT), &request_of(Filter::All), &patient_guard()).unwrap();
+    assert_eq!((result.records.len(), result.cut_short), (1, None));
 }
 
 fn nested(depth: usize) -> Filter {
@@ -121,9 +121,9 @@ fn nested(depth: usize) -> Filter {
 }
 
 #[test]
-fn a_filter_beyond_the_ceilings_is_refused() {
+fn a_filter_beyond_the_limits_is_refused() {
     let snapshot = snapshot_of_count(3);
-    let ask = |filter| search(&snapshot, &request_of(filter), &patient_guard()).map(|answer| answer.records.len());
+    let ask = |filter| search(&snapshot, &request_of(filter), &patient_guard()).map(|result| result.records.len());
     assert_eq!(ask(nested(FILTER_DEPTH_MAX + 1)), Err(QueryError::FilterTooDeep));
     let many = |count| Filter::And(vec![Filter::Exists(Field::Body); count]);
     assert_eq!(ask(many(FILTER_CONDITIONS_MAX)), Ok(3));
@@ -143,12 +143,12 @@ fn the_deepest_query_of_the_language_is_answered() {
 }
 
 #[test]
-fn an_empty_store_has_an_answer() {
+fn an_empty_store_has_a_result() {
     let snapshot = RecordStore::new(model::Signal::Logs).snapshot(TENANT);
     let term = Term { text: "x".into(), is_open_start: false, is_open_end: false };
     let filter = Filter::Text { target: TextTarget::Anywhere, term };
-    let answer = search(&snapshot, &request_of(filter), &guard_of(1, 1 << 20)).unwrap();
-    assert_eq!((answer.records.len(), answer.cut_short, answer.next), (0, None, None));
+    let result = search(&snapshot, &request_of(filter), &guard_of(1, 1 << 20)).unwrap();
+    assert_eq!((result.records.len(), result.cut_short, result.next), (0, None, None));
 }
 
 const TEXT_BYTES: usize = 20_000;
@@ -186,7 +186,7 @@ mod suite_limits {
     fn the_deepest_filter_fits_the_stack() {
         let ask = || {
             search(&snapshot_of_count(3), &request_of(nested(FILTER_DEPTH_MAX)), &patient_guard())
-                .map(|answer| answer.records.len())
+                .map(|result| result.records.len())
         };
         assert_eq!(
             std::thread::Builder::new().stack_size(testkit::WORKER_STACK_BYTES).spawn(ask).unwrap().join().unwrap(),
@@ -198,7 +198,7 @@ mod suite_limits {
 mod suite_proofs {
     use super::*;
 
-    /// What the index tells takes memory too: without it the texts are read, and the answer is the same or says why not.
+    /// What the index tells takes memory too: without it the texts are read, and the result is the same or says why not.
     #[test]
     fn a_search_of_a_part_is_exact_with_however_little_memory() {
         let bodies =
@@ -216,14 +216,14 @@ mod suite_proofs {
         let (mut short, mut whole) = (0, 0);
         // Byte by byte around what the row group takes, so that once only what the index tells has no room.
         for memory_bytes in 0..8_000 {
-            let answer = counted(memory_bytes);
-            match answer.cut_short {
+            let result = counted(memory_bytes);
+            match result.cut_short {
                 Some(reason) => {
                     assert_eq!(reason, CutShort::Memory);
                     short += 1;
                 }
                 None => {
-                    assert_eq!(answer.matched, 4, "with {memory_bytes} bytes");
+                    assert_eq!(result.matched, 4, "with {memory_bytes} bytes");
                     whole += 1;
                 }
             }
@@ -232,9 +232,9 @@ mod suite_proofs {
     }
 
     /// Whatever is open when memory ends is closed, and what needed the memory is tried again. So every amount between one row
-    /// group beside the answer and room for everything gives the whole answer.
+    /// group beside the result and room for everything gives the whole result.
     #[test]
-    fn a_search_needs_the_memory_of_its_answer_and_of_one_row_group() {
+    fn a_search_needs_the_memory_of_its_result_and_of_one_row_group() {
         const PARTS: i64 = 6;
         let snapshot = snapshot_of_parts_by_turns(PARTS);
         let request = SearchRequest { limit: 8, ..request_of(Filter::All) };
@@ -247,10 +247,10 @@ mod suite_proofs {
         let least = answer_bytes + group_bytes + group_bytes / 2;
         for memory_bytes in (least..least + u64::try_from(2 * PARTS).unwrap() * group_bytes).step_by(4_096) {
             let (guard, used) = guard_with(memory_bytes);
-            let answer = search(&snapshot, &request, &guard).unwrap();
-            assert_eq!(answer.cut_short, None, "{memory_bytes} bytes, where {least} suffice");
-            assert_eq!(exact(&answer.records), exact(&whole.records));
-            drop(answer);
+            let result = search(&snapshot, &request, &guard).unwrap();
+            assert_eq!(result.cut_short, None, "{memory_bytes} bytes, where {least} suffice");
+            assert_eq!(exact(&result.records), exact(&whole.records));
+            drop(result);
             assert_eq!(used.used_bytes(), 0);
         }
         let (guard, _) = guard_with(group_bytes / 2);
@@ -266,14 +266,14 @@ mod suite_proofs {
             let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
             let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 100, now: NOW };
             let ask = |guard: &QueryGuard| {
-                let answer = pipeline(&snapshot, &request, guard).unwrap();
-                let PipelineRows::Records(rows) = &answer.rows else { panic!("{query}: a table") };
-                (answer.cut_short, exact(rows), answer)
+                let result = pipeline(&snapshot, &request, guard).unwrap();
+                let PipelineRows::Records(rows) = &result.rows else { panic!("{query}: a table") };
+                (result.cut_short, exact(rows), result)
             };
             let (guard, used) = guard_with(1 << 40);
-            let (_, want, answer) = ask(&guard);
+            let (_, want, result) = ask(&guard);
             let answer_bytes = used.used_bytes();
-            drop(answer);
+            drop(result);
             let group_bytes = 9 * (TEXT_BYTES as u64 + 300);
             let of_groups = u64::try_from(PARTS).unwrap() * group_bytes;
             let least = answer_bytes + of_groups + group_bytes / 2;

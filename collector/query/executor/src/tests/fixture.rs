@@ -165,10 +165,10 @@ pub(crate) fn request_of(filter: Filter) -> SearchRequest {
 /// Checks which of the records a query finds, by their indexes.
 #[track_caller]
 pub(crate) fn check(query: &str, records: &[Record], want: &[usize]) {
-    let filter = search_lang::parse(query, NOW).unwrap_or_else(|mistake| panic!("{query}: {mistake}"));
+    let filter = search_lang::parse(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
     for (place, snapshot) in [("head", snapshot_of(records)), ("part", sealed_snapshot_of(records))] {
-        let answer = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
-        let mut found: Vec<usize> = answer.records.iter().map(index_of).collect();
+        let result = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
+        let mut found: Vec<usize> = result.records.iter().map(index_of).collect();
         found.sort_unstable();
         assert_eq!(found, want, "in the {place}, query: {query}");
     }

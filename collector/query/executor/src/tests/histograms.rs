@@ -1,5 +1,5 @@
 use super::fixture::{Dataset, dataset, guard_of, patient_guard, range, record, snapshot_of};
-use crate::{CutShort, HistogramAnswer, HistogramRequest, QueryError, histogram};
+use crate::{CutShort, HistogramRequest, HistogramResult, QueryError, histogram};
 use basics::Timestamp;
 use model::{Filter, Level, Severity, TimeRange};
 use proptest::prelude::*;
@@ -20,8 +20,8 @@ fn naive_counts(dataset: &Dataset, request: &HistogramRequest, width: i64) -> Co
     counts
 }
 
-fn counts(answer: &HistogramAnswer) -> Counts {
-    let each = answer.buckets.iter().flat_map(|bucket| {
+fn counts(result: &HistogramResult) -> Counts {
+    let each = result.buckets.iter().flat_map(|bucket| {
         assert_eq!(bucket.levels().map(|(_, count)| count).sum::<u64>(), bucket.count);
         bucket.levels().map(|(level, count)| ((bucket.start.0, level), count))
     });
@@ -38,12 +38,12 @@ proptest! {
         // All time has more buckets than a histogram.
         let range = range.intersect(TimeRange { start: Timestamp(-3), end: Timestamp(40) });
         let request = HistogramRequest { filter, range, bucket: model::TimeStep::utc(Duration::from_nanos(width.unsigned_abs())) };
-        let answer = histogram(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
+        let result = histogram(&dataset.snapshot, &request, &patient_guard().in_slices_of(slice_records)).unwrap();
         let want = naive_counts(&dataset, &request, width);
-        prop_assert_eq!(counts(&answer), want.clone());
-        prop_assert_eq!(answer.matched, want.values().sum::<u64>());
-        prop_assert_eq!(answer.cut_short, None);
-        let starts: Vec<i64> = answer.buckets.iter().map(|bucket| bucket.start.0).collect();
+        prop_assert_eq!(counts(&result), want.clone());
+        prop_assert_eq!(result.matched, want.values().sum::<u64>());
+        prop_assert_eq!(result.cut_short, None);
+        let starts: Vec<i64> = result.buckets.iter().map(|bucket| bucket.start.0).collect();
         let meets = |start: &i64| *start < range.end.0 && *start + width > range.start.0 && !range.is_empty();
         let all: Vec<i64> = (-20..40).filter(|start| start % width == 0).filter(meets).collect();
         prop_assert_eq!(starts, all);
@@ -60,11 +60,11 @@ fn buckets_begin_at_multiples_of_their_width_and_empty_ones_are_there() {
     let mut record = record("x");
     record.position.time = Timestamp(25);
     record.severity = Severity(18);
-    let answer = histogram(&snapshot_of(&[record]), &request(13, 41, 10), &patient_guard()).unwrap();
-    let shown: Vec<(i64, u64)> = answer.buckets.iter().map(|bucket| (bucket.start.0, bucket.count)).collect();
+    let result = histogram(&snapshot_of(&[record]), &request(13, 41, 10), &patient_guard()).unwrap();
+    let shown: Vec<(i64, u64)> = result.buckets.iter().map(|bucket| (bucket.start.0, bucket.count)).collect();
     assert_eq!(shown, [(10, 0), (20, 1), (30, 0), (40, 0)]);
-    assert_eq!(answer.buckets[1].levels().find(|(_, count)| *count > 0), Some((Some(Level::Error), 1)));
-    let without = HistogramAnswer::without_records(&request(13, 41, 10), &patient_guard()).unwrap();
+    assert_eq!(result.buckets[1].levels().find(|(_, count)| *count > 0), Some((Some(Level::Error), 1)));
+    let without = HistogramResult::without_records(&request(13, 41, 10), &patient_guard()).unwrap();
     assert_eq!(without.buckets.len(), 4);
 }
 
@@ -73,8 +73,8 @@ fn the_ends_of_time_are_survived() {
     let snapshot = snapshot_of(&[record("x")]);
     let day = 86_400_000_000_000;
     let whole = request(i64::MIN, i64::MAX, day * 365);
-    let answer = histogram(&snapshot, &whole, &patient_guard()).unwrap();
-    assert_eq!((answer.matched, answer.buckets[0].start), (1, Timestamp::MIN));
+    let result = histogram(&snapshot, &whole, &patient_guard()).unwrap();
+    assert_eq!((result.matched, result.buckets[0].start), (1, Timestamp::MIN));
     let widest = HistogramRequest { bucket: model::TimeStep::utc(Duration::MAX), ..whole };
     assert_eq!(histogram(&snapshot, &widest, &patient_guard()).unwrap().matched, 1);
 }
@@ -82,7 +82,7 @@ fn the_ends_of_time_are_survived() {
 #[test]
 fn what_cannot_be_counted_is_refused() {
     let snapshot = snapshot_of(&[record("x")]);
-    let ask = |request| histogram(&snapshot, &request, &patient_guard()).map(|answer| answer.matched);
+    let ask = |request| histogram(&snapshot, &request, &patient_guard()).map(|result| result.matched);
     assert_eq!(ask(request(0, 10, 0)), Err(QueryError::BucketWithoutWidth));
     assert_eq!(ask(request(0, 20_001, 1)), Err(QueryError::TooManyBuckets { buckets: 20_001 }));
     assert_eq!(ask(request(0, 20_000, 1)), Ok(0));

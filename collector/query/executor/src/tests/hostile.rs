@@ -1,4 +1,4 @@
-//! Valid questions that want too much of long and varied records: each keeps to its memory, and looks often whether others wait.
+//! Valid queries that want too much of long and varied records: each keeps to its memory, and looks often whether others wait.
 
 use super::fixture::{NOW, guard_of, record, record_with, sealed_snapshot_of, snapshot_of, text};
 use crate::{ExportRequest, FieldsRequest, PipelineRequest, QueryGuard, export, fields, pipeline};
@@ -84,8 +84,8 @@ fn pipes_report_the_work_of_reading_values_that_they_do_not_find() {
     for (record, condition) in [(record(&body), any_of("body.b:x")), (record_with(&blob), any_of("w"))] {
         let (filter, pipes) = search_lang::parse_pipeline(&format!("* | limit 5 | where {condition}"), NOW).unwrap();
         let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10, now: NOW };
-        let answer = pipeline(&snapshot_of(&[record]), &request, &guard_of(100, 64 * MIB)).unwrap();
-        assert_eq!(answer.cut_short, Some(filter::CutShort::Deadline), "{condition:.20}");
+        let result = pipeline(&snapshot_of(&[record]), &request, &guard_of(100, 64 * MIB)).unwrap();
+        assert_eq!(result.cut_short, Some(filter::CutShort::Deadline), "{condition:.20}");
     }
 }
 

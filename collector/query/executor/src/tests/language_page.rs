@@ -1,7 +1,7 @@
 //! docs/search.md: each of its examples means what the page says, to the product and to the reference.
 //!
 //! In its blocks named `search` a line is a query; behind it, `+` is a record that it finds and `-` one that it does not:
-//! attributes where it begins with a brace, else a body; words `@name=value` before that are fields of the record. In blocks named `search mistakes` each line is refused.
+//! attributes where it begins with a brace, else a body; words `@name=value` before that are fields of the record. In blocks named `search errors` each line is refused.
 
 use super::fixture::{NOW, patient_guard, record, record_with, request_of, sealed_snapshot_of, snapshot_of};
 use crate::search;
@@ -68,7 +68,7 @@ fn every_example_of_the_page_holds() {
             let found = line.strip_prefix("  + ").map(|text| (text, true));
             let passed_over = line.strip_prefix("  - ").map(|text| (text, false));
             let Some((text, want)) = found.or(passed_over) else {
-                filter = Some(search_lang::parse(line, NOW).unwrap_or_else(|mistake| panic!("{line}: {mistake}")));
+                filter = Some(search_lang::parse(line, NOW).unwrap_or_else(|error| panic!("{line}: {error}")));
                 queries += 1;
                 continue;
             };
@@ -77,8 +77,8 @@ fn every_example_of_the_page_holds() {
             let naive = testkit::naive::matches(&filter, &example(text));
             assert_eq!(naive, want, "the reference: {text:?}, {filter:?}");
             for snapshot in [snapshot_of(&[example(text)]), sealed_snapshot_of(&[example(text)])] {
-                let answer = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
-                assert_eq!(answer.matched == 1, want, "{text:?}, {filter:?}");
+                let result = search(&snapshot, &request_of(filter.clone()), &patient_guard()).unwrap();
+                assert_eq!(result.matched == 1, want, "{text:?}, {filter:?}");
             }
         }
     }
@@ -86,7 +86,7 @@ fn every_example_of_the_page_holds() {
 }
 
 #[test]
-fn every_mistake_of_the_page_is_one() {
+fn every_error_of_the_page_is_one() {
     let lines: Vec<&str> = blocks("search mistakes").flat_map(str::lines).collect();
     assert!(lines.len() > 5);
     for line in lines {

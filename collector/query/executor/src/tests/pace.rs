@@ -13,8 +13,8 @@ fn looks(query: &str, records: &[Record]) -> u64 {
     let clock = Arc::new(LookingClock { looks: AtomicU64::new(0), at_look: Box::new(|_| ()) });
     let guard = QueryGuard::new(clock.clone(), Duration::MAX, Arc::default(), MemoryBudget::new(1 << 30));
     let filter = search_lang::parse(query, NOW).unwrap();
-    let answer = search(&snapshot_of(records), &request_of(filter), &guard).unwrap();
-    assert_eq!(answer.matched, 0, "{query}");
+    let result = search(&snapshot_of(records), &request_of(filter), &guard).unwrap();
+    assert_eq!(result.matched, 0, "{query}");
     clock.looks.load(Ordering::Relaxed)
 }
 

@@ -1,6 +1,6 @@
 //! A store in the present formats of parts and index, so that they do not change unnoticed.
 //!
-//! The sample is in tests/formats/part-2: the store's directory as it was written, and `answers.txt` with its answers. `UPDATE_EXPECT=1`
+//! The sample is in tests/formats/part-2: the store's directory as it was written, and `answers.txt` with its results. `UPDATE_EXPECT=1`
 //! writes them when the directory is missing. Do that only for a new version of a format, which gets its own directory; this one stays
 //! unchanged.
 
@@ -179,28 +179,28 @@ fn open(disk: &FaultyDisk) -> RecordStore {
     RecordStore::open(model::Signal::Logs, Arc::new(disk.clone()), Path::new(DIR)).unwrap()
 }
 
-/// Every answer as text, questions above them.
+/// Every result as text, queries above them.
 fn answers(store: &RecordStore) -> String {
     let mut out = String::new();
     for tenant in [TENANT, OTHER] {
         let snapshot = store.snapshot(tenant);
-        for question in QUESTIONS.iter().filter(|question| tenant == TENANT || question.is_empty()) {
-            out.push_str(&format!("\n## tenant {}: {question}\n", tenant.0));
-            out.push_str(&answer(&snapshot, question));
+        for compiled in QUESTIONS.iter().filter(|compiled| tenant == TENANT || compiled.is_empty()) {
+            out.push_str(&format!("\n## tenant {}: {compiled}\n", tenant.0));
+            out.push_str(&answer(&snapshot, compiled));
         }
     }
     out
 }
 
-fn answer(snapshot: &Snapshot, question: &str) -> String {
-    let parsed = search_lang::parse_pipeline(question, NOW);
-    let (filter, pipes) = parsed.unwrap_or_else(|mistake| panic!("{question}: {mistake}"));
+fn answer(snapshot: &Snapshot, compiled: &str) -> String {
+    let parsed = search_lang::parse_pipeline(compiled, NOW);
+    let (filter, pipes) = parsed.unwrap_or_else(|error| panic!("{compiled}: {error}"));
     if pipes.is_empty() {
         let request = SearchRequest { limit: 1_000, ..request_of(filter) };
         let answer = search(snapshot, &request, &patient_guard()).unwrap();
-        assert_eq!(answer.cut_short, None, "{question}");
+        assert_eq!(answer.cut_short, None, "{compiled}");
         // All of each record once; then what tells records apart.
-        let line = |record: &Record| match question.is_empty() {
+        let line = |record: &Record| match compiled.is_empty() {
             true => whole(record),
             false => format!("{} {} {}\n", record.position.time.0, record.position.sequence, record.body),
         };
@@ -208,8 +208,8 @@ fn answer(snapshot: &Snapshot, question: &str) -> String {
     }
     let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 1_000, now: NOW };
     let answer = pipeline(snapshot, &request, &patient_guard()).unwrap();
-    assert_eq!(answer.cut_short, None, "{question}");
-    let PipelineRows::Table { columns, rows } = answer.rows else { panic!("{question} makes a table") };
+    assert_eq!(answer.cut_short, None, "{compiled}");
+    let PipelineRows::Table { columns, rows } = answer.rows else { panic!("{compiled} makes a table") };
     let shown = |cell: &Cell| match cell {
         Cell::Missing => "missing".to_owned(),
         Cell::Time(time) => time.0.to_string(),
@@ -266,7 +266,7 @@ fn answers_as_it_did(sample: &str) {
         assert_eq!(found, want, "the answer has changed");
     }
     assert_eq!(found.len(), want.len());
-    // A search does without a section of the index that it cannot read, and gives the same answer.
+    // A search does without a section of the index that it cannot read, and gives the same result.
     for part in store.snapshot(TENANT).parts() {
         assert_eq!(part.part().index_damage(), None, "a format within the index has changed");
     }

@@ -1,8 +1,8 @@
 //! 24 simulated hours of 20 tenants: records come, some of them late; every ten minutes the head is sealed, parts are
-//! merged and forgotten, and meanwhile tenants page through answers and follow what arrives. Every answer is the naive
+//! merged and forgotten, and meanwhile tenants page through answers and follow what arrives. Every result is the naive
 //! one, and files stay few.
 //!
-//! The day begins at noon, so that one day of records ends in the middle of it. Questions are put wherever the store may
+//! The day begins at noon, so that one day of records ends in the middle of it. Queries are put wherever the store may
 //! be between two states: before a seal, between freezing and sealing, and from within merges.
 
 mod asking;

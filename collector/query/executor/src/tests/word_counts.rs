@@ -64,14 +64,14 @@ proptest! {
                 }
             }
         }
-        for (question, range) in questions {
-            let (filter, pipes) = search_lang::parse_pipeline(&question, NOW).unwrap();
+        for (compiled, range) in questions {
+            let (filter, pipes) = search_lang::parse_pipeline(&compiled, NOW).unwrap();
             let matches = |record: &&Record| range.contains(record.position.time) && testkit::naive::matches(&filter, record);
             let want = i64::try_from(kept.iter().filter(matches).count()).unwrap();
             let request = PipelineRequest { filter, pipes, range, rows_max: 1, now: NOW };
-            let answer = pipeline(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
-            let PipelineRows::Table { rows, .. } = answer.rows else { panic!("a count is a table") };
-            prop_assert!(matches!(rows[0][0], Cell::Value(Value::Int(count)) if count == want), "{}: {:?}, not {}", question, rows, want);
+            let result = pipeline(&store.snapshot(TENANT), &request, &patient_guard()).unwrap();
+            let PipelineRows::Table { rows, .. } = result.rows else { panic!("a count is a table") };
+            prop_assert!(matches!(rows[0][0], Cell::Value(Value::Int(count)) if count == want), "{}: {:?}, not {}", compiled, rows, want);
         }
     }
 }

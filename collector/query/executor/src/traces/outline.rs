@@ -96,7 +96,7 @@ struct Sharers {
 /// Gives new ids to spans that share one, and to the parents of their children. The spans are ordered by id and start.
 fn separate(spans: &mut [Outline]) {
     let processes = processes_of(spans);
-    let (mut shared, mut answers, mut first) = (HashMap::new(), Vec::new(), 0);
+    let (mut shared, mut results, mut first) = (HashMap::new(), Vec::new(), 0);
     for group in spans.chunk_by_mut(|one, next| one.id.is_some() && one.id == next.id) {
         let places = first..first + group.len();
         first = places.end;
@@ -108,7 +108,7 @@ fn separate(spans: &mut [Outline]) {
                 span.id = Some(new_id(id, span));
             }
             if call.is_some() && span.kind.is_request() {
-                answers.push((place, id));
+                results.push((place, id));
             }
             others.push((processes[place], span.start, span.id));
         }
@@ -120,7 +120,7 @@ fn separate(spans: &mut [Outline]) {
             span.parent = sharers.parent_of(process, span.start).or(span.parent);
         }
     }
-    answers.into_iter().for_each(|(place, call)| spans[place].parent = Some(call));
+    results.into_iter().for_each(|(place, call)| spans[place].parent = Some(call));
 }
 
 impl Sharers {
@@ -132,7 +132,7 @@ impl Sharers {
     }
 }
 
-/// Depends on the span alone, so that it is the same in every answer.
+/// Depends on the span alone, so that it is the same in every result.
 fn new_id(id: SpanId, span: &Outline) -> SpanId {
     let mix = |bits: u64| (bits ^ bits >> 31).wrapping_mul(0x9e37_79b9_7f4a_7c15);
     let bits =

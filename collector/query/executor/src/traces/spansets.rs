@@ -31,22 +31,22 @@ pub struct SpansetsRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct SpansetsAnswer {
+pub struct SpansetsResult {
     /// The traces, newest first, each with its first matching spans.
     pub traces: Vec<(TraceSummary, Vec<Record>)>,
     /// How many spans were tested to find candidates.
     pub scanned: u64,
-    /// Why the answer is incomplete.
+    /// Why the result is incomplete.
     pub cut_short: Option<CutShort>,
     memory: Vec<Reservation>,
 }
 
-/// Finds traces. A deadline or a memory ceiling cuts the answer short.
+/// Finds traces. A deadline or a memory limit cuts the result short.
 pub fn spansets(
     snapshot: &Snapshot,
     request: &SpansetsRequest,
     guard: &QueryGuard,
-) -> Result<SpansetsAnswer, QueryError> {
+) -> Result<SpansetsResult, QueryError> {
     let (mut sets, mut shown) = (Vec::new(), Vec::new());
     let check = Check::of(&request.filter, &mut sets, &mut shown);
     if sets.len() > SPANSETS_MAX {
@@ -55,34 +55,34 @@ pub fn spansets(
     let (filter, shown) = (check.needed(&sets).unwrap_or(Filter::All), Filter::Or(shown));
     let mut candidates =
         TracesRequest { filter, range: request.range, order: TracesOrder::Newest, limit: request.limit };
-    let (mut answer, mut seen, mut before) = (SpansetsAnswer::default(), HashSet::new(), None);
+    let (mut result, mut seen, mut before) = (SpansetsResult::default(), HashSet::new(), None);
     loop {
         let mut found = newest(snapshot, &candidates, before, guard)?;
         let is_last = found.chosen.len() < candidates.limit;
         before = found.oldest;
-        answer.scanned += found.scanned;
+        result.scanned += found.scanned;
         let Ok(memory) = guard.reserve(found.chosen.len() as u64 * ENTRY_BYTES) else {
-            return Ok(answer.cut(Some(CutShort::Memory)));
+            return Ok(result.cut(Some(CutShort::Memory)));
         };
-        answer.memory.push(memory);
+        result.memory.push(memory);
         found.chosen.retain(|chosen| seen.insert(chosen.trace_id));
         let all = summarize(snapshot, &mut found, (&shown, &sets), guard)?;
-        answer = answer.cut(found.cut_short);
-        let wanted = request.limit - answer.traces.len();
+        result = result.cut(found.cut_short);
+        let wanted = request.limit - result.traces.len();
         for trace in all.into_iter().filter(|trace| check.passes(trace)).take(wanted) {
-            answer = answer.with(snapshot, trace, request.spans_max, guard)?;
+            result = result.with(snapshot, trace, request.spans_max, guard)?;
         }
         let is_stopped = matches!(found.cut_short, Some(CutShort::Deadline | CutShort::Memory));
-        if is_last || is_stopped || answer.traces.len() == request.limit {
-            return Ok(answer);
+        if is_last || is_stopped || result.traces.len() == request.limit {
+            return Ok(result);
         }
         candidates.limit = candidates.limit.saturating_mul(8).min(CANDIDATES_MAX);
     }
 }
 
-impl SpansetsAnswer {
-    fn cut(self, reason: Option<CutShort>) -> SpansetsAnswer {
-        SpansetsAnswer { cut_short: self.cut_short.into_iter().chain(reason).min(), ..self }
+impl SpansetsResult {
+    fn cut(self, reason: Option<CutShort>) -> SpansetsResult {
+        SpansetsResult { cut_short: self.cut_short.into_iter().chain(reason).min(), ..self }
     }
 
     /// Adds a trace, and reads its first matches.
@@ -92,7 +92,7 @@ impl SpansetsAnswer {
         trace: Summarized,
         spans_max: usize,
         guard: &QueryGuard,
-    ) -> Result<SpansetsAnswer, QueryError> {
+    ) -> Result<SpansetsResult, QueryError> {
         let matches = &trace.matches[..trace.matches.len().min(spans_max)];
         let values = matches.iter().map(|span| span.arrival.0.to_string().into()).collect();
         let wanted = Filter::OneOf { field: Field::Record(RecordField::Sequence), values };

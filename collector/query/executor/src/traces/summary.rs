@@ -5,7 +5,7 @@ use super::outline::{Outline, repair_ids};
 use crate::limits::{ENTRY_BYTES, OUTLINES_MAX, SPANSET_SPANS_MAX};
 use crate::scan::{Accumulator, Held, Matches, ParallelAccumulator};
 use basics::Timestamp;
-use filter::{QueryError, QueryGuard, Question, Stop};
+use filter::{CompiledFilter, QueryError, QueryGuard, Stop};
 use model::{Filter, Record, ServiceId, ServiceNames, SpanId, SpanStatus, TraceId};
 use record_store::RecordColumns;
 use std::cmp::Reverse;
@@ -221,8 +221,8 @@ impl TraceSummary {
 
 /// What one worker has gathered of the wanted traces.
 pub(super) struct Summaries {
-    question: Question,
-    sets: Vec<Question>,
+    compiled: CompiledFilter,
+    sets: Vec<CompiledFilter>,
     drafts: Drafts,
     /// What was reserved for outlines.
     outline_bytes: u64,
@@ -243,8 +243,8 @@ const OUTLINE_BYTES: u64 = 3 * size_of::<Outline>() as u64;
 impl Summaries {
     /// `matched` counts the spans that match `filter`. For each of `sets`, it is noted whether any span matches.
     pub(super) fn new(filter: &Filter, sets: &[Filter]) -> Result<Summaries, QueryError> {
-        let sets = sets.iter().map(Question::compile).collect::<Result<_, _>>()?;
-        Ok(Summaries { question: Question::compile(filter)?, sets, drafts: HashMap::new(), outline_bytes: 0 })
+        let sets = sets.iter().map(CompiledFilter::compile).collect::<Result<_, _>>()?;
+        Ok(Summaries { compiled: CompiledFilter::compile(filter)?, sets, drafts: HashMap::new(), outline_bytes: 0 })
     }
 }
 
@@ -290,7 +290,7 @@ impl Accumulator for Summaries {
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let asked = self.question.matches(matches.slice, matches.mask, guard)?;
+        let asked = self.compiled.matches(matches.slice, matches.mask, guard)?;
         let sets = self.sets.iter().map(|set| set.matches(matches.slice, matches.mask, guard));
         let sets = sets.collect::<Result<Vec<_>, _>>()?;
         if matches.is_damaged() {

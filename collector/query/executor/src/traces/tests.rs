@@ -36,8 +36,8 @@ fn request(query: &str, order: TracesOrder, limit: usize) -> TracesRequest {
     TracesRequest { filter: search_lang::parse(query, present).unwrap(), range: TimeRange::ALL, order, limit }
 }
 
-fn ids(answer: &TracesAnswer) -> Vec<u8> {
-    answer.traces.iter().map(|trace| trace.trace_id.bytes()[0]).collect()
+fn ids(result: &TracesResult) -> Vec<u8> {
+    result.traces.iter().map(|trace| trace.trace_id.bytes()[0]).collect()
 }
 
 /// Three traces: 1 is the oldest and slowest, 2 failed two services down, 3 is the newest.
@@ -51,9 +51,9 @@ fn dataset() -> Snapshot {
 
 #[test]
 fn a_trace_is_found_by_any_of_its_spans_and_summed_up_whole() {
-    let answer = traces(&dataset(), &request("status:error", TracesOrder::Newest, 10), &patient_guard()).unwrap();
-    assert_eq!(ids(&answer), [2]);
-    let found = &answer.traces[0];
+    let result = traces(&dataset(), &request("status:error", TracesOrder::Newest, 10), &patient_guard()).unwrap();
+    assert_eq!(ids(&result), [2]);
+    let found = &result.traces[0];
     assert_eq!((found.spans, found.errors, found.matched), (3, 1, 1));
     assert_eq!((found.start, found.end), (Timestamp(200), Timestamp(700)));
     let root = found.root.as_ref().unwrap();
@@ -84,8 +84,8 @@ fn the_slowest_traces_are_exact_over_the_whole_range() {
 #[test]
 fn matches_that_are_alike_in_length_and_time_do_not_pile_up() {
     let alike = (1..=200).map(|trace| span("cron", "tick", (trace, 1, 0), 100, 5)).collect();
-    let answer = traces(&snapshot_of(&[alike]), &request("", TracesOrder::Slowest, 3), &patient_guard()).unwrap();
-    assert_eq!(ids(&answer), [1, 2, 3]);
+    let result = traces(&snapshot_of(&[alike]), &request("", TracesOrder::Slowest, 3), &patient_guard()).unwrap();
+    assert_eq!(ids(&result), [1, 2, 3]);
 }
 
 /// A clock that stands, until it is a second past the deadline from its look of this number on.
@@ -113,9 +113,9 @@ fn traces_that_were_found_in_time_are_shown_when_it_is_up() {
     for late_from in 0..10 {
         let clock = Arc::new(SuddenlyLate { looks: AtomicU64::new(0), late_from });
         let guard = QueryGuard::new(clock.clone(), DEADLINE, Arc::default(), MemoryBudget::new(1 << 40));
-        let answer = traces(&dataset(), &request("", TracesOrder::Newest, 10), &guard).unwrap();
-        let is_whole = ids(&answer) == [1, 3, 2];
-        assert!(is_whole || answer.cut_short == Some(CutShort::Deadline), "{late_from}");
+        let result = traces(&dataset(), &request("", TracesOrder::Newest, 10), &guard).unwrap();
+        let is_whole = ids(&result) == [1, 3, 2];
+        assert!(is_whole || result.cut_short == Some(CutShort::Deadline), "{late_from}");
         is_shown_late |= is_whole && clock.looks.load(Ordering::Relaxed) > late_from;
     }
     assert!(is_shown_late);

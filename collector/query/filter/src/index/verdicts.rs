@@ -1,13 +1,13 @@
 //! The verdicts of one search term on the shapes of a part, computed once for all workers of a scan.
 
 use super::Known;
+use crate::bitmap::RowBitmap;
 use crate::limits::OPEN_GROUPS_MAX;
-use crate::mask::Mask;
 use basics::Reservation;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use std::collections::HashMap;
 use std::sync::Arc;
-use text_index::{EscapedWords, NEEDLES_MAX, NeedleSet, ShapeAnswer};
+use text_index::{EscapedWords, NEEDLES_MAX, NeedleSet, ShapeResult};
 
 /// The verdicts that the workers of one scan share, term by term. It must not outlive the scan's row groups, whose
 /// addresses identify their parts.
@@ -74,11 +74,11 @@ impl VerdictCache {
 }
 
 impl Verdicts {
-    pub(super) fn new(shapes: u32, answer: ShapeAnswer, memory: Reservation) -> Verdicts {
-        let has_always = !answer.always.is_empty();
-        let open_sets = answer.depends.iter().fold(0, |sets, (_, needles)| sets | 1 << needles);
+    pub(super) fn new(shapes: u32, result: ShapeResult, memory: Reservation) -> Verdicts {
+        let has_always = !result.always.is_empty();
+        let open_sets = result.depends.iter().fold(0, |sets, (_, needles)| sets | 1 << needles);
         let mut by_shape = vec![NEVER; shapes as usize];
-        for (number, verdict) in answer.always.into_iter().map(|number| (number, ALWAYS)).chain(answer.depends) {
+        for (number, verdict) in result.always.into_iter().map(|number| (number, ALWAYS)).chain(result.depends) {
             if let Some(place) = by_shape.get_mut(number as usize) {
                 *place = verdict;
             }
@@ -97,8 +97,8 @@ impl Verdicts {
     }
 
     /// Decides the candidates of a slice by the numbers of their shapes, where these needles are in no variable.
-    pub(super) fn of_records(&self, numbers: &[u32], candidates: Mask, absent: NeedleSet) -> Known {
-        let mut known = Known { passed: Mask::EMPTY, open: Mask::EMPTY };
+    pub(super) fn of_records(&self, numbers: &[u32], candidates: RowBitmap, absent: NeedleSet) -> Known {
+        let mut known = Known { passed: RowBitmap::EMPTY, open: RowBitmap::EMPTY };
         for (word, numbers) in numbers.chunks(u64::BITS as usize).enumerate() {
             let wanted = candidates.word(word);
             if wanted == 0 {

@@ -48,12 +48,12 @@ pub struct DurationsRequest {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct DurationsAnswer<T> {
+pub struct DurationsResult<T> {
     /// The result.
     pub found: T,
     /// How many spans were put to the filter.
     pub scanned: u64,
-    /// Why the answer is incomplete.
+    /// Why the result is incomplete.
     pub cut_short: Option<CutShort>,
     /// What it took.
     pub work: Work,
@@ -80,7 +80,7 @@ pub fn durations(
     request: &DurationsRequest,
     interval: Duration,
     guard: &QueryGuard,
-) -> Result<DurationsAnswer<BTreeMap<i64, Vec<u64>>>, QueryError> {
+) -> Result<DurationsResult<BTreeMap<i64, Vec<u64>>>, QueryError> {
     let width = i64::try_from(interval.as_nanos()).unwrap_or(i64::MAX).max(1);
     let make = || Ok(OverTime { width, counts: BTreeMap::new() });
     let scan = scan_all(snapshot, &request.filter, request.range, guard, make)?;
@@ -88,7 +88,7 @@ pub fn durations(
     for (start, counts) in scan.outputs.into_iter().flatten() {
         add_to(found.entry(start).or_insert_with(|| vec![0; CLASSES]), &counts);
     }
-    Ok(DurationsAnswer { found, scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
+    Ok(DurationsResult { found, scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
 }
 
 /// Lists the operations that have slow spans. Those whose slow spans cost most time come first.
@@ -96,7 +96,7 @@ pub fn slow_operations(
     snapshot: &Snapshot,
     request: &DurationsRequest,
     guard: &QueryGuard,
-) -> Result<DurationsAnswer<Vec<SlowOperation>>, QueryError> {
+) -> Result<DurationsResult<Vec<SlowOperation>>, QueryError> {
     let scan = scan_all(snapshot, &request.filter, request.range, guard, || Ok(ByOperation::default()))?;
     let mut all: BTreeMap<(Box<str>, Box<str>), Counted> = BTreeMap::new();
     for (service, names) in scan.outputs.into_iter().flatten() {
@@ -122,7 +122,7 @@ pub fn slow_operations(
     let mut ranked: Vec<_> = ranked.collect();
     ranked.sort_by_key(|(rank, _)| Reverse(*rank));
     let found = ranked.into_iter().map(|(_, operation)| operation).collect();
-    Ok(DurationsAnswer { found, scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
+    Ok(DurationsResult { found, scanned: scan.scanned, cut_short: scan.cut_short, work: scan.work })
 }
 
 fn add_to(sums: &mut [u64], counts: &[u64]) {

@@ -8,7 +8,7 @@
 
 use super::table::{Column, Table};
 use super::{Comparison, Difference, Explanation, Relation, Side, Sides, count_sides};
-use crate::findings::question::of_shape;
+use crate::findings::query_text::of_shape;
 use crate::limits::{EVIDENCE_MIN, VALUES_PER_FIELD_MAX};
 use model::{Amount, Field, Filter, Literal, RecordField, TextTarget};
 use std::collections::{BTreeMap, HashSet};

@@ -20,10 +20,10 @@ fn request(snapshot: &Snapshot, among: &str, selected: &str) -> CompareRequest {
     CompareRequest::of_selection(&among, filter_of(snapshot, selected))
 }
 
-fn ask(snapshot: &Snapshot, among: &str, selected: &str) -> CompareAnswer {
-    let answer = compare(snapshot, &request(snapshot, among, selected), &standing_guard()).unwrap();
-    assert_eq!(answer.cut_short, None);
-    answer
+fn ask(snapshot: &Snapshot, among: &str, selected: &str) -> CompareResult {
+    let result = compare(snapshot, &request(snapshot, among, selected), &standing_guard()).unwrap();
+    assert_eq!(result.cut_short, None);
+    result
 }
 
 fn lines(differences: &[Difference]) -> Vec<String> {
@@ -53,9 +53,9 @@ fn records(selected: i64, all: i64, attributes: impl Fn(i64, bool) -> Vec<(&'sta
 
 #[track_caller]
 fn check(records: &[Record], want: &[&str]) -> Comparison {
-    let answer = ask(&snapshot_of(records), "", "in=yes");
-    assert_eq!(lines(&answer.records.differences), want);
-    answer.records
+    let result = ask(&snapshot_of(records), "", "in=yes");
+    assert_eq!(lines(&result.records.differences), want);
+    result.records
 }
 
 #[test]
@@ -158,9 +158,9 @@ fn one_record_in_a_hundred_sets_a_selection_apart_by_its_level_but_not_by_its_us
 #[test]
 fn a_large_side_is_counted_exactly_and_sampled_evenly_over_time() {
     let all = records(20, 20_020, |number, is_in| vec![("early", Value::Bool(!is_in && number < 12_020))]);
-    let answer = ask(&snapshot_of(&all), "", "in=yes");
-    assert_eq!((answer.matched.others, answer.records.compared.others), (20_000, COMPARED_RECORDS as u64));
-    let late = answer.records.differences[0].counts.others as f64 / COMPARED_RECORDS as f64;
+    let result = ask(&snapshot_of(&all), "", "in=yes");
+    assert_eq!((result.matched.others, result.records.compared.others), (20_000, COMPARED_RECORDS as u64));
+    let late = result.records.differences[0].counts.others as f64 / COMPARED_RECORDS as f64;
     assert!((0.38..0.42).contains(&late), "{late}");
 }
 
@@ -259,10 +259,10 @@ fn spans_are_counted_by_time_and_duration() {
 
 #[test]
 fn the_traces_of_a_selection_show_their_other_spans_and_where_the_time_goes() {
-    let answer = ask(&shop(), r#"name="GET /orders""#, "duration>=1s");
-    assert_eq!(lines(&answer.records.differences), ["tenant.id=coral 30/0"]);
-    assert_eq!(answer.main_operation, None);
-    let traces = answer.traces.unwrap();
+    let result = ask(&shop(), r#"name="GET /orders""#, "duration>=1s");
+    assert_eq!(lines(&result.records.differences), ["tenant.id=coral 30/0"]);
+    assert_eq!(result.main_operation, None);
+    let traces = result.traces.unwrap();
     assert_eq!(lines(&traces.elsewhere.differences), ["db.shard=old 30/0"]);
     assert_eq!(traces.median_nanos.selected, Some(3_001 * MILLISECOND));
     let steps: Vec<_> = traces.steps.iter().map(|step| (&*step.name, step.own_nanos.selected.unwrap())).collect();
@@ -272,7 +272,7 @@ fn the_traces_of_a_selection_show_their_other_spans_and_where_the_time_goes() {
 
 #[test]
 fn what_only_comes_with_an_operation_or_a_failure_is_marked() {
-    let answer = ask(&shop(), "kind=server", "status:error");
+    let result = ask(&shop(), "kind=server", "status:error");
     let want = [
         "name=export 60/240",
         "service=reports 60/240",
@@ -280,10 +280,10 @@ fn what_only_comes_with_an_operation_or_a_failure_is_marked() {
         "duration>=5s 60/240 (Failure)",
         "format=pdf 60/240 (Operation)",
     ];
-    let found = lines(&answer.records.differences);
+    let found = lines(&result.records.differences);
     assert_eq!(found[..5], want);
     assert!(found[5..].iter().all(|line| line.ends_with("(Operation)")), "{found:?}");
-    let main = answer.main_operation.unwrap();
+    let main = result.main_operation.unwrap();
     assert_eq!((&*main.service, main.name.as_deref()), ("reports", Some("export")));
 }
 

@@ -4,7 +4,7 @@
 
 use super::ranking::{self, Known};
 use super::table::{Table, Unit};
-use super::{CompareAnswer, Comparison, Relation, SIDES, Side, Sides};
+use super::{CompareResult, Comparison, Relation, SIDES, Side, Sides};
 use crate::journey::{RequestStep, StepKind, journey};
 use crate::limits::{COMPARED_STEPS_MAX, COMPARED_TRACE_SPANS_MAX, COMPARED_TRACES, TRACE_MARGIN};
 use basics::Timestamp;
@@ -72,7 +72,7 @@ pub(super) fn compare(
     snapshot: &Snapshot,
     spans: &Table,
     known: &Known,
-    answer: &mut CompareAnswer,
+    result: &mut CompareResult,
     guard: &QueryGuard,
 ) -> Result<ComparedTraces, QueryError> {
     let by_duration = Sides { selected: Side::Selected, others: Side::Others }.map(|side| {
@@ -86,9 +86,9 @@ pub(super) fn compare(
     let (mut table, mut steps) = (Table::new(Signal::Spans)?, Steps::new());
     for (side, mut chosen) in SIDES.into_iter().zip(choose(spans)) {
         // Fewer traces are read when they are long.
-        while !chosen.is_empty() && answer.cut_short.is_none_or(|reason| !reason_ends_query(reason)) {
+        while !chosen.is_empty() && result.cut_short.is_none_or(|reason| !reason_ends_query(reason)) {
             let mut found = executor::search(snapshot, &request_for(&chosen), guard)?;
-            answer.note(found.scanned, found.cut_short, found.work);
+            result.note(found.scanned, found.cut_short, found.work);
             if found.next.is_some() {
                 chosen.truncate(chosen.len() / 4);
                 continue;
@@ -98,7 +98,7 @@ pub(super) fn compare(
             for (trace_id, unit) in chosen.drain(..) {
                 let Some(trace) = traces.get(&Some(trace_id)) else { continue };
                 if let Err(stop) = table.add_trace(unit, trace, guard) {
-                    answer.note(0, Some(stop.cut_short()?), executor::Work::default());
+                    result.note(0, Some(stop.cut_short()?), executor::Work::default());
                     return Ok(ComparedTraces { median_nanos, examples, ..ComparedTraces::default() });
                 }
                 add_steps(&mut steps, side, trace_id, journey(trace, &[]));
@@ -107,7 +107,7 @@ pub(super) fn compare(
     }
     let mut elsewhere = ranking::judge(&table, known);
     elsewhere.differences.retain(|found| {
-        let mut own = answer.records.differences.iter().filter(|own| own.field == found.field);
+        let mut own = result.records.differences.iter().filter(|own| own.field == found.field);
         let is_repeated = own.any(|own| own.query == found.query || found.relation != Relation::Equals);
         found.explained_by.is_none() && !is_repeated
     });

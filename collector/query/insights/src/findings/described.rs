@@ -26,20 +26,20 @@ pub(super) struct Evidence<'a> {
     pub(super) searched: Duration,
 }
 
-/// Describes the spans that `question` selects. `None` when none of them was bad in the range.
+/// Describes the spans that `query_text` selects. `None` when none of them was bad in the range.
 pub(super) fn described(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     draft: &Draft,
-    question: &str,
+    query_text: &str,
     measured: &Measured,
 ) -> Result<Option<Fault>, QueryError> {
     // It may have ended in the range's first cell, and yet before the range.
     let times = measured.times().filter(|(_, last)| *last >= inquiry.request.range.start);
     let Some((since, last)) = times else { return Ok(None) };
     let (window, during) = (inquiry.window(), inquiry.times_of(draft.episode));
-    let (bad, good) = draft.bad_and_good(question);
-    let mut ask = |question: &str, range| sample(inquiry, evidence, question, range, SAMPLE_RECORDS);
+    let (bad, good) = draft.bad_and_good(query_text);
+    let mut ask = |query_text: &str, range| sample(inquiry, evidence, query_text, range, SAMPLE_RECORDS);
     let those = ask(&bad, TimeRange { end: Timestamp(last.0.saturating_add(1)), ..during })?;
     let mut others = ask(&good, during)?;
     others.extend(ask(&good, TimeRange { start: window.start, end: during.start })?);
@@ -63,7 +63,7 @@ pub(super) fn described(
         slow_nanos: draft.slow_nanos,
         passed_on_by: draft.passed_on_by.clone(),
         release: release.cloned(),
-        shared: shared(&those, &others, question),
+        shared: shared(&those, &others, query_text),
         query: bad,
     }))
 }
@@ -72,11 +72,11 @@ pub(super) fn described(
 pub(super) fn sample(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
-    question: &str,
+    query_text: &str,
     range: TimeRange,
     limit: usize,
 ) -> Result<Vec<Record>, QueryError> {
-    let filter = inquiry.parse(question, Signal::Spans).unwrap_or(Filter::Or(Vec::new()));
+    let filter = inquiry.parse(query_text, Signal::Spans).unwrap_or(Filter::Or(Vec::new()));
     Ok(inquiry.newest(evidence.spans, filter, end_of(range, evidence.searched), limit)?.records)
 }
 

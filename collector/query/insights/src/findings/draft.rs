@@ -5,7 +5,7 @@ use super::episodes::{Episode, Grid};
 use super::faults::{Called, Caller};
 use super::measured::Measure;
 use super::operations::{Course, Operation};
-use super::question::{equals, of_service, one_of};
+use super::query_text::{equals, of_service, one_of};
 use model::{Amount, PROXY_ROLE_KEY, ProxyRefusal, ProxyRole, Record, SpanKind, SpanStatus, TimeRange};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -95,10 +95,10 @@ impl Draft {
     }
 
     /// The queries for the bad and the good spans among those of a query.
-    pub(super) fn bad_and_good(&self, question: &str) -> (String, String) {
+    pub(super) fn bad_and_good(&self, query_text: &str) -> (String, String) {
         match self.bad_from_nanos().map(Amount::of_nanos) {
-            Some(slow) => (format!("{question} duration>={slow}"), format!("{question} duration<{slow}")),
-            None => (format!("{question} status:error"), format!("{question} NOT status:error")),
+            Some(slow) => (format!("{query_text} duration>={slow}"), format!("{query_text} duration<{slow}")),
+            None => (format!("{query_text} status:error"), format!("{query_text} NOT status:error")),
         }
     }
 
@@ -176,7 +176,7 @@ impl Draft {
     }
 
     /// The query for all such work.
-    pub(super) fn question(&self) -> String {
+    pub(super) fn query_text(&self) -> String {
         let mut conditions = vec![of_service(self.reporter())];
         if !self.kind.name().is_empty() {
             conditions.push(equals("kind", self.kind.name()));

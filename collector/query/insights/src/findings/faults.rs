@@ -68,7 +68,7 @@ pub struct Fault {
 }
 
 impl Fault {
-    /// Names the fault without its times, so that it can be recognised in the answer for another range.
+    /// Names the fault without its times, so that it can be recognised in the result for another range.
     pub fn id(&self) -> String {
         let mut parts = vec![self.kind.name().to_owned(), self.service.to_string()];
         parts.extend(self.called.as_ref().map(|called| format!("to:{}", called.name)));
@@ -298,8 +298,8 @@ fn counted(
     evidence: Evidence<'_>,
     draft: &Draft,
 ) -> Result<(Option<Fault>, Vec<Fault>), QueryError> {
-    let (question, what) = (draft.question(), draft.measure(inquiry.times_of(draft.episode), inquiry.window()));
-    let measured = measure(inquiry, evidence.spans, (draft.reporter(), &question), what)?;
+    let (query_text, what) = (draft.query_text(), draft.measure(inquiry.times_of(draft.episode), inquiry.window()));
+    let measured = measure(inquiry, evidence.spans, (draft.reporter(), &query_text), what)?;
     // Traces of an episode may also lead to work that always behaves this way.
     let is_enough = if draft.has_failures && !draft.is_own { is_confirmed } else { is_clear };
     // Bursts were each compared with the pauses, and may leave no other calm time.
@@ -317,7 +317,7 @@ fn counted(
     if explained > 0 && explained * 100 >= measured.within.bad.saturating_sub(usual) * EXPLAINED_SHARE {
         return Ok((None, by_value));
     }
-    Ok((described(inquiry, evidence, draft, &question, &measured)?, by_value))
+    Ok((described(inquiry, evidence, draft, &query_text, &measured)?, by_value))
 }
 
 /// The episodes of all operations, and their rises with a log-likelihood ratio of at least `faint_min`.

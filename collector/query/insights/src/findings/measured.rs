@@ -51,10 +51,10 @@ pub(super) struct Measure {
 pub(super) fn measure(
     inquiry: &mut Inquiry<'_>,
     spans: &Snapshot,
-    (service, question): (&str, &str),
+    (service, query_text): (&str, &str),
     measure: Measure,
 ) -> Result<Option<Measured>, QueryError> {
-    let Some(filter) = &inquiry.parse(question, Signal::Spans) else { return Ok(None) };
+    let Some(filter) = &inquiry.parse(query_text, Signal::Spans) else { return Ok(None) };
     let (guard, during) = (inquiry.guard, measure.during);
     let (mut tables, mut classes) = (OperationTables::new(filter.clone()), Classes::default());
     let mut measured = Measured::default();

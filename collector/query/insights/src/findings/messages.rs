@@ -3,7 +3,7 @@
 use super::Inquiry;
 use super::bursts::{Bursts, with_recurrences};
 use super::episodes::{CELLS, Cell, Episode, episodes};
-use super::question::{of_service, of_shape};
+use super::query_text::{of_service, of_shape};
 use super::releases::Logged;
 use super::shared::{SAMPLE_RECORDS, SharedValue, shared};
 use basics::Timestamp;
@@ -182,17 +182,17 @@ fn sample(
 ) -> Result<Sample, QueryError> {
     let (of_service, of_shape) = (of_service(service), of_shape(shape));
     let before = TimeRange { start: inquiry.window().start, end: during.start };
-    let mut ask = |question: &str, range, limit, is_wanted: bool| -> Result<Vec<Record>, QueryError> {
-        let filter = inquiry.parse(question, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
+    let mut ask = |query_text: &str, range, limit, is_wanted: bool| -> Result<Vec<Record>, QueryError> {
+        let filter = inquiry.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
         let mut records = inquiry.newest(logs.snapshot, filter, range, limit)?.records;
         let mut splitter = Splitter::new();
         records.retain(|record| is_of_shape(&mut splitter, record, shape) == is_wanted);
         Ok(records)
     };
-    let mut ask_over_time = |question: &str| -> Result<Vec<Record>, QueryError> {
+    let mut ask_over_time = |query_text: &str| -> Result<Vec<Record>, QueryError> {
         let mut records = Vec::new();
         for stretch in stretches {
-            records.extend(ask(question, *stretch, DURING_RECORDS / stretches.len(), true)?);
+            records.extend(ask(query_text, *stretch, DURING_RECORDS / stretches.len(), true)?);
         }
         Ok(records)
     };

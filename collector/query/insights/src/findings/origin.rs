@@ -10,7 +10,7 @@ use model::{
 use std::collections::{HashMap, HashSet};
 use std::ops::Index;
 
-/// The attributes with the status of an answer.
+/// The attributes with the status of a result.
 const STATUS_KEYS: [&str; 2] = ["http.response.status_code", "http.status_code"];
 /// The attributes in which a proxy names the target of a request.
 const UPSTREAM_KEYS: [&str; 4] = ["upstream_cluster", "server.address", "http.authority", "http.host"];
@@ -31,7 +31,7 @@ pub(super) struct TraceSpan {
     pub(super) is_refused: bool,
     /// Why its proxy refused it, as far as the span says so.
     refusal: Option<ProxyRefusal>,
-    /// The callee found a mistake in the call.
+    /// The callee found an error in the call.
     is_callers_fault: bool,
 }
 
@@ -79,7 +79,7 @@ impl TraceSpans {
 
     /// Why a proxy refused a call. Also returns the callee's service if it was the callee's proxy.
     pub(super) fn refusal(&self, at: usize) -> Option<(ProxyRefusal, Option<&str>)> {
-        let of_callee = |answer: usize| Some((self.all[answer].refusal?, Some(&*self.all[answer].operation.service)));
+        let of_callee = |result: usize| Some((self.all[result].refusal?, Some(&*self.all[result].operation.service)));
         let of_sidecar = |child: usize| {
             self.all[child].refusal.filter(|_| self.all[child].operation.proxy == Some(ProxyRole::Outbound))
         };

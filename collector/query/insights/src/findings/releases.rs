@@ -4,7 +4,7 @@
 //! Parts know these from the [`Activity`] of their pieces, so only the head and the edges of the time are read.
 
 use super::episodes::{CELLS, Grid};
-use super::question::{equals, of_service};
+use super::query_text::{equals, of_service};
 use super::{FindingsRequest, Inquiry};
 use crate::gate::{Effort, Sources};
 use basics::Timestamp;
@@ -88,7 +88,7 @@ pub(crate) fn first_seen(
     }
     effort.add(inquiry.scanned, inquiry.cut_short);
     let mut first = BTreeMap::new();
-    for ((_, version), time) in senders.into_iter().filter(|((id, _), _)| super::question::is_meant(id, service)) {
+    for ((_, version), time) in senders.into_iter().filter(|((id, _), _)| super::query_text::is_meant(id, service)) {
         keep_earlier(&mut first.entry(version).or_insert(Timestamp(time)).0, time);
     }
     Ok(first)

@@ -12,7 +12,7 @@ use testkit::spans::{failed, of_kind, span, span_batch_of, with};
 const MINUTE: i64 = 60_000_000_000;
 const MILLISECOND: i64 = 1_000_000;
 
-/// Two hours before [`NOW`], the time that a question about the last hour looks at.
+/// Two hours before [`NOW`], the time that a query about the last hour looks at.
 fn minute(number: i64) -> i64 {
     NOW.0 - 120 * MINUTE + number * MINUTE
 }
@@ -85,16 +85,16 @@ fn last_hour() -> FindingsRequest {
     FindingsRequest { range: TimeRange { start: NOW.saturating_sub(Duration::from_secs(3_600)), end: NOW }, limit: 10 }
 }
 
-fn ask(logs: &Snapshot, spans: &Snapshot) -> FindingsAnswer {
-    let answer = findings(logs, spans, &last_hour(), &patient_guard()).unwrap();
-    assert_eq!(answer.cut_short, None);
-    answer
+fn ask(logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
+    let result = findings(logs, spans, &last_hour(), &patient_guard()).unwrap();
+    assert_eq!(result.cut_short, None);
+    result
 }
 
 #[test]
 fn a_failure_is_found_where_it_began_with_what_is_usual_and_the_version_that_came() {
-    let answer = ask(&logs(|_| None), &spans(|minute| (minute >= 91, 5)));
-    let [fault] = answer.faults.as_slice() else { panic!("{:#?}", answer.faults) };
+    let result = ask(&logs(|_| None), &spans(|minute| (minute >= 91, 5)));
+    let [fault] = result.faults.as_slice() else { panic!("{:#?}", result.faults) };
     assert_eq!((fault.kind, &*fault.service, fault.called.as_ref()), (FaultKind::Failure, "pay", None));
     assert_eq!((fault.since, fault.until), (Timestamp(minute(91) + 2), None));
     assert_eq!(fault.during.figures.errors, 145);
@@ -103,15 +103,15 @@ fn a_failure_is_found_where_it_began_with_what_is_usual_and_the_version_that_cam
     assert_eq!(fault.passed_on_by, ["gateway".into()]);
     assert_eq!(fault.release.as_ref().map(|release| &*release.version), Some("2"));
     assert_eq!(fault.query, r#"service=pay kind=server name="POST /" status:error"#);
-    let releases: Vec<(&str, Timestamp)> = answer.releases.iter().map(|one| (&*one.version, one.time)).collect();
+    let releases: Vec<(&str, Timestamp)> = result.releases.iter().map(|one| (&*one.version, one.time)).collect();
     assert_eq!(releases, [("2", Timestamp(minute(90)))]);
 }
 
 #[test]
 fn a_delay_is_found_at_what_takes_the_time() {
     let slow = |minute: i64| (false, if (80..90).contains(&minute) { 900 } else { 5 });
-    let answer = ask(&logs(|_| None), &spans(slow));
-    let [fault] = answer.faults.as_slice() else { panic!("{:#?}", answer.faults) };
+    let result = ask(&logs(|_| None), &spans(slow));
+    let [fault] = result.faults.as_slice() else { panic!("{:#?}", result.faults) };
     assert_eq!((fault.kind, &*fault.service), (FaultKind::Delay, "pay"));
     assert_eq!(fault.called.as_ref().map(|called| &*called.name), Some("postgresql"));
     assert_eq!((fault.since, fault.until), (Timestamp(minute(80) + 3), Some(Timestamp(minute(90) - MINUTE / 5 + 3))));
@@ -123,9 +123,9 @@ fn a_delay_is_found_at_what_takes_the_time() {
 #[test]
 fn a_message_that_was_not_there_before_is_found_with_what_its_records_share() {
     let bad = |number: i64| (number >= 95).then(|| format!("charge {number} failed: error 500"));
-    let answer = ask(&logs(bad), &spans(|_| (false, 5)));
-    assert!(answer.faults.is_empty(), "{:#?}", answer.faults);
-    let [pattern] = answer.patterns.as_slice() else { panic!("{:#?}", answer.patterns) };
+    let result = ask(&logs(bad), &spans(|_| (false, 5)));
+    assert!(result.faults.is_empty(), "{:#?}", result.faults);
+    let [pattern] = result.patterns.as_slice() else { panic!("{:#?}", result.patterns) };
     assert_eq!((&*pattern.service, &*pattern.pattern), ("pay", "charge <_> failed: error <_>"));
     assert_eq!(pattern.message, "charge … failed: error 500");
     assert_eq!((pattern.since, pattern.until), (Timestamp(minute(95)), None));
@@ -150,8 +150,8 @@ fn a_number_that_only_the_newest_records_say_is_not_said_of_all() {
     let bad = (95..120).flat_map(|number| (1..41).map(move |nanos| (number, nanos)));
     let bad = bad.map(|(number, nanos)| say(number, nanos, 17, format!("host {} lost after 30 s", host(number))));
     store.append(vec![new_logs(1, &calm.chain(bad).collect::<Vec<Record>>(), None)]);
-    let answer = ask(&store.snapshot(TENANT), &spans(|_| (false, 5)));
-    let [pattern] = answer.patterns.as_slice() else { panic!("{:#?}", answer.patterns) };
+    let result = ask(&store.snapshot(TENANT), &spans(|_| (false, 5)));
+    let [pattern] = result.patterns.as_slice() else { panic!("{:#?}", result.patterns) };
     assert_eq!((&*pattern.message, pattern.records), ("host … lost after 30 s", 1_000));
 }
 
@@ -166,14 +166,14 @@ fn a_new_message_that_is_a_map_is_found_by_the_trouble_of_its_service() {
     let calm = (0..120).map(|number| say(number, 9, Value::Str("fine".into())));
     let all: Vec<Record> = calm.chain((95..120).map(|number| say(number, 17, failed(number)))).collect();
     store.append(vec![new_logs(1, &all, None)]);
-    let answer = ask(&store.snapshot(TENANT), &spans(|_| (false, 5)));
-    let [pattern] = answer.patterns.as_slice() else { panic!("{:#?}", answer.patterns) };
+    let result = ask(&store.snapshot(TENANT), &spans(|_| (false, 5)));
+    let [pattern] = result.patterns.as_slice() else { panic!("{:#?}", result.patterns) };
     assert_eq!((&*pattern.query, pattern.records), ("service=pay level>=warn", 25));
     assert!(pattern.record.is_some() && pattern.message.contains("charge … failed"), "{pattern:#?}");
 }
 
-/// What a question about the last hour finds at a moment.
-fn ask_at(now: i64, logs: &Snapshot, spans: &Snapshot) -> FindingsAnswer {
+/// What a query about the last hour finds at a moment.
+fn ask_at(now: i64, logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
     let range = TimeRange { start: Timestamp(now - 60 * MINUTE), end: Timestamp(now + 1) };
     findings(logs, spans, &FindingsRequest { range, limit: 10 }, &patient_guard()).unwrap()
 }
@@ -201,8 +201,8 @@ fn what_ended_before_the_range_is_left_out() {
     let logs = logs(|number| (80..90).contains(&number).then(|| "disk full".to_owned()));
     let found_from = |start: i64| {
         let request = FindingsRequest { range: TimeRange { start: Timestamp(start), end: NOW }, limit: 10 };
-        let answer = findings(&logs, &spans, &request, &patient_guard()).unwrap();
-        (answer.faults.len(), answer.patterns.len())
+        let result = findings(&logs, &spans, &request, &patient_guard()).unwrap();
+        (result.faults.len(), result.patterns.len())
     };
     assert_eq!(found_from(minute(89)), (1, 1));
     assert_eq!(found_from(minute(90) - 5_000_000_000), (0, 0));
@@ -240,10 +240,10 @@ fn with_breaker() -> Snapshot {
 
 #[test]
 fn calls_that_a_breaker_refuses_are_named_at_the_service_they_were_meant_for() {
-    let answer = ask(&logs(|_| None), &with_breaker());
-    let services: Vec<&str> = answer.faults.iter().map(|fault| &*fault.service).collect();
-    assert!(!services.is_empty() && services.iter().all(|service| *service == "stock"), "{:#?}", answer.faults);
-    let refused = answer.faults.iter().find(|fault| fault.caller.is_some()).expect("the calls in vain are told");
+    let result = ask(&logs(|_| None), &with_breaker());
+    let services: Vec<&str> = result.faults.iter().map(|fault| &*fault.service).collect();
+    assert!(!services.is_empty() && services.iter().all(|service| *service == "stock"), "{:#?}", result.faults);
+    let refused = result.faults.iter().find(|fault| fault.caller.is_some()).expect("the calls in vain are told");
     assert_eq!(refused.caller, Some(Caller { name: "checkout".into(), is_refused: true }));
     assert_eq!(refused.passed_on_by, ["checkout".into()]);
     assert_eq!(refused.query, "service=checkout kind=client name=POST server.address=stock status:error");
@@ -265,8 +265,8 @@ fn a_fault_that_hits_many_operations_does_not_hide_a_smaller_one_elsewhere() {
 
 #[test]
 fn what_was_wrong_all_along_is_no_finding() {
-    let answer = ask(&logs(|number| Some(format!("retry {number}"))), &spans(|minute| (minute % 3 == 0, 700)));
-    assert!(answer.faults.is_empty() && answer.patterns.is_empty(), "{answer:#?}");
+    let result = ask(&logs(|number| Some(format!("retry {number}"))), &spans(|minute| (minute % 3 == 0, 700)));
+    assert!(result.faults.is_empty() && result.patterns.is_empty(), "{result:#?}");
 }
 
 #[test]
@@ -274,14 +274,14 @@ fn nothing_is_called_new_because_the_time_was_too_short_to_read_what_is_old() {
     let (logs, spans) =
         (logs(|number| (number >= 95).then(|| "disk full".to_owned())), spans(|minute| (minute >= 91, 5)));
     for looks in 0..40 {
-        let answer = findings(&logs, &spans, &last_hour(), &guard_of(looks, 1 << 40)).unwrap();
-        assert!(answer.cut_short.is_some() || answer.faults.len() == 1, "{looks}: {answer:#?}");
-        assert!(answer.faults.len() <= 1 && answer.patterns.len() <= 1, "{looks}: {answer:#?}");
+        let result = findings(&logs, &spans, &last_hour(), &guard_of(looks, 1 << 40)).unwrap();
+        assert!(result.cut_short.is_some() || result.faults.len() == 1, "{looks}: {result:#?}");
+        assert!(result.faults.len() <= 1 && result.patterns.len() <= 1, "{looks}: {result:#?}");
     }
     let empty = RecordStore::new(Signal::Logs).snapshot(TENANT);
     let nothing = RecordStore::new(Signal::Spans).snapshot(TENANT);
-    let answer = ask(&empty, &nothing);
-    assert!(answer.faults.is_empty() && answer.patterns.is_empty() && answer.releases.is_empty());
+    let result = ask(&empty, &nothing);
+    assert!(result.faults.is_empty() && result.patterns.is_empty() && result.releases.is_empty());
 }
 
 #[test]
@@ -291,10 +291,10 @@ fn a_caller_is_not_blamed_because_the_failing_service_has_exported_fewer_spans()
     for number in 1..=100_u8 {
         let at = minute(19 + i64::from(number));
         let call = of_kind(SpanKind::Client, span("gateway", "POST", (number, 1, 0), at, 9));
-        let answer = of_kind(SpanKind::Server, span("pay", "POST /", (number, 2, 1), at + 1, 5));
-        let exported = [call, answer].into_iter().take(if number > 80 { 1 } else { 2 });
+        let result = of_kind(SpanKind::Server, span("pay", "POST /", (number, 2, 1), at + 1, 5));
+        let exported = [call, result].into_iter().take(if number > 80 { 1 } else { 2 });
         all.extend(exported.map(|record| if number > 13 { failed(record) } else { record }));
     }
-    let answer = ask(&logs(|_| None), &stored(&all));
-    assert_eq!(answer.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["pay"]);
+    let result = ask(&logs(|_| None), &stored(&all));
+    assert_eq!(result.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["pay"]);
 }

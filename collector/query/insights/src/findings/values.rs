@@ -60,8 +60,8 @@ pub(super) fn faults_by_value(
     for work in [draft].into_iter().chain(&draft.requests) {
         let work =
             Draft { episode: draft.episode, bursts: draft.bursts, has_failures: draft.has_failures, ..work.clone() };
-        let (during, question) = (inquiry.times_of(work.episode), work.question());
-        let (bad, good) = work.bad_and_good(&question);
+        let (during, query_text) = (inquiry.times_of(work.episode), work.query_text());
+        let (bad, good) = work.bad_and_good(&query_text);
         let those = sample(inquiry, evidence, &bad, during, SAMPLE_RECORDS)?;
         if those.len() < SUGGESTING_MIN {
             continue;
@@ -128,7 +128,7 @@ fn confirmed(
 ) -> Result<Option<Fault>, QueryError> {
     let has_value = Filter::Equals { field: Field::Attribute(suspect.field.into()), value: (*suspect.value).into() };
     let Some(condition) = search_lang::render(&has_value, Signal::Spans) else { return Ok(None) };
-    let all = work.question();
+    let all = work.query_text();
     let (with, without) = (format!("{all} {condition}"), format!("{all} NOT {condition}"));
     let Some(episode) = episode_of(inquiry, evidence, work, &with, suspect)? else { return Ok(None) };
     let work = &Draft { episode, ..work.clone() };
@@ -136,8 +136,13 @@ fn confirmed(
     let before = TimeRange { end: during.start, ..window };
     let counted = evidence.searched.saturating_mul(COUNTED_SEARCHES);
     let (before, recent) = (end_of(before, counted), end_of(during, counted));
-    let mut count = |question: &str, over: TimeRange| {
-        measure(inquiry, evidence.spans, (work.reporter(), question), Measure { over, ..work.measure(during, window) })
+    let mut count = |query_text: &str, over: TimeRange| {
+        measure(
+            inquiry,
+            evidence.spans,
+            (work.reporter(), query_text),
+            Measure { over, ..work.measure(during, window) },
+        )
     };
     let Some(own) = count(&with, TimeRange { start: before.start, ..during })? else { return Ok(None) };
     let Some(others) = count(&without, recent)? else { return Ok(None) };
@@ -168,18 +173,18 @@ fn episode_of(
     inquiry: &mut Inquiry<'_>,
     evidence: Evidence<'_>,
     work: &Draft,
-    question: &str,
+    query_text: &str,
     suspect: &Suspect<'_>,
 ) -> Result<Option<Episode>, QueryError> {
     let (grid, window, during) = (inquiry.grid, inquiry.window(), inquiry.times_of(work.episode));
     let are_bad = |records: &[Record]| records.iter().filter(|record| work.is_bad(record)).count() * 2 > records.len();
     let cell_of = |record: &Record| grid.cell_of(record.position.time.0);
-    let earlier = sample(inquiry, evidence, question, TimeRange { end: during.start, ..window }, EDGE_RECORDS)?;
+    let earlier = sample(inquiry, evidence, query_text, TimeRange { end: during.start, ..window }, EDGE_RECORDS)?;
     let (begun, past) = earlier.split_at(earlier.iter().take_while(|record| work.is_bad(record)).count());
     if are_bad(past) || (past.is_empty() && !suspect.is_of_resource) || begun.len() == EDGE_RECORDS {
         return Ok(None);
     }
-    let later = sample(inquiry, evidence, question, TimeRange { start: during.end, ..window }, EDGE_RECORDS)?;
+    let later = sample(inquiry, evidence, query_text, TimeRange { start: during.end, ..window }, EDGE_RECORDS)?;
     let last = later.iter().find(|record| work.is_bad(record)).filter(|_| are_bad(&later));
     Ok(Some(Episode {
         from: begun.last().and_then(cell_of).unwrap_or(work.episode.from),

@@ -2,7 +2,7 @@
 
 use super::evidence::{Contrast, Count, Pair, Share, clear_from};
 use super::profile::{Histogram, Profile, Step, StepRole, StepTally};
-use crate::findings::question::{equals, of_shape};
+use crate::findings::query_text::{equals, of_shape};
 use std::time::Duration;
 use text_index::PLACEHOLDER;
 
@@ -75,7 +75,7 @@ pub struct Change {
     pub old: f64,
     /// The change as a sentence.
     pub text: String,
-    /// The query for its spans or log records: here within its side, in an answer whole.
+    /// The query for its spans or log records: here within its side, in a result whole.
     pub query: String,
     /// It concerns the service's work without its calls.
     pub(super) is_own: bool,

@@ -5,7 +5,7 @@ use super::changes::{Change, ChangeKind, Effect, FAILURE_MARGIN, SLOWER_MARGINS,
 use super::evidence::{Contrast, Count, Share, clear_from};
 use super::profile::weight_of;
 use super::{Effort, Sources};
-use crate::findings::question::{is_meant, of_service};
+use crate::findings::query_text::{is_meant, of_service};
 use crate::services::target_of;
 use crate::traffic::{Selection, Wanted, count};
 use executor::QueryError;
@@ -52,10 +52,10 @@ impl Neighbours {
         let named = |label: Box<str>| if own.contains(&label) { service.into() } else { label };
         let mut all = Neighbours::default();
         for (link, durations) in traffic.counts.calls.links() {
-            let (call, answer) = (&classes[link.parent], &classes[link.child]);
+            let (call, result) = (&classes[link.parent], &classes[link.child]);
             let is_answered = link.relation == Relation::Call;
             let callee = match is_answered {
-                true => Some(names.label(&answer.service)),
+                true => Some(names.label(&result.service)),
                 false => {
                     target_of(&names, call).map(|(_, name)| name).filter(|_| link.relation == Relation::Unanswered)
                 }
@@ -65,13 +65,13 @@ impl Neighbours {
             let count = Count { seen: durations.count(), weight: durations.count() as f64 * weight_of(call) };
             let is_failed = call.is_error && !call.is_not_found;
             // A sidecar answers for a service that is down, so its span alone does not show that the call arrived.
-            let is_refused = is_answered && answer.proxy == Some(ProxyRole::Inbound) && answer.facts.refusal.is_some();
+            let is_refused = is_answered && result.proxy == Some(ProxyRole::Inbound) && result.facts.refusal.is_some();
             calls.all.add(count);
             calls.is_answered |= is_answered;
             calls.durations.absorb(durations);
             if is_failed || is_refused {
                 calls.failed.add(count);
-                match (is_answered && !is_refused, answer.is_error) {
+                match (is_answered && !is_refused, result.is_error) {
                     (false, _) => calls.unanswered.add(count),
                     (true, false) => calls.failed_for_caller.add(count),
                     (true, true) => calls.failed_at_callee.add(count),

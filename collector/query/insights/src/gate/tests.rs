@@ -74,11 +74,11 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
         let ended = |record| if visit.fails || !visit.is_answered { failed(record) } else { record };
         let call = of_kind(SpanKind::Client, span("web", "GET", (1, 1, 0), at, took));
         let mut made = vec![ended(with(call, "server.address", "pay"))];
-        let answer = ended(of_kind(SpanKind::Server, span("pay", visit.name, (1, 2, 1), at, took)));
+        let result = ended(of_kind(SpanKind::Server, span("pay", visit.name, (1, 2, 1), at, took)));
         if visit.is_of_sidecar {
-            made.push(of_proxy(ProxyRole::Inbound, answer));
+            made.push(of_proxy(ProxyRole::Inbound, result));
         } else if visit.is_answered {
-            made.push(of_pay(answer));
+            made.push(of_pay(result));
             made.extend((0..visit.queries).map(|index| of_pay(query("pay", (1, 10 + index, 2)))));
         }
         made.extend(visit.has_witness.then(|| query("report", (1, 3, 0))));
@@ -114,20 +114,20 @@ fn request() -> GateRequest {
     }
 }
 
-fn ask([logs, spans]: &[Snapshot; 2], request: &GateRequest) -> GateAnswer {
+fn ask([logs, spans]: &[Snapshot; 2], request: &GateRequest) -> GateResult {
     gate(Sources { logs, spans, guard: &patient_guard() }, request).unwrap()
 }
 
 /// Checks the verdict, and that some change begins with each text.
 #[track_caller]
-fn check(change: impl Fn(&mut Visit), verdict: Verdict, texts: &[&str]) -> GateAnswer {
-    let answer = ask(&fleet(change), &request());
-    assert_eq!(answer.verdict, verdict, "{answer:#?}");
+fn check(change: impl Fn(&mut Visit), verdict: Verdict, texts: &[&str]) -> GateResult {
+    let result = ask(&fleet(change), &request());
+    assert_eq!(result.verdict, verdict, "{result:#?}");
     for text in texts {
-        assert!(answer.changes.iter().any(|change| change.text.starts_with(text)), "{text}: {answer:#?}");
+        assert!(result.changes.iter().any(|change| change.text.starts_with(text)), "{text}: {result:#?}");
     }
-    assert_eq!(answer.changes.is_empty(), texts.is_empty(), "{answer:#?}");
-    answer
+    assert_eq!(result.changes.is_empty(), texts.is_empty(), "{result:#?}");
+    result
 }
 
 #[test]
@@ -282,8 +282,8 @@ fn a_version_that_ran_before_warms_up_from_its_return() {
         it.own_ms = if (200..250).contains(&it.second) { 900 } else { 20 };
     });
     let again = GateRequest { since: Some(time(0)), length: Some(Duration::from_secs(360)), ..request() };
-    let answer = ask(&stored, &again);
-    assert_eq!((answer.verdict, answer.compared.unwrap().since), (Verdict::NoWorse, time(200)));
+    let result = ask(&stored, &again);
+    assert_eq!((result.verdict, result.compared.unwrap().since), (Verdict::NoWorse, time(200)));
 }
 
 #[test]
@@ -307,7 +307,7 @@ fn a_service_that_only_its_sidecar_reports_is_judged_by_time() {
 }
 
 #[test]
-fn little_traffic_silence_an_early_look_and_an_incomplete_answer_never_pass() {
+fn little_traffic_silence_an_early_look_and_an_incomplete_result_never_pass() {
     let doubt = Verdict::Inconclusive;
     check(|it| it.has_spans = it.second < 0 || it.number % 30 == 0, doubt(Doubt::TooLittleTraffic), &[]);
     check(|it| it.version = if (0..400).contains(&it.second) { "2" } else { "1" }, doubt(Doubt::Silent), &[]);
@@ -318,9 +318,9 @@ fn little_traffic_silence_an_early_look_and_an_incomplete_answer_never_pass() {
     let [logs, spans] = &healthy;
     let mut cut = 0;
     for guard in (0..12).flat_map(|power| [guard_of(1 << power, 1 << 30), guard_of(u64::MAX, 1_024 << power)]) {
-        let Ok(answer) = gate(Sources { logs, spans, guard: &guard }, &request()) else { continue };
-        cut += usize::from(answer.effort.cut_short.is_some());
-        assert_eq!(answer.verdict, answer.effort.cut_short.map_or(Verdict::NoWorse, |_| doubt(Doubt::CutShort)));
+        let Ok(result) = gate(Sources { logs, spans, guard: &guard }, &request()) else { continue };
+        cut += usize::from(result.effort.cut_short.is_some());
+        assert_eq!(result.verdict, result.effort.cut_short.map_or(Verdict::NoWorse, |_| doubt(Doubt::CutShort)));
     }
     assert!(cut > 5, "{cut}");
 }

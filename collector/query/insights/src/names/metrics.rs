@@ -14,7 +14,7 @@ use metric_store::SeriesSnapshot;
 use model::{NAME_LABEL, SeriesError, SeriesSelection, Telemetry};
 use std::collections::{HashMap, HashSet};
 
-/// A tenant's metrics. Each function is called only when its answer is needed.
+/// A tenant's metrics. Each function is called only when its result is needed.
 pub struct MetricSources<'a> {
     /// What senders have said about the metrics that they send.
     pub families: &'a dyn Fn() -> Vec<FamilyView>,
@@ -60,7 +60,7 @@ impl MetricNames {
                 }
                 Err(SeriesError::Damaged(_)) => Some(CutShort::Damaged),
                 Err(SeriesError::Stopped(_)) => {
-                    Some(guard.look().map_or_else(|stop| stop.cut_short(), |()| Ok(CutShort::Memory))?)
+                    Some(guard.check().map_or_else(|stop| stop.cut_short(), |()| Ok(CutShort::Memory))?)
                 }
             };
             self.history.finished(started, clock.monotonic(), HISTORY_PAUSE_MAX);

@@ -22,26 +22,26 @@ fn request(text: &str, kinds: &[NameKind]) -> NamesRequest {
     NamesRequest { text: text.to_owned(), kinds: kinds.to_vec(), signal: None, parent: None, limit: 50 }
 }
 
-fn search(names: &mut TenantNames, stores: &[&RecordStore], request: &NamesRequest) -> NamesAnswer {
+fn search(names: &mut TenantNames, stores: &[&RecordStore], request: &NamesRequest) -> NamesResult {
     let records: Vec<Snapshot> = stores.iter().map(|store| store.snapshot(TENANT)).collect();
     names
         .search(&NameSources { records: &records, metrics: None, clock: &Standing }, request, &patient_guard())
         .unwrap()
 }
 
-fn shown(answer: &NamesAnswer) -> Vec<String> {
+fn shown(result: &NamesResult) -> Vec<String> {
     let show = |FoundName { name, .. }: &FoundName| match &*name.parent {
         "" => format!("{:?} {}", name.kind, name.text),
         parent => format!("{:?} {} of {parent}", name.kind, name.text),
     };
-    answer.names.iter().map(show).collect()
+    result.names.iter().map(show).collect()
 }
 
 #[track_caller]
 fn check(names: &mut TenantNames, store: &RecordStore, text: &str, want: &[&str]) {
-    let answer = search(names, &[store], &request(text, &NameKind::ALL));
-    assert_eq!(shown(&answer), want, "text: {text}");
-    assert_eq!((answer.cut_short, answer.is_truncated), (None, false));
+    let result = search(names, &[store], &request(text, &NameKind::ALL));
+    assert_eq!(shown(&result), want, "text: {text}");
+    assert_eq!((result.cut_short, result.is_truncated), (None, false));
 }
 
 fn log(service: &str, attributes: &[(&str, &str)]) -> Record {
@@ -85,8 +85,8 @@ fn services_of_one_name_are_told_apart_across_sources() {
         Record { stream: Arc::new(Stream { resource, ..Stream::default() }), ..record("hello") }
     };
     let mut services = |store: &RecordStore| {
-        let answer = search(&mut names, &[store], &request("cart", &[NameKind::Service]));
-        answer.names.iter().map(|found| format!("{} {}", found.name.text, found.records)).collect::<Vec<_>>()
+        let result = search(&mut names, &[store], &request("cart", &[NameKind::Service]));
+        result.names.iter().map(|found| format!("{} {}", found.name.text, found.records)).collect::<Vec<_>>()
     };
     store.append(vec![new_logs(1, &[in_namespace("shop"), in_namespace("shop"), log("cart", &[])], None)]);
     assert_eq!(services(&store), ["cart 3"]);
@@ -111,8 +111,8 @@ fn a_service_or_key_that_one_record_of_a_part_has_is_found_wherever_it_is() {
     seal(&store);
     let mut names = new_names();
     for (prefix, kind) in [("s", NameKind::Service), ("k", NameKind::Field)] {
-        let answer = search(&mut names, &[&store], &NamesRequest { limit: 500, ..request(prefix, &[kind]) });
-        assert_eq!(answer.names.iter().filter(|found| found.name.text.len() <= 3).count(), 90, "{kind:?}");
+        let result = search(&mut names, &[&store], &NamesRequest { limit: 500, ..request(prefix, &[kind]) });
+        assert_eq!(result.names.iter().filter(|found| found.name.text.len() <= 3).count(), 90, "{kind:?}");
     }
 }
 
@@ -125,12 +125,12 @@ fn repeated_and_frequent_values_are_names_and_ids_are_not() {
         log("shop", &[("request", &format!("r{number}")), ("customer", &customer), ("region", region)])
     };
     store.append(vec![new_logs(1, &(0..900).map(record).collect::<Vec<_>>(), None)]);
-    let answer = search(&mut new_names(), &[&store], &request("", &[NameKind::Value]));
+    let result = search(&mut new_names(), &[&store], &request("", &[NameKind::Value]));
     assert_eq!(
-        shown(&answer),
+        shown(&result),
         ["Value info of level", "Value seoul of region", "Value acme of customer", "Value busan of region"]
     );
-    assert_eq!(answer.names[2].records, 90);
+    assert_eq!(result.names[2].records, 90);
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn names_expire_with_their_parts_and_give_their_memory_back() {
 }
 
 #[test]
-fn a_service_of_two_signals_is_one_name_and_requests_narrow_the_answer() {
+fn a_service_of_two_signals_is_one_name_and_requests_narrow_the_result() {
     let (logs, spans) = (RecordStore::new(Signal::Logs), RecordStore::new(Signal::Spans));
     logs.append(vec![new_logs(1, &[log("pay", &[]), log("payroll", &[])], None)]);
     append_spans(&spans, 1, &[span("pay", "pay card", (1, 1, 0), 1, 1), span("web", "pay card", (1, 2, 0), 1, 1)]);
@@ -201,8 +201,8 @@ fn a_search_that_runs_out_of_time_says_so_and_the_next_one_continues() {
     let sources = NameSources { records: &[store.snapshot(TENANT)], metrics: None, clock: &clock };
     let mut names = new_names();
     let mut next = || {
-        let answer = names.search(&sources, &request("s", &[NameKind::Service]), &patient_guard()).unwrap();
-        (shown(&answer).join(", "), answer.cut_short)
+        let result = names.search(&sources, &request("s", &[NameKind::Service]), &patient_guard()).unwrap();
+        (shown(&result).join(", "), result.cut_short)
     };
     assert_eq!(next(), ("Service s3".to_owned(), Some(CutShort::Deadline)));
     assert_eq!(next(), ("Service s2, Service s3".to_owned(), Some(CutShort::Deadline)));
@@ -210,7 +210,7 @@ fn a_search_that_runs_out_of_time_says_so_and_the_next_one_continues() {
 }
 
 #[test]
-fn with_little_memory_the_newest_names_are_kept_and_the_answer_says_so() {
+fn with_little_memory_the_newest_names_are_kept_and_the_result_says_so() {
     let (store, budget) = (store_with_parts(), MemoryBudget::new(40_000));
     for part in 1..=10 {
         let record = |number| at(NOW.saturating_add(Duration::from_secs(part)), log(&format!("p{part}-{number}"), &[]));
@@ -219,11 +219,11 @@ fn with_little_memory_the_newest_names_are_kept_and_the_answer_says_so() {
     }
     let mut names = TenantNames::new(budget.clone());
     for _ in 0..2 {
-        let answer = search(&mut names, &[&store], &NamesRequest { limit: 1, ..request("p10-7", &NameKind::ALL) });
-        assert_eq!((shown(&answer), answer.cut_short), (vec!["Service p10-7".to_owned()], Some(CutShort::Memory)));
+        let result = search(&mut names, &[&store], &NamesRequest { limit: 1, ..request("p10-7", &NameKind::ALL) });
+        assert_eq!((shown(&result), result.cut_short), (vec!["Service p10-7".to_owned()], Some(CutShort::Memory)));
     }
-    let answer = search(&mut TenantNames::new(MemoryBudget::new(0)), &[&store], &request("", &NameKind::ALL));
-    assert_eq!((answer.names.len(), answer.cut_short), (0, Some(CutShort::Memory)));
+    let result = search(&mut TenantNames::new(MemoryBudget::new(0)), &[&store], &request("", &NameKind::ALL));
+    assert_eq!((result.names.len(), result.cut_short), (0, Some(CutShort::Memory)));
 }
 
 #[test]
@@ -244,9 +244,9 @@ fn a_damaged_part_is_reported_and_never_yields_wrong_names() {
     for offset in (0..length as u64).step_by(length / 100) {
         let disk = Arc::new(whole.copy());
         disk.flip(&file, offset, 3);
-        let answer = all_names(&open(&disk));
-        let is_reported = answer.cut_short == Some(CutShort::Damaged);
-        assert_eq!(shown(&answer), if is_reported { &[][..] } else { &want }, "byte {offset}");
+        let result = all_names(&open(&disk));
+        let is_reported = result.cut_short == Some(CutShort::Damaged);
+        assert_eq!(shown(&result), if is_reported { &[][..] } else { &want }, "byte {offset}");
         reported += usize::from(is_reported);
     }
     assert!(reported > 0);
@@ -265,7 +265,7 @@ mod suite_proofs {
     use super::*;
 
     #[test]
-    fn at_the_limit_of_a_kind_the_oldest_names_make_way_and_the_answer_says_so() {
+    fn at_the_limit_of_a_kind_the_oldest_names_make_way_and_the_result_says_so() {
         let (store, mut names) = (store_with_parts(), new_names());
         let old = |number| at(Timestamp(NOW.0 - 1), log(&format!("old{number}"), &[]));
         let spans = RecordStore::new(Signal::Spans);
@@ -273,15 +273,15 @@ mod suite_proofs {
         logs.append(vec![new_logs(1, &(0..names_max(NameKind::Service)).map(old).collect::<Vec<_>>(), None)]);
         assert!(!search(&mut names, &[&logs], &request("", &NameKind::ALL)).is_truncated);
         store.append(vec![new_logs(1, &[log("fresh", &[])], None)]);
-        let answer =
+        let result =
             search(&mut names, &[&logs, &store], &NamesRequest { limit: 10_000, ..request("", &[NameKind::Service]) });
-        assert!(answer.is_truncated && shown(&answer).contains(&"Service fresh".to_owned()));
-        assert_eq!(answer.names.len(), names_max(NameKind::Service));
+        assert!(result.is_truncated && shown(&result).contains(&"Service fresh".to_owned()));
+        assert_eq!(result.names.len(), names_max(NameKind::Service));
         assert!(!search(&mut names, &[&logs, &store], &request("", &[NameKind::Field])).is_truncated);
 
         let noisy = (0..=SOURCE_OPERATIONS_MAX).map(|number| span("noisy", &format!("GET /{number}"), (1, 1, 0), 1, 1));
         append_spans(&spans, 1, &noisy.chain([span("quiet", "refund", (1, 1, 0), 2, 1)]).collect::<Vec<_>>());
-        let answer = search(&mut new_names(), &[&spans], &request("refund", &[NameKind::Operation]));
-        assert_eq!((shown(&answer), answer.is_truncated), (vec!["Operation refund of quiet".to_owned()], true));
+        let result = search(&mut new_names(), &[&spans], &request("refund", &[NameKind::Operation]));
+        assert_eq!((shown(&result), result.is_truncated), (vec!["Operation refund of quiet".to_owned()], true));
     }
 }

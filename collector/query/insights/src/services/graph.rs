@@ -94,7 +94,7 @@ pub struct Dependency {
 
 /// The graph.
 #[derive(Debug, Default)]
-pub struct GraphAnswer {
+pub struct GraphResult {
     /// By kind and name.
     pub nodes: Vec<Node>,
     /// By caller and callee.
@@ -114,7 +114,7 @@ pub fn service_graph(
     snapshot: &Snapshot,
     request: &ServicesRequest,
     guard: &QueryGuard,
-) -> Result<GraphAnswer, QueryError> {
+) -> Result<GraphResult, QueryError> {
     let traffic = count(request.of(snapshot), Wanted::Calls, guard)?;
     let names = traffic.names(request.of(snapshot), guard);
     let Graph { nodes, edges, queued: mut calls, .. } = Graph::of(&traffic.counts, &names);
@@ -133,7 +133,7 @@ pub fn service_graph(
         Edge { from, to, figures, proxy }
     });
     let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
-    Ok(GraphAnswer { nodes: nodes.collect(), edges: edges.collect(), dependencies, scanned, cut_short, work })
+    Ok(GraphResult { nodes: nodes.collect(), edges: edges.collect(), dependencies, scanned, cut_short, work })
 }
 
 type NodeKey = (NodeKind, Box<str>);
@@ -166,7 +166,7 @@ impl Sampled<'_> {
     }
 }
 
-/// A pair is seen as often as its rarer span is. But a call that names its target is counted without its answer too.
+/// A pair is seen as often as its rarer span is. But a call that names its target is counted without its result too.
 fn weight_of(relation: Relation, parent: &SpanClass, child: &SpanClass) -> Weight {
     let names_target = parent.peer.is_some() || parent.proxy.is_some();
     if relation == Relation::Call && names_target { parent.weight } else { parent.weight.max(child.weight) }
@@ -265,27 +265,27 @@ impl<'a> Graph<'a> {
         self.edge(self.label(call), target).add_call(call, durations);
     }
 
-    fn add_call(&mut self, call: &SpanClass, answer: &SpanClass, durations: Sampled<'_>) {
+    fn add_call(&mut self, call: &SpanClass, result: &SpanClass, durations: Sampled<'_>) {
         self.add_outbound(call, durations.count());
-        let Some(edge) = self.edge_between(call, answer) else { return };
-        // Without a span for the call, the answer tells how it went.
+        let Some(edge) = self.edge_between(call, result) else { return };
+        // Without a span for the call, the result tells how it went.
         let is_call_span = call.kind.is_call() || call.proxy.is_some();
         let tells_outcome = is_call_span && call.proxy != Some(ProxyRole::Inbound);
-        edge.add_call(if tells_outcome && !(call.is_not_found && answer.is_error) { call } else { answer }, durations);
-        if answer.proxy == Some(ProxyRole::Inbound) {
-            edge.proxy().refuse(answer, durations.count());
+        edge.add_call(if tells_outcome && !(call.is_not_found && result.is_error) { call } else { result }, durations);
+        if result.proxy == Some(ProxyRole::Inbound) {
+            edge.proxy().refuse(result, durations.count());
         }
     }
 
-    fn add_retry(&mut self, call: &SpanClass, answer: &SpanClass, count: AdjustedCount) {
+    fn add_retry(&mut self, call: &SpanClass, result: &SpanClass, count: AdjustedCount) {
         if call.proxy.is_some() {
             self.service(call).proxy().retries += count;
         }
-        let has_proxy = call.proxy.is_some() || answer.proxy.is_some();
-        if let Some(edge) = self.edge_between(call, answer).filter(|_| has_proxy) {
+        let has_proxy = call.proxy.is_some() || result.proxy.is_some();
+        if let Some(edge) = self.edge_between(call, result).filter(|_| has_proxy) {
             edge.proxy().retries += count;
-            if answer.proxy == Some(ProxyRole::Inbound) {
-                edge.proxy().refuse(answer, count);
+            if result.proxy == Some(ProxyRole::Inbound) {
+                edge.proxy().refuse(result, count);
             }
         }
     }
@@ -334,13 +334,13 @@ impl<'a> Graph<'a> {
         }
     }
 
-    fn add_time_in_proxy(&mut self, proxy: &SpanClass, answer: &SpanClass, durations: Sampled<'_>) {
+    fn add_time_in_proxy(&mut self, proxy: &SpanClass, result: &SpanClass, durations: Sampled<'_>) {
         let of_node = self.service(proxy).proxy();
         of_node.time.of_weight(durations.weight).absorb(durations.durations);
         if proxy.proxy == Some(ProxyRole::Inbound) && !proxy.facts.is_retry {
             of_node.requests += durations.count();
         }
-        if let Some(edge) = self.edge_between(proxy, answer) {
+        if let Some(edge) = self.edge_between(proxy, result) {
             edge.proxy().time.of_weight(durations.weight).absorb(durations.durations);
         }
     }

@@ -49,7 +49,7 @@ pub struct ServiceBucket {
 
 /// What was found.
 #[derive(Debug, Default)]
-pub struct SeriesAnswer {
+pub struct SeriesResult {
     /// For each service the buckets that have requests, oldest first.
     pub services: BTreeMap<Box<str>, Vec<ServiceBucket>>,
     /// The same for each operation that serves requests, when one service was asked for.
@@ -86,7 +86,7 @@ pub fn service_series(
     request: &ServicesRequest,
     shape: SeriesShape<'_>,
     guard: &QueryGuard,
-) -> Result<SeriesAnswer, QueryError> {
+) -> Result<SeriesResult, QueryError> {
     let width = i64::try_from(shape.width.as_nanos()).unwrap_or(i64::MAX).max(1);
     let traffic = count(request.of(snapshot), Wanted::Courses(width), guard)?;
     let (names, classes) = (traffic.names(request.of(snapshot), guard), traffic.counts.classes());
@@ -134,7 +134,7 @@ pub fn service_series(
         counted.into_iter().map(|(name, buckets)| (name, buckets.into_iter().map(bucket).collect())).collect()
     };
     let (scanned, cut_short, work) = (traffic.scanned, traffic.cut_short, traffic.work);
-    Ok(SeriesAnswer { services: finished(services), operations: finished(operations), scanned, cut_short, work })
+    Ok(SeriesResult { services: finished(services), operations: finished(operations), scanned, cut_short, work })
 }
 
 /// The range is divided into at most this many stretches, each with at least this many requests.

@@ -41,20 +41,20 @@ fn everything() -> ServicesRequest {
 
 #[test]
 fn requests_are_what_others_ask_for_and_not_the_work_within() {
-    let answer = services(&dataset(), &everything(), &patient_guard()).unwrap();
-    let shown: Vec<(&str, u64, u64, u64)> = answer
+    let result = services(&dataset(), &everything(), &patient_guard()).unwrap();
+    let shown: Vec<(&str, u64, u64, u64)> = result
         .groups
         .iter()
         .map(|group| (&*group.service, group.figures.requests, group.figures.errors, group.spans))
         .collect();
     assert_eq!(shown, [("gateway", 1, 0, 2), ("mail", 1, 0, 1), ("pay", 1, 1, 5)]);
-    assert_eq!(answer.groups[0].figures.p95_nanos.map(|nanos| nanos / 10), Some(90));
+    assert_eq!(result.groups[0].figures.p95_nanos.map(|nanos| nanos / 10), Some(90));
 }
 
 #[test]
 fn operations_are_told_apart_by_name_and_kind() {
-    let answer = operations(&dataset(), "pay", &everything(), &patient_guard()).unwrap();
-    let names: Vec<(&str, &str)> = answer
+    let result = operations(&dataset(), "pay", &everything(), &patient_guard()).unwrap();
+    let names: Vec<(&str, &str)> = result
         .groups
         .iter()
         .filter_map(|group| group.operation.as_ref())
@@ -91,7 +91,7 @@ fn the_graph_knows_databases_caches_queues_and_servers_that_send_nothing() {
     assert_eq!(kind("rabbitmq"), Some(NodeKind::Queue));
     assert_eq!(kind("bank.example"), Some(NodeKind::External));
     assert_eq!(kind("mail"), Some(NodeKind::Service));
-    // The caller saw 800, though the answer took 700.
+    // The caller saw 800, though the result took 700.
     let to_pay = &graph.edges[0].figures;
     assert_eq!((to_pay.requests, to_pay.errors, to_pay.p50_nanos.map(|nanos| nanos / 10)), (1, 0, Some(80)));
 }
@@ -124,8 +124,8 @@ fn the_graph_is_whole_where_there_is_no_memory_for_all_spans_at_once() {
     let spans = (0..TRACES).flat_map(|number| {
         let call =
             with(of_kind(SpanKind::Client, span("gateway", "pay", (1, 2, 1), 2, 800)), "server.address", "pay.svc");
-        let answer = of_kind(SpanKind::Server, span("pay", "POST /pay", (1, 3, 2), 3, 700));
-        [span("gateway", "GET /pay", (1, 1, 0), 1, 900), call, answer].map(|record| in_trace(number, record))
+        let result = of_kind(SpanKind::Server, span("pay", "POST /pay", (1, 3, 2), 3, 700));
+        [span("gateway", "GET /pay", (1, 1, 0), 1, 900), call, result].map(|record| in_trace(number, record))
     });
     let snapshot = snapshot_of(&[spans.collect()]);
     let graph = service_graph(&snapshot, &everything(), &guard_of(u64::from(u32::MAX), 512 << 10)).unwrap();

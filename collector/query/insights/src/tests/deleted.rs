@@ -1,7 +1,7 @@
 use crate::tests::fixture::{
     NOW, TENANT, exact, new_logs, patient_guard, record, request_of, standing_guard, store_with_parts, text,
 };
-use crate::{CompareRequest, NothingRequest, RecordSet, compare, nothing};
+use crate::{CompareRequest, NoResultsRequest, RecordSet, compare, nothing};
 use basics::Timestamp;
 use executor::{
     ContextRequest, ExportRequest, FieldsRequest, HistogramRequest, MatchingRequest, PatternsRequest, PipelineRequest,
@@ -91,16 +91,16 @@ fn store_of(records: &[Record], sealed: usize, is_kept: impl Fn(i64) -> bool) ->
 fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
     let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 100) };
     let (bucket, guard) = (Duration::from_nanos(10), standing_guard());
-    let mut answers = Vec::new();
-    let mut note = |asked: &str, answer: String| answers.push((asked.to_owned(), answer));
+    let mut results = Vec::new();
+    let mut note = |asked: &str, result: String| results.push((asked.to_owned(), result));
 
     let asked =
         PatternsRequest { filter: Filter::All, range, count: 50, bucket: model::TimeStep::utc(bucket), now: NOW };
-    let answer = patterns(snapshot, &asked, &guard).unwrap();
-    note("patterns", exact(&(&answer.patterns, answer.matched, answer.scanned, answer.cut_short)));
+    let result = patterns(snapshot, &asked, &guard).unwrap();
+    note("patterns", exact(&(&result.patterns, result.matched, result.scanned, result.cut_short)));
     let asked = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 1_000 };
-    let answer = fields(snapshot, &asked, &guard).unwrap();
-    note("fields", exact(&(&answer.fields, answer.records, answer.scanned)));
+    let result = fields(snapshot, &asked, &guard).unwrap();
+    note("fields", exact(&(&result.fields, result.records, result.scanned)));
     for query in [
         "| patterns",
         "| top 50 by user",
@@ -122,8 +122,8 @@ fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
         let asked = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 1_000, now: NOW };
-        let answer = pipeline(snapshot, &asked, &guard).unwrap();
-        note(query, exact(&(&answer.rows, answer.matched, answer.scanned, answer.cut_short)));
+        let result = pipeline(snapshot, &asked, &guard).unwrap();
+        note(query, exact(&(&result.rows, result.matched, result.scanned, result.cut_short)));
     }
     let bars = histogram(
         snapshot,
@@ -133,8 +133,8 @@ fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
     .unwrap();
     note("histogram", exact(&(&bars.buckets, bars.matched)));
     let asked = CompareRequest::of_selection(&RecordSet { filter: Filter::All, range }, filter_of("service=shop"));
-    let answer = compare(snapshot, &asked, &guard).unwrap();
-    note("compare", exact(&(answer.matched, answer.records)));
+    let result = compare(snapshot, &asked, &guard).unwrap();
+    note("compare", exact(&(result.matched, result.records)));
     let found = search(snapshot, &request_of(Filter::All), &guard).unwrap();
     note("search", exact(&(&found.records, found.matched, found.scanned)));
     let mut rows = Vec::new();
@@ -147,11 +147,11 @@ fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
     let asked = TailRequest { filter: Filter::All, after: Default::default(), records_max: 1_000, backlog_max: 1_000 };
     note("tail", exact(&tail(snapshot, &asked, &guard).unwrap().records));
     for query in ["del:yes", "user:gone", "secret"] {
-        let asked = NothingRequest { filter: filter_of(query), range: TimeRange::ALL };
-        let answer = nothing(snapshot, &asked, &guard).unwrap();
-        note(query, exact(&(&answer.conditions, &answer.near)));
+        let asked = NoResultsRequest { filter: filter_of(query), range: TimeRange::ALL };
+        let result = nothing(snapshot, &asked, &guard).unwrap();
+        note(query, exact(&(&result.conditions, &result.near)));
     }
-    answers
+    results
 }
 
 mod suite_proofs {
@@ -170,8 +170,8 @@ mod suite_proofs {
             store.hide(TENANT, deleted.sequences_of(model::CollectorId(0)), deleted.times.unwrap(), NOW).unwrap();
             let snapshot = store.snapshot(TENANT);
             let never_came = store_of(&records, sealed, |number| !is_deleted(number)).snapshot(TENANT);
-            let answers = all_answers(&snapshot).into_iter().zip(all_answers(&never_came)).zip(before);
-            for (((asked, got), (_, want)), (_, before)) in answers {
+            let results = all_answers(&snapshot).into_iter().zip(all_answers(&never_came)).zip(before);
+            for (((asked, got), (_, want)), (_, before)) in results {
                 assert_eq!(got, want, "{asked}, with {sealed} parts");
                 assert_ne!(before, want, "{asked} would not tell, with {sealed} parts");
             }
@@ -179,8 +179,8 @@ mod suite_proofs {
                 for is_of_stream in [false, true] {
                     let asked = ContextRequest { position: record.position, before: 3, after: 3, is_of_stream };
                     let around = |snapshot| {
-                        let answer = context(snapshot, &asked, &patient_guard()).unwrap();
-                        exact(&(answer.record, answer.before, answer.after))
+                        let result = context(snapshot, &asked, &patient_guard()).unwrap();
+                        exact(&(result.record, result.before, result.after))
                     };
                     assert_eq!(around(&snapshot), around(&never_came));
                 }

@@ -1,5 +1,5 @@
 use crate::tests::fixture::{NOW, TENANT, exact, new_logs, record_with, standing_guard, text};
-use crate::{CompareRequest, NothingRequest, RecordSet, compare, nothing};
+use crate::{CompareRequest, NoResultsRequest, RecordSet, compare, nothing};
 use basics::Timestamp;
 use executor::*;
 use model::{Filter, Record, Signal, TimeRange, TimeStep, Value};
@@ -76,50 +76,50 @@ fn filter_of(query: &str) -> Filter {
     search_lang::parse(query, NOW).unwrap()
 }
 
-fn run_pipes(query: &str, snapshot: &Snapshot, guard: &QueryGuard) -> PipelineAnswer {
+fn run_pipes(query: &str, snapshot: &Snapshot, guard: &QueryGuard) -> PipelineResult {
     let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
     pipeline(snapshot, &PipelineRequest { filter, pipes, range: RANGE, rows_max: 100, now: NOW }, guard).unwrap()
 }
 
-/// Returns the answer as text, and why it is incomplete.
-fn ask(question: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, Option<CutShort>) {
+/// Returns the result as text, and why it is incomplete.
+fn ask(compiled: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, Option<CutShort>) {
     let store = open(disk.copy());
     let snapshot = &store.snapshot(TENANT);
     let (filter, range, bucket) = (filter_of("took>3"), RANGE, TimeStep::utc(Duration::from_nanos(10)));
-    match question {
+    match compiled {
         "histogram" => {
-            let answer = histogram(snapshot, &HistogramRequest { filter, range, bucket }, guard).unwrap();
-            (exact(&answer.buckets), answer.cut_short)
+            let result = histogram(snapshot, &HistogramRequest { filter, range, bucket }, guard).unwrap();
+            (exact(&result.buckets), result.cut_short)
         }
         "matching" => {
-            let mut answer =
+            let mut result =
                 matching(snapshot, &MatchingRequest { filter, range, records_max: Some(99) }, guard).unwrap();
-            answer.sequences.values_mut().for_each(|sequences| sequences.sort_unstable());
-            (exact(&(answer.sequences, answer.times)), answer.cut_short)
+            result.sequences.values_mut().for_each(|sequences| sequences.sort_unstable());
+            (exact(&(result.sequences, result.times)), result.cut_short)
         }
         "tail" => {
-            let answer = tail(
+            let result = tail(
                 snapshot,
                 &TailRequest { filter, after: Default::default(), records_max: 5, backlog_max: 15 },
                 guard,
             )
             .unwrap();
-            (exact(&(answer.records, answer.missed, answer.next)), answer.flaw)
+            (exact(&(result.records, result.missed, result.next)), result.flaw)
         }
         "patterns" => {
-            let answer =
+            let result =
                 patterns(snapshot, &PatternsRequest { filter, range, count: 5, bucket, now: NOW }, guard).unwrap();
-            (exact(&answer.patterns), answer.cut_short)
+            (exact(&result.patterns), result.cut_short)
         }
         "nothing" => {
-            let answer =
-                nothing(snapshot, &NothingRequest { filter: filter_of("took>3 fialed"), range }, guard).unwrap();
-            (exact(&(answer.conditions, answer.near)), answer.cut_short)
+            let result =
+                nothing(snapshot, &NoResultsRequest { filter: filter_of("took>3 fialed"), range }, guard).unwrap();
+            (exact(&(result.conditions, result.near)), result.cut_short)
         }
         "compare" => {
             let request = CompareRequest::of_selection(&RecordSet { filter, range }, filter_of("user=\"user 1\""));
-            let answer = compare(snapshot, &request, guard).unwrap();
-            (exact(&(answer.matched, answer.records)), answer.cut_short)
+            let result = compare(snapshot, &request, guard).unwrap();
+            (exact(&(result.matched, result.records)), result.cut_short)
         }
         "export" => {
             let mut rows = Vec::new();
@@ -127,28 +127,28 @@ fn ask(question: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, Option
                 rows.push(row);
                 ControlFlow::Continue(())
             };
-            let answer =
+            let result =
                 export(snapshot, &ExportRequest { filter, range, before: None, columns: None }, guard, &mut take);
-            (exact(&rows), answer.unwrap().cut_short)
+            (exact(&rows), result.unwrap().cut_short)
         }
         "fields" => {
-            let answer = fields(snapshot, &FieldsRequest { filter, range, records_max: 99 }, guard).unwrap();
-            (exact(&answer.fields), answer.cut_short)
+            let result = fields(snapshot, &FieldsRequest { filter, range, records_max: 99 }, guard).unwrap();
+            (exact(&result.fields), result.cut_short)
         }
         pipes => {
-            let answer = run_pipes(pipes, snapshot, guard);
-            (exact(&(answer.rows, answer.matched)), answer.cut_short)
+            let result = run_pipes(pipes, snapshot, guard);
+            (exact(&(result.rows, result.matched)), result.cut_short)
         }
     }
 }
 
 #[test]
-fn every_question_without_an_order_uses_free_workers_and_gives_the_same_answer() {
+fn every_query_without_an_order_uses_free_workers_and_gives_the_same_result() {
     let disk = disk_with_part();
-    for question in IN_ANY_ORDER {
+    for compiled in IN_ANY_ORDER {
         let (guard, workers) = guard_with(3);
-        assert_eq!(ask(question, &disk, &guard), ask(question, &disk, &guard_with(1).0), "{question}");
-        assert!(workers.scans.load(Ordering::Relaxed) >= 1, "{question}");
+        assert_eq!(ask(compiled, &disk, &guard), ask(compiled, &disk, &guard_with(1).0), "{compiled}");
+        assert!(workers.scans.load(Ordering::Relaxed) >= 1, "{compiled}");
     }
 }
 
@@ -165,9 +165,9 @@ fn workers_together_name_no_more_records_than_the_limit() {
     let store = open(disk_with_part());
     for (records_max, has_more) in [(0, true), (13, true), (47, true), (48, false)] {
         let request = MatchingRequest { filter: Filter::All, range: RANGE, records_max: Some(records_max) };
-        let answer = matching(&store.snapshot(TENANT), &request, &standing_guard()).unwrap();
+        let result = matching(&store.snapshot(TENANT), &request, &standing_guard()).unwrap();
         assert_eq!(
-            (answer.sequences_of(model::CollectorId(0)).len(), answer.matched, answer.has_more),
+            (result.sequences_of(model::CollectorId(0)).len(), result.matched, result.has_more),
             (records_max, records_max as u64, has_more)
         );
     }
@@ -177,18 +177,18 @@ mod suite_proofs {
     use super::*;
 
     #[test]
-    fn every_question_gives_the_right_answer_or_reports_damage() {
+    fn every_query_gives_the_right_answer_or_reports_damage() {
         let whole = disk_with_part();
         let file = whole.paths().into_iter().find(|path| path.ends_with("records.parquet")).unwrap();
         let length = whole.bytes_of(&file).len();
-        for question in IN_ANY_ORDER.into_iter().chain(NEWEST_FIRST) {
-            let want = ask(question, &whole, &standing_guard());
-            assert_eq!(want.1, None, "{question}");
+        for compiled in IN_ANY_ORDER.into_iter().chain(NEWEST_FIRST) {
+            let want = ask(compiled, &whole, &standing_guard());
+            assert_eq!(want.1, None, "{compiled}");
             for offset in (0..length as u64).step_by(length / 150) {
                 let disk = whole.copy();
                 disk.flip(&file, offset, 3);
-                let got = ask(question, &disk, &standing_guard());
-                assert!(got == want || got.1 == Some(CutShort::Damaged), "{question}, byte {offset}: {got:?}");
+                let got = ask(compiled, &disk, &standing_guard());
+                assert!(got == want || got.1 == Some(CutShort::Damaged), "{compiled}, byte {offset}: {got:?}");
             }
         }
     }

@@ -4,7 +4,7 @@ use crate::tests::fixture::{NOW, TENANT, exact, guard_of, new_logs, patient_guar
 use crate::{FindingsRequest, findings};
 use basics::{Disk, Timestamp};
 use engine::MergeOutcome;
-use executor::{CutShort, PatternsAnswer, PatternsRequest, QueryGuard, patterns};
+use executor::{CutShort, PatternsRequest, PatternsResult, QueryGuard, patterns};
 use model::{Record, Severity, Signal, Stream, TimeRange, TimeStep, Value};
 use proptest::collection::vec;
 use proptest::prelude::*;
@@ -125,16 +125,16 @@ fn seconds(from: i64, until: i64) -> TimeRange {
     TimeRange { start: Timestamp(START + from * SECOND), end: Timestamp(START + until * SECOND) }
 }
 
-fn patterns_of(snapshot: &Snapshot, query: &str, range: TimeRange, width: u64, guard: &QueryGuard) -> PatternsAnswer {
+fn patterns_of(snapshot: &Snapshot, query: &str, range: TimeRange, width: u64, guard: &QueryGuard) -> PatternsResult {
     let (filter, bucket) = (search_lang::parse(query, NOW).unwrap(), TimeStep::utc(Duration::from_secs(width)));
     patterns(snapshot, &PatternsRequest { filter, range, count: 4, bucket, now: NOW }, guard).unwrap()
 }
 
-fn shown(answer: &PatternsAnswer) -> String {
-    exact(&(&answer.patterns, &answer.bucket_starts, answer.has_more, answer.matched, answer.cut_short))
+fn shown(result: &PatternsResult) -> String {
+    exact(&(&result.patterns, &result.bucket_starts, result.has_more, result.matched, result.cut_short))
 }
 
-fn findings_of(logs: &Snapshot, range: TimeRange) -> crate::FindingsAnswer {
+fn findings_of(logs: &Snapshot, range: TimeRange) -> crate::FindingsResult {
     let spans = RecordStore::new(Signal::Spans).snapshot(TENANT);
     findings(logs, &spans, &FindingsRequest { range, limit: 3 }, &patient_guard()).unwrap()
 }
@@ -155,16 +155,16 @@ proptest! {
         let oldest = Sent { records: 1, seconds: 1, overlap: 200, is_broken: false, is_sealed: false, has_deleted: false };
         let (store, in_memory) = stores(&FaultyDisk::new(1), &[&[oldest], &requests[..]].concat(), seed);
         let range = seconds(from, from + length);
-        let answers = |snapshot: &Snapshot| {
+        let results = |snapshot: &Snapshot| {
             let found = findings_of(snapshot, range);
             let mut all = vec![exact(&(found.patterns, found.releases, found.cut_short))];
             all.extend(FILTERS.map(|query| shown(&patterns_of(snapshot, query, range, width, &patient_guard()))));
             all
         };
-        let want = answers(&in_memory);
-        prop_assert_eq!(&answers(&store.snapshot(TENANT)), &want, "sealed");
+        let want = results(&in_memory);
+        prop_assert_eq!(&results(&store.snapshot(TENANT)), &want, "sealed");
         merge_all(&store);
-        prop_assert_eq!(&answers(&store.snapshot(TENANT)), &want, "merged");
+        prop_assert_eq!(&results(&store.snapshot(TENANT)), &want, "merged");
     }
 }
 
@@ -188,10 +188,10 @@ fn no_row_group_is_read_for_counts_after_a_seal_or_a_merge() {
         for query in &FILTERS[..6] {
             let ask = |snapshot| patterns_of(snapshot, query, seconds(0, 3_600), 60, &patient_guard());
             let snapshot = store.snapshot(TENANT);
-            let answer = ask(&snapshot);
-            assert_eq!(shown(&answer), shown(&ask(&in_memory)), "{state}: {query}");
-            assert_eq!((answer.work.groups_opened, answer.work.groups_counted), (0, 160), "{state}: {query}");
-            assert_eq!(answer.scanned, 10_240);
+            let result = ask(&snapshot);
+            assert_eq!(shown(&result), shown(&ask(&in_memory)), "{state}: {query}");
+            assert_eq!((result.work.groups_opened, result.work.groups_counted), (0, 160), "{state}: {query}");
+            assert_eq!(result.scanned, 10_240);
         }
         assert!(state == "merged" || merge_all(&store) > 0);
     }
@@ -214,7 +214,7 @@ fn findings_name_releases_and_new_errors_from_summaries_by_the_labels_of_service
 }
 
 #[test]
-fn a_damaged_summary_is_reported_and_rebuilt_and_no_answer_is_wrong() {
+fn a_damaged_summary_is_reported_and_rebuilt_and_no_result_is_wrong() {
     let whole = FaultyDisk::new(1);
     let sent = Sent { records: 1_024, seconds: 120, overlap: 0, is_broken: true, is_sealed: true, has_deleted: false };
     let (_, in_memory) = stores(&whole, &[sent], 1);
@@ -225,9 +225,9 @@ fn a_damaged_summary_is_reported_and_rebuilt_and_no_answer_is_wrong() {
         let disk = whole.copy();
         disk.flip(&file, offset, 3);
         let store = open(&disk);
-        let answer = ask(&store.snapshot(TENANT));
-        assert!(shown(&answer) == want || answer.cut_short == Some(CutShort::Damaged), "byte {offset}");
-        if answer.cut_short.is_none() && answer.work.groups_opened > 0 {
+        let result = ask(&store.snapshot(TENANT));
+        assert!(shown(&result) == want || result.cut_short == Some(CutShort::Damaged), "byte {offset}");
+        if result.cut_short.is_none() && result.work.groups_opened > 0 {
             read_instead += 1;
             assert_eq!(store.parts().damaged_indexes().len(), 1, "byte {offset}");
             drop(store);
@@ -235,8 +235,8 @@ fn a_damaged_summary_is_reported_and_rebuilt_and_no_answer_is_wrong() {
             let check = RecordStore::check(Signal::Logs, &shared, Path::new(DIR)).unwrap().unwrap();
             assert_eq!(check.damaged.len(), 1, "byte {offset}");
             RecordStore::rebuild_indexes(Signal::Logs, &shared, Path::new(DIR)).unwrap();
-            let answer = ask(&open(&disk).snapshot(TENANT));
-            assert_eq!((shown(&answer), answer.work.groups_opened), (want.clone(), 0), "byte {offset}");
+            let result = ask(&open(&disk).snapshot(TENANT));
+            assert_eq!((shown(&result), result.work.groups_opened), (want.clone(), 0), "byte {offset}");
         }
     }
     assert!(read_instead > 3, "{read_instead}");
@@ -250,8 +250,8 @@ fn messages_that_all_differ_are_read_and_stay_within_the_memory_of_the_query() {
     store.append(vec![new_logs(1, &records, None)]);
     store.seal_all().unwrap();
     let snapshot = store.snapshot(TENANT);
-    let answer = patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &patient_guard());
-    assert_eq!((answer.work.groups_counted, answer.matched, answer.has_more), (0, 4_000, true));
+    let result = patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &patient_guard());
+    assert_eq!((result.work.groups_counted, result.matched, result.has_more), (0, 4_000, true));
     let guard = guard_of(1 << 30, 400_000);
     assert_eq!(patterns_of(&snapshot, "*", seconds(0, 3_601), 60, &guard).cut_short, Some(CutShort::Memory));
     assert!(guard.reserve(400_000).is_ok());

@@ -1,4 +1,4 @@
-//! Leaves out the buckets of histograms where only their count and sum reach the answer.
+//! Leaves out the buckets of histograms where only their count and sum reach the result.
 //!
 //! `histogram_count(sum(rate(h[5m])))` then calculates with two numbers for each sample. A reset may show in the buckets
 //! alone, so it is looked for first and kept as a hint. Prometheus does the same, which is why both warn of conflicting

@@ -1,8 +1,8 @@
 //! Counts what a query reads and holds, and ends it at its limits.
 
 use crate::PromqlError;
-use basics::carry_on;
-use model::QuestionWatch;
+use basics::ignore_error;
+use model::QueryWatch;
 use std::iter::Sum;
 use std::ops::Add;
 use std::sync::atomic::{AtomicIsize, AtomicU64, Ordering};
@@ -14,7 +14,7 @@ const BYTES_PER_SAMPLE: isize = 8;
 const TALLY_BATCH: usize = 2_048;
 
 pub(crate) struct Meter<'a> {
-    watch: &'a dyn QuestionWatch,
+    watch: &'a dyn QueryWatch,
     held: AtomicIsize,
     held_max: usize,
     read: AtomicU64,
@@ -70,7 +70,7 @@ impl Borrowed<'_> {
 
 impl Drop for Borrowed<'_> {
     fn drop(&mut self) {
-        carry_on(self.meter.release_size(self.size), "less memory is never refused");
+        ignore_error(self.meter.release_size(self.size), "less memory is never refused");
     }
 }
 
@@ -107,7 +107,7 @@ impl Tally<'_> {
 }
 
 impl<'a> Meter<'a> {
-    pub(crate) fn new(watch: &'a dyn QuestionWatch, held_max: usize) -> Meter<'a> {
+    pub(crate) fn new(watch: &'a dyn QueryWatch, held_max: usize) -> Meter<'a> {
         Meter { watch, held: AtomicIsize::new(0), held_max, read: AtomicU64::new(0) }
     }
 
@@ -134,7 +134,7 @@ impl<'a> Meter<'a> {
         let bytes = size.in_bytes();
         self.watch.holds(bytes).map_err(|error| {
             self.held.fetch_sub(samples, Ordering::Relaxed);
-            carry_on(self.watch.holds(-bytes), "less memory is never refused");
+            ignore_error(self.watch.holds(-bytes), "less memory is never refused");
             PromqlError::from(error)
         })
     }

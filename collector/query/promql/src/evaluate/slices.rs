@@ -11,7 +11,7 @@ use crate::evaluate::frame::Frame;
 use crate::evaluate::meter::{Size, signed};
 use crate::limits::{RANGES_PER_SLICE_MIN, SLICE_BYTES};
 use crate::rows::{GAP, Stretch, Values, size_of_histograms};
-use model::{FoundSeries, LabelSet, QuestionWatch, Samples, SeriesError, SeriesSelection};
+use model::{FoundSeries, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection};
 use std::sync::atomic::{AtomicBool, AtomicIsize, Ordering};
 
 /// Turns samples into a value for each step of the whole frame.
@@ -86,13 +86,13 @@ fn are_buckets_of_one(one: &LabelSet, other: &LabelSet) -> bool {
 
 /// Stops a read that takes more than some bytes.
 struct Capped<'w> {
-    watch: &'w dyn QuestionWatch,
+    watch: &'w dyn QueryWatch,
     bytes_max: isize,
     held: AtomicIsize,
     is_full: AtomicBool,
 }
 
-impl QuestionWatch for Capped<'_> {
+impl QueryWatch for Capped<'_> {
     fn worked(&self, samples: usize) -> Result<(), SeriesError> {
         self.watch.worked(samples)
     }

@@ -13,7 +13,7 @@ pub(crate) const SAME_LABELS: &str = "vector cannot contain metrics with the sam
 const PLACE_BYTES: usize = 128;
 
 impl Evaluator<'_> {
-    /// Joins rows of the same labels; it is a mistake when two of them have a value at one step. One that loses its name at the end is
+    /// Joins rows of the same labels; it is an error when two of them have a value at one step. One that loses its name at the end is
     /// not the same as one that keeps it.
     pub(crate) fn unique(&self, rows: Vec<Row>) -> Result<Vec<Row>, PromqlError> {
         if rows.len() < 2 {

@@ -154,7 +154,7 @@ impl Parser<'_, '_> {
     }
 }
 
-/// As in the `resultType` of an answer.
+/// As in the `resultType` of a result.
 fn kind_name(kind: ValueKind) -> &'static str {
     match kind {
         Scalar => "scalar",

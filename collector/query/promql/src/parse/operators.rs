@@ -49,8 +49,8 @@ impl Parser<'_, '_> {
             let is_scalar = left.value_kind() == ValueKind::Scalar && right.value_kind() == ValueKind::Scalar;
             let value_kind = if is_scalar { ValueKind::Scalar } else { ValueKind::Vector };
             let binary = Box::new(Binary { operator, left, right, value_kind, is_bool, matching });
-            if let Some(mistake) = mistake_in(&binary) {
-                return self.fail(token.start, format!("`{}` {mistake}", token.text));
+            if let Some(error) = error_in(&binary) {
+                return self.fail(token.start, format!("`{}` {error}", token.text));
             }
             left = Node::new(first.start, Kind::Binary(binary));
         }
@@ -109,14 +109,14 @@ fn is_operand(node: &Node) -> bool {
 }
 
 /// What is wrong with an operation, as a sentence that follows its operator.
-fn mistake_in(binary: &Binary) -> Option<&'static str> {
+fn error_in(binary: &Binary) -> Option<&'static str> {
     let Binary { operator, left, right, value_kind, is_bool, matching } = binary;
     let has_scalar = left.value_kind() == ValueKind::Scalar || right.value_kind() == ValueKind::Scalar;
     let is_scalar = *value_kind == ValueKind::Scalar;
     let is_comparison = matches!(operator, BinaryOperator::Comparison(_));
     let is_set = matches!(operator, BinaryOperator::And | BinaryOperator::Or | BinaryOperator::Unless);
     let groups_or_fills = matching.many != Many::Neither || matching.fill_left.or(matching.fill_right).is_some();
-    let mistakes = [
+    let errors = [
         (!is_operand(left) || !is_operand(right), NO_OPERAND),
         (*is_bool && !is_comparison, "takes no `bool`, which is for comparisons"),
         (is_comparison && is_scalar && !is_bool, "between two numbers needs `bool` after it"),
@@ -128,5 +128,5 @@ fn mistake_in(binary: &Binary) -> Option<&'static str> {
             "has a number on one side: vector matching is only allowed between vectors",
         ),
     ];
-    mistakes.into_iter().find_map(|(is_made, mistake)| is_made.then_some(mistake))
+    errors.into_iter().find_map(|(is_made, error)| is_made.then_some(error))
 }

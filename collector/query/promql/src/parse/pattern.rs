@@ -1,12 +1,12 @@
 //! Regular expressions as Prometheus reads them, rewritten for the crate `regex`.
 //!
 //! Prometheus has the syntax of RE2: `\d`, `\w`, `\s` and `\b` know ASCII only, `&&`, `--`, `~~` and `[` are plain characters inside a
-//! class, `\Q..\E` quotes, `\07` is octal, and a brace that counts nothing stands for itself. Repeating a repetition is a mistake.
+//! class, `\Q..\E` quotes, `\07` is octal, and a brace that counts nothing stands for itself. Repeating a repetition is an error.
 //! The dot matches a line's end too, and the whole text has to match.
 
 use crate::limits::{GROUPS_MAX, PATTERN_BYTES_MAX, PATTERN_BYTES_PER_BYTE, PATTERN_BYTES_USUAL, PATTERNS_BYTES_MAX};
 use model::limits::REGEX_COST_MAX;
-use model::{QuestionWatch, SeriesError, regex_cost};
+use model::{QueryWatch, SeriesError, regex_cost};
 use regex::{Regex, RegexBuilder};
 use std::borrow::Cow;
 use std::collections::HashMap;
@@ -44,20 +44,20 @@ fn shortened(pattern: &str) -> Cow<'_, str> {
     }
 }
 
-/// The expressions of a query's selectors: equal ones are compiled once, and all together have a ceiling.
+/// The expressions of a query's selectors: equal ones are compiled once, and all together have a limit.
 pub(crate) struct Patterns<'w> {
     /// Each with the size that it was compiled within.
     known: HashMap<String, (Regex, usize)>,
     /// What they may still take, in bytes.
     left: usize,
-    watch: &'w dyn QuestionWatch,
+    watch: &'w dyn QueryWatch,
 }
 
 /// An expression needs its program, and a cache for each of two threads.
 const COPIES: usize = 3;
 
 impl<'w> Patterns<'w> {
-    pub(crate) fn new(watch: &'w dyn QuestionWatch) -> Patterns<'w> {
+    pub(crate) fn new(watch: &'w dyn QueryWatch) -> Patterns<'w> {
         Patterns { known: HashMap::new(), left: PATTERNS_BYTES_MAX, watch }
     }
 
@@ -88,7 +88,7 @@ impl<'w> Patterns<'w> {
                     return Ok(regex);
                 }
                 Err(problem) if bytes_max >= ceiling => return Err(problem.into()),
-                // The next attempt finds the mistake again and reports it.
+                // The next attempt finds the error again and reports it.
                 Err(_) => self.watch.holds(-held)?,
             }
             bytes_max = (bytes_max * 8).min(ceiling);

@@ -9,7 +9,7 @@ fn refused(text: &str, want: &str) {
 }
 
 #[test]
-fn mistakes_are_named_with_their_place() {
+fn errors_are_named_with_their_place() {
     refused("", "1:1: parse error: the query is empty");
     refused("sum(up", "1:4: parse error: this parenthesis is not closed");
     refused("up)", "1:3: parse error: this parenthesis closes nothing");
@@ -39,7 +39,7 @@ fn unknown_functions_are_named_with_the_nearest_known_one() {
 }
 
 #[test]
-fn mistakes_of_meaning_stand_at_the_word_they_are_about() {
+fn errors_of_meaning_stand_at_the_word_they_are_about() {
     refused(
         "1 + rate(up)",
         "1:5: parse error: expected type range vector in call to function 'rate', got instant vector; a range is written `x[5m]`",
@@ -286,7 +286,7 @@ mod suite_limits {
     use crate::tests::on_query_stack;
 
     #[test]
-    fn deep_queries_end_at_a_ceiling_and_not_at_the_end_of_the_stack() {
+    fn deep_queries_end_at_a_limit_and_not_at_the_end_of_the_stack() {
         on_query_stack(|| {
             refused(&"(".repeat(100), "1:65: parse error: more than 64 brackets inside each other");
             let message = Query::parse(&"-".repeat(60_000)).unwrap_err().to_string();

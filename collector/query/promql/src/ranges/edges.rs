@@ -124,7 +124,7 @@ impl Extended {
         })
     }
 
-    /// The answer to `x[5m] smoothed` by itself: the samples of the first range, and one on each of its edges.
+    /// The result to `x[5m] smoothed` by itself: the samples of the first range, and one on each of its edges.
     pub(crate) fn samples(
         self,
         samples: Stretch<'_>,

@@ -7,7 +7,7 @@ use super::loading::load;
 use super::memory::Memory;
 use super::script::{self, Command, Eval, Item};
 use crate::plan::{At, Kind, Moment, Node};
-use crate::{Answer, PromqlError, Query, Settings, Steps, Value};
+use crate::{PromqlError, Query, QueryOutput, Settings, Steps, Value};
 use model::{Bucket, LabelSet, NativeHistogram, Sample, SampleValue, is_stale};
 
 fn settings() -> Settings {
@@ -61,19 +61,19 @@ impl Store {
 
     fn check(&self, eval: &Eval, query: &Query, settings: &Settings) -> Result<(), String> {
         let engine = self.memory.engine(settings);
-        let answer = match eval.range {
+        let result = match eval.range {
             Some((last_ms, step_ms)) => engine.range(query, Steps { first_ms: eval.first_ms, last_ms, step_ms }),
             None => engine.instant(query, eval.first_ms),
         };
-        let answer = match (answer, &eval.fails) {
+        let result = match (result, &eval.fails) {
             (Err(error), Some(wanted)) if wanted.fits(&message(&error)) => return Ok(()),
             (Err(error), _) => return Err(format!("it fails: {error}")),
             (Ok(_), Some(_)) => return Err("it should fail".to_owned()),
-            (Ok(answer), None) => answer,
+            (Ok(result), None) => result,
         };
-        check_notes(&answer.warnings, &eval.warnings, eval.has_no_warning)?;
-        check_notes(&answer.infos, &eval.infos, eval.has_no_info)?;
-        check_answer(&answer, eval)?;
+        check_notes(&result.warnings, &eval.warnings, eval.has_no_warning)?;
+        check_notes(&result.infos, &eval.infos, eval.has_no_info)?;
+        check_answer(&result, eval)?;
         if eval.range.is_none() {
             self.check_variants(eval, query, settings)?;
         }
@@ -97,16 +97,16 @@ impl Store {
             variants.extend(times.map(|time| (pinned.clone(), time)));
         }
         for (query, time) in variants {
-            let answer = engine.instant(&query, time).map_err(|error| format!("pinned, at {time} ms: {error}"))?;
-            check_answer(&answer, eval).map_err(|reason| format!("pinned, at {time} ms: {reason}"))?;
+            let result = engine.instant(&query, time).map_err(|error| format!("pinned, at {time} ms: {error}"))?;
+            check_answer(&result, eval).map_err(|reason| format!("pinned, at {time} ms: {reason}"))?;
             if !in_range {
                 continue;
             }
             let steps = Steps { first_ms: time - 60_000, last_ms: time + 60_000, step_ms: 60_000 };
-            let answer =
+            let result =
                 engine.range(&query, steps).map_err(|error| format!("as a range around {time} ms: {error}"))?;
             if !eval.is_ordered {
-                check_middle(answer, eval, time).map_err(|reason| format!("as a range around {time} ms: {reason}"))?;
+                check_middle(result, eval, time).map_err(|reason| format!("as a range around {time} ms: {reason}"))?;
             }
         }
         Ok(())
@@ -132,8 +132,8 @@ fn check_notes(notes: &[String], wanted: &[script::Wanted], none_wanted: bool) -
     if are_all_wanted && are_all_there { Ok(()) } else { Err(format!("{notes:?} instead of {wanted:?}")) }
 }
 
-fn check_answer(answer: &Answer, eval: &Eval) -> Result<(), String> {
-    match &answer.value {
+fn check_answer(result: &QueryOutput, eval: &Eval) -> Result<(), String> {
+    match &result.value {
         Value::Scalar { value, .. } => match eval.scalar {
             Some(wanted) if is_near(*value, wanted) => Ok(()),
             wanted => Err(format!("{value} instead of {wanted:?}")),
@@ -158,8 +158,8 @@ fn check_answer(answer: &Answer, eval: &Eval) -> Result<(), String> {
 }
 
 /// A range query answers each series apart, and scalars as a series without labels.
-fn check_middle(answer: Answer, eval: &Eval, time_ms: i64) -> Result<(), String> {
-    let Value::Matrix(series) = answer.value else { return Err("no matrix".to_owned()) };
+fn check_middle(result: QueryOutput, eval: &Eval, time_ms: i64) -> Result<(), String> {
+    let Value::Matrix(series) = result.value else { return Err("no matrix".to_owned()) };
     let mut got = Vec::new();
     for series in series {
         let middle = series.samples.iter().find(|sample| sample.time_ms == time_ms);

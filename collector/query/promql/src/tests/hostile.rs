@@ -2,7 +2,7 @@
 
 use super::memory::{Memory, histogram};
 use crate::{Alone, Engine, PromqlError, Query, Settings, Steps};
-use model::{BucketLayout, NAME_LABEL, NativeHistogram, QuestionWatch, ResetHint, SeriesError};
+use model::{BucketLayout, NAME_LABEL, NativeHistogram, QueryWatch, ResetHint, SeriesError};
 use std::sync::atomic::{AtomicIsize, Ordering};
 use std::time::{Duration, Instant};
 use testkit::allocation::{Counting, measure};
@@ -17,8 +17,8 @@ const PEAK_BYTES_MAX: u64 = 32 << 20;
 /// Time that a query may take beyond its deadline. Unoptimised code is far slower.
 const OVERRUN_MAX: Duration = Duration::from_secs(if cfg!(debug_assertions) { 30 } else { 1 });
 const DEADLINE: Duration = Duration::from_millis(100);
-/// For questions whose other limit is meant, on a machine that is busy.
-const PATIENCE: Duration = testkit::DEADLINE;
+/// For queries whose other limit is meant, on a machine that is busy.
+const TIMEOUT: Duration = testkit::DEADLINE;
 
 /// Holds a query to its memory and its time.
 struct Budget {
@@ -33,7 +33,7 @@ impl Budget {
     }
 }
 
-impl QuestionWatch for Budget {
+impl QueryWatch for Budget {
     fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
         if self.begun.elapsed() > self.deadline { Err(SeriesError::Stopped("deadline".to_owned())) } else { Ok(()) }
     }
@@ -112,7 +112,7 @@ fn histogram_dataset() -> Memory {
 #[derive(Default)]
 struct Reports(AtomicIsize);
 
-impl QuestionWatch for Reports {
+impl QueryWatch for Reports {
     fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
         self.0.fetch_add(1, Ordering::Relaxed);
         Ok(())
@@ -147,10 +147,10 @@ fn label_replace_refuses_work_that_it_could_not_interrupt() {
 }
 
 #[test]
-fn classes_groups_and_matchers_have_ceilings() {
+fn classes_groups_and_matchers_have_limits() {
     let memory = dataset();
     let refused = |text: String, why: &str| {
-        let error = ask_within(&memory, &text, PATIENCE).unwrap_err().to_string();
+        let error = ask_within(&memory, &text, TIMEOUT).unwrap_err().to_string();
         assert!(error.contains(why), "{error}");
     };
     refused(format!("b{{pod=~`(?i){}`}}", r"[\s\S]".repeat(20)), "too many large classes");
@@ -160,15 +160,15 @@ fn classes_groups_and_matchers_have_ceilings() {
 }
 
 #[test]
-fn what_dashboards_send_is_below_the_ceilings() {
+fn what_dashboards_send_is_below_the_limits() {
     let pods: Vec<String> =
         (0..2_500u32).map(|pod| format!("{:08x}-checkout-x2x", pod.wrapping_mul(0x9e37_79b9))).collect();
     for pattern in
         [format!("({})", pods.join("|")), format!("({})", pods[..500].join(")|(")), "(?i)[a-z]+-\\w+.*".to_owned()]
     {
-        Query::parse_under(&format!("b{{pod=~`{pattern}`}}"), &Budget::new(PATIENCE)).unwrap();
+        Query::parse_under(&format!("b{{pod=~`{pattern}`}}"), &Budget::new(TIMEOUT)).unwrap();
     }
-    ask_within(&Memory::default(), "label_replace(vector(1), `z`, `$1`, `pod`, `(.{0,255}).*`)", PATIENCE).unwrap();
+    ask_within(&Memory::default(), "label_replace(vector(1), `z`, `$1`, `pod`, `(.{0,255}).*`)", TIMEOUT).unwrap();
 }
 
 mod suite_limits {
@@ -183,7 +183,7 @@ mod suite_limits {
             for _ in 0..8 {
                 text = format!("label_replace({text}, \"z\", \"{tenfold}\", \"z\", \"(.*)\")");
             }
-            let error = ask_within(&memory, &text, PATIENCE).unwrap_err().to_string();
+            let error = ask_within(&memory, &text, TIMEOUT).unwrap_err().to_string();
             assert_eq!(error, "label \"z\" would be 10000 bytes long, and at most 2048 are allowed");
         }
         let sources = ", \"pod\"".repeat(1_000);
@@ -191,7 +191,7 @@ mod suite_limits {
         let many = (0..60).fold("a_total".to_owned(), |inner, number| {
             format!("label_replace({inner}, \"l{number}\", \"{}\", \"\", \"\")", "x".repeat(900))
         });
-        assert_eq!(ask_within(&memory, &many, PATIENCE).unwrap_err().to_string(), "memory");
+        assert_eq!(ask_within(&memory, &many, TIMEOUT).unwrap_err().to_string(), "memory");
         assert!(
             ask(&memory, &format!("label_replace(a_total, \"{}\", \"x\", \"\", \"\")", "n".repeat(60_000))).is_err()
         );
@@ -262,7 +262,7 @@ mod suite_limits {
             "custom + on () group_left () custom{pod=\"0\"}",
         ];
         for text in too_large {
-            assert_eq!(ask_within(&memory, text, PATIENCE).unwrap_err().to_string(), "memory", "{text}");
+            assert_eq!(ask_within(&memory, text, TIMEOUT).unwrap_err().to_string(), "memory", "{text}");
         }
         let too_long = [
             "histogram_stddev(apart)",
@@ -281,7 +281,7 @@ mod suite_limits {
         }
         // Steps that repeat a sample share it, and a count needs no buckets.
         for text in ["apart", "last_over_time(steady[1m:1s])", "histogram_count(sum(rate(apart[10m])))"] {
-            ask_within(&memory, text, PATIENCE).unwrap();
+            ask_within(&memory, text, TIMEOUT).unwrap();
         }
     }
 
@@ -302,18 +302,18 @@ mod suite_limits {
     }
 
     #[test]
-    fn regular_expressions_have_a_ceiling_for_each_and_for_all() {
+    fn regular_expressions_have_a_limit_for_each_and_for_all() {
         let memory = dataset();
         let matchers = |count: usize, pattern: &dyn Fn(usize) -> String| {
             let each: Vec<String> = (0..count).map(|number| format!("l{number}=~`{}`", pattern(number))).collect();
             format!("{{pod=~\".+\",{}}}", each.join(","))
         };
-        let error = ask_within(&memory, &matchers(60, &|_| "\\pL{200}".to_owned()), PATIENCE).unwrap_err().to_string();
+        let error = ask_within(&memory, &matchers(60, &|_| "\\pL{200}".to_owned()), TIMEOUT).unwrap_err().to_string();
         assert!(
             error.ends_with("regular expression `\\pL{200}` is too large: repeat less, or a smaller class"),
             "{error}"
         );
-        let error = ask_within(&memory, &matchers(300, &|number| format!("\\pL{{3}}{number}")), PATIENCE)
+        let error = ask_within(&memory, &matchers(300, &|number| format!("\\pL{{3}}{number}")), TIMEOUT)
             .unwrap_err()
             .to_string();
         assert!(error == "memory" || error.contains("larger than 16777216 bytes together"), "{error}");
@@ -328,6 +328,6 @@ mod suite_limits {
         drop(ask(&memory, &format!("{{pod=~\"{}\"}}", alternatives.join("|"))));
         // What dashboards send: one variable in many selectors.
         let usual = vec!["rate(a_total{pod=~\"service-1.*|service-2.*\",job=~\"job-(1|2)\"}[1m])"; 100].join(" + ");
-        Query::parse_under(&usual, &Budget::new(PATIENCE)).unwrap();
+        Query::parse_under(&usual, &Budget::new(TIMEOUT)).unwrap();
     }
 }

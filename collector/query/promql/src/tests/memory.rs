@@ -1,8 +1,8 @@
 //! Series in memory, for tests.
 
-use crate::{Alone, Answer, Engine, PromqlError, Query, Settings, Steps};
+use crate::{Alone, Engine, PromqlError, Query, QueryOutput, Settings, Steps};
 use model::{Bucket, BucketLayout, NativeHistogram, ResetHint, Sample, SampleValue};
-use model::{FoundSeries, LabelSet, QuestionWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
+use model::{FoundSeries, LabelSet, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -16,7 +16,7 @@ pub(super) struct Memory {
 /// Nothing is too much.
 pub(crate) struct Patient;
 
-impl QuestionWatch for Patient {
+impl QueryWatch for Patient {
     fn worked(&self, _samples: usize) -> Result<(), SeriesError> {
         Ok(())
     }
@@ -73,17 +73,17 @@ impl Memory {
         Engine { source: self, watch: &Patient, workers: &Alone, settings }
     }
 
-    pub(super) fn instant(&self, text: &str, time_ms: i64, settings: &Settings) -> Result<Answer, PromqlError> {
+    pub(super) fn instant(&self, text: &str, time_ms: i64, settings: &Settings) -> Result<QueryOutput, PromqlError> {
         self.engine(settings).instant(&Query::parse(text)?, time_ms)
     }
 
-    pub(super) fn range(&self, text: &str, steps: Steps, settings: &Settings) -> Result<Answer, PromqlError> {
+    pub(super) fn range(&self, text: &str, steps: Steps, settings: &Settings) -> Result<QueryOutput, PromqlError> {
         self.engine(settings).range(&Query::parse(text)?, steps)
     }
 }
 
 impl SeriesSource for Memory {
-    fn find(&self, selection: &SeriesSelection, _watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find(&self, selection: &SeriesSelection, _watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let fits =
             |labels: &LabelSet| selection.matchers.iter().all(|matcher| matcher.matches(labels.get(&matcher.name)));
         let found = self.series.iter().enumerate().filter(|(_, (labels, _))| fits(labels));
@@ -94,7 +94,7 @@ impl SeriesSource for Memory {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        _watch: &dyn QuestionWatch,
+        _watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         for (index, found) in series.iter().enumerate() {

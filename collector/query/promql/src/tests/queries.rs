@@ -1,7 +1,7 @@
-//! What the scripts of Prometheus do not hold: the defaults of a server, ceilings, and cases that users meet.
+//! What the scripts of Prometheus do not hold: the defaults of a server, limits, and cases that users meet.
 
 use super::memory::Memory;
-use crate::{Answer, PromqlError, Settings, Steps, Value};
+use crate::{PromqlError, QueryOutput, Settings, Steps, Value};
 use model::{NAME_LABEL, STALE};
 
 const MINUTE: i64 = 60_000;
@@ -15,13 +15,13 @@ fn memory() -> Memory {
     memory
 }
 
-/// `name{a="b"} value`, in the order of the answer.
-fn written(answer: &Answer) -> String {
+/// `name{a="b"} value`, in the order of the result.
+fn written(result: &QueryOutput) -> String {
     let one = |labels: &model::LabelSet, value: String| {
         let pairs: Vec<String> = labels.iter().map(|(name, value)| format!("{name}={value}")).collect();
         format!("{} {value}", pairs.join(","))
     };
-    let lines: Vec<String> = match &answer.value {
+    let lines: Vec<String> = match &result.value {
         Value::Scalar { value, .. } => vec![value.to_string()],
         Value::Text { text, .. } => vec![text.clone()],
         Value::Vector(points) => points.iter().map(|point| one(&point.labels, point.value.to_string())).collect(),
@@ -39,15 +39,15 @@ fn written(answer: &Answer) -> String {
 
 #[track_caller]
 fn check(text: &str, time_ms: i64, want: &str) {
-    let answer = memory().instant(text, time_ms, &Settings::default()).unwrap();
-    assert_eq!(written(&answer), want, "{text}");
+    let result = memory().instant(text, time_ms, &Settings::default()).unwrap();
+    assert_eq!(written(&result), want, "{text}");
 }
 
 #[track_caller]
 fn check_range(text: &str, want: &str) {
     let steps = Steps { first_ms: 0, last_ms: 4 * MINUTE + 1, step_ms: 2 * MINUTE };
-    let answer = memory().range(text, steps, &Settings::default()).unwrap();
-    assert_eq!(written(&answer), want, "{text}");
+    let result = memory().range(text, steps, &Settings::default()).unwrap();
+    assert_eq!(written(&result), want, "{text}");
 }
 
 #[track_caller]
@@ -105,11 +105,11 @@ fn series_that_take_turns_are_one_series() {
         .series
         .push((super::memory::labels(&[(NAME_LABEL, "young")]), model::Samples::floats(vec![MINUTE], vec![2.0])));
     let steps = Steps { first_ms: 0, last_ms: MINUTE, step_ms: MINUTE };
-    let answer = memory.range("-{__name__=~\"old|young\"}", steps, &Settings::default()).unwrap();
-    assert_eq!(written(&answer), " -1@0 -2@60");
+    let result = memory.range("-{__name__=~\"old|young\"}", steps, &Settings::default()).unwrap();
+    assert_eq!(written(&result), " -1@0 -2@60");
     let text = "count_over_time((-{__name__=~\"old|young\"})[2m:1m])";
-    let answer = memory.range(text, steps, &Settings::default()).unwrap();
-    assert_eq!(written(&answer), " 1@0 2@60");
+    let result = memory.range(text, steps, &Settings::default()).unwrap();
+    assert_eq!(written(&result), " 1@0 2@60");
 }
 
 #[test]
@@ -162,12 +162,12 @@ fn texts_and_ranges_have_no_values_over_time() {
 
 #[test]
 fn hints_tell_the_place_of_what_they_are_about() {
-    let answer = memory().instant("sum by (job) ( + rate(gone[5m]))", MINUTE, &Settings::default()).unwrap();
+    let result = memory().instant("sum by (job) ( + rate(gone[5m]))", MINUTE, &Settings::default()).unwrap();
     let want =
         "PromQL info: metric might not be a counter, name does not end in _total/_sum/_count/_bucket: \"gone\" (1:23)";
-    assert_eq!(answer.infos, [want]);
-    let answer = memory().instant("\nquantile(2, up_total)", MINUTE, &Settings::default()).unwrap();
-    assert_eq!(answer.warnings, ["PromQL warning: quantile value should be between 0 and 1, got 2 (2:10)"]);
+    assert_eq!(result.infos, [want]);
+    let result = memory().instant("\nquantile(2, up_total)", MINUTE, &Settings::default()).unwrap();
+    assert_eq!(result.warnings, ["PromQL warning: quantile value should be between 0 and 1, got 2 (2:10)"]);
 }
 
 mod suite_limits {

@@ -3,7 +3,7 @@
 use super::memory::{Memory, Patient, histogram};
 use crate::rows::{size_of_histograms, size_of_labels};
 use crate::{Alone, Engine, PromqlError, Query, Settings, Steps, Value, WorkerThreads};
-use model::{FoundSeries, NAME_LABEL, QuestionWatch, ResetHint, Samples, SeriesError, SeriesSelection, SeriesSource};
+use model::{FoundSeries, NAME_LABEL, QueryWatch, ResetHint, Samples, SeriesError, SeriesSelection, SeriesSource};
 use std::sync::atomic::{AtomicIsize, AtomicUsize, Ordering};
 use std::thread;
 
@@ -46,7 +46,7 @@ impl WorkerThreads for Several {
 }
 
 #[test]
-fn an_answer_does_not_depend_on_the_number_of_threads() {
+fn a_result_does_not_depend_on_the_number_of_threads() {
     let (floats, histograms) = (many_series(500), many_histograms(200));
     let settings = Settings::default();
     let of_floats =
@@ -56,13 +56,13 @@ fn an_answer_does_not_depend_on_the_number_of_threads() {
         of_floats.map(|text| (text, &floats)).into_iter().chain(of_histograms.map(|text| (text, &histograms)));
     for (text, memory) in queries {
         let query = Query::parse(text).unwrap();
-        let answers = [&Alone as &dyn WorkerThreads, &Several(2), &Several(7)].map(|workers| {
+        let results = [&Alone as &dyn WorkerThreads, &Several(2), &Several(7)].map(|workers| {
             let engine = Engine { source: memory, watch: &Patient, workers, settings: &settings };
             // As text, because the NaN in place of a histogram is not equal to itself.
             format!("{:?}", engine.range(&query, STEPS).unwrap().value)
         });
-        assert_eq!(answers[0], answers[1], "{text}");
-        assert_eq!(answers[0], answers[2], "{text}");
+        assert_eq!(results[0], results[1], "{text}");
+        assert_eq!(results[0], results[2], "{text}");
     }
 }
 
@@ -92,7 +92,7 @@ fn series_that_are_too_much_to_keep_are_not_read_for_nothing() {
 }
 
 #[test]
-fn equal_selectors_have_the_answers_that_they_have_alone() {
+fn equal_selectors_have_the_results_that_they_have_alone() {
     let memory = many_series(5);
     let value = |text: &str| memory.range(text, STEPS, &Settings::default()).unwrap().value;
     assert_eq!(
@@ -107,7 +107,7 @@ fn equal_selectors_have_the_answers_that_they_have_alone() {
 struct Heavy(Memory, AtomicUsize);
 
 impl SeriesSource for Heavy {
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         self.0.find(selection, watch)
     }
 
@@ -115,7 +115,7 @@ impl SeriesSource for Heavy {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         self.0.read(selection, series, watch, &mut |index, samples| {
@@ -128,7 +128,7 @@ impl SeriesSource for Heavy {
 }
 
 #[test]
-fn large_series_are_read_in_slices_with_the_same_answers() {
+fn large_series_are_read_in_slices_with_the_same_results() {
     let mut memory = many_histograms(3);
     for (bound, length) in [("1", 5), ("2", 20), ("+Inf", 20)] {
         let values: Vec<f64> = (0..length).map(|sample| f64::from(sample % 7)).collect();
@@ -165,7 +165,7 @@ struct Strict {
     worked_max: usize,
 }
 
-impl QuestionWatch for Strict {
+impl QueryWatch for Strict {
     fn worked(&self, samples: usize) -> Result<(), SeriesError> {
         let worked = self.worked.fetch_add(samples, Ordering::Relaxed) + samples;
         if worked > self.worked_max { Err(SeriesError::Stopped("the query took too long".to_owned())) } else { Ok(()) }
@@ -183,7 +183,7 @@ fn strict(worked_max: usize) -> Strict {
 }
 
 #[test]
-fn a_query_holds_its_answer_and_nothing_else_when_it_is_done() {
+fn a_query_holds_its_result_and_nothing_else_when_it_is_done() {
     let mut memory = many_series(200);
     memory.series.splice(..0, many_histograms(70).series);
     let settings = Settings::default();
@@ -214,8 +214,8 @@ fn a_query_holds_its_answer_and_nothing_else_when_it_is_done() {
     for text in queries {
         let watch = strict(usize::MAX);
         let engine = Engine { source: &memory, watch: &watch, workers: &Alone, settings: &settings };
-        let answer = engine.range(&Query::parse(text).unwrap(), STEPS).unwrap();
-        let Value::Matrix(series) = answer.value else { panic!("no matrix") };
+        let result = engine.range(&Query::parse(text).unwrap(), STEPS).unwrap();
+        let Value::Matrix(series) = result.value else { panic!("no matrix") };
         let size = |of: &crate::Series| {
             16 * of.samples.values.len() + 8 * size_of_histograms(&of.samples.histograms) + size_of_labels(&of.labels)
         };

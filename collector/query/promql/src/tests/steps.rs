@@ -140,11 +140,11 @@ proptest! {
         let times = (0..).map(|step| STEPS.first_ms + step * STEPS.step_ms).take_while(|time| *time <= STEPS.last_ms);
         let instants: Vec<_> = times.map(|time| (time, memory.instant(&text, time, &settings))).collect();
         let Ok(whole) = whole else {
-            prop_assert!(instants.iter().any(|(_, answer)| answer.is_err()), "only the range query fails: {}: {:?}", text, whole);
+            prop_assert!(instants.iter().any(|(_, result)| result.is_err()), "only the range query fails: {}: {:?}", text, whole);
             return Ok(());
         };
         let Value::Matrix(whole) = whole.value else { panic!("no matrix") };
-        for (time, answer) in instants {
+        for (time, result) in instants {
             let column: BTreeMap<&LabelSet, Item> = whole
                 .iter()
                 .filter_map(|series| {
@@ -152,8 +152,8 @@ proptest! {
                     Some((&series.labels, item(series.samples.get(place))))
                 })
                 .collect();
-            let answer = answer.map_err(|error| TestCaseError::fail(format!("only the instant query fails: {text}: {error}")))?;
-            let Value::Vector(points) = &answer.value else { panic!("no vector") };
+            let result = result.map_err(|error| TestCaseError::fail(format!("only the instant query fails: {text}: {error}")))?;
+            let Value::Vector(points) = &result.value else { panic!("no vector") };
             let instant: BTreeMap<&LabelSet, Item> = points.iter().map(|point| (&point.labels, item(point.sample()))).collect();
             let are_same = column.len() == instant.len()
                 && column.iter().zip(&instant).all(|(one, other)| one.0 == other.0 && is_near(one.1, other.1));

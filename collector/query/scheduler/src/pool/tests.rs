@@ -16,7 +16,7 @@ fn nice() -> i32 {
 }
 
 fn pool(query_threads: usize) -> Arc<QueryPool<Vec<String>>> {
-    let settings = ApiSettings { query_threads, query_timeout: NEVER, ..ApiSettings::default() };
+    let settings = QuerySettings { query_threads, query_timeout: NEVER, ..QuerySettings::default() };
     Arc::new(QueryPool::new(Arc::new(SystemClock::new()), &MemoryBudget::new(1 << 30), settings))
 }
 
@@ -27,7 +27,7 @@ fn tenant(name: &str) -> TenantName {
 /// Works for so long, and looks often whether others wait.
 fn work(guard: &QueryGuard, length: Duration) {
     let mut left = length;
-    while !left.is_zero() && guard.may_go_on() {
+    while !left.is_zero() && guard.may_continue() {
         let begun = Instant::now();
         while begun.elapsed() < Duration::from_micros(500) {
             std::hint::spin_loop();
@@ -46,7 +46,7 @@ fn a_query_stands_back_and_no_worker_does() {
     let (pool, tenant) = (pool(2), tenant("a"));
     runtime.block_on(async {
         for _ in 0..8 {
-            assert_eq!(pool.run(pool.asker(&tenant), |_| Ok::<i32, ApiError>(nice())).await.unwrap(), before.max(5));
+            assert_eq!(pool.run(pool.job_spec(&tenant), |_| Ok::<i32, ApiError>(nice())).await.unwrap(), before.max(5));
             let mut tasks = JoinSet::new();
             tasks.spawn(async { tokio::task::block_in_place(|| std::thread::sleep(Duration::from_millis(1))) });
             tasks.spawn(async move { assert_eq!(nice(), before) });
@@ -56,14 +56,14 @@ fn a_query_stands_back_and_no_worker_does() {
 }
 
 #[tokio::test]
-async fn a_short_question_is_answered_beside_long_ones_of_its_tenant_and_of_others() {
+async fn a_short_query_is_answered_beside_long_ones_of_its_tenant_and_of_others() {
     let pool = pool(2);
     let mut long = JoinSet::new();
     for number in 0..20 {
         let pool = pool.clone();
         long.spawn(async move {
             let tenant = tenant(if number % 2 == 0 { "greedy" } else { "other" });
-            pool.run(pool.asker(&tenant), |guard| {
+            pool.run(pool.job_spec(&tenant), |guard| {
                 work(guard, NEVER);
                 Ok::<_, ApiError>(())
             })
@@ -73,7 +73,7 @@ async fn a_short_question_is_answered_beside_long_ones_of_its_tenant_and_of_othe
     tokio::time::sleep(Duration::from_millis(50)).await;
     for name in ["greedy", "modest"] {
         let tenant = tenant(name);
-        let short = pool.run(pool.asker(&tenant), |guard| {
+        let short = pool.run(pool.job_spec(&tenant), |guard| {
             work(guard, Duration::from_millis(5));
             Ok::<_, ApiError>(())
         });
@@ -87,18 +87,18 @@ async fn a_short_question_is_answered_beside_long_ones_of_its_tenant_and_of_othe
 }
 
 #[tokio::test]
-async fn equal_questions_that_wait_are_answered_once_and_later_ones_anew() {
+async fn equal_queries_that_wait_are_answered_once_and_later_ones_anew() {
     let pool = pool(1);
     let (begun, ends) = (Arc::new(Barrier::new(2)), Arc::new(Barrier::new(2)));
-    let ask = |name: &'static str, question: &'static str, answers: Arc<AtomicUsize>| {
+    let ask = |name: &'static str, job: &'static str, results: Arc<AtomicUsize>| {
         let pool = pool.clone();
         async move {
             let tenant = tenant(name);
             let work = move |_: &QueryGuard| {
-                let text = answers.fetch_add(1, Ordering::SeqCst).to_string();
+                let text = results.fetch_add(1, Ordering::SeqCst).to_string();
                 Ok(vec![text.to_string()])
             };
-            pool.answer(&tenant, question.to_owned(), work).await.unwrap().concat()
+            pool.run_shared(&tenant, job.to_owned(), work).await.unwrap().concat()
         }
     };
     let (first, second) = (begun.clone(), ends.clone());
@@ -110,18 +110,18 @@ async fn equal_questions_that_wait_are_answered_once_and_later_ones_anew() {
                 second.wait();
                 Ok::<_, ApiError>(())
             };
-            pool.run(pool.asker(&tenant("a")), work).await
+            pool.run(pool.job_spec(&tenant("a")), work).await
         }
     });
     tokio::task::spawn_blocking(move || begun.wait()).await.unwrap();
-    let answers = Arc::new(AtomicUsize::new(0));
+    let results = Arc::new(AtomicUsize::new(0));
     let mut waiting = JoinSet::new();
     for _ in 0..20 {
-        waiting.spawn(ask("a", "up", answers.clone()));
+        waiting.spawn(ask("a", "up", results.clone()));
     }
-    let gone = tokio::spawn(ask("a", "gone", answers.clone()));
-    waiting.spawn(ask("a", "down", answers.clone()));
-    waiting.spawn(ask("b", "up", answers.clone()));
+    let gone = tokio::spawn(ask("a", "gone", results.clone()));
+    waiting.spawn(ask("a", "down", results.clone()));
+    waiting.spawn(ask("b", "up", results.clone()));
     tokio::time::sleep(Duration::from_millis(20)).await;
     gone.abort();
     assert!(gone.await.is_err());
@@ -131,15 +131,15 @@ async fn equal_questions_that_wait_are_answered_once_and_later_ones_anew() {
     texts.sort();
     texts.dedup();
     assert_eq!(texts, ["0", "1", "2"], "one for each question of each tenant, and none for the caller who has gone");
-    assert_eq!(ask("a", "up", answers.clone()).await, "3");
+    assert_eq!(ask("a", "up", results.clone()).await, "3");
 }
 
 #[tokio::test]
-async fn one_that_goes_takes_no_answer_from_the_others() {
+async fn one_that_goes_takes_no_result_from_the_others() {
     let pool = pool(1);
     let (tenant, ends) = (tenant("a"), Arc::new(Barrier::new(2)));
     let second = ends.clone();
-    let busy = pool.run(pool.asker(&tenant), move |_| {
+    let busy = pool.run(pool.job_spec(&tenant), move |_| {
         second.wait();
         Ok::<_, ApiError>(())
     });
@@ -149,7 +149,7 @@ async fn one_that_goes_takes_no_answer_from_the_others() {
         let (pool, tenant) = (pool.clone(), tenant.clone());
         tokio::spawn(async move {
             let work = |_: &QueryGuard| Err(ApiError::new(ErrorClass::NotFound, "nothing"));
-            pool.answer(&tenant, "up".to_owned(), work).await
+            pool.run_shared(&tenant, "up".to_owned(), work).await
         })
     };
     let (first, other) = (ask(), ask());
@@ -163,33 +163,33 @@ async fn one_that_goes_takes_no_answer_from_the_others() {
 
 #[tokio::test]
 async fn those_who_wait_are_limited_by_the_memory_that_they_take() {
-    let settings = ApiSettings { query_threads: 1, query_memory_bytes: 1 << 20, ..ApiSettings::default() };
+    let settings = QuerySettings { query_threads: 1, query_memory_bytes: 1 << 20, ..QuerySettings::default() };
     let pool = Arc::new(QueryPool::<()>::new(Arc::new(SystemClock::new()), &MemoryBudget::new(1 << 20), settings));
     let (greedy, modest, ends) = (tenant("greedy"), tenant("modest"), Arc::new(Barrier::new(2)));
     let second = ends.clone();
     let busy = move |_: &Begun| {
         second.wait();
     };
-    pool.enter(pool.asker(&greedy), 0, &Arc::default(), Box::new(busy)).unwrap();
+    pool.enter(pool.job_spec(&greedy), 0, &Arc::default(), Box::new(busy)).unwrap();
     let waiting =
-        (0..200).filter(|_| pool.enter(pool.asker(&greedy), 0, &Arc::default(), Box::new(|_| ())).is_ok()).count();
+        (0..200).filter(|_| pool.enter(pool.job_spec(&greedy), 0, &Arc::default(), Box::new(|_| ())).is_ok()).count();
     assert!((100..200).contains(&waiting), "{waiting}");
-    pool.run(pool.asker(&modest), |_| Ok::<_, ApiError>(())).await.unwrap();
+    pool.run(pool.job_spec(&modest), |_| Ok::<_, ApiError>(())).await.unwrap();
     ends.wait();
 }
 
 #[tokio::test]
-async fn a_question_that_lacks_memory_only_beside_others_starts_over_behind_them() {
+async fn a_query_that_lacks_memory_only_beside_others_starts_over_behind_them() {
     let (pool, tenant, refusals) = (pool(1), tenant("a"), Arc::new(AtomicUsize::new(0)));
     let ask = |name: &str, mebibytes: isize| {
         let refusals = refusals.clone();
-        pool.answer(&tenant, name.to_owned(), move |guard| {
+        pool.run_shared(&tenant, name.to_owned(), move |guard| {
             let limits = guard.for_series();
-            if model::QuestionWatch::holds(&limits, mebibytes << 20).is_err() {
+            if model::QueryWatch::holds(&limits, mebibytes << 20).is_err() {
                 refusals.fetch_add(1, Ordering::SeqCst);
                 return Err(ApiError::new(ErrorClass::Overloaded, "memory"));
             }
-            while refusals.load(Ordering::SeqCst) == 0 && guard.may_go_on() {}
+            while refusals.load(Ordering::SeqCst) == 0 && guard.may_continue() {}
             Ok(Vec::new())
         })
     };
@@ -201,12 +201,12 @@ async fn a_question_that_lacks_memory_only_beside_others_starts_over_behind_them
 }
 
 #[tokio::test]
-async fn a_question_that_lacks_memory_waits_for_it_although_a_turn_is_free() {
+async fn a_query_that_lacks_memory_waits_for_it_although_a_turn_is_free() {
     let (pool, tenant) = (pool(2), tenant("a"));
     let memory = pool.memory.of(&tenant);
     let held = memory.try_reserve(memory.free_bytes()).unwrap();
-    let small = pool.answer(&tenant, "small".to_owned(), |guard| {
-        model::QuestionWatch::holds(&guard.for_series(), 1).map_err(|_| no_turn())?;
+    let small = pool.run_shared(&tenant, "small".to_owned(), |guard| {
+        model::QueryWatch::holds(&guard.for_series(), 1).map_err(|_| no_turn())?;
         Ok(Vec::new())
     });
     let release = async {
@@ -220,7 +220,7 @@ async fn a_question_that_lacks_memory_waits_for_it_although_a_turn_is_free() {
 async fn work_ends_when_its_last_caller_has_gone() {
     let (pool, tenant) = (pool(1), tenant("a"));
     let (tx, mut rx) = tokio::sync::mpsc::channel(1);
-    let asked = pool.answer(&tenant, "endless".to_owned(), move |guard| {
+    let asked = pool.run_shared(&tenant, "endless".to_owned(), move |guard| {
         tx.try_send(()).unwrap();
         work(guard, NEVER);
         Err(no_turn())

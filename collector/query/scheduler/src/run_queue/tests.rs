@@ -30,8 +30,8 @@ impl Game {
     }
 
     /// It has worked for a slice and wants another one; who is next?
-    fn goes_on(&mut self, who: &str, question: Waiting<&'static str>) -> Waiting<&'static str> {
-        let again = Waiting { worked: question.worked + 25 * MILLISECOND, has_begun: true, ..question };
+    fn goes_on(&mut self, who: &str, job: Waiting<&'static str>) -> Waiting<&'static str> {
+        let again = Waiting { worked: job.worked + 25 * MILLISECOND, has_begun: true, ..job };
         self.scheduler.wait_again(&tenant(who), again);
         self.next().expect("somebody waits, and a turn is free")
     }
@@ -58,7 +58,7 @@ fn a_tenant_waits_for_one_slice_however_much_another_one_asks() {
 }
 
 #[test]
-fn a_tenant_that_asks_one_short_question_after_the_other_leaves_turns_to_others() {
+fn a_tenant_that_asks_one_short_query_after_the_other_leaves_turns_to_others() {
     let mut game = Game::new(1);
     game.asks("long", "long");
     let mut running = game.next().unwrap();
@@ -77,7 +77,7 @@ fn a_tenant_that_asks_one_short_question_after_the_other_leaves_turns_to_others(
 }
 
 #[test]
-fn a_short_question_goes_before_long_ones_of_its_own_tenant() {
+fn a_short_query_goes_before_long_ones_of_its_own_tenant() {
     let mut game = Game::new(1);
     for _ in 0..3 {
         game.asks("a", "long");
@@ -96,7 +96,7 @@ fn a_short_question_goes_before_long_ones_of_its_own_tenant() {
 }
 
 #[test]
-fn long_questions_end_one_after_the_other_in_the_order_they_were_asked() {
+fn long_queries_end_one_after_the_other_in_the_order_they_were_asked() {
     let mut game = Game::new(1);
     for name in ["first", "second", "third"] {
         game.asks("a", name);
@@ -120,7 +120,7 @@ fn long_questions_end_one_after_the_other_in_the_order_they_were_asked() {
 }
 
 #[test]
-fn an_old_question_goes_on_beside_an_endless_row_of_new_ones() {
+fn an_old_query_goes_on_beside_an_endless_row_of_new_ones() {
     let mut game = Game::new(1);
     game.asks("a", "old");
     let running = game.next().unwrap();

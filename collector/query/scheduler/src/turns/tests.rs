@@ -27,8 +27,8 @@ fn meet(met: &AtomicUsize, count: usize, helpers: &Helpers) {
 fn pieces_are_done_side_by_side_while_nobody_waits_and_one_by_one_otherwise() {
     let turns = turns(3);
     let (sender, receiver) = mpsc::sync_channel(MESSAGES_MAX);
-    turns.ask(&tenant(), Duration::ZERO, move |question| {
-        let helpers = Helpers(question);
+    turns.submit(&tenant(), Duration::ZERO, move |job| {
+        let helpers = Helpers(job);
         assert_eq!((helpers.free(2), helpers.free(8)), (2, 3));
         let met = AtomicUsize::new(0);
         helpers.run((0..3).map(|_| -> Job<'_> { Box::new(|| meet(&met, 3, &helpers)) }).collect());
@@ -50,8 +50,8 @@ fn helpers_give_their_turns_back_when_somebody_waits() {
     let (begun, seen) = mpsc::sync_channel(MESSAGES_MAX);
     let (answered, is_answered) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
     let until = answered.clone();
-    turns.ask(&tenant(), Duration::ZERO, move |question| {
-        let helpers = Helpers(question);
+    turns.submit(&tenant(), Duration::ZERO, move |job| {
+        let helpers = Helpers(job);
         let piece = || {
             is_answered.fetch_add(1, Ordering::SeqCst);
             if is_answered.load(Ordering::SeqCst) == 2 {
@@ -65,9 +65,9 @@ fn helpers_give_their_turns_back_when_somebody_waits() {
         helpers.run(vec![Box::new(piece), Box::new(piece)]);
         sender.send(()).unwrap();
     });
-    // Both turns are taken by one question.
+    // Both turns are taken by one query.
     seen.recv_timeout(DEADLINE).unwrap();
-    turns.ask(&tenant(), Duration::ZERO, move |_| {
+    turns.submit(&tenant(), Duration::ZERO, move |_| {
         answered.fetch_add(1, Ordering::SeqCst);
     });
     receiver.recv_timeout(DEADLINE).unwrap();
@@ -76,11 +76,11 @@ fn helpers_give_their_turns_back_when_somebody_waits() {
 #[test]
 fn a_panic_gives_the_turn_back() {
     let turns = turns(1);
-    turns.ask(&tenant(), Duration::ZERO, |question| {
+    turns.submit(&tenant(), Duration::ZERO, |job| {
         let piece = || panic!("this is a test");
-        Helpers(question).run(vec![Box::new(piece)]);
+        Helpers(job).run(vec![Box::new(piece)]);
     });
     let (sender, receiver) = mpsc::sync_channel(MESSAGES_MAX);
-    turns.ask(&tenant(), Duration::ZERO, move |_| sender.send(()).unwrap());
+    turns.submit(&tenant(), Duration::ZERO, move |_| sender.send(()).unwrap());
     receiver.recv_timeout(DEADLINE).unwrap();
 }

@@ -17,10 +17,10 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
         other => {
             scanner.return_to(start);
             let what = r"parse reads parse json, parse logfmt or parse regex /user=(?P<user>\w+)/, and from a field";
-            let mistake = words::missing(scanner, what);
+            let error = words::missing(scanner, what);
             return Err(match nearest(other, &["regex", "json", "logfmt"]) {
-                Some(known) => mistake.suggest(known),
-                None => mistake,
+                Some(known) => error.suggest(known),
+                None => error,
             });
         }
     };

@@ -37,10 +37,10 @@ fn column(scanner: &mut Scanner<'_>) -> Result<StatColumn, SearchLangError> {
     if !FUNCTIONS.contains(&name) {
         scanner.return_to(start);
         let message = format!("a figure reads count() or sum(bytes); there are {}", FUNCTIONS.join(", "));
-        let mistake = words::missing(scanner, &message);
+        let error = words::missing(scanner, &message);
         return Err(match nearest(name, FUNCTIONS) {
-            Some(known) => mistake.suggest(known),
-            None => mistake,
+            Some(known) => error.suggest(known),
+            None => error,
         });
     }
     if !words::take(scanner, "(") {

@@ -91,9 +91,9 @@ pub(super) fn count(scanner: &mut Scanner<'_>, most: u32, what: &str) -> Result<
     match word.parse::<u32>() {
         Ok(number) if (1..=most).contains(&number) => Ok(Some(number)),
         _ => {
-            let mistake = SearchLangError::new(start..scanner.at(), format!("{what}: a whole number from 1 to {most}"));
+            let error = SearchLangError::new(start..scanner.at(), format!("{what}: a whole number from 1 to {most}"));
             let is_above = word.bytes().all(|byte| byte.is_ascii_digit()) && word.bytes().any(|byte| byte != b'0');
-            Err(if is_above { mistake.suggest(most.to_string()) } else { mistake })
+            Err(if is_above { error.suggest(most.to_string()) } else { error })
         }
     }
 }
@@ -117,7 +117,7 @@ pub(super) fn list<T>(
     }
 }
 
-/// The mistake of finding something else here than `what`.
+/// The error of finding something else here than `what`.
 pub(super) fn missing(scanner: &Scanner<'_>, what: &str) -> SearchLangError {
     SearchLangError::new(span_of_next(scanner), what)
 }

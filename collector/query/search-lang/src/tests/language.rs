@@ -6,7 +6,7 @@ use model::{Present, Zone};
 fn check(query: &str, want: &str) {
     match crate::parse(query, NOW) {
         Ok(filter) => assert_eq!(show(&filter), want, "query: {query}"),
-        Err(mistake) => panic!("query {query}: {mistake} at {:?}", mistake.span),
+        Err(error) => panic!("query {query}: {error} at {:?}", error.span),
     }
 }
 

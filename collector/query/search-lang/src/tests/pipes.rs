@@ -4,7 +4,7 @@ use super::render::render_pipeline;
 /// A pipeline in the form in which it is written everywhere.
 #[track_caller]
 fn check(query: &str, want: &str) {
-    let (filter, pipes) = crate::parse_pipeline(query, NOW).unwrap_or_else(|mistake| panic!("{query}: {mistake}"));
+    let (filter, pipes) = crate::parse_pipeline(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
     assert_eq!(render_pipeline(&filter, &pipes).unwrap(), want, "query: {query}");
 }
 
@@ -12,12 +12,12 @@ fn check(query: &str, want: &str) {
 #[track_caller]
 fn refuse(query: &str, message: &str, suggestion: Option<&str>) {
     let plain = query.replace(['«', '»'], "");
-    let mistake = crate::parse_pipeline(&plain, NOW).expect_err(&format!("{plain} is mistaken"));
-    let (before, rest) = plain.split_at(mistake.span.start);
-    let (inside, behind) = rest.split_at(mistake.span.len());
-    assert_eq!(format!("{before}«{inside}»{behind}"), query, "{mistake}");
-    assert!(mistake.message.contains(message), "{:?} says {message:?}", mistake.message);
-    assert_eq!(mistake.suggestion.as_deref(), suggestion, "{mistake}");
+    let error = crate::parse_pipeline(&plain, NOW).expect_err(&format!("{plain} is mistaken"));
+    let (before, rest) = plain.split_at(error.span.start);
+    let (inside, behind) = rest.split_at(error.span.len());
+    assert_eq!(format!("{before}«{inside}»{behind}"), query, "{error}");
+    assert!(error.message.contains(message), "{:?} says {message:?}", error.message);
+    assert_eq!(error.suggestion.as_deref(), suggestion, "{error}");
 }
 
 #[test]

@@ -95,12 +95,12 @@ proptest! {
     #![proptest_config(testkit::random_cases::cases(4096))]
 
     #[test]
-    fn any_text_is_parsed_or_its_mistake_has_a_place(text in near_query()) {
+    fn any_text_is_parsed_or_its_error_has_a_place(text in near_query()) {
         crate::fuzz::search_lang(text.as_bytes());
     }
 
     #[test]
-    fn any_bytes_are_parsed_or_their_mistake_has_a_place(data in vec(any::<u8>(), 0..64)) {
+    fn any_bytes_are_parsed_or_their_error_has_a_place(data in vec(any::<u8>(), 0..64)) {
         crate::fuzz::search_lang(&data);
     }
 
@@ -121,14 +121,14 @@ proptest! {
     #[test]
     fn a_filter_written_as_a_query_means_the_same(filter in generate::filter(), record in generate::log_record()) {
         let Some(query) = render(&filter, model::Signal::Logs) else { return Ok(()) };
-        let parsed = crate::parse(&query, NOW).map_err(|mistake| TestCaseError::fail(format!("{query}: {mistake}")))?;
+        let parsed = crate::parse(&query, NOW).map_err(|error| TestCaseError::fail(format!("{query}: {error}")))?;
         prop_assert_eq!(naive::matches(&parsed, &record), naive::matches(&filter, &record), "{}", query);
     }
 
     #[test]
     fn what_a_query_compiles_to_is_written_and_read_back_unchanged(filter in generate::filter()) {
         let Some(query) = render(&filter, model::Signal::Logs) else { return Ok(()) };
-        let parsed = crate::parse(&query, NOW).map_err(|mistake| TestCaseError::fail(format!("{query}: {mistake}")))?;
+        let parsed = crate::parse(&query, NOW).map_err(|error| TestCaseError::fail(format!("{query}: {error}")))?;
         let again = render(&parsed, model::Signal::Logs).map(|query| crate::parse(&query, NOW));
         prop_assert_eq!(again, Some(Ok(parsed)), "{}", query);
     }
@@ -137,7 +137,7 @@ proptest! {
     fn pipes_written_as_a_query_are_read_back_unchanged(filter in generate::filter(), pipes in generate::pipes()) {
         let Some(query) = render_pipeline(&filter, &pipes) else { return Ok(()) };
         let parsed = crate::parse_pipeline(&query, NOW);
-        let parsed = parsed.map_err(|mistake| TestCaseError::fail(format!("{query}: {mistake}")))?;
+        let parsed = parsed.map_err(|error| TestCaseError::fail(format!("{query}: {error}")))?;
         let again = render_pipeline(&parsed.0, &parsed.1).map(|query| crate::parse_pipeline(&query, NOW));
         // A filter has several forms that mean the same; all else of a pipe has one.
         prop_assert_eq!(parsed.1.len(), pipes.len());

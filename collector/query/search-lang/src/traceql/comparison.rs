@@ -121,8 +121,8 @@ pub(super) fn compare(
     if !value.is_value() {
         return Err(unsupported(span, "comparisons of two attributes (texts are in quotes)"));
     }
-    let mistake = |message: &str| SearchLangError::new(span.clone(), message);
-    let no_duration = || mistake("a duration is compared with a value such as 100ms or 1.5s");
+    let error = |message: &str| SearchLangError::new(span.clone(), message);
+    let no_duration = || error("a duration is compared with a value such as 100ms or 1.5s");
     Ok(match subject {
         Subject::Span(field @ Field::Record(RecordField::Duration)) => {
             let quantity = duration(&value).ok_or_else(no_duration)?;

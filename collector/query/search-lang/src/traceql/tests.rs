@@ -14,9 +14,9 @@ fn check(selector: &str, query: &str) {
 
 #[track_caller]
 fn check_refused(query: &str, place: &str, part: &str) {
-    let mistake = parse(query).unwrap_err();
-    assert_eq!(&query[mistake.span.clone()], place, "{mistake}");
-    assert!(mistake.message.contains(part), "{mistake}");
+    let error = parse(query).unwrap_err();
+    assert_eq!(&query[error.span.clone()], place, "{error}");
+    assert!(error.message.contains(part), "{error}");
 }
 
 #[test]
@@ -81,7 +81,7 @@ fn what_is_not_understood_leads_to_our_own_search() {
 }
 
 #[test]
-fn a_mistake_has_its_place() {
+fn an_error_has_its_place() {
     check_refused("{ .a = }", "}", "an attribute or a value is expected");
     check_refused("{ .a = 1", "{ .a = 1", "ends where `}` is expected");
     check_refused(r#"{ .a = "b }"#, r#""b }"#, "not closed");

@@ -52,12 +52,12 @@ fn the_environment_comes_before_the_profile_and_the_credentials_before_the_confi
     assert_eq!(access_key(&[home, ("AWS_PROFILE", "ci")]).unwrap(), "ci");
     let of_environment = [home, ("AWS_ACCESS_KEY_ID", "env\n"), ("AWS_SECRET_ACCESS_KEY", "hunter2")];
     assert_eq!(access_key(&of_environment).unwrap(), "env");
-    let mistakes = [
+    let errors = [
         (("AWS_PROFILE", "typo"), "correct AWS_PROFILE"),
         (("AWS_PROFILE", "sso"), "export-credentials"),
         (("AWS_SECRET_ACCESS_KEY", "hunter2"), "set both"),
     ];
-    for (variable, advice) in mistakes {
+    for (variable, advice) in errors {
         let error = access_key(&[home, variable]).unwrap_err().to_string();
         assert!(error.contains(advice) && !error.contains("hunter2"), "{error}");
     }

@@ -140,7 +140,7 @@ fn a_store_that_is_down_is_an_error_and_never_an_absent_object() {
 }
 
 #[test]
-fn a_request_without_an_answer_is_repeated() {
+fn a_request_without_a_response_is_repeated() {
     let store = LyingBucket::start();
     let bucket = client(&store, "a");
     store.put("fleet/x", b"late");
@@ -163,7 +163,7 @@ fn lists_are_whole_and_sorted_in_any_order_of_the_store() {
 }
 
 #[test]
-fn an_object_above_its_ceiling_or_below_its_range_is_an_error() {
+fn an_object_above_its_limit_or_below_its_range_is_an_error() {
     let store = LyingBucket::start();
     let bucket = client(&store, "a");
     store.put("fleet/x", &content(100));

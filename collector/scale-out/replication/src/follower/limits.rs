@@ -1,4 +1,4 @@
-//! The intervals and ceilings of following.
+//! The intervals and limits of following.
 
 use basics::MIB;
 use std::time::Duration;

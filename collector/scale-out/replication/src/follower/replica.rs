@@ -33,7 +33,7 @@ pub(super) struct LoadedState {
 }
 
 impl Replica {
-    /// An empty replica, which no answer includes until it is shown.
+    /// An empty replica, which no response includes until it is shown.
     pub(super) fn new(follower: &Follower, folder: &Folder, id: CollectorId) -> Replica {
         let FollowerResources { cache, records: own, metrics, .. } = &follower.resources;
         let parts = |signal| Arc::new(BucketParts::new(cache.clone(), folder.clone(), signal));

@@ -9,7 +9,7 @@ use crate::format::{LogObject, State, StateName, StoreState};
 use crate::keys::Folder;
 use crate::limits::FENCES_MAX;
 use crate::published::{LogEnd, find_end};
-use basics::carry_on;
+use basics::ignore_error;
 use bucket::{Bucket, BucketError, Created};
 use bytes::Bytes;
 use engine::PartId;
@@ -51,7 +51,10 @@ pub(super) async fn claim(shared: &Shared) -> Result<LogEnd, PublishError> {
             Created::Taken(_) => taken = first.end.number,
             Created::Yes => {
                 let own = Starts(shared.starts.0.last().copied().into_iter().collect());
-                carry_on(own.write_as(folder.name(), &*data.disk, &data.dir), "the longer list holds this start too");
+                ignore_error(
+                    own.write_as(folder.name(), &*data.disk, &data.dir),
+                    "the longer list holds this start too",
+                );
                 return Ok(first.end);
             }
         }

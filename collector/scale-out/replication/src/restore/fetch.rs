@@ -3,7 +3,7 @@
 use crate::keys::{Folder, part_format};
 use crate::limits::{FETCH_PIECE_BYTES, PARTS_AT_ONCE};
 use crate::publisher::{PublishError, has_published};
-use basics::{Disk, OpenMode, carry_on};
+use basics::{Disk, OpenMode, ignore_error};
 use bucket::{Bucket, BucketError, Key};
 use engine::{PartId, RemoteFile};
 use futures_util::{StreamExt, stream};
@@ -67,7 +67,7 @@ fn evicted_files(
 async fn download(bucket: &Bucket, key: &Key, bytes: u64, disk: &dyn Disk, path: &Path) -> Result<(), PublishError> {
     let (part_dir, temporary) = (path.parent().unwrap_or(path), path.with_added_extension("new"));
     disk.create_dir_all(part_dir).map_err(PublishError::disk(part_dir))?;
-    carry_on(disk.remove_file(&temporary), "usually there is none; if one stays, creating it fails below");
+    ignore_error(disk.remove_file(&temporary), "usually there is none; if one stays, creating it fails below");
     let file = disk.open(&temporary, OpenMode::CreateNew).map_err(PublishError::disk(&temporary))?;
     for start in (0..bytes.div_ceil(FETCH_PIECE_BYTES)).map(|number| number * FETCH_PIECE_BYTES) {
         let piece = bucket.get_range(key, start..bytes.min(start + FETCH_PIECE_BYTES)).await?;

@@ -163,7 +163,7 @@ impl Lease {
         let is_decided = |status: &Status| status.role != Role::Holder || status.published >= edition;
         if !self.bucket.is_away() {
             let decided = async { timeout(WAIT_MAX, self.status.wait_for(is_decided)).await.map(drop) };
-            basics::carry_on(self.bucket.wait(decided), "a slow bucket must not hold up the job");
+            basics::ignore_error(self.bucket.wait(decided), "a slow bucket must not hold up the job");
         }
         self.status.borrow().role != Role::Follower
     }
@@ -187,7 +187,7 @@ impl LeaseKeeper {
         }
         if self.status.borrow().role == Role::Holder {
             let wish = Wish { need: Need::None, ..self.wish.borrow().clone() };
-            basics::carry_on(timeout(WAIT_MAX, self.exchange(&wish)).await, "the lease expires");
+            basics::ignore_error(timeout(WAIT_MAX, self.exchange(&wish)).await, "the lease expires");
         }
     }
 

@@ -4,7 +4,7 @@
 //! values of one under the name of the other as soon as it reads two parts together. So in a whole store the first
 //! spelling that gets a column keeps it, and the others are stored in the list.
 //!
-//! This state is only in memory. It is read from the existing parts before the first new one is written, and no answer
+//! This state is only in memory. It is read from the existing parts before the first new one is written, and no result
 //! depends on it: at worst an unreadable part leads to two columns, as in older stores.
 
 use super::TypedKey;

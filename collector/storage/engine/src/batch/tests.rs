@@ -4,7 +4,7 @@ use model::Value;
 use proptest::prelude::*;
 
 #[test]
-fn a_batch_shows_its_records_in_the_order_of_answers() {
+fn a_batch_shows_its_records_in_the_order_of_results() {
     let first = stream("first");
     let sent = [
         Sample { stream: stream("second"), ..sample(20, 1) },

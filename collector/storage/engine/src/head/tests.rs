@@ -83,7 +83,7 @@ fn records_that_come_one_by_one_end_in_few_batches_at_little_cost() {
 }
 
 #[test]
-fn no_batch_grows_beyond_its_ceiling() {
+fn no_batch_grows_beyond_its_limit() {
     let head = Head::new(Arc::new(new_layout()));
     let mut next = 0;
     for size in [900u64, 999, 1, 4_096, 500, 3_000, 998, 1, 1, 1] {

@@ -19,7 +19,7 @@ pub enum ManifestError {
         /// What is wrong with it.
         broken: BrokenRule,
     },
-    /// A ceiling is reached. Nothing was written; removing parts or dropping tombstones helps.
+    /// A limit is reached. Nothing was written; removing parts or dropping tombstones helps.
     #[error("manifest is full: {limit} {what} are the limit")]
     Full {
         /// What is limited.

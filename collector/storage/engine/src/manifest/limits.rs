@@ -1,4 +1,4 @@
-//! Ceilings of a manifest, and how they fit together.
+//! Limits of a manifest, and how they fit together.
 
 use basics::{KIB, MIB};
 

@@ -186,7 +186,7 @@ impl ManifestState {
     pub fn without(&self, parts: &[PartId]) -> ManifestState {
         let mut state = self.clone();
         for id in parts {
-            basics::carry_on(state.remove_part(*id).map_err(|broken| broken.to_string()), "it has no such part");
+            basics::ignore_error(state.remove_part(*id).map_err(|broken| broken.to_string()), "it has no such part");
         }
         state
     }

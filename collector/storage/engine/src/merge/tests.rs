@@ -18,7 +18,7 @@ fn in_order(samples: &[Sample]) -> Vec<Sample> {
 }
 
 #[test]
-fn records_of_overlapping_times_come_out_in_the_order_of_answers() {
+fn records_of_overlapping_times_come_out_in_the_order_of_results() {
     let (left, right) = ([sample(10, 1), sample(30, 2)], [sample(20, 3), sample(10, 4)]);
     let batch = merged(&[&left, &right]);
     assert_eq!(batch.sequences(), [1, 4, 3, 2]);

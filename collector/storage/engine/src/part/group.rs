@@ -29,7 +29,7 @@ use parquet::errors::ParquetError;
 use parquet::file::metadata::ColumnChunkMetaData;
 use std::ops::Range;
 use std::sync::Arc;
-use text_index::{CharacterSet, EscapedWords, ShapeAnswer, ShapeList, ShapeMatcher};
+use text_index::{CharacterSet, EscapedWords, ShapeList, ShapeMatcher, ShapeResult};
 
 /// A row group of a part. Cheap to make and to copy; it reads nothing by itself.
 #[derive(Debug, Clone)]
@@ -140,7 +140,7 @@ impl StoredGroup {
     }
 
     /// Which of the part's shapes always contain the needle, and which may.
-    pub fn find_shapes(&self, matcher: &ShapeMatcher, escaped: EscapedWords) -> Result<ShapeAnswer, PartError> {
+    pub fn find_shapes(&self, matcher: &ShapeMatcher, escaped: EscapedWords) -> Result<ShapeResult, PartError> {
         let shapes = self.contents.shapes()?;
         // If the forms cannot be read, more shapes remain candidates.
         let forms = shapes.needs_forms(matcher, escaped).then(|| self.contents.forms().ok()).flatten();

@@ -1,6 +1,6 @@
 //! Decides what is kept where samples of one series have the same time, and which of its exemplars are kept.
 //!
-//! Heads, merges and queries all use these rules, so an answer does not depend on where its samples are stored.
+//! Heads, merges and queries all use these rules, so a result does not depend on where its samples are stored.
 
 use model::limits::HISTOGRAM_BUCKETS_MAX;
 use model::{Exemplar, NativeHistogram, ResetHint, Sample, SampleValue, Samples};

@@ -117,12 +117,12 @@ pub(super) fn perform(store: &PartStore, step: &Step, done: &mut Vec<Request>) {
         Step::Seal => {
             store.freeze(done.len() as u64);
             if store.seal().is_err() {
-                carry_on(store.seal(), "the fault under test may last");
+                ignore_error(store.seal(), "the fault under test may last");
             }
         }
         Step::Merge => {
             if merge_all(store).is_err() {
-                carry_on(merge_all(store), "the fault under test may last");
+                ignore_error(merge_all(store), "the fault under test may last");
             }
         }
     }

@@ -4,7 +4,7 @@
 use super::{Durable, PartKind, Store, StoreError, View, list_where};
 use crate::limits::{HIDDEN_PER_DELETE_MAX, HIDDEN_RECORDS_MAX};
 use crate::manifest::{Edit, ManifestState, Tombstone, TombstoneId};
-use basics::{Disk, StateError, StateFormat, StateLayout, carry_on};
+use basics::{Disk, StateError, StateFormat, StateLayout, ignore_error};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -40,7 +40,7 @@ impl<K: PartKind> Store<K> {
         let committed = written.and_then(|()| self.commit(durable, &[Edit::AddTombstone(tombstone)], also));
         // If the commit is in doubt, the manifest may name the file after a restart.
         if committed.is_err() && !durable.manifest.is_in_doubt() {
-            carry_on(durable.dir.disk.remove_file(&path), "the next start deletes what the manifest does not name");
+            ignore_error(durable.dir.disk.remove_file(&path), "the next start deletes what the manifest does not name");
         }
         committed.map(drop)
     }
@@ -57,7 +57,7 @@ impl<K: PartKind> Store<K> {
         }
         for id in ids {
             let path = path_of(&durable.dir.path, *id);
-            carry_on(durable.dir.disk.remove_file(&path), "the next start deletes what the manifest does not name");
+            ignore_error(durable.dir.disk.remove_file(&path), "the next start deletes what the manifest does not name");
         }
         Ok(())
     }

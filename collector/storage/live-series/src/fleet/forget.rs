@@ -2,7 +2,7 @@
 //!
 //! A classic histogram or a summary is one value, so it is removed whole when a selector matches one of its names.
 
-use super::FleetMetrics;
+use super::LiveSeries;
 use crate::counted::Tally;
 use crate::history::{Recorded, millis};
 use crate::labels::{pairs, unescaped};
@@ -11,7 +11,7 @@ use crate::table::Table;
 use basics::{TenantId, Timestamp};
 use model::{LabelMatcher, NAME_LABEL, SeriesSelection};
 
-impl FleetMetrics {
+impl LiveSeries {
     /// Removes the values that match and whose time is in the range. A sender's next point begins its series again.
     pub fn forget(&self, tenant: TenantId, selection: &SeriesSelection, now: Timestamp) {
         self.change(&self.table(tenant), |table| {

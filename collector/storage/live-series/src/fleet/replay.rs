@@ -3,13 +3,13 @@
 //! A point needs its series in the table to reach the history. So the tables may exceed their limits during a request, and are
 //! shed between requests.
 
-use super::FleetMetrics;
+use super::LiveSeries;
 use crate::limits::{GROWTH_SHARE, SHARE_OF_BUDGET};
 use std::sync::atomic::Ordering;
 
-impl FleetMetrics {
+impl LiveSeries {
     /// Lets the tables take the series that a run with this memory budget has acknowledged. Meanwhile the caller must call
-    /// [`FleetMetrics::shed_if_overfull`] after each request. `None` restores the limits, and sheds the series beyond them.
+    /// [`LiveSeries::shed_if_overfull`] after each request. `None` restores the limits, and sheds the series beyond them.
     pub fn set_replay_budget(&self, budget_bytes: Option<u64>) {
         self.replay_budget_bytes.store(budget_bytes.unwrap_or(0), Ordering::Relaxed);
         if budget_bytes.is_none() {

@@ -1,5 +1,5 @@
 use crate::tests::{Fleet, TENANT};
-use crate::{Arrival, FleetMetrics, FleetSettings, LateService};
+use crate::{Arrival, LateService, LiveSeries, LiveSeriesSettings};
 use basics::{MIB, MemoryBudget, Timestamp};
 use model::{DecodedRecords, Exemplar, LabelSet, Sample, SampleValue, SeriesNumber, SeriesSink, Stream, Value};
 use std::time::Duration;
@@ -38,7 +38,7 @@ fn log_records_count_by_service_and_by_the_level_that_searches_find() {
 
 #[test]
 fn services_beyond_the_share_of_log_records_count_as_other() {
-    let fleet = Fleet::with(FleetSettings { series_max: 100, ..FleetSettings::default() });
+    let fleet = Fleet::with(LiveSeriesSettings { series_max: 100, ..LiveSeriesSettings::default() });
     (0..500).for_each(|id| send(&fleet, &[(&format!("job{id}"), 9, "")]));
     let found = fleet.samples("log_records_total");
     assert_eq!((found.len(), &*found[10]), (11, r#"log_records_total{level="info",service="(other)"} 490"#));
@@ -97,7 +97,7 @@ impl SeriesSink for CountingSink {
 #[test]
 fn late_records_that_are_hours_apart_add_few_samples_each() {
     let (fleet, mut sink) =
-        (FleetMetrics::new(FleetSettings::default(), MemoryBudget::new(64 * MIB), 1), CountingSink::default());
+        (LiveSeries::new(LiveSeriesSettings::default(), MemoryBudget::new(64 * MIB), 1), CountingSink::default());
     let arrival = Fleet::new().arrival();
     let late = records_at((1..=300).map(|step| arrival.received.saturating_sub(2 * step * HOUR)));
     (0..200).for_each(|_| fleet.count_logs(arrival, &late, &mut |write| write(&mut sink)));

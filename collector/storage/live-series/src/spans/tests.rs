@@ -1,4 +1,4 @@
-use crate::FleetSettings;
+use crate::LiveSeriesSettings;
 use crate::limits::FORGET_AFTER;
 use crate::tests::{Fleet, TENANT, counter, point, push_attribute};
 use model::{AddedAttribute, AddedAttributes, DecodedRecords, PointValue, SpanKind, Stream, Temporality, Value};
@@ -340,7 +340,7 @@ fn fractional_weights_of_many_small_series_are_not_rounded_one_way() {
 /// Floods a tenant that may have 2,000 series with 3,000 spans. Returns the fleet, and the label and example that it names.
 #[track_caller]
 fn check_flood(span_of: impl Fn(u64) -> String) -> (Fleet, Vec<String>) {
-    let fleet = Fleet::with(FleetSettings { series_max: 2_000, ..FleetSettings::default() });
+    let fleet = Fleet::with(LiveSeriesSettings { series_max: 2_000, ..LiveSeriesSettings::default() });
     (0..3_000).for_each(|id| send(&fleet, id, &span_of(id)));
     fleet.pass(Duration::from_secs(20));
     fleet.record();
@@ -395,7 +395,7 @@ fn shares_and_waiting_calls_survive_a_restart() {
     for span in ["web app client 1 9 GET", "order app producer 3 9 send", "web app client 5 9 get db.system=redis"] {
         before.count(&request(&before, span));
     }
-    let after = Fleet::with(FleetSettings { series_max: 2_000, ..FleetSettings::default() });
+    let after = Fleet::with(LiveSeriesSettings { series_max: 2_000, ..LiveSeriesSettings::default() });
     after.metrics.restore(&before.snapshot().1).unwrap();
     after.now.set(before.now.get());
     for span in ["cart app server 2 1 basket", "mail app consumer 4 0 tell links:3", "users app server 6 0 GET+/user/x"]

@@ -1,7 +1,7 @@
 //! Leads from classic names to the native histograms behind them, for exemplars and deletes.
 
 use super::{ClassicName, ClassicView, Suffix};
-use model::{Exemplar, LabelSet, QuestionWatch, SeriesError, SeriesSelection};
+use model::{Exemplar, LabelSet, QueryWatch, SeriesError, SeriesSelection};
 
 impl ClassicView<'_> {
     /// Like [`crate::SeriesSnapshot::exemplars`]. A selector of `NAME_bucket` or `NAME_count` also gets those of the native
@@ -9,7 +9,7 @@ impl ClassicView<'_> {
     pub fn exemplars(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<(LabelSet, Vec<Exemplar>)>, SeriesError> {
         let mut all = self.stored.exemplars(selection, watch)?;
         // An exemplar is older than the sample that brought it, which may be after the range.
@@ -24,7 +24,7 @@ impl ClassicView<'_> {
     pub fn histograms_behind(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<(String, String)>, SeriesError> {
         let names = self.computed_names(selection, watch)?.into_iter();
         Ok(names.map(|name| (name.whole.to_string(), name.whole[..name.stem].to_owned())).collect())
@@ -33,7 +33,7 @@ impl ClassicView<'_> {
     fn computed_names(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<ClassicName>, SeriesError> {
         let mut names = Vec::new();
         for name in self.classic_names(selection, watch)? {

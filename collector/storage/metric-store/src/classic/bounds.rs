@@ -9,7 +9,7 @@ use super::{is_on_bound, signed};
 use crate::limits::{CLASSIC_BOUNDS, CLASSIC_SERIES_TARGET, CLASSIC_SLICE_MS, CLASSIC_SLICES_MAX};
 use crate::snapshot::SeriesSnapshot;
 use model::{
-    BucketLayout, FoundSeries, HISTOGRAM_SCALES, LabelMatcher, LabelTest, NativeHistogram, QuestionWatch, Samples,
+    BucketLayout, FoundSeries, HISTOGRAM_SCALES, LabelMatcher, LabelTest, NativeHistogram, QueryWatch, Samples,
     SeriesError, SeriesSelection, SeriesSource,
 };
 use std::collections::BTreeSet;
@@ -33,7 +33,7 @@ pub(super) fn bounds_of<'t>(
     (of_histograms, histograms): (&SeriesSelection, &[FoundSeries]),
     selection: &SeriesSelection,
     stored: impl Iterator<Item = &'t Arc<str>>,
-    watch: &dyn QuestionWatch,
+    watch: &dyn QueryWatch,
 ) -> Result<Vec<Arc<[Bound]>>, SeriesError> {
     let most = (CLASSIC_SERIES_TARGET / histograms.len()).clamp(*CLASSIC_BOUNDS.start(), *CLASSIC_BOUNDS.end());
     let mut filled = Filled { all: None, most };

@@ -4,7 +4,7 @@
 //! taken at the lowest scale of the series: otherwise a count could fall when the scale changes, which would read as a reset.
 
 use model::{
-    BucketLayout, NativeHistogram, QuestionWatch, ResetHint, STALE, Sample, SampleValue, Samples, SeriesError,
+    BucketLayout, NativeHistogram, QueryWatch, ResetHint, STALE, Sample, SampleValue, Samples, SeriesError,
     exponential_bound, exponential_index, is_stale,
 };
 
@@ -35,7 +35,7 @@ struct Cut {
 }
 
 impl<'s> Histograms<'s> {
-    pub(super) fn of(samples: &'s Samples, watch: &dyn QuestionWatch) -> Result<Histograms<'s>, SeriesError> {
+    pub(super) fn of(samples: &'s Samples, watch: &dyn QueryWatch) -> Result<Histograms<'s>, SeriesError> {
         let (mut lowest_scale, mut starts_ms) = (i8::MAX, Vec::with_capacity(samples.times_ms.len()));
         let mut before: Option<(Sample<'_>, &NativeHistogram)> = None;
         for sample in samples.iter() {
@@ -76,7 +76,7 @@ impl<'s> Histograms<'s> {
     }
 
     /// The values of each figure, whose bounds ascend. A series ends where the histogram does not have its figure.
-    pub(super) fn values(&self, figures: &[Figure], watch: &dyn QuestionWatch) -> Result<Vec<Vec<f64>>, SeriesError> {
+    pub(super) fn values(&self, figures: &[Figure], watch: &dyn QueryWatch) -> Result<Vec<Vec<f64>>, SeriesError> {
         let mut all = vec![vec![STALE; self.samples.times_ms.len()]; figures.len()];
         let mut cuts: Option<(BucketLayout, Vec<Option<Cut>>)> = None;
         for (place, histogram) in self.samples.histograms.iter().enumerate() {

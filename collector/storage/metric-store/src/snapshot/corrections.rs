@@ -10,7 +10,7 @@
 use super::signed;
 use crate::limits::{CORRECTION_REACH_MS, TOTALS_APART_MS_MAX};
 use model::{
-    BucketLayout, NativeHistogram, QuestionWatch, ResetHint, Sample, SampleValue, Samples, SeriesError, is_stale,
+    BucketLayout, NativeHistogram, QueryWatch, ResetHint, Sample, SampleValue, Samples, SeriesError, is_stale,
 };
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -50,7 +50,7 @@ pub(super) fn corrected(
     first: &NativeHistogram,
     later_count: f64,
     (first_ms, last_ms): (i64, i64),
-    watch: &dyn QuestionWatch,
+    watch: &dyn QueryWatch,
 ) -> Result<(Samples, usize), SeriesError> {
     let zero = NativeHistogram { reset_hint: ResetHint::Unknown, ..first.emptied() };
     let mut totals = stored.iter().filter(|sample| total_of(*sample, &zero).is_some()).peekable();
@@ -70,7 +70,7 @@ pub(super) fn corrected(
             if let Some(previous) = &previous {
                 add(&mut step, &total);
                 if !total.is_reset_after(previous) {
-                    basics::carry_on(step.subtract(previous), "a series has one kind of layout");
+                    basics::ignore_error(step.subtract(previous), "a series has one kind of layout");
                 }
                 out.add(&step);
             }
@@ -116,12 +116,12 @@ fn value_before(
     stored: &Samples,
     zero: &NativeHistogram,
     later_count: f64,
-    watch: &dyn QuestionWatch,
+    watch: &dyn QueryWatch,
 ) -> Result<NativeHistogram, SeriesError> {
     let mut value = NativeHistogram { count: 0.0 - later_count, ..zero.clone() };
     for correction in stored.iter().filter_map(correction) {
         watch.worked(1 + value.bucket_count())?;
-        basics::carry_on(value.subtract(correction), "a series has one kind of layout");
+        basics::ignore_error(value.subtract(correction), "a series has one kind of layout");
     }
     value.positive.retain(|bucket| bucket.count > 0.0);
     value.zero_count = value.zero_count.max(0.0);
@@ -140,7 +140,7 @@ fn value_before(
 }
 
 fn add(sum: &mut NativeHistogram, more: &NativeHistogram) {
-    basics::carry_on(sum.add(more), "a series has one kind of layout");
+    basics::ignore_error(sum.add(more), "a series has one kind of layout");
 }
 
 /// The result so far.
@@ -152,7 +152,7 @@ struct Corrected<'w> {
     /// No sample is added before this time.
     free_ms: i64,
     bytes: usize,
-    watch: &'w dyn QuestionWatch,
+    watch: &'w dyn QueryWatch,
 }
 
 impl Corrected<'_> {

@@ -3,7 +3,7 @@
 use super::SeriesSnapshot;
 use basics::TextHash;
 use engine::series::RowKinds;
-use model::{NAME_LABEL, QuestionWatch, SeriesError, SeriesSelection};
+use model::{NAME_LABEL, QueryWatch, SeriesError, SeriesSelection};
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ impl SeriesSnapshot {
     pub fn label_names(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut names = Texts::new(watch);
         self.each_group(selection, RowKinds::SAMPLES, watch, &mut |_, finder, found| {
@@ -32,7 +32,7 @@ impl SeriesSnapshot {
         &self,
         label: &str,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         self.values_of(label, selection, RowKinds::SAMPLES, watch)
     }
@@ -41,7 +41,7 @@ impl SeriesSnapshot {
     pub fn histogram_names(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         self.values_of(NAME_LABEL, selection, RowKinds::HISTOGRAMS, watch)
     }
@@ -51,7 +51,7 @@ impl SeriesSnapshot {
         label: &str,
         selection: &SeriesSelection,
         kinds: RowKinds,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<Box<str>>, SeriesError> {
         let mut values = Texts::new(watch);
         self.each_group(selection, kinds, watch, &mut |_, finder, found| {
@@ -82,7 +82,7 @@ impl SeenTexts {
 /// Distinct texts, sorted, and charged to the query.
 struct Texts<'w> {
     texts: BTreeSet<Box<str>>,
-    watch: &'w dyn QuestionWatch,
+    watch: &'w dyn QueryWatch,
     refused: Option<SeriesError>,
 }
 
@@ -90,7 +90,7 @@ struct Texts<'w> {
 const TEXT_BYTES: usize = 32;
 
 impl<'w> Texts<'w> {
-    fn new(watch: &'w dyn QuestionWatch) -> Texts<'w> {
+    fn new(watch: &'w dyn QueryWatch) -> Texts<'w> {
         Texts { texts: BTreeSet::new(), watch, refused: None }
     }
 

@@ -10,7 +10,7 @@ use crate::open_samples::exemplar_bytes;
 use engine::PartError;
 use engine::series::{RowKinds, RowReader, put_in_order, thin_exemplars};
 use model::{
-    BucketLayout, Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QuestionWatch, Samples,
+    BucketLayout, Exemplar, FoundSeries, LabelMatcher, LabelSet, LabelTest, NAME_LABEL, QueryWatch, Samples,
     SeriesError, SeriesSelection,
 };
 use std::sync::Arc;
@@ -24,7 +24,7 @@ type ReadRow<'r> = &'r mut dyn FnMut(&mut RowReader, (u32, u32)) -> Result<(), P
 /// The state of one read.
 struct Reading<'a> {
     snapshot: &'a SeriesSnapshot,
-    watch: &'a dyn QuestionWatch,
+    watch: &'a dyn QueryWatch,
     range: (i64, i64),
     /// By part, with the memory that is charged for it.
     readers: Vec<Option<(RowReader, usize)>>,
@@ -38,7 +38,7 @@ impl SeriesSnapshot {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         let mut reading = Reading::new(self, selection, watch);
@@ -66,7 +66,7 @@ impl SeriesSnapshot {
         &self,
         metric: &str,
         (first_ms, last_ms): (i64, i64),
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Arc<SourcesByLabels>, SeriesError> {
         let key = (Box::from(metric), first_ms);
         if let Some(known) = self.later.lock().get(&key) {
@@ -84,7 +84,7 @@ impl SeriesSnapshot {
     pub fn exemplars(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<(LabelSet, Vec<Exemplar>)>, SeriesError> {
         let table = self.collect(selection, RowKinds::EXEMPLARS, None, watch)?;
         let (mut reading, mut all) = (Reading::new(self, selection, watch), Vec::new());
@@ -101,7 +101,7 @@ impl SeriesSnapshot {
 }
 
 impl<'a> Reading<'a> {
-    fn new(snapshot: &'a SeriesSnapshot, selection: &SeriesSelection, watch: &'a dyn QuestionWatch) -> Reading<'a> {
+    fn new(snapshot: &'a SeriesSnapshot, selection: &SeriesSelection, watch: &'a dyn QueryWatch) -> Reading<'a> {
         let readers = snapshot.parts.iter().map(|_| None).collect();
         let range = (selection.first_ms, selection.last_ms);
         Reading { snapshot, watch, range, readers, series_bytes: 0, slice: Samples::default() }
@@ -208,7 +208,7 @@ impl<'a> Reading<'a> {
 }
 
 /// Charges the memory and the buckets of the histograms from a place on. Returns the bytes.
-fn charge(samples: &Samples, first: usize, watch: &dyn QuestionWatch) -> Result<usize, SeriesError> {
+fn charge(samples: &Samples, first: usize, watch: &dyn QueryWatch) -> Result<usize, SeriesError> {
     let histograms = || samples.histograms.get(first..).unwrap_or_default().iter().flatten();
     let Some(histogram) = histograms().next() else { return Ok(0) };
     // The histograms of a row share their bounds.

@@ -133,7 +133,7 @@ fn a_delete_during_a_merge_covers_its_output_and_no_part_of_the_next_run() {
 #[test]
 fn a_delete_whose_search_is_stopped_never_reaches_the_newest_values() {
     struct Impatient;
-    impl QuestionWatch for Impatient {
+    impl QueryWatch for Impatient {
         fn worked(&self, _: usize) -> Result<(), SeriesError> {
             Err(SeriesError::Stopped("timed out".to_owned()))
         }

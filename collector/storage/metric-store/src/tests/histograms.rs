@@ -18,7 +18,7 @@ pub(super) fn exemplar(time_ms: i64, value: f64, trace: &str) -> Exemplar {
 /// Ends a query at some bytes.
 pub(super) struct Limited(pub(super) isize, pub(super) AtomicIsize);
 
-impl QuestionWatch for Limited {
+impl QueryWatch for Limited {
     fn worked(&self, _: usize) -> Result<(), SeriesError> {
         Ok(())
     }

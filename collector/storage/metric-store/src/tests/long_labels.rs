@@ -7,7 +7,7 @@ struct Impatient(std::sync::atomic::AtomicUsize);
 
 const LABEL_BYTES: usize = 50_000;
 
-impl QuestionWatch for Impatient {
+impl QueryWatch for Impatient {
     fn worked(&self, work: usize) -> Result<(), SeriesError> {
         let before = self.0.fetch_add(work, std::sync::atomic::Ordering::Relaxed);
         if before > LABEL_BYTES { Err(SeriesError::Stopped("deadline".to_owned())) } else { Ok(()) }

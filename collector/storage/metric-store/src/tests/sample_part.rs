@@ -46,7 +46,7 @@ fn a_store_of_version_2_is_opened_and_answers_as_it_did() {
         ..all_time()
     };
     if std::env::var_os("UPDATE_EXPECT").is_some() {
-        basics::carry_on(fs::remove_dir_all(folder), "there may be none yet");
+        basics::ignore_error(fs::remove_dir_all(folder), "there may be none yet");
         let store = MetricStore::open(Arc::new(basics::OsDisk), folder, SETTINGS, &MemoryBudget::new(GIB)).unwrap();
         requests().iter().for_each(|request| write(&store, request));
         delete(&store, &requests(), 0, &deleted).unwrap();

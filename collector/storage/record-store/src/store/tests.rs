@@ -19,7 +19,7 @@ fn new_logs(position: u64, batch: DecodedRecords) -> NewRecords {
     NewRecords { tenant: TENANT, position, received: RECEIVED, batch, ordinals: None, reservation: None }
 }
 
-/// All records of the tenant, in the order of answers turned round.
+/// All records of the tenant, in the order of results turned round.
 fn records(store: &RecordStore) -> Vec<Record> {
     let snapshot = store.snapshot(TENANT);
     let mut all: Vec<Record> = snapshot

@@ -31,7 +31,7 @@ pub enum Relation {
     Message,
     /// A gateway's call that is also its request, because the gateway has no other span for it. Both classes are its own.
     Entry,
-    /// A proxy's span and its answer. The duration is their difference: the time in the proxy.
+    /// A proxy's span and its result. The duration is their difference: the time in the proxy.
     Proxy,
     /// A message whose queue only its consumer names, with the producer's duration. It counts once for all its consumers.
     Published,

@@ -29,7 +29,7 @@ const NO_CHILD: u32 = u32::MAX;
 #[derive(Debug, Clone, Copy, Default)]
 struct Outcome {
     is_answered: bool,
-    /// An answer failed, so a retry may follow.
+    /// A result failed, so a retry may follow.
     has_failed_answer: bool,
     /// It has a child of another service.
     is_linked: bool,

@@ -3,7 +3,7 @@
 //! ASCII characters fold within ASCII and never join the character before them, so an occurrence whose neighbours are
 //! ASCII is decided here. Three things are not:
 //! - a character after the occurrence may join its last one (`e` and U+0301 are `é`);
-//! - a character before it may itself be changed by what precedes it, and with it the question whether a word
+//! - a character before it may itself be changed by what precedes it, and with it the query whether a word
 //!   continues;
 //! - a few other characters fold to ASCII ([`is_lookalike`]), so that "not found" may be wrong.
 

@@ -51,9 +51,9 @@ fn every_text_comes_back_under_its_number() {
 }
 
 #[track_caller]
-fn check(index: &ShapeIndex, needle: Needle<'_>) -> ShapeAnswer {
+fn check(index: &ShapeIndex, needle: Needle<'_>) -> ShapeResult {
     let matcher = ShapeMatcher::new(needle);
-    let mut want = ShapeAnswer::default();
+    let mut want = ShapeResult::default();
     index.for_each(&mut |number, text| want.take(number, matcher.verdict(ShapeText::new(text, None)))).unwrap();
     assert_eq!(index.find(&matcher, EscapedWords::Possible, None).unwrap(), want, "{needle:?}");
     want
@@ -68,7 +68,7 @@ fn an_index_of_words_answers_as_a_scan_does() {
     assert_eq!(check(&index, whole("abcba")).always.len(), 1 + check(&index, whole("user abcba")).always.len());
     assert_eq!(check(&index, whole("user aabaa failed")).always.len(), 8);
     assert_eq!(check(&index, whole("검색")).always.len(), texts.len());
-    assert_eq!(check(&index, whole("absent")), ShapeAnswer::default());
+    assert_eq!(check(&index, whole("absent")), ShapeResult::default());
     assert_eq!(check(&index, whole("user aabaa failed 42")).depends.len(), 8);
     assert_eq!(check(&index, whole("42")).depends.len(), texts.len());
     let open = Needle { text: "failed", is_open_start: true, is_open_end: true };
@@ -90,7 +90,7 @@ fn a_word_is_found_without_the_texts_of_shapes() {
     let block = ShapeIndex::open(bytes.clone()).unwrap().layout.blocks[0].offset;
     bytes[block] ^= 1;
     let (index, matcher) = (ShapeIndex::open(bytes).unwrap(), ShapeMatcher::new(whole("Full")));
-    let want = ShapeAnswer { always: vec![0, 1], depends: Vec::new() };
+    let want = ShapeResult { always: vec![0, 1], depends: Vec::new() };
     assert_eq!(index.find(&matcher, EscapedWords::Absent, None), Ok(want));
     assert!(!index.needs_forms(&matcher, EscapedWords::Absent));
     assert!(index.find(&matcher, EscapedWords::Possible, None).is_err(), "the last shape must be judged");
@@ -153,10 +153,10 @@ proptest! {
                 let mut keys = Vec::new();
                 for_each_key_in_variables(splitter.split(text).unwrap(), &mut |key| keys.push(key));
                 let escaped = matcher.escaped_words(|wanted| wanted.iter().all(|key| keys.contains(key)));
-                let answer = index.find(&matcher, escaped, None).unwrap();
+                let result = index.find(&matcher, escaped, None).unwrap();
                 let is_match = testkit::naive::term_matches(term, text);
-                prop_assert!(is_match || !answer.always.contains(&number), "{:?} in {:?}", term, text);
-                prop_assert!(!is_match || answer.always.contains(&number) || answer.depends.iter().any(|(depends, _)| *depends == number), "{:?} in {:?}", term, text);
+                prop_assert!(is_match || !result.always.contains(&number), "{:?} in {:?}", term, text);
+                prop_assert!(!is_match || result.always.contains(&number) || result.depends.iter().any(|(depends, _)| *depends == number), "{:?} in {:?}", term, text);
             }
         }
     }

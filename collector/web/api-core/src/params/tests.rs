@@ -41,7 +41,7 @@ fn an_unknown_parameter_is_named_with_those_that_there_are() {
         limit: Option<String>,
     }
     let refusal = Query::<Two>::try_from_uri(&http::Uri::from_static("/search?query=x")).unwrap_err();
-    assert_eq!(mistake_in(&refusal.body_text()), "unknown parameter `query`; allowed: `q` or `limit`");
+    assert_eq!(error_in(&refusal.body_text()), "unknown parameter `query`; allowed: `q` or `limit`");
 }
 
 #[test]
@@ -50,14 +50,14 @@ fn shared_parameters_are_as_strict_as_those_of_the_route() {
     #[serde(deny_unknown_fields)]
     struct Own {
         #[serde(flatten)]
-        question: QuestionParams,
+        ctx: FilterParams,
         limit: Option<String>,
     }
     let read =
         |uri| given::<Own>(Query::try_from_uri(&http::Uri::from_static(uri))).map_err(|error| error.into_parts().1);
     let own = read("/?q=disk&end=5&explain=true&limit=3").unwrap();
-    assert_eq!((&*own.question.q, own.question.end.as_deref(), own.limit.as_deref()), ("disk", Some("5"), Some("3")));
-    assert!(own.question.is_explained().unwrap());
+    assert_eq!((&*own.ctx.q, own.ctx.end.as_deref(), own.limit.as_deref()), ("disk", Some("5"), Some("3")));
+    assert!(own.ctx.is_explained().unwrap());
     let want = "unknown parameter `query`; allowed: `end`, `explain`, `limit`, `q`, `since`, `start`, `tz`";
     assert_eq!(read("/?q=a&query=x").unwrap_err(), want);
     assert_eq!(read("/?q=a&q=b").unwrap_err(), "duplicate field `q`");

@@ -1,7 +1,7 @@
 use super::*;
 use basics::Clock;
 use http_body_util::BodyExt;
-use scheduler::{ApiSettings, QueryPool};
+use scheduler::{QueryPool, QuerySettings};
 use service::SystemClock;
 use std::io::Write;
 use std::sync::Arc;
@@ -21,13 +21,13 @@ fn guard(is_cancelled: &Arc<AtomicBool>) -> QueryGuard {
 async fn a_text_is_charged_until_the_last_holder_of_its_bytes_lets_go() {
     let memory = MemoryBudget::new(10 * CHUNK);
     let guard = guard(&Arc::default());
-    let mut text = AnswerText::new(memory.clone(), &guard);
+    let mut text = ResponseWriter::new(memory.clone(), &guard);
     let line = vec![b'x'; CHUNK_BYTES / 2 + 1];
     for _ in 0..4 {
         text.piece(|text| text.write_all(&line)).unwrap();
     }
     assert_eq!(memory.used_bytes(), 3 * CHUNK);
-    let mut body = text.into_answer(JSON, String::new()).into_response().into_body();
+    let mut body = text.finish(JSON, String::new()).into_response().into_body();
     assert_eq!(http_body::Body::size_hint(&body).exact(), Some(line.len() as u64 * 4));
     let mut sent = Vec::new();
     while let Some(frame) = body.frame().await {
@@ -46,19 +46,19 @@ async fn a_text_is_charged_until_the_last_holder_of_its_bytes_lets_go() {
 async fn a_piece_that_does_not_fit_leaves_no_trace() {
     let memory = MemoryBudget::new(2 * CHUNK);
     let guard = guard(&Arc::default());
-    let mut text = AnswerText::new(memory.clone(), &guard);
+    let mut text = ResponseWriter::new(memory.clone(), &guard);
     text.piece(|text| text.write_all(b"[")).unwrap();
     let long = vec![b'x'; CHUNK_BYTES * 2];
     assert_eq!(text.piece(|text| text.write_all(&long)), Err(Stopped::Memory));
     assert_eq!(memory.used_bytes(), CHUNK);
-    assert_eq!(text.into_answer(JSON, "]".to_owned()).chunks.concat(), b"[]");
+    assert_eq!(text.finish(JSON, "]".to_owned()).chunks.concat(), b"[]");
 }
 
 #[test]
 fn nothing_is_written_for_a_caller_who_has_gone() {
     let is_cancelled = Arc::new(AtomicBool::new(false));
     let guard = guard(&is_cancelled);
-    let mut text = AnswerText::new(MemoryBudget::new(u64::MAX), &guard);
+    let mut text = ResponseWriter::new(MemoryBudget::new(u64::MAX), &guard);
     text.piece(|text| text.write_all(b"x")).unwrap();
     is_cancelled.store(true, Ordering::Release);
     assert_eq!(text.piece(|text| text.write_all(b"x")), Err(Stopped::Cancelled));
@@ -72,20 +72,20 @@ fn nothing_is_written_for_a_caller_who_has_gone() {
 }
 
 #[tokio::test]
-async fn no_question_is_parked_while_it_holds_a_value_that_is_not_charged() {
-    let settings = ApiSettings { query_threads: 1, query_timeout: testkit::NEVER, ..ApiSettings::default() };
+async fn no_query_is_parked_while_it_holds_a_value_that_is_not_charged() {
+    let settings = QuerySettings { query_threads: 1, query_timeout: testkit::NEVER, ..QuerySettings::default() };
     let pool = QueryPool::<()>::new(Arc::new(service::SystemClock::new()), &MemoryBudget::new(1 << 30), settings);
     let (tenant, holders) = (basics::TenantName::default_tenant(), Arc::new(AtomicUsize::new(0)));
-    let ask = || {
+    let run_query = || {
         let (holders, memory) = (holders.clone(), pool.text_memory(&tenant));
-        pool.run(pool.asker(&tenant), move |guard| {
+        pool.run(pool.job_spec(&tenant), move |guard| {
             let others = holders.fetch_add(1, Ordering::SeqCst);
             std::thread::sleep(scheduler::SLICE * 5);
-            AnswerText::new(memory, guard).json(&"value")?;
+            ResponseWriter::new(memory, guard).json(&"value")?;
             holders.fetch_sub(1, Ordering::SeqCst);
             Ok::<_, ApiError>(others)
         })
     };
-    let (first, second) = tokio::join!(ask(), ask());
+    let (first, second) = tokio::join!(run_query(), run_query());
     assert_eq!((first.unwrap(), second.unwrap()), (0, 0));
 }

@@ -8,18 +8,18 @@ use alerts::StoredRecords;
 use api_core::access::Access;
 use api_core::json::range_of;
 use api_core::params::{is_json, parse_range};
-use api_core::query::{QUESTION_ERRORS, Question};
-use api_core::response::Answer;
+use api_core::query::{QUERY_ERRORS, QueryContext};
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::alerting::labels_of;
 use api_types::backtest::{CheckedAlert, CheckedRule, RulesCheck};
 use axum::extract::{Request, State};
 use basics::ErrorClass;
 use grafana_apis::with_series;
-use model::{QuestionWatch, TimeRange};
+use model::{QueryWatch, TimeRange};
 use parking_lot::Mutex;
 use promql::{Engine, PromqlError, Query, Settings};
-use rules::{Archive, Asker, Backtest, PastAlert, Records, RuleFile, RuleOutcome, SearchRequest, Table};
+use rules::{Archive, Backtest, PastAlert, Querier, Records, RuleFile, RuleOutcome, SearchRequest, Table};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -62,11 +62,15 @@ pub(crate) fn declare(routes: &mut Routes) {
         .description("Runs the rules over what is stored. Nothing is sent or stored.")
         .body::<RulesCheckParams>()
         .json::<RulesCheck<CheckedRule<'_>>>(200, "The alerts of some or all alerting rules.")
-        .errors(QUESTION_ERRORS);
+        .errors(QUERY_ERRORS);
     routes.add(operation, check);
 }
 
-async fn check(State(state): State<QueryState>, access: Access, request: Request) -> Result<Answer, ApiError> {
+async fn check(
+    State(state): State<QueryState>,
+    access: Access,
+    request: Request,
+) -> Result<BufferedResponse, ApiError> {
     access.require(Scope::Query)?;
     if !is_json(request.headers()) {
         return Err(ApiError::new(ErrorClass::Invalid, "the content type must be application/json"));
@@ -75,16 +79,16 @@ async fn check(State(state): State<QueryState>, access: Access, request: Request
     let params = serde_json::from_slice(&body)
         .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a check of rules: {error}")))?;
     let tenant = access.tenant().clone();
-    let work = move |question: &Question<'_>, params| answer(question, params, tenant.as_str());
-    state.ask(&access, "rules check", params, work).await
+    let work = move |ctx: &QueryContext<'_>, params| answer(ctx, params, tenant.as_str());
+    state.run_query(&access, "rules check", params, work).await
 }
 
-fn answer(question: &Question<'_>, params: RulesCheckParams, tenant: &str) -> Result<Answer, ApiError> {
-    if question.state.ingest.is_replaying() {
+fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Result<BufferedResponse, ApiError> {
+    if ctx.state.ingest.is_replaying() {
         let message = "data from before a restart is still being read back; try again shortly";
         return Err(ApiError::new(ErrorClass::Overloaded, message));
     }
-    let present = question.state.present(None)?;
+    let present = ctx.state.present(None)?;
     let range = parse_range(params.since.as_deref(), params.start.as_deref(), params.end.as_deref(), present)?;
     let range = range.intersect(TimeRange { start: basics::Timestamp(0), end: present.now });
     let [start_ms, end_ms] = [range.start, range.end].map(|time| time.0.div_euclid(1_000_000));
@@ -93,44 +97,44 @@ fn answer(question: &Question<'_>, params: RulesCheckParams, tenant: &str) -> Re
     }
     let interval = duration("interval", params.interval.as_deref())?.unwrap_or(Duration::from_secs(60));
     let step_min = duration("step", params.step.as_deref())?.unwrap_or_default();
-    let memory = question.guard.for_series();
+    let memory = ctx.guard.for_series();
     let too_little = |_| ApiError::new(ErrorClass::Overloaded, "the memory of queries is too small; check fewer rules");
     let hold = |bytes: usize| memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(too_little);
     let mut files = Vec::new();
     for file in &params.files {
         hold(file.text.len() * BACKTEST_BYTES_PER_BYTE)?;
         files.push(RuleFile::parse_under(&file.name, &file.text, interval, &memory));
-        // A file that was refused for its memory or time has no mistake, and its rules must not be left out silently.
+        // A file that was refused for its memory or time has no error, and its rules must not be left out silently.
         hold(0)?;
         let too_slow = |_| ApiError::new(ErrorClass::Overloaded, "the files take too long to read; check fewer rules");
         memory.worked(0).map_err(too_slow)?;
     }
 
-    let (state, guard) = (&question.state, Mutex::new(question.guard.later(Duration::ZERO)));
+    let (state, guard) = (&ctx.state, Mutex::new(ctx.guard.later(Duration::ZERO)));
     let guard = || guard.lock().later(Duration::ZERO);
     let (logs, spans) = (&*state.logs.store, &*state.spans.store);
-    let stored = Stored { state, records: StoredRecords { logs, spans, tenant: question.tenant, guard: &guard } };
+    let stored = Stored { state, records: StoredRecords { logs, spans, tenant: ctx.tenant, guard: &guard } };
     let backtest = Backtest { files: &files, start_ms, end_ms, step_min };
     let (mut outcomes, mut alerts) = (Vec::new(), 0);
     for outcome in backtest.run(params.first, &stored) {
         // A rule that ran out of the time that others had left gets the next request for itself.
-        if outcome.error.is_some() && !outcomes.is_empty() && question.guard.look().is_err() {
+        if outcome.error.is_some() && !outcomes.is_empty() && ctx.guard.check().is_err() {
             break;
         }
         hold(outcome.alerts_bytes)?;
         alerts += outcome.alerts.len();
         outcomes.push(outcome);
-        if question.took() > BACKTEST_PAGE_TIME || alerts > BACKTEST_PAGE_ALERTS {
+        if ctx.took() > BACKTEST_PAGE_TIME || alerts > BACKTEST_PAGE_ALERTS {
             break;
         }
     }
-    question.json(&RulesCheck {
+    ctx.json(&RulesCheck {
         problems: files.iter().flat_map(|file| &file.problems).map(ToString::to_string).collect(),
         range: range_of(range),
         tenant: tenant.to_owned(),
         rules: outcomes.iter().map(shown).collect(),
         next: Some(params.first + outcomes.len()).filter(|next| *next < backtest.rule_count()),
-        took_ms: question.took_ms(),
+        took_ms: ctx.took_ms(),
     })
 }
 
@@ -191,8 +195,8 @@ impl Stored<'_> {
     }
 }
 
-impl Asker for Stored<'_> {
-    fn ask(&self, query: &Query, time_ms: i64) -> Result<promql::Answer, PromqlError> {
+impl Querier for Stored<'_> {
+    fn ask(&self, query: &Query, time_ms: i64) -> Result<promql::QueryOutput, PromqlError> {
         self.lend(|engine| engine.instant(query, time_ms)).map_err(PromqlError::Stopped)?
     }
 

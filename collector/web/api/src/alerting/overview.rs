@@ -5,13 +5,13 @@
 use crate::alerting::silences::shown;
 use crate::limits::{ALERTS_LISTED, ALERTS_LISTED_MAX, SEARCH_CURVES_MAX};
 use alerts::{
-    AlertReceivers, Delivery, EvaluatedBy, Matcher, ReceiverHealth, RuleBook, SAVED_RULES_FILE, SavedRule, Silence,
+    AlertReceivers, Delivery, EvaluatedBy, Matcher, ReceiverHealth, RuleRegistry, SAVED_RULES_FILE, SavedRule, Silence,
     StoredRecords, millis, signal_named,
 };
 use api_core::access::Access;
 use api_core::params::{Params, given, parse_range};
-use api_core::query::{Question, add_question};
-use api_core::response::Answer;
+use api_core::query::{QueryContext, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::alerting::{
     Alerting, AlertingCounts, Labels, RuleOrigin, SearchCurve, SearchCurves, ShownAlert, ShownRule, labels_of,
@@ -69,7 +69,7 @@ struct CurveParams {
     end: Option<String>,
 }
 
-/// What the answer depends on besides its parameters.
+/// What the response depends on besides its parameters.
 #[derive(Debug, Clone)]
 struct Viewer {
     tenant: TenantName,
@@ -100,7 +100,7 @@ struct Found<'a> {
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
     QueryState: FromRef<S>,
-    Arc<RuleBook>: FromRef<S>,
+    Arc<RuleRegistry>: FromRef<S>,
     AlertReceivers: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/alerting", "Alerts with their rules, silences and receivers")
@@ -114,16 +114,16 @@ pub(crate) fn declare_curves(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/alerting/curves", "The values that a search rule had over a range")
         .description("Each value covers one window. A record counts at its own time.")
         .json::<SearchCurves<'_>>(200, "A curve for each group of the search.");
-    add_question(routes, operation, "search curves", curves);
+    add_query(routes, operation, "search curves", curves);
 }
 
 async fn show(
     State(state): State<QueryState>,
-    State(book): State<Arc<RuleBook>>,
+    State(book): State<Arc<RuleRegistry>>,
     State(receivers): State<AlertReceivers>,
     access: Access,
     params: Params<AlertingParams>,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let viewer = Viewer {
         tenant: access.tenant().clone(),
         name: access.known_name().map(str::to_owned),
@@ -131,19 +131,19 @@ async fn show(
         is_admin: access.allows(Scope::Admin),
     };
     state
-        .ask(&access, "alerting", (viewer, given(params)?), move |question, params| {
-            answer(question, &book, &receivers, params)
+        .run_query(&access, "alerting", (viewer, given(params)?), move |ctx, params| {
+            answer(ctx, &book, &receivers, params)
         })
         .await
 }
 
 fn answer(
-    question: &Question<'_>,
-    book: &RuleBook,
+    ctx: &QueryContext<'_>,
+    book: &RuleRegistry,
     receivers: &AlertReceivers,
     (viewer, params): (Viewer, AlertingParams),
-) -> Result<Answer, ApiError> {
-    let (state, tenant) = (&question.state, &viewer.tenant);
+) -> Result<BufferedResponse, ApiError> {
+    let (state, tenant) = (&ctx.state, &viewer.tenant);
     let (groups, silences, saved) = (book.groups(tenant), book.silences.in_effect(), book.saved.of(tenant));
     let words: Vec<String> = params.find.to_lowercase().split_whitespace().take(16).map(str::to_owned).collect();
     // A rule that was just removed is in the book until its runner has noticed.
@@ -154,9 +154,8 @@ fn answer(
     let (mut found, mut rules) = (Vec::new(), Vec::new());
     let all = groups.iter().flat_map(|group| group.rules.iter().map(move |view| (&**group, view)));
     for (id, (group, view)) in all.enumerate() {
-        question
-            .guard
-            .look()
+        ctx.guard
+            .check()
             .map_err(|_| ApiError::new(ErrorClass::Overloaded, "there are too many alerts to list in time"))?;
         let before = found.len();
         for alert in &view.alerts {
@@ -207,7 +206,7 @@ fn answer(
         }
     }
     let problems = book.silences.damage().into_iter().chain(saved.as_ref().err().cloned());
-    question.json(&Alerting {
+    ctx.json(&Alerting {
         counts,
         alerts,
         rules,
@@ -296,7 +295,7 @@ fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'
     }
 }
 
-fn curves(question: &Question<'_>, params: CurveParams) -> Result<Answer, ApiError> {
+fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedResponse, ApiError> {
     let signal = signal_named(params.signal.as_deref().unwrap_or("logs"));
     let signal = signal.ok_or_else(|| ApiError::parameter("signal", "it is logs or spans"))?;
     let window = params.window_seconds.unwrap_or(300);
@@ -305,16 +304,16 @@ fn curves(question: &Question<'_>, params: CurveParams) -> Result<Answer, ApiErr
     }
     let labels: Option<BTreeMap<String, String>> = (params.labels.as_deref().map(serde_json::from_str).transpose())
         .map_err(|_| ApiError::parameter("labels", "it is a JSON object of texts"))?;
-    let present = question.state.about(signal).present(None)?;
-    question.hold_regexes_of(&params.q, present)?;
+    let present = ctx.state.about(signal).present(None)?;
+    ctx.hold_regexes_of(&params.q, present)?;
     let search = Search::parse(&params.q, signal, Duration::from_secs(window.into()));
     let search = search.map_err(|reason| ApiError::parameter("q", reason))?;
     let range = parse_range(None, params.start.as_deref(), params.end.as_deref(), present)?;
     let [start_ms, end_ms] = [range.start, range.end].map(|time| time.min(present.now).0.max(0) / 1_000_000);
-    let (logs, spans) = (&*question.state.logs.store, &*question.state.spans.store);
-    let guard = parking_lot::Mutex::new(question.guard.later(Duration::ZERO));
+    let (logs, spans) = (&*ctx.state.logs.store, &*ctx.state.spans.store);
+    let guard = parking_lot::Mutex::new(ctx.guard.later(Duration::ZERO));
     let guard = || guard.lock().later(Duration::ZERO);
-    let records = StoredRecords { logs, spans, tenant: question.tenant, guard: &guard };
+    let records = StoredRecords { logs, spans, tenant: ctx.tenant, guard: &guard };
     let is_wanted = |of: &LabelSet| {
         labels
             .as_ref()
@@ -328,6 +327,5 @@ fn curves(question: &Question<'_>, params: CurveParams) -> Result<Answer, ApiErr
         .lines
         .iter()
         .map(|(labels, values)| SearchCurve { labels: labels_of(labels.iter()), values: Cow::Borrowed(values) });
-    question
-        .json(&SearchCurves { times: curves.times_ms.iter().map(|ms| ms / 1_000).collect(), lines: lines.collect() })
+    ctx.json(&SearchCurves { times: curves.times_ms.iter().map(|ms| ms / 1_000).collect(), lines: lines.collect() })
 }

@@ -1,10 +1,10 @@
 //! `/api/v1/rules/saved`: exports, adds and removes the saved rules of the caller's tenant.
 
-use alerts::{AlertReceivers, NewRule, RuleBook, SavedRule, name_taken};
+use alerts::{AlertReceivers, NewRule, RuleRegistry, SavedRule, name_taken};
 use api_core::access::Access;
 use api_core::params::{Params, given};
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use axum::Json;
 use axum::extract::FromRef;
@@ -47,7 +47,7 @@ struct SavedRuleFile {
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
     QueryState: FromRef<S>,
-    Arc<RuleBook>: FromRef<S>,
+    Arc<RuleRegistry>: FromRef<S>,
     AlertReceivers: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/rules/saved", "The saved rules of the caller's tenant, as a rule file")
@@ -72,23 +72,23 @@ where
 
 async fn export(
     State(state): State<QueryState>,
-    State(book): State<Arc<RuleBook>>,
+    State(book): State<Arc<RuleRegistry>>,
     State(receivers): State<AlertReceivers>,
     access: Access,
     params: Params<PlannedRule>,
-) -> Result<Answer, ApiError> {
-    let work = move |question: &Question<'_>, (tenant, planned): (TenantName, PlannedRule)| {
+) -> Result<BufferedResponse, ApiError> {
+    let work = move |ctx: &QueryContext<'_>, (tenant, planned): (TenantName, PlannedRule)| {
         let labels = [("alertname", planned.name), ("service", planned.service)];
         let labels = LabelSet::new(labels.map(|(name, value)| (name.into(), value.trim().into())).into());
         let receivers = receivers.names_taking(&book.sent_labels(&tenant, &labels));
-        question.json(&SavedRuleFile { yaml: SavedRule::file_of(&book.saved.of(&tenant)?), receivers })
+        ctx.json(&SavedRuleFile { yaml: SavedRule::file_of(&book.saved.of(&tenant)?), receivers })
     };
-    state.ask(&access, "saved rules", (access.tenant().clone(), given(params)?), work).await
+    state.run_query(&access, "saved rules", (access.tenant().clone(), given(params)?), work).await
 }
 
 async fn add(
     State(state): State<QueryState>,
-    State(book): State<Arc<RuleBook>>,
+    State(book): State<Arc<RuleRegistry>>,
     access: Access,
     request: Request,
 ) -> Result<Json<RuleName>, ApiError> {
@@ -109,7 +109,7 @@ async fn add(
 
 async fn remove(
     State(state): State<QueryState>,
-    State(book): State<Arc<RuleBook>>,
+    State(book): State<Arc<RuleRegistry>>,
     access: Access,
     request: Request,
 ) -> Result<Json<RuleName>, ApiError> {

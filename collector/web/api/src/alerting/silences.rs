@@ -1,9 +1,9 @@
 //! `/api/v1/silences`: lists, adds and ends the silences of the caller's tenant.
 
-use alerts::{AlertReceivers, InEffect, Matcher, NewSilence, RuleBook, Silence};
+use alerts::{AlertReceivers, InEffect, Matcher, NewSilence, RuleRegistry, Silence};
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::silences::{AddedSilence, ShownSilence, SilenceId, SilenceList};
 use axum::Json;
@@ -21,7 +21,7 @@ use std::sync::Arc;
 pub(crate) fn declare<S: Clone + Send + Sync + 'static>(routes: &mut Routes<S>)
 where
     QueryState: FromRef<S>,
-    Arc<RuleBook>: FromRef<S>,
+    Arc<RuleRegistry>: FromRef<S>,
     AlertReceivers: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/silences", "The silences of the caller's tenant that have not ended")
@@ -45,21 +45,21 @@ where
 
 async fn list(
     State(state): State<QueryState>,
-    State(book): State<Arc<RuleBook>>,
+    State(book): State<Arc<RuleRegistry>>,
     State(receivers): State<AlertReceivers>,
     access: Access,
-) -> Result<Answer, ApiError> {
-    let work = move |question: &Question<'_>, tenant: TenantName| {
+) -> Result<BufferedResponse, ApiError> {
+    let work = move |ctx: &QueryContext<'_>, tenant: TenantName| {
         book.silences.damage().map_or(Ok(()), Err)?;
         let silences = shown(&receivers, &book, &book.silences.in_effect(), &tenant);
-        question.json(&SilenceList { silences })
+        ctx.json(&SilenceList { silences })
     };
-    state.ask(&access, "silences", access.tenant().clone(), work).await
+    state.run_query(&access, "silences", access.tenant().clone(), work).await
 }
 
 async fn add(
     State(state): State<QueryState>,
-    State(book): State<Arc<RuleBook>>,
+    State(book): State<Arc<RuleRegistry>>,
     access: Access,
     request: Request,
 ) -> Result<Json<AddedSilence>, ApiError> {
@@ -78,7 +78,7 @@ async fn add(
 
 async fn end(
     State(state): State<QueryState>,
-    State(book): State<Arc<RuleBook>>,
+    State(book): State<Arc<RuleRegistry>>,
     access: Access,
     request: Request,
 ) -> Result<Json<SilenceId>, ApiError> {
@@ -92,7 +92,7 @@ async fn end(
 /// name it, and the tenant of the rule files also sees all that could match one of its alerts.
 pub(crate) fn shown(
     receivers: &AlertReceivers,
-    book: &RuleBook,
+    book: &RuleRegistry,
     all: &InEffect,
     tenant: &TenantName,
 ) -> Vec<ShownSilence<Matcher>> {

@@ -41,7 +41,7 @@ impl RemoteBridge {
     }
 
     /// Asks for a path of the bridge, with the method, the body and the credential of a request.
-    pub(super) async fn ask(
+    pub(super) async fn request(
         &self,
         target: &str,
         request: Request<Body>,
@@ -66,7 +66,7 @@ impl RemoteBridge {
         }
         let asked = asked.body(Full::new(body.to_bytes())).map_err(|_| BridgeFailure::Unclear)?;
         let client = self.client.as_ref().map_err(|error| BridgeFailure::Away(error_chain(error)))?;
-        let answer = client.request(asked).await.map_err(|error| BridgeFailure::Away(error_chain(&error)))?;
-        Ok(answer.map(|body| body.map_err(BoxError::from).boxed_unsync()))
+        let response = client.request(asked).await.map_err(|error| BridgeFailure::Away(error_chain(&error)))?;
+        Ok(response.map(|body| body.map_err(BoxError::from).boxed_unsync()))
     }
 }

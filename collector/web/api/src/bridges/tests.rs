@@ -1,8 +1,8 @@
 use super::*;
 
 #[track_caller]
-fn check(kind: Kind, method: Method, question: &str, want: Option<&str>) {
-    assert_eq!(question_of(kind, &method, question).as_deref(), want, "{method} {question}");
+fn check(kind: Kind, method: Method, ctx: &str, want: Option<&str>) {
+    assert_eq!(question_of(kind, &method, ctx).as_deref(), want, "{method} {ctx}");
 }
 
 #[test]
@@ -49,7 +49,7 @@ fn a_refusal_of_a_bridge_is_told_in_the_form_of_this_api() {
 }
 
 #[tokio::test]
-async fn an_answer_of_a_bridge_is_charged_until_it_is_sent_on() {
+async fn a_response_of_a_bridge_is_charged_until_it_is_sent_on() {
     let beside: LocalService = Arc::new(|_| Box::pin(async { Response::new(full(vec![b' '; 1_000])) }));
     let (budget, caches) = (MemoryBudget::new(1 << 20), BridgesOfKind { named: Vec::new(), beside: Some(beside) });
     let bridges = Bridges::new(caches, BridgesOfKind::default(), budget.clone());

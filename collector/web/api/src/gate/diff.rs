@@ -6,8 +6,8 @@ use crate::limits::{DIFF_BODY_BYTES_MAX, DIFF_STEPS_MAX, GATE_CHANGES_MAX};
 use api_core::access::Access;
 use api_core::json::range_of;
 use api_core::params::{RangeParams, closed};
-use api_core::query::{QUESTION_ERRORS, Question, add_question};
-use api_core::response::Answer;
+use api_core::query::{QUERY_ERRORS, QueryContext, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::gate::{Counted, Diff, DiffSides, SideFigures, SideResponse, SideStep};
 use axum::extract::{Request, State};
@@ -43,24 +43,24 @@ const ROLES: [(StepRole, &str); 5] = [
 pub(super) fn declare(routes: &mut Routes) {
     let side = Operation::get("/api/v1/diff/side", "What a service did in a range, for a comparison")
         .json::<SideResponse>(200, "Its requests, their calls, and its messages, counted.");
-    add_question(routes, side, "diff side", count);
+    add_query(routes, side, "diff side", count);
     let diff = Operation::post("/api/v1/diff", "What changed between two sides of a service")
         .body::<DiffSides>()
         .json::<Diff>(200, "The changes that are clear and large enough to matter.")
-        .errors(QUESTION_ERRORS);
+        .errors(QUERY_ERRORS);
     routes.add(diff, async |State(state): State<QueryState>, access: Access, request: Request| {
         let body = state.read_body(&access, request.into_body(), DIFF_BODY_BYTES_MAX).await?;
-        state.ask(&access, "diff", body, |question, body| compare(question, &body)).await
+        state.run_query(&access, "diff", body, |ctx, body| compare(ctx, &body)).await
     });
 }
 
-fn count(question: &Question<'_>, params: SideParams) -> Result<Answer, ApiError> {
-    let present = question.state.present(params.time.tz.as_deref())?;
+fn count(ctx: &QueryContext<'_>, params: SideParams) -> Result<BufferedResponse, ApiError> {
+    let present = ctx.state.present(params.time.tz.as_deref())?;
     let range = closed(params.time.range(present)?, params.time.end.is_some(), present.now);
     let (service, field) = (service_of(params.service.as_deref())?, field_of(params.field.as_deref())?);
     let side = Side::new(&service, &field, name_of("version", params.version.as_deref())?.as_deref(), range);
-    question.is_about(range);
-    let (profile, effort) = with_sources(question, |sources| insights::profile(sources, &side))?;
+    ctx.is_about(range);
+    let (profile, effort) = with_sources(ctx, |sources| insights::profile(sources, &side))?;
     let observations = profile.observations();
     let counted = |count: Count| (count.seen, count.weight);
     let listed = |histogram: Histogram| histogram.into_iter().map(|(value, count)| (value, counted(count))).collect();
@@ -74,18 +74,18 @@ fn count(question: &Question<'_>, params: SideParams) -> Result<Answer, ApiError
         nanos: listed(tally.nanos),
         calls: listed(tally.calls),
     });
-    question.json(&SideResponse {
+    ctx.json(&SideResponse {
         range: range_of(range),
         observations,
         figures: SideFigures { q: side.query, records: profile.records, steps: steps.collect() },
-        effort: question.effort(effort.scanned, effort.cut_short, None),
+        effort: ctx.effort(effort.scanned, effort.cut_short, None),
     })
 }
 
-fn compare(question: &Question<'_>, body: &[u8]) -> Result<Answer, ApiError> {
+fn compare(ctx: &QueryContext<'_>, body: &[u8]) -> Result<BufferedResponse, ApiError> {
     let DiffSides { new, old } = serde_json::from_slice(body).map_err(|error| invalid(&error.to_string()))?;
     let changes = insights::diff(&profile_of(&new)?, &profile_of(&old)?, [&new.q, &old.q]);
-    question.json(&Diff { changes: changes_of(&changes), has_more: changes.len() > GATE_CHANGES_MAX })
+    ctx.json(&Diff { changes: changes_of(&changes), has_more: changes.len() > GATE_CHANGES_MAX })
 }
 
 fn invalid(why: &str) -> ApiError {

@@ -3,8 +3,8 @@
 use super::{GateParams, answer, judged, summary, told};
 use api_core::access::Access;
 use api_core::limits::BODY_BYTES_MAX;
-use api_core::query::{QUESTION_ERRORS, Question};
-use api_core::response::Answer;
+use api_core::query::{QUERY_ERRORS, QueryContext};
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::gate::Gate;
 use axum::extract::{Request, State};
@@ -34,7 +34,7 @@ pub(super) fn declare(routes: &mut Routes) {
         .body::<FlaggerCall>()
         .json::<Gate>(200, "The verdict is that of `succeed_on`, by default `no_worse`.")
         .text(412, "text/plain", "It is another one; Flagger shows this text in its events.")
-        .errors(QUESTION_ERRORS);
+        .errors(QUERY_ERRORS);
     routes.add(operation, called);
 }
 
@@ -53,7 +53,7 @@ async fn called(State(state): State<QueryState>, access: Access, request: Reques
     };
     metadata.entry("service").or_insert(name.into());
     let params: GateParams = serde_json::from_value(metadata.into()).map_err(invalid)?;
-    match state.ask(&access, "flagger", (params, wanted), found).await {
+    match state.run_query(&access, "flagger", (params, wanted), found).await {
         Err(other) if other.class() == ErrorClass::NotFound => {
             Ok((StatusCode::PRECONDITION_FAILED, other.into_parts().1).into_response())
         }
@@ -61,12 +61,12 @@ async fn called(State(state): State<QueryState>, access: Access, request: Reques
     }
 }
 
-/// The answer if it has the wanted verdict, and else [`ErrorClass::NotFound`].
-fn found(question: &Question<'_>, (params, wanted): (GateParams, &str)) -> Result<Answer, ApiError> {
-    let judged = judged(question, &params)?;
+/// The response if it has the wanted verdict, and else [`ErrorClass::NotFound`].
+fn found(ctx: &QueryContext<'_>, (params, wanted): (GateParams, &str)) -> Result<BufferedResponse, ApiError> {
+    let judged = judged(ctx, &params)?;
     if told(judged.1.verdict).0 == wanted {
-        return answer(question, &judged);
+        return answer(ctx, &judged);
     }
     let first = judged.1.changes.first().map(|change| format!(": {}", change.text)).unwrap_or_default();
-    Err(ApiError::new(ErrorClass::NotFound, question.lacks().after(summary(&judged) + &first)))
+    Err(ApiError::new(ErrorClass::NotFound, ctx.lacks().after(summary(&judged) + &first)))
 }

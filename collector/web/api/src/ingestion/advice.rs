@@ -9,8 +9,8 @@ mod records;
 pub(crate) use records::of_empty_search;
 
 use api_core::params::RangeParams;
-use api_core::query::{Question, add_question};
-use api_core::response::Answer;
+use api_core::query::{QueryContext, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::ingestion::AdviceList;
 use service::ApiError;
@@ -20,14 +20,14 @@ pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/ingest/advice", "What senders leave out or get wrong, and what to change")
         .description("Log records and spans are checked within the range; metrics as they are now.")
         .json::<AdviceList>(200, "For the caller's tenant; at most 20 services for each problem.");
-    add_question(routes, operation, "advice", answer);
+    add_query(routes, operation, "advice", answer);
 }
 
-fn answer(question: &Question<'_>, params: RangeParams) -> Result<Answer, ApiError> {
-    let range = params.range(question.state.present(params.tz.as_deref())?)?;
-    question.is_about(range);
-    let mut advice = metrics::all(question);
-    let (of_records, cut_short) = records::all(question, range)?;
+fn answer(ctx: &QueryContext<'_>, params: RangeParams) -> Result<BufferedResponse, ApiError> {
+    let range = params.range(ctx.state.present(params.tz.as_deref())?)?;
+    ctx.is_about(range);
+    let mut advice = metrics::all(ctx);
+    let (of_records, cut_short) = records::all(ctx, range)?;
     advice.extend(of_records);
-    question.json(&AdviceList { advice, cut_short: question.lacks().with(cut_short) })
+    ctx.json(&AdviceList { advice, cut_short: ctx.lacks().with(cut_short) })
 }

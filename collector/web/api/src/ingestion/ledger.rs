@@ -3,8 +3,8 @@
 //! The write-ahead log, the disk and how fast both fill are those of all tenants: that is for scope admin. Others see what is theirs.
 
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes, SignalStore};
 use api_types::ingestion::{Account, IngestPage, PartsState, RefusedCount, Replay, Retention, SignalStorage, WalState};
 use axum::extract::State;
@@ -25,12 +25,12 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 /// Shows the caller's tenant; all tenants to a caller with scope admin.
-async fn show(State(state): State<QueryState>, access: Access) -> Result<Answer, ApiError> {
-    state.ask(&access, "ingest", (access.tenant().clone(), access.allows(Scope::Admin)), page).await
+async fn show(State(state): State<QueryState>, access: Access) -> Result<BufferedResponse, ApiError> {
+    state.run_query(&access, "ingest", (access.tenant().clone(), access.allows(Scope::Admin)), page).await
 }
 
-fn page(question: &Question<'_>, (tenant, sees_all): (TenantName, bool)) -> Result<Answer, ApiError> {
-    let (state, own) = (&question.state, question.tenant);
+fn page(ctx: &QueryContext<'_>, (tenant, sees_all): (TenantName, bool)) -> Result<BufferedResponse, ApiError> {
+    let (state, own) = (&ctx.state, ctx.tenant);
     let mut accounts = Vec::new();
     let ingests = [&state.logs.ingest, &state.spans.ingest, &state.metrics.ingest].into_iter();
     for ((tenant, signal), mut view) in state.ingest.ledger().view() {
@@ -54,20 +54,13 @@ fn page(question: &Question<'_>, (tenant, sees_all): (TenantName, bool)) -> Resu
         ingests.map(|ingest| (ingest.signal().name().to_owned(), retention_of(ingest.retention(), asked))).collect();
     if !sees_all {
         let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, own));
-        return question.json(&IngestPage { accounts, logs, spans, wal: None, replay, retention });
+        return ctx.json(&IngestPage { accounts, logs, spans, wal: None, replay, retention });
     }
     let both = [&state.logs, &state.spans];
     let left = record_store::days_left(both.iter().map(|of| (&*of.store, of.retention)), state.clock.now());
     let left_of = |place: usize| left.get(place).copied().flatten();
     let [logs, spans] = [0, 1].map(|place| SignalStorage { parts: parts_state(&both[place].store, left_of(place)) });
-    question.json(&IngestPage {
-        accounts,
-        logs,
-        spans,
-        wal: Some(wal_state(state.ingest.log().view())),
-        replay,
-        retention,
-    })
+    ctx.json(&IngestPage { accounts, logs, spans, wal: Some(wal_state(state.ingest.log().view())), replay, retention })
 }
 
 /// The rules of one tenant, which name no other, or those of all.

@@ -1,8 +1,8 @@
 //! `GET /api/v1/ingest/refused`: the newest requests that were refused, and how to fix each.
 
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use api_types::ingestion::{RefusedRequest, RefusedRequests};
 use axum::extract::State;
@@ -26,13 +26,13 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 /// Shows those of the caller's tenant; those of all tenants to a caller with scope admin.
-async fn show(State(state): State<QueryState>, access: Access) -> Result<Answer, ApiError> {
+async fn show(State(state): State<QueryState>, access: Access) -> Result<BufferedResponse, ApiError> {
     let own = (!access.allows(Scope::Admin)).then(|| access.tenant().clone());
-    state.ask(&access, "refused", own, |question, own| newest(question, own.as_ref())).await
+    state.run_query(&access, "refused", own, |ctx, own| newest(ctx, own.as_ref())).await
 }
 
-fn newest(question: &Question<'_>, own: Option<&TenantName>) -> Result<Answer, ApiError> {
-    let lines = question.state.ingest.ledger().refused_requests().newest(own);
+fn newest(ctx: &QueryContext<'_>, own: Option<&TenantName>) -> Result<BufferedResponse, ApiError> {
+    let lines = ctx.state.ingest.ledger().refused_requests().newest(own);
     let shown = lines.iter().map(|(tenant, line)| {
         let RefusedLine { request, first, last, requests } = line;
         RefusedRequest {
@@ -49,7 +49,7 @@ fn newest(question: &Question<'_>, own: Option<&TenantName>) -> Result<Answer, A
             time: Time::of(*last),
         }
     });
-    question.json(&RefusedRequests { refused: shown.collect() })
+    ctx.json(&RefusedRequests { refused: shown.collect() })
 }
 
 /// How to fix a request that was refused for this reason; the message says what was wrong with it.

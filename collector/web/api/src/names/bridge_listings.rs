@@ -1,6 +1,6 @@
 //! Asks bridges for one tenant's topics and cache namespaces, in the background.
 //!
-//! A search starts a request when the last one is old. It waits a moment for the answer only if the bridge answered in
+//! A search starts a request when the last one is old. It waits a moment for the response only if the bridge answered in
 //! that time before; a late answer serves the next search. The request carries the credential of the search that started
 //! it, which has the bridge's scope.
 //!
@@ -12,7 +12,7 @@ use axum::http::{Extensions, Request};
 use bytes::Bytes;
 use http_body_util::BodyExt;
 use insights::{NameKind, TenantNames};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use serde::Deserialize;
 use service::{Body, Caller, ShownCredential, Shutdown, Tasks};
 use std::collections::HashMap;
@@ -87,7 +87,7 @@ impl BridgeListings {
         let started: Vec<_> =
             wanted.iter().filter_map(|key| self.start(key, bridges, extensions, background)).collect();
         for done in started {
-            basics::carry_on(tokio::time::timeout_at(until, done).await, "a late answer serves the next search");
+            basics::ignore_error(tokio::time::timeout_at(until, done).await, "a late answer serves the next search");
         }
         let listings = self.0.lock();
         let missing = wanted.iter().filter(|key| !listings.get(key).is_some_and(|listing| listing.is_known));
@@ -116,7 +116,7 @@ impl BridgeListings {
         let (bridges, extensions, started) = (bridges.clone(), extensions.clone(), Instant::now());
         background.tasks.spawn("names of a bridge", async move {
             let answer = tokio::select! {
-                answer = ask(&bridges, &key, &extensions) => answer,
+                answer = fetch_listing(&bridges, &key, &extensions) => answer,
                 () = stop.requested() => None,
             };
             let listing = Listing {
@@ -136,15 +136,15 @@ impl BridgeListings {
     pub(super) fn apply_to(&self, index: &mut TenantNames, credential: &str) {
         index.clear_bridge_names(NameKind::Namespace);
         let answer_of = |(key, listing): (&ListingKey, &mut Listing)| {
-            let answer = match &key.credential {
+            let response = match &key.credential {
                 None => listing.answer.take(),
                 Some(owner) => listing.answer.clone().filter(|_| owner == credential),
             };
-            Some((key.clone(), answer?))
+            Some((key.clone(), response?))
         };
-        let answers: Vec<_> = self.0.lock().iter_mut().filter_map(answer_of).collect();
-        for (key, answer) in answers {
-            let listed = serde_json::from_slice::<Listed>(&answer);
+        let responses: Vec<_> = self.0.lock().iter_mut().filter_map(answer_of).collect();
+        for (key, response) in responses {
+            let listed = serde_json::from_slice::<Listed>(&response);
             if listed.is_err() {
                 self.0.lock().entry(key.clone()).or_default().is_known = false;
             }
@@ -155,7 +155,7 @@ impl BridgeListings {
 }
 
 /// Sends the request that the pages Queues and Caches send.
-async fn ask(
+async fn fetch_listing(
     bridges: &Bridges,
     ListingKey { kind, bridge, .. }: &ListingKey,
     extensions: &Extensions,

@@ -6,9 +6,9 @@ use crate::limits::{
 };
 use crate::records::histogram::{parse_interval, round_interval};
 use crate::records::paths::{log_examples, signal_path};
-use api_core::params::{QuestionParams, flag, number};
-use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
-use api_core::response::Answer;
+use api_core::params::{FilterParams, flag, number};
+use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_core::time_param;
 use api_types::compare::{
@@ -17,7 +17,7 @@ use api_types::compare::{
 };
 use basics::Timestamp;
 use insights::{
-    CompareAnswer, CompareRequest, ComparedTraces, DurationsRequest, Explanation, RecordSet, Relation, Sides,
+    CompareRequest, CompareResult, ComparedTraces, DurationsRequest, Explanation, RecordSet, Relation, Sides,
     SlowOperation, duration_bound, of_operation,
 };
 use model::{Amount, Comparison, Field, Filter, Literal, Present, RecordField, Signal};
@@ -32,7 +32,7 @@ use std::borrow::Cow;
 #[serde(deny_unknown_fields)]
 struct CompareParams {
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
     /// The query that selects among the matches of `q`.
     selected: Option<String>,
     /// Selects only what began at this time or later.
@@ -52,7 +52,7 @@ struct CompareParams {
 #[serde(deny_unknown_fields)]
 struct DurationsParams {
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
     /// The width of a bucket, such as `30s`. Buckets begin at multiples of it since 1970.
     interval: Option<String>,
 }
@@ -71,39 +71,39 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
         )
         .json::<Compared>(200, "The values that set the selection apart, with counts on both sides.")
         .examples(log_examples(signal, &[EXAMPLE]))
-        .errors(QUESTION_ERRORS);
-    add_question(routes, operation, "compare", compare);
+        .errors(QUERY_ERRORS);
+    add_query(routes, operation, "compare", compare);
     if signal == Signal::Spans {
         let operation = Operation::get(&signal_path(signal, "durations"), "Counts of spans, by time and duration")
             .json::<SpanDurations<'_>>(200, "Exact counts, in six classes of duration for each power of ten.")
-            .errors(QUESTION_ERRORS);
-        add_question(routes, operation, "durations", durations);
+            .errors(QUERY_ERRORS);
+        add_query(routes, operation, "durations", durations);
     }
 }
 
-fn compare(question: &Question<'_>, params: CompareParams) -> Result<Answer, ApiError> {
-    let Selection { present, filter, range, is_explained, .. } = question.select(&params.question)?;
+fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResponse, ApiError> {
+    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
     let limit = number("limit", params.limit.as_deref(), 1..=DIFFERENCES_MAX, DIFFERENCES_DEFAULT)?;
-    let (snapshot, guard) = (question.snapshot(), question.guard);
+    let (snapshot, guard) = (ctx.snapshot(), ctx.guard);
     let compare = |filter, selected| {
         insights::compare(&snapshot, &CompareRequest::of_selection(&RecordSet { filter, range }, selected), guard)
     };
-    let (answer, slow) = match selection(question, &params, present)? {
+    let (response, slow) = match selection(ctx, &params, present)? {
         Some(selected) => (compare(filter, selected)?, Vec::new()),
         None => {
             let slow =
                 insights::slow_operations(&snapshot, &DurationsRequest { filter: filter.clone(), range }, guard)?;
-            let mut answer = match slow.found.first() {
+            let mut response = match slow.found.first() {
                 Some(first) => {
                     compare(Filter::And(vec![filter, of_operation(&first.service, Some(&first.name))]), slow_in(first))?
                 }
-                None => CompareAnswer::default(),
+                None => CompareResult::default(),
             };
-            answer.note(slow.scanned, slow.cut_short, slow.work);
-            (answer, slow.found)
+            response.note(slow.scanned, slow.cut_short, slow.work);
+            (response, slow.found)
         }
     };
-    let records = &answer.records;
+    let records = &response.records;
     let query_of = |filter: &Filter| search_lang::render(filter, present.signal).unwrap_or_default();
     let slow_operations = slow.iter().take(SLOW_OPERATIONS_MAX).map(|one| SlowSpans {
         service: one.service.to_string(),
@@ -114,8 +114,8 @@ fn compare(question: &Question<'_>, params: CompareParams) -> Result<Answer, Api
         q: query_of(&of_operation(&one.service, Some(&one.name))),
         selected: query_of(&slow_in(one)),
     });
-    question.json(&Compared {
-        matched: counts(answer.matched),
+    ctx.json(&Compared {
+        matched: counts(response.matched),
         compared: counts(records.compared),
         independent: counts(records.independent),
         is_too_few: records.is_too_few,
@@ -129,23 +129,23 @@ fn compare(question: &Question<'_>, params: CompareParams) -> Result<Answer, Api
             alike: records.alike.len(),
             unique: records.unique.len(),
         },
-        main_operation: answer.main_operation.as_ref().map(|main| SelectedOperation {
+        main_operation: response.main_operation.as_ref().map(|main| SelectedOperation {
             service: main.service.to_string(),
             name: main.name.as_deref().map(str::to_owned),
             counts: counts(main.counts),
             q: query_of(&of_operation(&main.service, main.name.as_deref())),
         }),
         slow_operations: slow_operations.collect(),
-        traces: answer.traces.as_ref().map(|traces| trace_comparison(traces, limit)),
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        traces: response.traces.as_ref().map(|traces| trace_comparison(traces, limit)),
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 
 /// The condition that selects; `None` for the slowest spans.
-fn selection(question: &Question<'_>, params: &CompareParams, present: Present) -> Result<Option<Filter>, ApiError> {
+fn selection(ctx: &QueryContext<'_>, params: &CompareParams, present: Present) -> Result<Option<Filter>, ApiError> {
     let mut conditions = Vec::new();
     if let Some(text) = params.selected.as_deref().filter(|text| !text.trim().is_empty()) {
-        conditions.push(question.filter(text, present).map_err(|error| error.about("selected"))?);
+        conditions.push(ctx.filter(text, present).map_err(|error| error.about("selected"))?);
     }
     let time = |name: &'static str, text: &Option<String>| {
         let wrong = |text| {
@@ -245,25 +245,24 @@ fn trace_comparison(traces: &ComparedTraces, limit: usize) -> TraceComparison {
     }
 }
 
-fn durations(question: &Question<'_>, params: DurationsParams) -> Result<Answer, ApiError> {
-    let Selection { present, filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+fn durations(ctx: &QueryContext<'_>, params: DurationsParams) -> Result<BufferedResponse, ApiError> {
+    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
     let interval = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, DURATION_BUCKETS_MAX)?,
         None => round_interval(range.end.since(range.start), DURATION_BUCKETS_DEFAULT),
     };
-    let answer =
-        insights::durations(&question.snapshot(), &DurationsRequest { filter, range }, interval, question.guard)?;
-    let used = || answer.found.values().flat_map(|counts| (0..counts.len()).filter(|class| counts[*class] > 0));
+    let response = insights::durations(&ctx.snapshot(), &DurationsRequest { filter, range }, interval, ctx.guard)?;
+    let used = || response.found.values().flat_map(|counts| (0..counts.len()).filter(|class| counts[*class] > 0));
     let classes = used().min().zip(used().max()).map_or(0..0, |(first, last)| first..last + 1);
     let bounds = (classes.start..=classes.end).map(|class| duration_bound(class).unwrap_or(i64::MAX));
-    let buckets = answer.found.iter().map(|(start, counts)| DurationBucket {
+    let buckets = response.found.iter().map(|(start, counts)| DurationBucket {
         start: Time::of(Timestamp(*start)),
         counts: Cow::Borrowed(&counts[classes.clone()]),
     });
-    question.json(&SpanDurations {
+    ctx.json(&SpanDurations {
         bounds_nano: bounds.filter(|_| !classes.is_empty()).collect(),
         buckets: buckets.collect(),
         interval_ms: interval.as_secs_f64() * 1000.0,
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }

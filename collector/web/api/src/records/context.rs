@@ -3,10 +3,10 @@
 use crate::limits::{CONTEXT_DEFAULT, CONTEXT_MAX};
 use crate::records::paths::{log_examples, signal_path};
 use api_core::params::{flag, number};
-use api_core::query::{QUESTION_ERRORS, Question, add_question};
+use api_core::query::{QUERY_ERRORS, QueryContext, add_query};
 use api_core::render;
 use api_core::render::AnyRecord;
-use api_core::response::Answer;
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_core::stats::explanation_of;
 use api_types::completeness::Completeness;
@@ -63,12 +63,12 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "context"), "The records around one record")
         .json::<Context<'_>>(200, "The record and its neighbours, regardless of the range of any search.")
         .examples(log_examples(signal, &[EXAMPLE]))
-        .errors(QUESTION_ERRORS)
+        .errors(QUERY_ERRORS)
         .errors(&[404]);
-    add_question(routes, operation, "context", around);
+    add_query(routes, operation, "context", around);
 }
 
-fn around(question: &Question<'_>, params: ContextParams) -> Result<Answer, ApiError> {
+fn around(ctx: &QueryContext<'_>, params: ContextParams) -> Result<BufferedResponse, ApiError> {
     let no_id = || ApiError::parameter("id", "give the `id` of a record from a search");
     let request = ContextRequest {
         position: params.id.as_deref().and_then(RecordPosition::parse).ok_or_else(no_id)?,
@@ -81,22 +81,22 @@ fn around(question: &Question<'_>, params: ContextParams) -> Result<Answer, ApiE
         },
     };
     let is_explained = flag("explain", params.explain.as_deref())?;
-    let answer = executor::context(&question.snapshot(), &request, question.guard)?;
-    // Where the records after it are fewer than asked for, any later one would be in the answer.
-    let is_full = answer.after.len() == request.after;
-    let lacks = question.lacks().near(answer.after.iter().chain(&answer.record).filter(|_| is_full));
-    if answer.record.is_none() && answer.cut_short.is_none() {
+    let response = executor::context(&ctx.snapshot(), &request, ctx.guard)?;
+    // Where the records after it are fewer than asked for, any later one would be in the response.
+    let is_full = response.after.len() == request.after;
+    let lacks = ctx.lacks().near(response.after.iter().chain(&response.record).filter(|_| is_full));
+    if response.record.is_none() && response.cut_short.is_none() {
         return Err(ApiError::new(
             ErrorClass::NotFound,
             lacks.after("there is no record with this id; it may have expired or been deleted"),
         ));
     }
-    question.json(&Context {
-        after: answer.after.iter().map(render::record).collect(),
-        before: answer.before.iter().map(render::record).collect(),
-        cut_short: lacks.with(answer.cut_short),
-        explain: is_explained.then(|| explanation_of(&answer.work)),
-        record: answer.record.as_ref().map(render::record),
-        took_ms: question.took_ms(),
+    ctx.json(&Context {
+        after: response.after.iter().map(render::record).collect(),
+        before: response.before.iter().map(render::record).collect(),
+        cut_short: lacks.with(response.cut_short),
+        explain: is_explained.then(|| explanation_of(&response.work)),
+        record: response.record.as_ref().map(render::record),
+        took_ms: ctx.took_ms(),
     })
 }

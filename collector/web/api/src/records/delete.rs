@@ -12,17 +12,17 @@ use crate::records::paths::signal_path;
 use api_core::access::Access;
 use api_core::changes::read_delete_params;
 use api_core::json::milliseconds;
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::params::{TextOrNumber, parse_filter, parse_range, text_or_number};
 use api_core::peers::PeerDelete;
-use api_core::query::QUESTION_ERRORS;
+use api_core::query::QUERY_ERRORS;
 use api_core::state::{QueryState, Routes};
 use api_types::delete::DeleteResponse;
 use axum::extract::{Request, State};
 use axum::http::HeaderMap;
 use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, TenantId, Timestamp, error_chain};
-use executor::{CutShort, MatchingAnswer, MatchingRequest, QueryGuard};
+use executor::{CutShort, MatchingRequest, MatchingResult, QueryGuard};
 use model::{Present, Signal, TimeRange};
 use record_store::{Peer, RecordStore, Snapshot, StoreError};
 use schemars::JsonSchema;
@@ -85,7 +85,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
         .body::<DeleteParams>()
         .body_as::<DeleteParams>("application/x-www-form-urlencoded")
         .json::<DeleteResponse>(200, "What was deleted, or would be.")
-        .errors(QUESTION_ERRORS);
+        .errors(QUERY_ERRORS);
     routes.add(operation, by_post);
 }
 
@@ -123,21 +123,21 @@ async fn by_post(
     let run = move |guard: &QueryGuard| {
         let request = request_of(&params, shared.present(params.tz.as_deref())?)?;
         let (lacks, snapshot) = (shared.lacks(request.range), store.snapshot_of(tenant));
-        let mut answer = executor::matching(&snapshot, &request, guard)?;
+        let mut response = executor::matching(&snapshot, &request, guard)?;
         let mut of_peers = Vec::new();
         if !dry_run {
-            deletion.check(&answer, &lacks)?;
-            of_peers = deletion.hide(&store, tenant, &snapshot, &mut answer)?;
-            if answer.matched > 0 {
-                deletion.say_done(&answer, &lacks);
+            deletion.check(&response, &lacks)?;
+            of_peers = deletion.hide(&store, tenant, &snapshot, &mut response)?;
+            if response.matched > 0 {
+                deletion.say_done(&response, &lacks);
             }
         }
-        Ok::<_, ApiError>((answer, lacks, of_peers))
+        Ok::<_, ApiError>((response, lacks, of_peers))
     };
-    let (answer, lacks, of_peers) = state.pool.run(state.pool.asker(access.tenant()), run).await?;
+    let (response, lacks, of_peers) = state.pool.run(state.pool.job_spec(access.tenant()), run).await?;
     let pending = state.delete_at_peers(access.tenant(), of_peers).await?;
     let took = state.clock.monotonic().saturating_sub(started);
-    Ok(axum::Json(DeleteResponse { pending, ..render(&answer, &lacks, dry_run, took) }).into_response())
+    Ok(axum::Json(DeleteResponse { pending, ..render(&response, &lacks, dry_run, took) }).into_response())
 }
 
 fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest, ApiError> {
@@ -167,11 +167,11 @@ fn nothing_deleted(reason: CutShort) -> ApiError {
 
 impl Deletion {
     /// Fails if not all matches were found, unless the caller is content with those that were.
-    fn check(&self, answer: &MatchingAnswer, lacks: &Lacks) -> Result<(), ApiError> {
+    fn check(&self, response: &MatchingResult, lacks: &DataGaps) -> Result<(), ApiError> {
         if self.partial {
             return Ok(());
         }
-        if let Some(reason) = answer.cut_short {
+        if let Some(reason) = response.cut_short {
             return Err(nothing_deleted(reason));
         }
         if let Some(why) = lacks.text() {
@@ -180,7 +180,7 @@ impl Deletion {
             );
             return Err(ApiError::new(ErrorClass::Unavailable, message));
         }
-        if answer.has_more {
+        if response.has_more {
             let message = format!(
                 "nothing was deleted: more than {} records match, which is the limit of one delete; delete shorter \
                  ranges (start, end), or set partial=true and repeat while the answer has has_more",
@@ -197,12 +197,12 @@ impl Deletion {
         store: &RecordStore,
         tenant: Option<TenantId>,
         snapshot: &Snapshot,
-        answer: &mut MatchingAnswer,
+        response: &mut MatchingResult,
     ) -> Result<Vec<(Arc<Peer>, PeerDelete)>, ApiError> {
-        let (Some(tenant), Some(times)) = (tenant, answer.times) else { return Ok(Vec::new()) };
+        let (Some(tenant), Some(times)) = (tenant, response.times) else { return Ok(Vec::new()) };
         let mut of_peers = Vec::new();
         for collector in snapshot.collectors() {
-            let Some(sequences) = answer.sequences.remove(&collector.id) else { continue };
+            let Some(sequences) = response.sequences.remove(&collector.id) else { continue };
             match collector.peer.clone() {
                 Some(peer) => of_peers.push((peer, PeerDelete::Records { signal: self.signal, sequences, times })),
                 None => {
@@ -213,8 +213,8 @@ impl Deletion {
         Ok(of_peers)
     }
 
-    fn say_done(&self, answer: &MatchingAnswer, lacks: &Lacks) {
-        let is_whole = answer.cut_short.is_none() && !answer.has_more && lacks.is_empty();
+    fn say_done(&self, response: &MatchingResult, lacks: &DataGaps) {
+        let is_whole = response.cut_short.is_none() && !response.has_more && lacks.is_empty();
         tracing::warn!(
             target: AUDIT_TARGET,
             tenant = self.tenant_name.as_str(),
@@ -222,9 +222,9 @@ impl Deletion {
             peer = self.peer.as_str(),
             signal = self.signal.name(),
             query = self.query.as_str(),
-            records = answer.matched,
-            oldest = answer.times.map(|times| times.0.to_string()),
-            newest = answer.times.map(|times| times.1.to_string()),
+            records = response.matched,
+            oldest = response.times.map(|times| times.0.to_string()),
+            newest = response.times.map(|times| times.1.to_string()),
             is_whole,
             "records deleted"
         );
@@ -255,15 +255,15 @@ impl Deletion {
     }
 }
 
-fn render(answer: &MatchingAnswer, lacks: &Lacks, dry_run: bool, took: Duration) -> DeleteResponse {
+fn render(response: &MatchingResult, lacks: &DataGaps, dry_run: bool, took: Duration) -> DeleteResponse {
     DeleteResponse {
-        cut_short: lacks.with(answer.cut_short),
-        deleted: if dry_run { 0 } else { answer.matched },
+        cut_short: lacks.with(response.cut_short),
+        deleted: if dry_run { 0 } else { response.matched },
         dry_run,
-        has_more: answer.has_more,
-        matched: answer.matched,
-        newest: answer.times.map(|(_, newest)| Time::of(newest)),
-        oldest: answer.times.map(|(oldest, _)| Time::of(oldest)),
+        has_more: response.has_more,
+        matched: response.matched,
+        newest: response.times.map(|(_, newest)| Time::of(newest)),
+        oldest: response.times.map(|(oldest, _)| Time::of(oldest)),
         pending: Vec::new(),
         took_ms: milliseconds(took),
     }

@@ -12,17 +12,17 @@
 //!
 //! Start at [`by_get`]; one step is [`Export::step`].
 
-use crate::limits::{EXPORT_FIRST_STEP_BYTES, EXPORT_PATIENCE, EXPORT_PAUSE, EXPORT_STEP_BYTES_MAX};
+use crate::limits::{EXPORT_FIRST_STEP_BYTES, EXPORT_MEMORY_TIMEOUT, EXPORT_PAUSE, EXPORT_STEP_BYTES_MAX};
 use crate::records::csv;
 use crate::records::csv::Csv;
 use crate::records::paths::{log_examples, signal_path};
 use api_core::access::Access;
 use api_core::json::NDJSON;
 use api_core::limits::{CHUNK_BYTES, EXPORTS_MAX, EXPORTS_PER_TENANT_MAX};
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::params::{Params, RangeParams, flag, given, parse_filter};
-use api_core::query::{QUESTION_ERRORS, hold_regexes};
-use api_core::response::AnswerText;
+use api_core::query::{QUERY_ERRORS, hold_regexes};
+use api_core::response::ResponseWriter;
 use api_core::state::{QueryState, Routes};
 use api_core::{cursor, json, render};
 use api_types::search::ExportSummary;
@@ -35,7 +35,7 @@ use bytes::Bytes;
 use executor::{CutShort, ExportEnd, ExportRequest, ExportRow, QueryGuard};
 use http_body::Frame;
 use model::{Field, Present, RecordPosition, Signal};
-use scheduler::{Asker, LONG, Slot};
+use scheduler::{JobSpec, LONG, Slot};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use service::ApiError;
@@ -111,7 +111,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
                 "CSV follows RFC 4180, with a header. If it is incomplete, its last line starts with `# cut short`.",
             )
             .examples(log_examples(signal, &[CSV_EXAMPLE]))
-            .errors(QUESTION_ERRORS);
+            .errors(QUERY_ERRORS);
     routes.add(operation, by_get);
 }
 
@@ -150,7 +150,7 @@ async fn by_get(
         let present = asking.present(params.time.tz.as_deref())?;
         request_of(&params, present, format).map(|read| (read, search_lang::regex_bytes(&params.q, present)))
     };
-    let ((request, limit), regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
+    let ((request, limit), regex_bytes) = state.pool.run(state.pool.job_spec(access.tenant()), read).await?;
     let (content_type, name) = match format {
         Format::Ndjson => (NDJSON, "attachment; filename=\"logs.ndjson\""),
         Format::Csv(_) => ("text/csv; charset=utf-8; header=present", "attachment; filename=\"logs.csv\""),
@@ -200,7 +200,7 @@ fn parse_columns(text: &str, signal: Signal, format: Format) -> Result<Vec<Field
     if format == Format::Ndjson {
         return Err(ApiError::parameter("columns", "columns needs format=csv; NDJSON has whole records"));
     }
-    search_lang::parse_fields(text, signal).map_err(|mistake| ApiError::parameter("columns", mistake.to_string()))
+    search_lang::parse_fields(text, signal).map_err(|error| ApiError::parameter("columns", error.to_string()))
 }
 
 /// An export between two steps.
@@ -224,7 +224,7 @@ struct Export {
     /// Why the export is incomplete although it continues.
     flaw: Option<CutShort>,
     /// What was missing when the newest records were read.
-    lacks: Lacks,
+    lacks: DataGaps,
     /// How long no step has made progress.
     waited: Duration,
 }
@@ -283,7 +283,7 @@ impl Export {
             self.request.before = next;
             self.step_bytes = (self.step_bytes * 2).min(step_bytes_max(&self.state));
             self.waited = Duration::ZERO;
-        } else if self.waited >= EXPORT_PATIENCE {
+        } else if self.waited >= EXPORT_MEMORY_TIMEOUT {
             return Ok(self.ended(chunks, Some(cut_short.unwrap_or(CutShort::Memory).name())));
         } else {
             self.waited += EXPORT_PAUSE;
@@ -303,7 +303,7 @@ impl Export {
         let work = move |guard: &QueryGuard| {
             let regexes = guard.for_series();
             hold_regexes(&regexes, regex_bytes)?;
-            let mut text = AnswerText::new(memory, guard);
+            let mut text = ResponseWriter::new(memory, guard);
             if let (Format::Csv(form), true) = (format, is_first) {
                 let header = csv::header(store.signal(), request.columns.as_deref(), form);
                 text.piece(|text| text.write_all(header.as_bytes()))?;
@@ -319,14 +319,14 @@ impl Export {
                 let is_enough = taken == left || text.len() >= bytes_max;
                 if is_enough { ControlFlow::Break(ExportEnd::Enough) } else { ControlFlow::Continue(()) }
             };
-            let answer = executor::export(&store.snapshot_of(tenant), &request, guard, &mut take)?;
-            let cut_short = answer.cut_short.or(is_refused.then_some(CutShort::Memory));
+            let response = executor::export(&store.snapshot_of(tenant), &request, guard, &mut take)?;
+            let cut_short = response.cut_short.or(is_refused.then_some(CutShort::Memory));
             // A header alone would come again with the next step.
-            let chunks = if taken > 0 || answer.next.is_none() { text.into_chunks() } else { VecDeque::new() };
-            Ok::<_, ApiError>(StepResult { chunks, taken, scanned: answer.scanned, cut_short, next: answer.next })
+            let chunks = if taken > 0 || response.next.is_none() { text.into_chunks() } else { VecDeque::new() };
+            Ok::<_, ApiError>(StepResult { chunks, taken, scanned: response.scanned, cut_short, next: response.next })
         };
         // A step of a long export does not overtake short queries.
-        pool.run(Asker { worked: LONG, ..pool.asker(self.access.tenant()) }, work).await
+        pool.run(JobSpec { worked: LONG, ..pool.job_spec(self.access.tenant()) }, work).await
     }
 
     /// The last text, followed by the ending.

@@ -6,10 +6,10 @@ use crate::limits::VALUES_DEFAULT;
 use crate::records::paths::{log_examples, signal_path};
 use api_core::limits::ROWS_MAX;
 use api_core::params;
-use api_core::params::{QuestionParams, number};
-use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
+use api_core::params::{FilterParams, number};
+use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
 use api_core::render::AnyCell;
-use api_core::response::Answer;
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::fields::{FieldValues, ValueCount};
 use executor::{Cell, PipelineRequest, PipelineRows};
@@ -28,7 +28,7 @@ struct ValuesParams {
     #[schemars(required)]
     field: Option<String>,
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
     /// Maximum number of values in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = ROWS_MAX), extend("default" = VALUES_DEFAULT))]
     limit: Option<String>,
@@ -47,19 +47,19 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
         .description("Counts are exact, like those of the pipe `top`. Records without the field are not counted.")
         .json::<FieldValues<AnyCell<'_>>>(200, "The values, most frequent first; ties are ordered by value.")
         .examples(log_examples(signal, &[EXAMPLE]))
-        .errors(QUESTION_ERRORS);
-    add_question(routes, operation, "field-values", values);
+        .errors(QUERY_ERRORS);
+    add_query(routes, operation, "field-values", values);
 }
 
-fn values(question: &Question<'_>, params: ValuesParams) -> Result<Answer, ApiError> {
-    let field = params::field("field", params.field.as_deref(), question.state.store.signal())?;
-    let Selection { present, filter, range, is_explained, .. } = question.select(&params.question)?;
+fn values(ctx: &QueryContext<'_>, params: ValuesParams) -> Result<BufferedResponse, ApiError> {
+    let field = params::field("field", params.field.as_deref(), ctx.state.store.signal())?;
+    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
     let limit = number("limit", params.limit.as_deref(), 1..=ROWS_MAX, VALUES_DEFAULT)?;
     // Asking for one extra value shows whether there are more.
     let count = u32::try_from(limit).unwrap_or(u32::MAX).saturating_add(1);
-    let snapshot = question.snapshot();
+    let snapshot = ctx.snapshot();
     let labels = if field == Field::Service {
-        insights::qualified_services(&snapshot, range, question.guard)
+        insights::qualified_services(&snapshot, range, ctx.guard)
     } else {
         BTreeMap::new()
     };
@@ -68,24 +68,24 @@ fn values(question: &Question<'_>, params: ValuesParams) -> Result<Answer, ApiEr
         false => (search_lang::parse_pipeline(BY_NAMESPACES, present).expect("the query is valid").1, ROWS_MAX),
     };
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
-    let mut answer = executor::pipeline(&snapshot, &request, question.guard)?;
-    if let PipelineRows::Table { rows, .. } = &mut answer.rows
+    let mut response = executor::pipeline(&snapshot, &request, ctx.guard)?;
+    if let PipelineRows::Table { rows, .. } = &mut response.rows
         && !labels.is_empty()
     {
         *rows = by_label(rows, &labels);
-        answer.has_more |= rows.len() > limit;
+        response.has_more |= rows.len() > limit;
         rows.truncate(limit);
     }
-    let values = match &answer.rows {
+    let values = match &response.rows {
         PipelineRows::Table { rows, .. } => rows.iter().map(|row| value(row)).collect(),
         PipelineRows::Records(_) => Vec::new(),
     };
-    question.json(&FieldValues {
+    ctx.json(&FieldValues {
         field: search_lang::field_name(&field, present.signal),
-        has_more: answer.has_more,
-        matched: answer.matched,
+        has_more: response.has_more,
+        matched: response.matched,
         values,
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 

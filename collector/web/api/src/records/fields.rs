@@ -3,9 +3,9 @@
 use crate::limits::{FIELDS_DEFAULT, FIELDS_SAMPLE_MAX};
 use crate::records::paths::{log_examples, signal_path};
 use api_core::limits::{FIELDS_MAX, FIELDS_SAMPLE_DEFAULT};
-use api_core::params::{QuestionParams, number};
-use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
-use api_core::response::Answer;
+use api_core::params::{FilterParams, number};
+use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::fields::{FieldUsage, Fields};
 use executor::{FieldFacts, FieldsRequest};
@@ -19,7 +19,7 @@ use service::openapi::{Example, Operation};
 #[serde(deny_unknown_fields)]
 struct FieldsParams {
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
     /// Maximum number of fields in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_MAX), extend("default" = FIELDS_DEFAULT))]
     limit: Option<String>,
@@ -36,22 +36,27 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
         Operation::get(&signal_path(signal, "fields"), "Fields of the matching records: names, types, counts")
             .json::<Fields>(200, "The fields, most common first.")
             .examples(log_examples(signal, &[EXAMPLE]))
-            .errors(QUESTION_ERRORS);
-    add_question(routes, operation, "fields", fields);
+            .errors(QUERY_ERRORS);
+    add_query(routes, operation, "fields", fields);
 }
 
-fn fields(question: &Question<'_>, params: FieldsParams) -> Result<Answer, ApiError> {
-    let Selection { present, filter, range, is_explained, .. } = question.select(&params.question)?;
+fn fields(ctx: &QueryContext<'_>, params: FieldsParams) -> Result<BufferedResponse, ApiError> {
+    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
     let limit = number("limit", params.limit.as_deref(), 1..=FIELDS_MAX, FIELDS_DEFAULT)?;
     let records_max = number("sample", params.sample.as_deref(), 1..=FIELDS_SAMPLE_MAX, FIELDS_SAMPLE_DEFAULT)?;
     let request = FieldsRequest { filter, range, records_max };
-    let answer = executor::fields(&question.snapshot(), &request, question.guard)?;
-    question.json(&Fields {
-        fields: answer.fields.iter().take(limit).map(|facts| usage(facts, present.signal, answer.records)).collect(),
-        has_more: answer.fields.len() > limit,
-        is_sample: answer.is_sample,
-        records: answer.records,
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+    let response = executor::fields(&ctx.snapshot(), &request, ctx.guard)?;
+    ctx.json(&Fields {
+        fields: response
+            .fields
+            .iter()
+            .take(limit)
+            .map(|facts| usage(facts, present.signal, response.records))
+            .collect(),
+        has_more: response.fields.len() > limit,
+        is_sample: response.is_sample,
+        records: response.records,
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 

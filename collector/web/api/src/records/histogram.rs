@@ -2,13 +2,13 @@
 
 use crate::limits::{BUCKETS_DEFAULT, BUCKETS_MAX};
 use crate::records::paths::{log_examples, signal_path};
-use api_core::params::QuestionParams;
-use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
-use api_core::response::Answer;
+use api_core::params::FilterParams;
+use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::stats::Effort;
 use basics::Timestamp;
-use executor::{HistogramAnswer, HistogramRequest};
+use executor::{HistogramRequest, HistogramResult};
 use model::{Level, Signal, TimeRange, TimeStep};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ use std::time::Duration;
 #[serde(deny_unknown_fields)]
 struct HistogramParams {
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
     /// The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. When absent, the range is divided
     /// into about 60 buckets of a round width.
     interval: Option<String>,
@@ -59,27 +59,27 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::get(&signal_path(signal, "histogram"), "Counts of matching records, by time and level")
         .json::<Histogram>(200, "Buckets in time order, empty ones included. Without `end` the range ends now.")
         .examples(log_examples(signal, &[EXAMPLE]))
-        .errors(QUESTION_ERRORS);
-    add_question(routes, operation, "histogram", histogram);
+        .errors(QUERY_ERRORS);
+    add_query(routes, operation, "histogram", histogram);
 }
 
-fn histogram(question: &Question<'_>, params: HistogramParams) -> Result<Answer, ApiError> {
-    let (state, guard) = (&question.state, question.guard);
-    let Selection { present, filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+fn histogram(ctx: &QueryContext<'_>, params: HistogramParams) -> Result<BufferedResponse, ApiError> {
+    let (state, guard) = (&ctx.state, ctx.guard);
+    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
     let interval = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, BUCKETS_MAX)?,
         None => round_interval(range.end.since(range.start), BUCKETS_DEFAULT),
     };
     let request = HistogramRequest { filter, range, bucket: TimeStep { width: interval, zone: present.zone } };
-    let answer = match question.tenant {
+    let response = match ctx.tenant {
         Some(tenant) => executor::histogram(&state.store.snapshot(tenant), &request, guard)?,
-        None => HistogramAnswer::without_records(&request, guard)?,
+        None => HistogramResult::without_records(&request, guard)?,
     };
-    question.json(&Histogram {
-        buckets: answer.buckets.iter().map(bucket).collect(),
+    ctx.json(&Histogram {
+        buckets: response.buckets.iter().map(bucket).collect(),
         interval_ms: interval.as_secs_f64() * 1000.0,
-        matched: answer.matched,
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        matched: response.matched,
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 

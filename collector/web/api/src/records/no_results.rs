@@ -3,11 +3,11 @@
 use crate::ingestion::advice;
 use crate::limits::UNKNOWN_FIELDS_MAX;
 use crate::records::named_fields;
-use api_core::query::Question;
+use api_core::query::QueryContext;
 use api_types::completeness::CutShortReason;
 use api_types::no_results::{CountedQuery, NearMatch, Nothing, UnknownField};
-use executor::{Cell, PipelineAnswer, PipelineRequest, PipelineRows, QueryError, QueryGuard, SearchRequest};
-use insights::{CountedFilter, Near, NothingAnswer, NothingRequest};
+use executor::{Cell, PipelineRequest, PipelineResult, PipelineRows, QueryError, QueryGuard, SearchRequest};
+use insights::{CountedFilter, Near, NoResultsReport, NoResultsRequest};
 use model::{Field, Filter, Signal, TimeRange, Value};
 use record_store::Snapshot;
 use service::ApiError;
@@ -18,39 +18,36 @@ pub(crate) fn look(
     snapshot: &Snapshot,
     filter: &Filter,
     range: TimeRange,
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
 ) -> Result<Nothing, ApiError> {
-    let guard = question.guard;
-    let answer = insights::nothing(snapshot, &NothingRequest { filter: filter.clone(), range }, guard)?;
+    let guard = ctx.guard;
+    let response = insights::nothing(snapshot, &NoResultsRequest { filter: filter.clone(), range }, guard)?;
     let mut fields = Vec::new();
-    for unmet in answer.conditions.iter().filter(|condition| condition.records == 0) {
+    for unmet in response.conditions.iter().filter(|condition| condition.records == 0) {
         named_fields::of_filter(&unmet.filter, &mut fields);
     }
     let unknown = unknown_fields(snapshot, fields, range, guard)?;
-    Ok(Nothing {
-        advice: advice::of_empty_search(question, filter, range)?,
-        ..told(&answer, unknown, snapshot.signal())
-    })
+    Ok(Nothing { advice: advice::of_empty_search(ctx, filter, range)?, ..told(&response, unknown, snapshot.signal()) })
 }
 
 /// Diagnoses a piped query with no rows or an empty column; `None` when there is nothing to report.
 pub(crate) fn look_behind_pipes(
     snapshot: &Snapshot,
     request: &PipelineRequest,
-    answer: &PipelineAnswer,
-    question: &Question<'_>,
+    response: &PipelineResult,
+    ctx: &QueryContext<'_>,
 ) -> Result<Option<Nothing>, ApiError> {
-    let guard = question.guard;
-    if answer.cut_short.is_some() || !has_gap(&answer.rows) {
+    let guard = ctx.guard;
+    if response.cut_short.is_some() || !has_gap(&response.rows) {
         return Ok(None);
     }
     let PipelineRequest { filter, range, .. } = request;
     // Records that pipes filtered out before counting still matched the query.
-    if answer.matched == 0 && !has_match(snapshot, filter, *range, guard)? {
-        return look(snapshot, filter, *range, question).map(Some);
+    if response.matched == 0 && !has_match(snapshot, filter, *range, guard)? {
+        return look(snapshot, filter, *range, ctx).map(Some);
     }
     let unknown = unknown_fields(snapshot, named_fields::of_pipes(&request.pipes), *range, guard)?;
-    Ok((!unknown.is_empty()).then(|| told(&NothingAnswer::default(), unknown, snapshot.signal())))
+    Ok((!unknown.is_empty()).then(|| told(&NoResultsReport::default(), unknown, snapshot.signal())))
 }
 
 /// True where there are no rows, or a column in which nothing was found or counted.
@@ -67,7 +64,8 @@ fn has_gap(rows: &PipelineRows) -> bool {
 fn has_match(snapshot: &Snapshot, filter: &Filter, range: TimeRange, guard: &QueryGuard) -> Result<bool, QueryError> {
     let request = SearchRequest { filter: filter.clone(), range, limit: 1, before: None, after_sequence: None };
     // A search that was cut short may have missed a match.
-    executor::search(snapshot, &request, guard).map(|answer| !answer.records.is_empty() || answer.cut_short.is_some())
+    executor::search(snapshot, &request, guard)
+        .map(|response| !response.records.is_empty() || response.cut_short.is_some())
 }
 
 /// The given fields that no record in the range has, as far as was checked in time, each with similar names.
@@ -82,17 +80,17 @@ fn unknown_fields(
         return Ok(Vec::new());
     }
     let conditions = fields.iter().cloned().map(Filter::Exists).collect();
-    let answer = insights::nothing(snapshot, &NothingRequest { filter: Filter::And(conditions), range }, guard)?;
-    let counted = fields.iter().zip(&answer.conditions).enumerate();
+    let response = insights::nothing(snapshot, &NoResultsRequest { filter: Filter::And(conditions), range }, guard)?;
+    let counted = fields.iter().zip(&response.conditions).enumerate();
     let unknown = counted.filter(|(_, (_, condition))| condition.records == 0).map(|(place, (field, _))| {
-        let near = answer.near.iter().filter(|near| near.condition == place);
+        let near = response.near.iter().filter(|near| near.condition == place);
         let near = near.map(|near| near.found.clone()).collect();
         UnknownField { name: search_lang::field_name(field, snapshot.signal()), near }
     });
     Ok(unknown.collect())
 }
 
-fn told(answer: &NothingAnswer, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {
+fn told(response: &NoResultsReport, unknown_fields: Vec<UnknownField>, signal: Signal) -> Nothing {
     let text = |filter: &Filter| search_lang::render(filter, signal);
     let counted = |counted: &CountedFilter| CountedQuery {
         is_more: counted.is_more,
@@ -101,18 +99,18 @@ fn told(answer: &NothingAnswer, unknown_fields: Vec<UnknownField>, signal: Signa
     };
     let near = |near: &Near| NearMatch {
         asked: near.asked.clone(),
-        condition: answer.conditions.get(near.condition).and_then(|condition| text(&condition.filter)),
+        condition: response.conditions.get(near.condition).and_then(|condition| text(&condition.filter)),
         found: near.found.clone(),
         q: text(&near.filter),
     };
     Nothing {
         advice: Vec::new(),
-        conditions: answer.conditions.iter().map(counted).collect(),
-        cut_short: CutShortReason(answer.cut_short.map(|reason| reason.name().to_owned())),
-        first_after: answer.first_after.map(Time::of),
-        last_before: answer.last_before.map(Time::of),
-        near: answer.near.iter().map(near).collect(),
+        conditions: response.conditions.iter().map(counted).collect(),
+        cut_short: CutShortReason(response.cut_short.map(|reason| reason.name().to_owned())),
+        first_after: response.first_after.map(Time::of),
+        last_before: response.last_before.map(Time::of),
+        near: response.near.iter().map(near).collect(),
         unknown_fields,
-        without: answer.without.iter().map(counted).collect(),
+        without: response.without.iter().map(counted).collect(),
     }
 }

@@ -4,11 +4,11 @@ use crate::limits::{PATTERN_BUCKETS_DEFAULT, PATTERNS_DEFAULT, PATTERNS_MAX};
 use crate::records::histogram::{parse_interval, round_interval};
 use crate::records::paths::{log_examples, signal_path};
 use api_core::limits::PATTERN_BUCKETS_MAX;
-use api_core::params::{QuestionParams, number};
-use api_core::query::{QUESTION_ERRORS, Question, Selection, add_question};
+use api_core::params::{FilterParams, number};
+use api_core::query::{QUERY_ERRORS, QueryContext, Selection, add_query};
 use api_core::render;
 use api_core::render::AnyRecord;
-use api_core::response::Answer;
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use api_types::patterns::{Pattern, Patterns};
 use executor::{PatternFacts, PatternsRequest};
@@ -24,7 +24,7 @@ use std::borrow::Cow;
 #[serde(deny_unknown_fields)]
 struct PatternsParams {
     #[serde(flatten)]
-    question: QuestionParams,
+    ctx: FilterParams,
     /// Maximum number of patterns in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = PATTERNS_MAX), extend("default" = PATTERNS_DEFAULT))]
     limit: Option<String>,
@@ -44,12 +44,12 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
             "The patterns, most frequent first. Without `end` the range ends now.",
         )
         .examples(log_examples(signal, &[EXAMPLE]))
-        .errors(QUESTION_ERRORS);
-    add_question(routes, operation, "patterns", patterns);
+        .errors(QUERY_ERRORS);
+    add_query(routes, operation, "patterns", patterns);
 }
 
-fn patterns(question: &Question<'_>, params: PatternsParams) -> Result<Answer, ApiError> {
-    let Selection { present, filter, closed_range: range, is_explained, .. } = question.select(&params.question)?;
+fn patterns(ctx: &QueryContext<'_>, params: PatternsParams) -> Result<BufferedResponse, ApiError> {
+    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
     let count = number("limit", params.limit.as_deref(), 1..=PATTERNS_MAX, PATTERNS_DEFAULT)?;
     let width = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, PATTERN_BUCKETS_MAX)?,
@@ -57,14 +57,14 @@ fn patterns(question: &Question<'_>, params: PatternsParams) -> Result<Answer, A
     };
     let bucket = TimeStep { width, zone: present.zone };
     let request = PatternsRequest { filter, range, count, bucket, now: present.now };
-    let answer = executor::patterns(&question.snapshot(), &request, question.guard)?;
-    question.json(&Patterns {
-        bucket_starts: answer.bucket_starts.iter().copied().map(Time::of).collect(),
-        has_more: answer.has_more,
+    let response = executor::patterns(&ctx.snapshot(), &request, ctx.guard)?;
+    ctx.json(&Patterns {
+        bucket_starts: response.bucket_starts.iter().copied().map(Time::of).collect(),
+        has_more: response.has_more,
         interval_ms: width.as_secs_f64() * 1000.0,
-        matched: answer.matched,
-        patterns: answer.patterns.iter().map(pattern).collect(),
-        effort: question.effort(answer.scanned, answer.cut_short, is_explained.then_some(&answer.work)),
+        matched: response.matched,
+        patterns: response.patterns.iter().map(pattern).collect(),
+        effort: ctx.effort(response.scanned, response.cut_short, is_explained.then_some(&response.work)),
     })
 }
 

@@ -9,11 +9,11 @@ use crate::records::{no_results, search};
 use api_core::access::Access;
 use api_core::json::NDJSON;
 use api_core::limits::ROWS_MAX;
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::params::{Params, flag, given, number};
-use api_core::query::{QUESTION_ERRORS, Question};
+use api_core::query::{QUERY_ERRORS, QueryContext};
 use api_core::render::{AnyCell, AnyRecord};
-use api_core::response::{Answer, AnswerText, JSON, Stopped};
+use api_core::response::{BufferedResponse, JSON, ResponseWriter, Stopped};
 use api_core::state::{QueryState, Routes};
 use api_core::stats::explanation_of;
 use api_core::{json, render};
@@ -21,7 +21,7 @@ use api_types::no_results::Nothing;
 use api_types::search::{QueryResponse, QuerySummary};
 use axum::extract::{Request, State};
 use axum::http::HeaderMap;
-use executor::{CutShort, PipelineAnswer, PipelineRequest, PipelineRows};
+use executor::{CutShort, PipelineRequest, PipelineResult, PipelineRows};
 use model::Signal;
 use serde::Serialize;
 use service::ApiError;
@@ -41,7 +41,7 @@ const POSTED_EXAMPLE: Example = Example {
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let path = signal_path(signal, "query");
-    let answers = |operation: Operation, examples| {
+    let responses = |operation: Operation, examples| {
         operation
             .description("`q` may have pipes: `level>=warn | stats count() by service`. Without pipes this is a search.")
             .json::<QueryResponse<AnyRecord<'_>, AnyCell<'_>>>(200, "A table (`columns` and `rows`), or records.")
@@ -52,12 +52,12 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
                 "As NDJSON: a line with the key `columns` (tables only), one row or record per line, then a line with the \
                  key `summary`.",
             )
-            .errors(QUESTION_ERRORS)
+            .errors(QUERY_ERRORS)
     };
     let get = Operation::get(&path, "Records, processed by pipes").query::<SearchParams>();
-    routes.add(answers(get, &[EXAMPLE]), by_get);
+    routes.add(responses(get, &[EXAMPLE]), by_get);
     let post = Operation::post(&path, "A query, with the parameters as a JSON object").body::<SearchParams>();
-    routes.add(answers(post, &[POSTED_EXAMPLE]), by_post);
+    routes.add(responses(post, &[POSTED_EXAMPLE]), by_post);
 }
 
 async fn by_get(
@@ -65,9 +65,9 @@ async fn by_get(
     access: Access,
     headers: HeaderMap,
     params: Params<SearchParams>,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let asked = (given(params)?, accepts_ndjson(&headers));
-    state.ask(&access, "query", asked, answer).await
+    state.run_query(&access, "query", asked, answer).await
 }
 
 async fn by_post(
@@ -75,41 +75,41 @@ async fn by_post(
     access: Access,
     headers: HeaderMap,
     request: Request,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let asked = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
-    state.ask(&access, "query", asked, answer).await
+    state.run_query(&access, "query", asked, answer).await
 }
 
-fn answer(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<Answer, ApiError> {
-    let guard = question.guard;
-    let present = question.state.present(params.question.tz.as_deref())?;
-    let (filter, pipes) = search_lang::parse_pipeline(&params.question.q, present)
-        .map_err(|mistake| api_core::params::syntax_error(&mistake))?;
+fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): Asked) -> Result<BufferedResponse, ApiError> {
+    let guard = ctx.guard;
+    let present = ctx.state.present(params.ctx.tz.as_deref())?;
+    let (filter, pipes) =
+        search_lang::parse_pipeline(&params.ctx.q, present).map_err(|error| api_core::params::syntax_error(&error))?;
     if pipes.is_empty() {
-        return search::search(question, (params, accepts_ndjson));
+        return search::search(ctx, (params, accepts_ndjson));
     }
-    question.hold_regexes_of(&params.question.q, present)?;
+    ctx.hold_regexes_of(&params.ctx.q, present)?;
     for (name, value) in [("cursor", &params.cursor), ("after", &params.after)] {
         if value.is_some() {
             return Err(ApiError::parameter(name, "a query with pipes is answered at once; it has no pages"));
         }
     }
-    let is_explained = params.question.is_explained()?;
+    let is_explained = params.ctx.is_explained()?;
     let is_asked_why = flag("why", params.why.as_deref())?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
-    let range = params.question.range(present)?;
-    question.is_about(range);
+    let range = params.ctx.range(present)?;
+    ctx.is_about(range);
     let rows_max = parse_rows(params.limit.as_deref())?;
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
-    let snapshot = question.snapshot();
+    let snapshot = ctx.snapshot();
     let answer = executor::pipeline(&snapshot, &request, guard)?;
     let nothing = match is_asked_why {
-        true => no_results::look_behind_pipes(&snapshot, &request, &answer, question)?,
+        true => no_results::look_behind_pipes(&snapshot, &request, &answer, ctx)?,
         false => None,
     };
     drop(snapshot);
     let form = Form { as_ndjson, is_explained };
-    render_answer(Answered { answer, nothing, lacks: question.lacks() }, form, question.text(), || question.took())
+    render_result(Answered { answer, nothing, lacks: ctx.lacks() }, form, ctx.text(), || ctx.took())
 }
 
 fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
@@ -118,9 +118,9 @@ fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
 
 /// The result and, if requested, why it is empty.
 struct Answered {
-    answer: PipelineAnswer,
+    answer: PipelineResult,
     nothing: Option<Nothing>,
-    lacks: Lacks,
+    lacks: DataGaps,
 }
 
 /// Consumes the rows too, so they are freed before their text waits for its reader.
@@ -144,24 +144,24 @@ enum Row<'a> {
     Record(&'a AnyRecord<'a>),
 }
 
-/// How an answer is written.
+/// How a response is written.
 #[derive(Debug, Clone, Copy)]
 struct Form {
     as_ndjson: bool,
     is_explained: bool,
 }
 
-/// Writes an answer: `columns` and `rows`, or `records`, then everything else. As NDJSON that is a line with the columns
+/// Writes a response: `columns` and `rows`, or `records`, then everything else. As NDJSON that is a line with the columns
 /// (of a table), one row or record a line, and last a line with the key `summary`.
-fn render_answer(
+fn render_result(
     mut answered: Answered,
     form: Form,
-    mut text: AnswerText<'_>,
+    mut text: ResponseWriter<'_>,
     took: impl FnOnce() -> Duration,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let Form { as_ndjson, is_explained } = form;
-    let answer = &mut answered.answer;
-    let begin = match (&answer.rows, as_ndjson) {
+    let response = &mut answered.answer;
+    let begin = match (&response.rows, as_ndjson) {
         (PipelineRows::Records(_), true) => String::new(),
         (PipelineRows::Records(_), false) => "{\"records\":[".to_owned(),
         (PipelineRows::Table { columns, .. }, true) => format!("{{\"columns\":{}}}\n", json::text_of(columns)),
@@ -179,7 +179,7 @@ fn render_answer(
         is_first = false;
         Ok(())
     };
-    let written = match &answer.rows {
+    let written = match &response.rows {
         PipelineRows::Table { rows, .. } => {
             rows.iter().try_for_each(|row| put(&Row::Cells(row.iter().map(AnyCell).collect())))
         }
@@ -190,14 +190,14 @@ fn render_answer(
     match written {
         Ok(()) => {}
         Err(Stopped::Memory) if !is_first => {
-            answer.cut_short = answer.cut_short.into_iter().chain([CutShort::Memory]).min();
+            response.cut_short = response.cut_short.into_iter().chain([CutShort::Memory]).min();
         }
         Err(stopped) => return Err(stopped.into()),
     }
     let summary = summary(answered, is_explained, took());
     let (content_type, end) =
         if as_ndjson { (NDJSON, json::summary_line(&summary)) } else { (JSON, json::end_after_list(&summary)) };
-    Ok(text.into_answer(content_type, end))
+    Ok(text.finish(content_type, end))
 }
 
 #[cfg(test)]

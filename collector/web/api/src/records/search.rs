@@ -3,16 +3,16 @@
 use crate::records::no_results;
 use crate::records::paths::{log_examples, signal_path};
 use api_core::access::Access;
-use api_core::cursor::ArrivalText;
+use api_core::cursor::CursorCodec;
 use api_core::json::NDJSON;
 use api_core::limits::{BODY_BYTES_MAX, LIMIT_DEFAULT, LIMIT_MAX};
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::params::{
-    Params, QuestionParams, TextOrNumber, flag, given, is_json, number, text_or_flag, text_or_number, with_allowed,
+    FilterParams, Params, TextOrNumber, flag, given, is_json, number, text_or_flag, text_or_number, with_allowed,
 };
-use api_core::query::{QUESTION_ERRORS, Question, Selection};
+use api_core::query::{QUERY_ERRORS, QueryContext, Selection};
 use api_core::render::AnyRecord;
-use api_core::response::{Answer, AnswerText, JSON, Stopped};
+use api_core::response::{BufferedResponse, JSON, ResponseWriter, Stopped};
 use api_core::state::{QueryState, Routes};
 use api_core::stats::explanation_of;
 use api_core::{cursor, json, render};
@@ -35,7 +35,7 @@ use std::time::Duration;
 #[serde(deny_unknown_fields)]
 pub(crate) struct SearchParams {
     #[serde(flatten)]
-    pub(crate) question: QuestionParams,
+    pub(crate) ctx: FilterParams,
     /// Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
     /// absent.
     #[serde(default, deserialize_with = "text_or_number")]
@@ -81,17 +81,17 @@ const POSTED_EXAMPLE: Example = Example {
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let path = signal_path(signal, "search");
-    let answers = |operation: Operation, examples| {
+    let responses = |operation: Operation, examples| {
         operation
             .json::<SearchResponse<AnyRecord<'_>>>(200, "The records, and what it took to find them.")
             .examples(log_examples(signal, examples))
             .text(200, NDJSON, "As NDJSON: one record per line, then a line with the key `summary`.")
-            .errors(QUESTION_ERRORS)
+            .errors(QUERY_ERRORS)
     };
     let get = Operation::get(&path, "Records, newest first by (time, sequence)").query::<SearchParams>();
-    routes.add(answers(get, EXAMPLES), by_get);
+    routes.add(responses(get, EXAMPLES), by_get);
     let post = Operation::post(&path, "Records, with the parameters as a JSON object").body::<SearchParams>();
-    routes.add(answers(post, &[POSTED_EXAMPLE]), by_post);
+    routes.add(responses(post, &[POSTED_EXAMPLE]), by_post);
 }
 
 async fn by_get(
@@ -99,9 +99,9 @@ async fn by_get(
     access: Access,
     headers: HeaderMap,
     params: Params<SearchParams>,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let asked = (given(params)?, accepts_ndjson(&headers));
-    state.ask(&access, "search", asked, search).await
+    state.run_query(&access, "search", asked, search).await
 }
 
 async fn by_post(
@@ -109,9 +109,9 @@ async fn by_post(
     access: Access,
     headers: HeaderMap,
     request: Request,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let asked = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
-    state.ask(&access, "search", asked, search).await
+    state.run_query(&access, "search", asked, search).await
 }
 
 /// The parameters that a request's body holds.
@@ -129,11 +129,11 @@ pub(crate) async fn params_of(state: &QueryState, access: &Access, request: Requ
 /// The parameters, and whether the Accept header asks for NDJSON.
 pub(crate) type Asked = (SearchParams, bool);
 
-pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -> Result<Answer, ApiError> {
-    let guard = question.guard;
-    let Selection { filter, range, is_explained, .. } = question.select(&params.question)?;
+pub(crate) fn search(ctx: &QueryContext<'_>, (params, accepts_ndjson): Asked) -> Result<BufferedResponse, ApiError> {
+    let guard = ctx.guard;
+    let Selection { filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
-    let arrivals = ArrivalText::of(&question.state);
+    let arrivals = CursorCodec::of(&ctx.state);
     let request = SearchRequest {
         filter,
         range,
@@ -142,7 +142,7 @@ pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -
         after_sequence: params.after.as_deref().map(|text| arrivals.read("after", text)).transpose()?,
     };
     let is_asked_why = flag("why", params.why.as_deref())?;
-    let snapshot = question.snapshot();
+    let snapshot = ctx.snapshot();
     let answer = executor::search(&snapshot, &request, guard)?;
     let mut newest = ArrivalCursor::at_end(&snapshot, arrivals.now);
     if let Some(after) = request.after_sequence.as_ref().filter(|_| arrivals.now.is_some()) {
@@ -152,12 +152,12 @@ pub(crate) fn search(question: &Question<'_>, (params, accepts_ndjson): Asked) -
     let newest_sequence = newest.and_then(|newest| arrivals.write(&newest));
     let is_nothing = answer.records.is_empty() && answer.next.is_none() && answer.cut_short.is_none();
     let nothing = match is_asked_why && is_nothing {
-        true => Some(no_results::look(&snapshot, &request.filter, request.range, question)?),
+        true => Some(no_results::look(&snapshot, &request.filter, request.range, ctx)?),
         false => None,
     };
     drop(snapshot);
-    let answered = Answered { answer, newest_sequence, is_explained, nothing, lacks: question.lacks() };
-    render_answer(answered, as_ndjson, question.text(), || question.took())
+    let answered = Answered { answer, newest_sequence, is_explained, nothing, lacks: ctx.lacks() };
+    render_result(answered, as_ndjson, ctx.text(), || ctx.took())
 }
 
 pub(crate) fn wants_ndjson(format: Option<&str>, accepts_ndjson: bool) -> Result<bool, ApiError> {
@@ -176,9 +176,9 @@ pub(crate) fn accepts_ndjson(headers: &HeaderMap) -> bool {
 
 /// The result, and the store's newest sequence at that time.
 struct Answered {
-    answer: executor::SearchAnswer,
+    answer: executor::SearchResult,
     newest_sequence: Option<String>,
-    lacks: Lacks,
+    lacks: DataGaps,
     is_explained: bool,
     /// Why nothing was found, when that was asked.
     nothing: Option<Nothing>,
@@ -199,18 +199,18 @@ fn summary(answered: Answered, took: Duration) -> SearchSummary {
     }
 }
 
-/// Writes an answer: its records, then everything else. As NDJSON that is one record a line, and last a line with the
+/// Writes a response: its records, then everything else. As NDJSON that is one record a line, and last a line with the
 /// key `summary`, so that a cut-short answer cannot pass for a whole one.
-fn render_answer(
+fn render_result(
     mut answered: Answered,
     as_ndjson: bool,
-    mut text: AnswerText<'_>,
+    mut text: ResponseWriter<'_>,
     took: impl FnOnce() -> Duration,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let (begin, between, after) = if as_ndjson { ("", "", "\n") } else { ("{\"records\":[", ",", "") };
     let mut shown = None;
-    let answer = &mut answered.answer;
-    for record in &answer.records {
+    let response = &mut answered.answer;
+    for record in &response.records {
         let before = if shown.is_none() { begin } else { between };
         let written = text.piece(|text| {
             text.write_all(before.as_bytes())?;
@@ -222,8 +222,8 @@ fn render_answer(
             Err(Stopped::Cancelled) => return Err(QueryError::Cancelled.into()),
             Err(stopped @ Stopped::Memory) if shown.is_none() => return Err(stopped.into()),
             Err(Stopped::Memory) => {
-                answer.cut_short = answer.cut_short.into_iter().chain([CutShort::Memory]).min();
-                answer.next = shown;
+                response.cut_short = response.cut_short.into_iter().chain([CutShort::Memory]).min();
+                response.next = shown;
                 break;
             }
         }
@@ -235,5 +235,5 @@ fn render_answer(
         let begin = if shown.is_none() { begin } else { "" };
         (JSON, format!("{begin}{}", json::end_after_list(&summary)))
     };
-    Ok(text.into_answer(content_type, end))
+    Ok(text.finish(content_type, end))
 }

@@ -4,14 +4,14 @@
 
 use crate::records::paths::{log_examples, signal_path};
 use api_core::access::Access;
-use api_core::cursor::ArrivalText;
+use api_core::cursor::CursorCodec;
 use api_core::json::text_of;
 use api_core::limits::{
     TAIL_BACKLOG_RECORDS, TAIL_CHUNK_BYTES, TAIL_CLIENTS_MAX, TAIL_CLIENTS_PER_TENANT_MAX, TAIL_QUIET_MAX, TAIL_RECORDS,
 };
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::params::{Params, given, parse_filter};
-use api_core::query::{QUESTION_ERRORS, hold_regexes};
+use api_core::query::{QUERY_ERRORS, hold_regexes};
 use api_core::state::{QueryState, Routes};
 use api_core::tail::{TailContext, TailPoll, TailProtocol};
 use api_core::{render, tail};
@@ -21,7 +21,7 @@ use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
 use basics::{MemoryBudget, Reservation};
 use bytes::Bytes;
-use executor::{ArrivalCursor, QueryGuard, TailAnswer, TailRequest};
+use executor::{ArrivalCursor, QueryGuard, TailRequest, TailResult};
 use model::{Filter, Signal};
 use record_store::Snapshot;
 use schemars::JsonSchema;
@@ -75,7 +75,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
         .header("Last-Event-ID", "The `id` of the last event received; overrides `after`.")
         .text(200, EVENT_STREAM, "The stream; it ends with the process.")
         .examples(log_examples(signal, &[EXAMPLE]))
-        .errors(QUESTION_ERRORS);
+        .errors(QUERY_ERRORS);
     routes.add(operation, by_get);
 }
 
@@ -89,7 +89,7 @@ async fn by_get(
     let params = given(params)?;
     // A reconnecting browser sends its last position, which is later than the one the page first asked for.
     let last_event = headers.get("last-event-id").map(|value| value.to_str().unwrap_or("not text"));
-    let arrivals = ArrivalText::of(&state);
+    let arrivals = CursorCodec::of(&state);
     let start = match (last_event.filter(|id| !id.is_empty()), params.after.as_deref()) {
         (Some(id), _) => Start::Behind(arrivals.read("Last-Event-ID", id)?),
         (None, Some("start")) => Start::First,
@@ -103,7 +103,7 @@ async fn by_get(
         // Refused here, because a stream whose polls never get their memory would stay silent.
         hold_regexes(&guard.for_series(), regex_bytes).map(|()| (filter, regex_bytes))
     };
-    let (filter, regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
+    let (filter, regex_bytes) = state.pool.run(state.pool.job_spec(access.tenant()), read).await?;
     let body = tail::follow(state, access, slot, Arc::new(EventStream { filter, start }), regex_bytes);
     let headers = [
         (header::CONTENT_TYPE, EVENT_STREAM),
@@ -131,7 +131,7 @@ impl TailProtocol for EventStream {
         Ok(arrived(executor::tail(snapshot, &request, ctx.guard)?, ctx.arrivals, ctx.memory.clone()))
     }
 
-    fn missing(&self, lacks: &Lacks) -> Option<String> {
+    fn missing(&self, lacks: &DataGaps) -> Option<String> {
         Some(event(None, &Event::Missing(TailMissing { missing: lacks.listed() })))
     }
 
@@ -155,7 +155,7 @@ enum Start {
     Behind(ArrivalCursor),
 }
 
-fn begun(snapshot: &Snapshot, start: Start, arrivals: ArrivalText) -> TailPoll {
+fn begun(snapshot: &Snapshot, start: Start, arrivals: CursorCodec) -> TailPoll {
     let end = ArrivalCursor::at_end(snapshot, arrivals.now).unwrap_or_default();
     let after = match start {
         Start::Now => end,
@@ -177,26 +177,26 @@ fn begun(snapshot: &Snapshot, start: Start, arrivals: ArrivalText) -> TailPoll {
 }
 
 /// Writes what arrived as events, as much as one chunk takes.
-fn arrived(answer: TailAnswer, arrivals: ArrivalText, memory: MemoryBudget) -> TailPoll {
+fn arrived(response: TailResult, arrivals: CursorCodec, memory: MemoryBudget) -> TailPoll {
     let mut text = Text { bytes: Vec::new(), memory: memory.try_reserve(0) };
-    if let Some(reason) = answer.cut_short {
+    if let Some(reason) = response.cut_short {
         text.put(&event(
-            arrivals.write(&answer.next),
+            arrivals.write(&response.next),
             &Event::Missed(TailMissed { reason: reason.name().to_owned(), records: None }),
         ));
-        return TailPoll::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more };
+        return TailPoll::Arrived { text: text.into_bytes(), next: response.next, has_more: response.has_more };
     }
-    if let Some(flaw) = answer.flaw {
+    if let Some(flaw) = response.flaw {
         text.put(&event(None, &Event::Missed(TailMissed { reason: flaw.name().to_owned(), records: None })));
     }
-    if answer.missed > 0 {
+    if response.missed > 0 {
         text.put(&event(
             None,
-            &Event::Missed(TailMissed { reason: "too_slow".to_owned(), records: Some(answer.missed) }),
+            &Event::Missed(TailMissed { reason: "too_slow".to_owned(), records: Some(response.missed) }),
         ));
     }
-    let (mut next, last) = (answer.start, answer.records.len().saturating_sub(1));
-    for (index, record) in answer.records.iter().enumerate() {
+    let (mut next, last) = (response.start, response.records.len().saturating_sub(1));
+    for (index, record) in response.records.iter().enumerate() {
         let before = next.clone();
         next.pass(record.position);
         let shown = format!("{}data: {}\n\n", id_line(arrivals.write(&next)), text_of(&render::record(record)));
@@ -208,7 +208,7 @@ fn arrived(answer: TailAnswer, arrivals: ArrivalText, memory: MemoryBudget) -> T
             return TailPoll::Arrived { text: text.into_bytes(), next, has_more: true };
         }
     }
-    TailPoll::Arrived { text: text.into_bytes(), next: answer.next, has_more: answer.has_more }
+    TailPoll::Arrived { text: text.into_bytes(), next: response.next, has_more: response.has_more }
 }
 
 /// Formats an event; `id` is the place up to which its reader is then complete.

@@ -14,7 +14,7 @@ fn generated() -> Json {
 pub(crate) fn check_schema(name: &str, value: &impl Serialize) -> Json {
     let (document, shown) = (generated(), serde_json::to_value(value).unwrap());
     let schema = serde_json::json!({ "$ref": format!("#/components/schemas/{name}") });
-    assert_eq!(testkit::openapi::mistakes(&document, &schema, &shown, name), [""; 0]);
+    assert_eq!(testkit::openapi::errors(&document, &schema, &shown, name), [""; 0]);
     shown
 }
 
@@ -26,7 +26,7 @@ fn no_two_types_share_the_name_of_a_schema() {
 }
 
 #[test]
-fn every_question_that_needs_a_credential_may_be_answered_with_401() {
+fn every_query_that_needs_a_credential_may_be_answered_with_401() {
     let document = generated();
     for (path, methods) in document["paths"].as_object().unwrap() {
         for (method, operation) in methods.as_object().unwrap() {

@@ -3,7 +3,7 @@
 use api_core::json::text_of;
 use api_core::otlp_json::{at, text_at, warned_span, warnings};
 use api_core::render::ServiceLabels;
-use executor::TraceAnswer;
+use executor::TraceResult;
 use model::{AddedAttribute, Record, SpanStatus, Stream, TraceId, UNNAMED_SERVICE, Value};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -77,7 +77,7 @@ struct JaegerTag<'a> {
 }
 
 /// Writes a trace.
-pub(super) fn write_trace(id: TraceId, trace: &TraceAnswer, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write_trace(id: TraceId, trace: &TraceResult, out: &mut impl Write) -> io::Result<()> {
     let mut processes = Processes::default();
     let labels = ServiceLabels::of(trace.records.iter());
     let warnings = Some(warnings(trace)).filter(|warnings| !warnings.is_empty());

@@ -31,7 +31,7 @@ fn what_clients_of_jaeger_ask_for_becomes_a_query_over_spans() {
 }
 
 #[test]
-fn a_mistake_names_the_parameter_and_what_it_should_be() {
+fn an_error_names_the_parameter_and_what_it_should_be() {
     let refused = |params: TracesParams| filter_of(&params).unwrap_err();
     let wrong = refused(TracesParams { min_duration: some("100"), ..TracesParams::default() });
     assert!(format!("{wrong:?}").contains("100ms or 1.5s"));
@@ -40,13 +40,13 @@ fn a_mistake_names_the_parameter_and_what_it_should_be() {
 }
 
 #[test]
-fn an_answer_that_is_not_whole_says_so_beside_its_data() {
-    let whole = json!(envelope(&Lacks::default(), vec!["cart"], None));
+fn a_response_that_is_not_whole_says_so_beside_its_data() {
+    let whole = json!(envelope(&DataGaps::default(), vec!["cart"], None));
     assert_eq!((&whole["total"], &whole["errors"]), (&json!(1), &Value::Null));
-    let cut = json!(envelope(&Lacks::default(), vec!["cart"], Some(CutShort::Deadline)));
+    let cut = json!(envelope(&DataGaps::default(), vec!["cart"], Some(CutShort::Deadline)));
     assert_eq!((&cut["data"], &cut["errors"][0]["code"]), (&json!(["cart"]), &json!(503)));
     assert!(cut["errors"][0]["msg"].as_str().unwrap().contains("deadline"), "{cut}");
-    let lacks = Lacks(vec![record_store::Missing { collector: Some("b".into()), since: None }]);
+    let lacks = DataGaps(vec![record_store::Missing { collector: Some("b".into()), since: None }]);
     let lacking = json!(envelope(&lacks, vec!["cart"], None));
     assert_eq!(lacking["errors"], json!([{ "code": 206, "msg": "data of collector b may be missing" }]));
 }
@@ -54,7 +54,7 @@ fn an_answer_that_is_not_whole_says_so_beside_its_data() {
 #[test]
 fn a_trace_that_is_too_long_says_so_in_both_versions() {
     let id = TraceId::new([1; 16]).unwrap();
-    let mut trace = executor::TraceAnswer::default();
+    let mut trace = executor::TraceResult::default();
     trace.records =
         [(2, 1), (1, 0)].map(|(id, parent)| testkit::spans::span("job", "run", (1, id, parent), 5, 5)).into();
     for has_more in [false, true] {

@@ -1,12 +1,12 @@
-//! Jaeger's `/api/v3`: the same questions, with times in RFC 3339 and traces in OTLP's JSON.
+//! Jaeger's `/api/v3`: the same queries, with times in RFC 3339 and traces in OTLP's JSON.
 
 use super::{ALL_SPANS, JaegerOperation, Pairs, TracesParams, Version, by_ids, envelope_end, search, with_operations};
 use api_core::access::Access;
 use api_core::json::text_of;
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::otlp_json::Dialect;
-use api_core::query::{Question, add_question};
-use api_core::response::Answer;
+use api_core::query::{QueryContext, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use axum::extract::{Path, State};
 use basics::Timestamp;
@@ -115,26 +115,26 @@ pub(super) fn declare(routes: &mut Routes) {
     routes.add(operation.json::<Services>(200, "Their names."), services);
     let operation = get("/api/v3/operations", "Jaeger v3: the operations of a service");
     let operation = operation.json::<Operations<'_>>(200, "The operations.");
-    add_question(routes, operation, "jaeger v3 operations", |question, params| {
-        with_operations(question, params, |operations, cut_short| {
-            question.json(&Operations { operations, error: incomplete(cut_short), warnings: warnings(question) })
+    add_query(routes, operation, "jaeger v3 operations", |ctx, params| {
+        with_operations(ctx, params, |operations, cut_short| {
+            ctx.json(&Operations { operations, error: incomplete(cut_short), warnings: warnings(ctx) })
         })
     });
     let operation = get("/api/v3/traces", "Jaeger v3: searches traces").json::<Traces>(200, "Their spans.");
-    add_question(routes, operation, "jaeger v3 traces", found);
+    add_query(routes, operation, "jaeger v3 traces", found);
     let operation = get("/api/v3/traces/{trace_id}", "Jaeger v3: one trace").json::<Traces>(200, "Its spans.");
     routes.add(operation.errors(&[400, 404]), trace);
 }
 
-async fn services(State(state): State<QueryState>, access: Access) -> Result<Answer, ApiError> {
-    let work = |question: &Question<'_>, ()| {
-        let (services, cut_short) = insights::service_labels(&question.snapshot(), &ALL_SPANS, question.guard)?;
-        question.json(&Services { services, error: incomplete(cut_short), warnings: warnings(question) })
+async fn services(State(state): State<QueryState>, access: Access) -> Result<BufferedResponse, ApiError> {
+    let work = |ctx: &QueryContext<'_>, ()| {
+        let (services, cut_short) = insights::service_labels(&ctx.snapshot(), &ALL_SPANS, ctx.guard)?;
+        ctx.json(&Services { services, error: incomplete(cut_short), warnings: warnings(ctx) })
     };
-    state.ask(&access, "jaeger v3 services", (), work).await
+    state.run_query(&access, "jaeger v3 services", (), work).await
 }
 
-fn found(question: &Question<'_>, params: SearchParams) -> Result<Answer, ApiError> {
+fn found(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedResponse, ApiError> {
     let SearchParams { service, operation, attributes, start, end, min_duration, max_duration, limit } = params;
     let time = |name: &'static str, text: Option<String>| {
         // Grafana does not encode the + of a time zone, so it arrives as a space.
@@ -145,12 +145,16 @@ fn found(question: &Question<'_>, params: SearchParams) -> Result<Answer, ApiErr
     let tags = attributes.into_iter().collect();
     let params =
         TracesParams { service, operation, tags, limit, min_duration, max_duration, ..TracesParams::default() };
-    let none = || question.json(&Traces { warnings: warnings(question), ..Traces::default() });
-    search(question, &params, times, Version::V3)?.map_or_else(none, Ok)
+    let none = || ctx.json(&Traces { warnings: warnings(ctx), ..Traces::default() });
+    search(ctx, &params, times, Version::V3)?.map_or_else(none, Ok)
 }
 
-async fn trace(State(state): State<QueryState>, access: Access, Path(id): Path<String>) -> Result<Answer, ApiError> {
-    state.ask(&access, "jaeger v3 trace", id, |question, id| by_ids(question, &[id], Version::V3)).await
+async fn trace(
+    State(state): State<QueryState>,
+    access: Access,
+    Path(id): Path<String>,
+) -> Result<BufferedResponse, ApiError> {
+    state.run_query(&access, "jaeger v3 trace", id, |ctx, id| by_ids(ctx, &[id], Version::V3)).await
 }
 
 fn incomplete(cut_short: Option<CutShort>) -> Option<Incomplete> {
@@ -158,12 +162,12 @@ fn incomplete(cut_short: Option<CutShort>) -> Option<Incomplete> {
 }
 
 /// A missing collector is not an `error`: clients would then show nothing for as long as it is away.
-fn warnings(question: &Question<'_>) -> Vec<String> {
-    question.lacks().text().into_iter().collect()
+fn warnings(ctx: &QueryContext<'_>) -> Vec<String> {
+    ctx.lacks().text().into_iter().collect()
 }
 
-/// The members `error` and `warnings`, each with the comma before it; empty for a complete answer.
-pub(super) fn last_members(cut_short: Option<CutShort>, lacks: &Lacks) -> String {
+/// The members `error` and `warnings`, each with the comma before it; empty for a complete response.
+pub(super) fn last_members(cut_short: Option<CutShort>, lacks: &DataGaps) -> String {
     let error = incomplete(cut_short).map(|error| format!(",\"error\":{}", text_of(&error)));
     error.into_iter().chain(lacks.text().map(|text| format!(",\"warnings\":{}", text_of(&[text])))).collect()
 }

@@ -6,8 +6,8 @@ use super::params::Request;
 use super::selection::{Reader, stopped};
 use crate::limits::{LOKI_LIST_MAX, LOKI_SAMPLE_LINES};
 use api_core::limits::LIMIT_MAX;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use executor::{LineSteps, LinesRequest};
 use logql::{Change, Grouping, LabelKind};
 use model::{Amount, AmountKind, Literal};
@@ -16,7 +16,7 @@ use serde::Serialize;
 use service::ApiError;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Fields or values in an answer when the caller names no limit.
+/// Fields or values in a response when the caller names no limit.
 const LIMIT_DEFAULT: usize = 1_000;
 /// The memory of a field or value beside its text.
 const ITEM_BYTES: usize = 128;
@@ -64,35 +64,35 @@ pub(super) struct DetectedValues<'a> {
     warnings: Vec<String>,
 }
 
-pub(super) fn labels(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let (mut reader, range) = (Reader::of(question), request.range(question.state.clock.now())?);
+pub(super) fn labels(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let (mut reader, range) = (Reader::of(ctx), request.range(ctx.state.clock.now())?);
     let streams = reader.series(&reader.selector(request)?, &Grouping::Streams, range)?;
     let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (name, value) in streams.series.iter().flat_map(|(labels, _)| labels.iter()) {
         values.entry(name).or_default().insert(value);
     }
     let labels = values.into_iter().map(|(label, values)| DetectedLabel { label, cardinality: values.len() });
-    question.json(&DetectedLabels { labels: labels.collect(), warnings: reader.warnings })
+    ctx.json(&DetectedLabels { labels: labels.collect(), warnings: reader.warnings })
 }
 
-pub(super) fn fields(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let (mut reader, limit) = (Reader::of(question), limit_of(request)?);
-    let found = sample(question, request, &mut reader, |_, kind| kind != LabelKind::Stream)?;
+pub(super) fn fields(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let (mut reader, limit) = (Reader::of(ctx), limit_of(request)?);
+    let found = sample(ctx, request, &mut reader, |_, kind| kind != LabelKind::Stream)?;
     let fields = found.iter().take(limit).map(|(label, field)| DetectedField {
         label,
         kind: field.kind(),
         cardinality: field.values.len(),
         parsers: Some(&field.parsers).filter(|parsers| !parsers.is_empty()),
     });
-    question.json(&DetectedFields { fields: fields.collect(), limit, warnings: reader.warnings })
+    ctx.json(&DetectedFields { fields: fields.collect(), limit, warnings: reader.warnings })
 }
 
-pub(super) fn values(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let (mut reader, limit) = (Reader::of(question), limit_of(request)?);
+pub(super) fn values(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let (mut reader, limit) = (Reader::of(ctx), limit_of(request)?);
     let wanted = logql::sanitized(&request.name);
-    let found = sample(question, request, &mut reader, |name, _| *name == *wanted)?;
+    let found = sample(ctx, request, &mut reader, |name, _| *name == *wanted)?;
     let values = found.values().flat_map(|field| &field.values).map(String::as_str).take(limit).collect();
-    question.json(&DetectedValues { values, limit, warnings: reader.warnings })
+    ctx.json(&DetectedValues { values, limit, warnings: reader.warnings })
 }
 
 /// Older clients call it `field_limit`.
@@ -131,12 +131,12 @@ fn kind_of(value: &str) -> &'static str {
 
 /// Collects the wanted labels of the newest lines.
 fn sample(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     request: &Request,
     reader: &mut Reader<'_>,
     is_wanted: impl Fn(&str, LabelKind) -> bool,
 ) -> Result<BTreeMap<String, Field>, ApiError> {
-    let range = request.range(question.state.clock.now())?;
+    let range = request.range(ctx.state.clock.now())?;
     let plan = reader.plan(&reader.selector(request)?, range)?;
     let limit = request.count("line_limit", LOKI_SAMPLE_LINES)?.min(LIMIT_MAX);
     let newest = reader.lines(&LinesRequest { plan: &plan, range, limit, is_forward: false })?;

@@ -5,10 +5,10 @@
 use super::params::Request;
 use super::selection::Reader;
 use crate::limits::{LOKI_LIST_MAX, LOKI_SERIES_MAX};
-use crate::prometheus::answer::Success;
+use crate::prometheus::response::Success;
 use api_core::limits::LIMIT_MAX;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use logql::Grouping;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -19,41 +19,41 @@ use std::collections::BTreeSet;
 /// The version of Loki whose API this follows. Clients choose their requests by it.
 const VERSION: &str = "3.5.0";
 
-pub(super) fn labels(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let (mut reader, range) = (Reader::of(question), request.listing_range(question.state.clock.now())?);
+pub(super) fn labels(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let (mut reader, range) = (Reader::of(ctx), request.listing_range(ctx.state.clock.now())?);
     let streams = reader.series(&reader.selector(request)?, &Grouping::Streams, range)?;
     let names = streams.series.iter().flat_map(|(labels, _)| labels.iter().map(|(name, _)| &**name));
-    list(question, reader, names.collect::<BTreeSet<&str>>().into_iter())
+    list(ctx, reader, names.collect::<BTreeSet<&str>>().into_iter())
 }
 
 /// Also lists the values of structured metadata.
-pub(super) fn values(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let (mut reader, range) = (Reader::of(question), request.listing_range(question.state.clock.now())?);
+pub(super) fn values(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let (mut reader, range) = (Reader::of(ctx), request.listing_range(ctx.state.clock.now())?);
     let name = logql::sanitized(&request.name);
     let found = reader.series(&reader.selector(request)?, &Grouping::By(vec![(*name).into()]), range)?;
-    list(question, reader, found.series.iter().filter_map(|(labels, _)| labels.value(&name).map(|value| &**value)))
+    list(ctx, reader, found.series.iter().filter_map(|(labels, _)| labels.value(&name).map(|value| &**value)))
 }
 
-pub(super) fn series(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let (mut reader, range) = (Reader::of(question), request.listing_range(question.state.clock.now())?);
+pub(super) fn series(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let (mut reader, range) = (Reader::of(ctx), request.listing_range(ctx.state.clock.now())?);
     let mut selectors: Vec<&str> = request.params.all("match[]").chain(request.params.all("match")).collect();
     selectors.retain(|selector| !selector.is_empty());
     selectors.extend(selectors.is_empty().then_some("{}"));
     let each = |selector| reader.series(&reader.logs(selector)?, &Grouping::Streams, range);
     let found: Vec<_> = selectors.into_iter().map(each).collect::<Result<_, _>>()?;
     let streams: BTreeSet<_> = found.iter().flat_map(|found| &found.series).map(|(labels, _)| labels).collect();
-    list(question, reader, streams.into_iter().map(|labels| labels_of(labels.iter())))
+    list(ctx, reader, streams.into_iter().map(|labels| labels_of(labels.iter())))
 }
 
 fn list(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     mut reader: Reader<'_>,
     mut items: impl Iterator<Item: Serialize>,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     let listed: Vec<_> = items.by_ref().take(LOKI_LIST_MAX).collect();
     let warning = || format!("only the first {LOKI_LIST_MAX} results are listed; narrow the selector or the time");
     reader.warnings.extend(items.next().map(|_| warning()));
-    question.json(&Success::of(listed).warning(reader.warnings))
+    ctx.json(&Success::of(listed).warning(reader.warnings))
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -64,8 +64,8 @@ pub(super) struct LokiBuildInfo {
     version: &'static str,
 }
 
-pub(super) fn build_info(question: &Question<'_>, _: &Request) -> Result<Answer, ApiError> {
-    question.json(&LokiBuildInfo { application: "outrigger", version: VERSION })
+pub(super) fn build_info(ctx: &QueryContext<'_>, _: &Request) -> Result<BufferedResponse, ApiError> {
+    ctx.json(&LokiBuildInfo { application: "outrigger", version: VERSION })
 }
 
 /// Which pages Logs Drilldown can show, and how much it may ask for.
@@ -77,7 +77,7 @@ pub(super) struct DrilldownSettings {
     version: &'static str,
 }
 
-pub(super) fn drilldown_limits(question: &Question<'_>, _: &Request) -> Result<Answer, ApiError> {
+pub(super) fn drilldown_limits(ctx: &QueryContext<'_>, _: &Request) -> Result<BufferedResponse, ApiError> {
     // `0s` leaves the choice of time free.
     let limits = serde_json::json!({
         "discover_log_levels": true,
@@ -94,5 +94,5 @@ pub(super) fn drilldown_limits(question: &Question<'_>, _: &Request) -> Result<A
         "volume_enabled": true,
         "volume_max_series": LOKI_SERIES_MAX,
     });
-    question.json(&DrilldownSettings { limits, pattern_ingester_enabled: true, version: VERSION })
+    ctx.json(&DrilldownSettings { limits, pattern_ingester_enabled: true, version: VERSION })
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 /// A whole number below this is seconds, and from it on nanoseconds. Grafana's health check sends it to mean 4 seconds.
 const NANOS_FROM: i64 = 4_000_000_000;
 
-/// All that an answer depends on.
+/// All that a response depends on.
 #[derive(Debug, Clone)]
 pub(super) struct Request {
     pub(super) params: Params,

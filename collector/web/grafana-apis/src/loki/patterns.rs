@@ -3,10 +3,10 @@
 use super::params::{Request, invalid};
 use super::selection::Reader;
 use crate::limits::LOKI_PATTERNS_MAX;
-use crate::prometheus::answer::Success;
+use crate::prometheus::response::Success;
 use api_core::limits::PATTERN_BUCKETS_MAX;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use executor::{PatternFacts, PatternsRequest};
 use logql::Step;
 use model::TimeStep;
@@ -24,8 +24,8 @@ pub(super) struct LokiPattern {
     samples: Vec<(i64, u64)>,
 }
 
-pub(super) fn patterns(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let (mut reader, now) = (Reader::of(question), question.state.clock.now());
+pub(super) fn patterns(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let (mut reader, now) = (Reader::of(ctx), ctx.state.clock.now());
     let range = request.range(now)?;
     let plan = reader.plan(&reader.selector(request)?, range)?;
     if plan.steps.iter().any(|step| matches!(step, Step::Filter(_))) {
@@ -46,7 +46,7 @@ pub(super) fn patterns(question: &Question<'_>, request: &Request) -> Result<Ans
         let samples = seconds.zip(facts.trend.iter().copied()).filter(|(_, count)| *count > 0).collect();
         LokiPattern { pattern: of_line(facts), samples }
     };
-    question.json(&Success::of(found.patterns.iter().map(pattern).collect::<Vec<_>>()).warning(reader.warnings))
+    ctx.json(&Success::of(found.patterns.iter().map(pattern).collect::<Vec<_>>()).warning(reader.warnings))
 }
 
 /// A pattern describes a message. Where that is only a part of its line, the rest of the line is a placeholder too.

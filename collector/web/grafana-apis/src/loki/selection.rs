@@ -1,17 +1,17 @@
-//! Runs log queries on one snapshot, and collects the reasons why an answer is incomplete.
+//! Runs log queries on one snapshot, and collects the reasons why a response is incomplete.
 
 use super::params::{Request, invalid};
-use api_core::missing::Lacks;
-use api_core::query::{Question, hold_regexes};
+use api_core::missing::DataGaps;
+use api_core::query::{QueryContext, hold_regexes};
 use basics::ErrorClass;
 use executor::scanning::Stop;
 use executor::{
-    CountAnswer, CountRequest, CutShort, LinesRequest, QueryError, QueryGuard, SearchAnswer, SeriesGuard, Windows,
+    CountRequest, CountResult, CutShort, LinesRequest, QueryError, QueryGuard, SearchResult, SeriesGuard, Windows,
 };
 use logql::limits::KEYS_PER_LABEL_MAX;
 use logql::{Grouping, Keys, LogQuery, Plan, Query, RangeFunction};
 use model::limits::REGEXES_MAX;
-use model::{QuestionWatch, TimeRange};
+use model::{QueryWatch, TimeRange};
 use record_store::Snapshot;
 use service::ApiError;
 
@@ -22,7 +22,7 @@ pub(super) fn parse(text: &str, memory: &SeriesGuard) -> Result<Query, ApiError>
 }
 
 pub(super) fn parsed(text: &str) -> Result<logql::Parsed, ApiError> {
-    logql::parse(text, promql::from_re2).map_err(|mistake| ApiError::new(mistake.class(), mistake.to_string()))
+    logql::parse(text, promql::from_re2).map_err(|error| ApiError::new(error.class(), error.to_string()))
 }
 
 /// Refuses a metric query.
@@ -40,16 +40,16 @@ pub(super) struct Reader<'g> {
     /// Holds regular expressions, and what is made of the records.
     memory: SeriesGuard,
     pub(super) warnings: Vec<String>,
-    lacks: Lacks,
+    lacks: DataGaps,
 }
 
 impl<'g> Reader<'g> {
     pub(super) fn new(snapshot: Snapshot, guard: &'g QueryGuard) -> Reader<'g> {
-        Reader { snapshot, guard, memory: guard.for_series(), warnings: Vec::new(), lacks: Lacks::default() }
+        Reader { snapshot, guard, memory: guard.for_series(), warnings: Vec::new(), lacks: DataGaps::default() }
     }
 
-    pub(super) fn of(question: &Question<'g>) -> Reader<'g> {
-        Reader { lacks: question.lacks(), ..Reader::new(question.snapshot(), question.guard) }
+    pub(super) fn of(ctx: &QueryContext<'g>) -> Reader<'g> {
+        Reader { lacks: ctx.lacks(), ..Reader::new(ctx.snapshot(), ctx.guard) }
     }
 
     /// Reads a log query.
@@ -77,11 +77,11 @@ impl<'g> Reader<'g> {
         Ok(keys)
     }
 
-    pub(super) fn lines(&mut self, request: &LinesRequest<'_>) -> Result<SearchAnswer, ApiError> {
-        let answer = executor::lines(&self.snapshot, request, self.guard).map_err(refused)?;
+    pub(super) fn lines(&mut self, request: &LinesRequest<'_>) -> Result<SearchResult, ApiError> {
+        let response = executor::lines(&self.snapshot, request, self.guard).map_err(refused)?;
         self.note_missing(request.range);
-        self.note(answer.cut_short);
-        Ok(answer)
+        self.note(response.cut_short);
+        Ok(response)
     }
 
     /// Computes a function over the lines of each window that are within `range`.
@@ -92,7 +92,7 @@ impl<'g> Reader<'g> {
         grouping: &Grouping,
         windows: Windows,
         range: TimeRange,
-    ) -> Result<CountAnswer, ApiError> {
+    ) -> Result<CountResult, ApiError> {
         let mut labels = logs.stored_labels();
         if let Grouping::By(names) = grouping {
             labels.extend(names.iter().map(|name| &**name));
@@ -103,30 +103,30 @@ impl<'g> Reader<'g> {
             plan.keep_steps_for_counting(grouping);
         }
         let request = CountRequest { plan: &plan, grouping, keys: &keys, function, windows, range };
-        let answer = executor::count_lines(&self.snapshot, &request, self.guard).map_err(refused)?;
+        let response = executor::count_lines(&self.snapshot, &request, self.guard).map_err(refused)?;
         self.note_missing(windows.range().intersect(range));
-        self.note(answer.cut_short);
-        Ok(answer)
+        self.note(response.cut_short);
+        Ok(response)
     }
 
     /// The series that have lines in a range, each with their number.
-    pub(super) fn series(&mut self, logs: &LogQuery, by: &Grouping, range: TimeRange) -> Result<CountAnswer, ApiError> {
+    pub(super) fn series(&mut self, logs: &LogQuery, by: &Grouping, range: TimeRange) -> Result<CountResult, ApiError> {
         self.count(logs, RangeFunction::Count, by, Windows::of(range), range)
     }
 
-    /// Charges memory until the answer is written.
+    /// Charges memory until the response is written.
     pub(super) fn hold(&self, bytes: usize) -> Result<(), ApiError> {
         self.memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(|_| stopped(Stop::OUT_OF_MEMORY))
     }
 
-    /// Adds the warning for an answer about a range that other collectors may have more lines of.
+    /// Adds the warning for a response about a range that other collectors may have more lines of.
     pub(super) fn note_missing(&mut self, range: TimeRange) {
         let mut lacks = self.lacks.clone();
         lacks.keep_within(range);
         self.warnings.extend(lacks.text().filter(|warning| !self.warnings.contains(warning)));
     }
 
-    /// Adds the warning for an answer that was cut short.
+    /// Adds the warning for a response that was cut short.
     pub(super) fn note(&mut self, cut_short: Option<CutShort>) {
         let warning = cut_short.map(|reason| format!("the answer is incomplete: {}", explained(reason)));
         self.warnings.extend(warning.filter(|warning| !self.warnings.contains(warning)));

@@ -1,12 +1,12 @@
-//! The answer to a log query: lines, grouped by their streams.
+//! The response to a log query: lines, grouped by their streams.
 
 use super::params::{Request, invalid};
 use super::selection::{Reader, stopped};
 use crate::limits::LOKI_WRITING_GRACE;
 use api_core::json::text_of;
 use api_core::limits::{LIMIT_DEFAULT, LIMIT_MAX};
-use api_core::query::Question;
-use api_core::response::{Answer, JSON};
+use api_core::query::QueryContext;
+use api_core::response::{BufferedResponse, JSON};
 use basics::Reservation;
 use executor::scanning::{ENTRY_BYTES, Stop};
 use executor::{LineSteps, LinesRequest, QueryGuard};
@@ -43,34 +43,34 @@ struct LokiStream {
 }
 
 pub(super) fn answer(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     request: &Request,
     logs: &LogQuery,
     range: TimeRange,
-) -> Result<Answer, ApiError> {
+) -> Result<BufferedResponse, ApiError> {
     if request.duration("interval")?.is_some() {
         return Err(invalid("interval is not supported; leave it out, or count the lines with count_over_time"));
     }
     let is_forward = request.is_second("direction", ["backward", "forward"])?;
     let limit = request.count("limit", LIMIT_DEFAULT)?;
-    let mut reader = Reader::of(question);
+    let mut reader = Reader::of(ctx);
     let plan = reader.plan(logs, range)?;
     let found = reader.lines(&LinesRequest { plan: &plan, range, limit: limit.min(LIMIT_MAX), is_forward })?;
     if limit > LIMIT_MAX && found.records.len() == LIMIT_MAX {
         reader.warnings.push(format!("an answer has at most {LIMIT_MAX} lines; ask again from the time of the last"));
     }
-    let (steps, guard) = (LineSteps::new(&plan)?, question.guard.later(LOKI_WRITING_GRACE));
+    let (steps, guard) = (LineSteps::new(&plan)?, ctx.guard.later(LOKI_WRITING_GRACE));
     let mut streams = Streams::new(request.is_categorized, &guard).map_err(stopped)?;
     if let Err(stop) = found.records.iter().try_for_each(|record| streams.add(record, &steps, &guard)) {
         reader.note(Some(stop.cut_short()?));
     }
     let summary = serde_json::json!({
-        "execTime": question.took().as_secs_f64(),
+        "execTime": ctx.took().as_secs_f64(),
         "totalLinesProcessed": found.scanned,
         "totalEntriesReturned": streams.lines,
     });
     drop(found);
-    let mut text = question.text();
+    let mut text = ctx.text();
     text.piece(|text| {
         write!(text, r#"{{"status":"success","data":{{"resultType":"streams",{}"result":"#, streams.flags())?;
         streams.write(text)
@@ -79,7 +79,7 @@ pub(super) fn answer(
         [] => String::new(),
         warnings => format!(r#","warnings":{}"#, text_of(&warnings)),
     };
-    Ok(text.into_answer(JSON, format!(r#","stats":{{"summary":{summary}}}}}{warnings}}}"#)))
+    Ok(text.finish(JSON, format!(r#","stats":{{"summary":{summary}}}}}{warnings}}}"#)))
 }
 
 /// Lines as JSON, under the JSON of their streams' labels.

@@ -11,7 +11,7 @@ use crate::prometheus::{Params, PrometheusError};
 use api_core::access::Access;
 use api_core::json::text_of;
 use api_core::limits::{LIMIT_DEFAULT, LIMIT_MAX, TAIL_BACKLOG_RECORDS, TAIL_CHUNK_BYTES, TAIL_RECORDS};
-use api_core::missing::Lacks;
+use api_core::missing::DataGaps;
 use api_core::query::hold_regexes;
 use api_core::state::{QueryState, Routes};
 use api_core::tail;
@@ -69,7 +69,7 @@ async fn by_get(
         reader.lines(&LinesRequest { plan: &plan, range: TimeRange::ALL, limit, is_forward: false })?;
         Ok((LokiTail { logs, start, limit, is_categorized: request.is_categorized, clock }, parsed.regex_bytes))
     };
-    let (tail, regex_bytes) = state.pool.run(state.pool.asker(access.tenant()), read).await?;
+    let (tail, regex_bytes) = state.pool.run(state.pool.job_spec(access.tenant()), read).await?;
     let messages = tail::follow(state, access, slot, Arc::new(tail), regex_bytes);
     let response = accept_websocket(&headers, messages.map_err(BoxError::from).boxed_unsync());
     let hint = "tail needs a WebSocket; /api/v1/logs/tail sends server-sent events";
@@ -118,7 +118,7 @@ impl TailProtocol for LokiTail {
     }
 
     /// Loki's protocol cannot take a warning back.
-    fn missing(&self, lacks: &Lacks) -> Option<String> {
+    fn missing(&self, lacks: &DataGaps) -> Option<String> {
         lacks.text().map(|text| format!(r#"{{"streams":[],"warnings":{}}}"#, text_of(&[text])))
     }
 }

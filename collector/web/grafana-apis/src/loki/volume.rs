@@ -6,11 +6,11 @@
 use super::params::Request;
 use super::selection::Reader;
 use crate::limits::{LOKI_EXACT_BYTES_LINES, LOKI_SAMPLE_LINES, LOKI_SERIES_MAX};
-use crate::prometheus::answer::Success;
+use crate::prometheus::response::Success;
 use api_core::limits::LIMIT_DEFAULT;
-use api_core::query::Question;
-use api_core::response::Answer;
-use executor::{CountAnswer, LinesRequest, Windows};
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
+use executor::{CountResult, LinesRequest, Windows};
 use logql::{Entry, Grouping, LogQuery, RangeFunction, SERVICE_NAME};
 use model::TimeRange;
 use schemars::JsonSchema;
@@ -50,28 +50,28 @@ pub(super) struct LokiVolumeOverTime<'a> {
     values: Vec<(i64, String)>,
 }
 
-pub(super) fn stats(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let (mut reader, range) = (Reader::of(question), request.range(question.state.clock.now())?);
+pub(super) fn stats(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let (mut reader, range) = (Reader::of(ctx), request.range(ctx.state.clock.now())?);
     let logs = reader.selector(request)?;
     let (entries, found) = sizes(&mut reader, &logs, &Grouping::Streams, Windows::of(range), range)?;
     let (streams, bytes) = (found.series.len(), sum(&found));
-    question.json(&LokiStats { streams, chunks: 0, entries, bytes, warnings: reader.warnings })
+    ctx.json(&LokiStats { streams, chunks: 0, entries, bytes, warnings: reader.warnings })
 }
 
-pub(super) fn total(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let range = request.range(question.state.clock.now())?;
-    volumes(question, request, Windows::of(range), range, |series| {
+pub(super) fn total(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let range = request.range(ctx.state.clock.now())?;
+    volumes(ctx, request, Windows::of(range), range, |series| {
         LokiVolumes::Vector(series.into_iter().filter_map(LokiVolumeOverTime::into_last).collect())
     })
 }
 
 /// Each step has the bytes since the step before.
-pub(super) fn over_time(question: &Question<'_>, request: &Request) -> Result<Answer, ApiError> {
-    let range = request.range(question.state.clock.now())?;
+pub(super) fn over_time(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse, ApiError> {
+    let range = request.range(ctx.state.clock.now())?;
     let step = request.step(range)?;
     let count = u32::try_from(range.end.since(range.start).as_nanos().div_ceil(step.as_nanos())).unwrap_or(u32::MAX);
     let first = Windows::of(TimeRange { start: range.start, end: range.start.saturating_add(step) });
-    volumes(question, request, Windows { count, ..first }, range, |series| LokiVolumes::Matrix(series))
+    volumes(ctx, request, Windows { count, ..first }, range, |series| LokiVolumes::Matrix(series))
 }
 
 impl<'a> LokiVolumeOverTime<'a> {
@@ -81,13 +81,13 @@ impl<'a> LokiVolumeOverTime<'a> {
 }
 
 fn volumes(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     request: &Request,
     windows: Windows,
     range: TimeRange,
     shape: for<'a> fn(Vec<LokiVolumeOverTime<'a>>) -> LokiVolumes<'a>,
-) -> Result<Answer, ApiError> {
-    let mut reader = Reader::of(question);
+) -> Result<BufferedResponse, ApiError> {
+    let mut reader = Reader::of(ctx);
     let logs = reader.selector(request)?;
     let is_by_name = request.is_second("aggregateBy", ["series", "labels"])?;
     let limit = request.count("limit", LIMIT_DEFAULT)?.min(LOKI_SERIES_MAX);
@@ -122,10 +122,10 @@ fn volumes(
     let series = volumes.into_iter().take(limit);
     let series =
         series.map(|(metric, sums)| LokiVolumeOverTime { metric, values: sums.into_iter().map(sample).collect() });
-    question.json(&Success::of(shape(series.collect())).warning(reader.warnings))
+    ctx.json(&Success::of(shape(series.collect())).warning(reader.warnings))
 }
 
-/// The memory of a point of the answer.
+/// The memory of a point of the response.
 const POINT_BYTES: usize = 128;
 
 /// The number of lines, and their bytes by series and window.
@@ -135,7 +135,7 @@ fn sizes(
     grouping: &Grouping,
     windows: Windows,
     range: TimeRange,
-) -> Result<(u64, CountAnswer), ApiError> {
+) -> Result<(u64, CountResult), ApiError> {
     let mut counted = reader.count(logs, RangeFunction::Count, grouping, windows, range)?;
     let lines = sum(&counted);
     if lines <= LOKI_EXACT_BYTES_LINES {
@@ -150,7 +150,7 @@ fn sizes(
     Ok((lines, counted))
 }
 
-fn sum(counted: &CountAnswer) -> u64 {
+fn sum(counted: &CountResult) -> u64 {
     counted.series.iter().flat_map(|(_, values)| values).map(|(_, value)| whole(*value)).sum()
 }
 

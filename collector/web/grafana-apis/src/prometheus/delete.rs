@@ -6,10 +6,10 @@
 //! Always true: a delete covers everything that was acknowledged before it, or names the collectors that still have to apply it. The process log records what was deleted, by whom,
 //! and for which selectors.
 
-use super::answer::Success;
 use super::error::{PrometheusError, PrometheusErrorBody};
 use super::otel_names::with_series;
 use super::params::Params;
+use super::response::Success;
 use crate::limits::{DELETE_EXAMPLES_MAX, REMOVAL_WAIT};
 use crate::state::GrafanaState;
 use api_core::access::Access;
@@ -17,7 +17,7 @@ use api_core::changes::{read_delete_params, wait_until_stored};
 use api_core::json::milliseconds;
 use api_core::params::{TextOrNumber, parse_range, text_or_number};
 use api_core::peers::PeerDelete;
-use api_core::query::QUESTION_ERRORS;
+use api_core::query::QUERY_ERRORS;
 use api_core::state::{QueryState, Routes};
 use api_types::delete::SeriesDeleteResponse;
 use axum::Json;
@@ -27,7 +27,7 @@ use axum::response::{IntoResponse, Response};
 use basics::{ErrorClass, TenantId, TenantName, error_chain};
 use executor::QueryGuard;
 use metric_store::{FreezeNow, MetricStoreError, SeriesDelete, stored_hash};
-use model::{LabelSet, QuestionWatch, SeriesSelection, TimeRange};
+use model::{LabelSet, QueryWatch, SeriesSelection, TimeRange};
 use record_store::StoreError;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -99,7 +99,7 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
     .body::<SeriesDeleteParams>()
     .body_as::<SeriesDeleteParams>("application/x-www-form-urlencoded")
     .json::<SeriesDeleteResponse>(200, "What was deleted, or would be.")
-    .errors(QUESTION_ERRORS);
+    .errors(QUERY_ERRORS);
     routes.add(operation, by_post);
 }
 
@@ -269,7 +269,7 @@ async fn run_here(
         let hashes = series.iter().filter(|_| is_sent_on).map(stored_hash).collect();
         Ok::<_, PrometheusError>(((series, notes), hashes))
     };
-    let matched = state.query.pool.run(state.query.pool.asker(&tenant_name), work).await?;
+    let matched = state.query.pool.run(state.query.pool.job_spec(&tenant_name), work).await?;
     if !is_dry_run {
         (state.on_series_deleted)(&tenant_name);
     }
@@ -281,7 +281,7 @@ impl Deletion {
         &self,
         state: &QueryState,
         tenant: Option<TenantId>,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         failed: &dyn Fn(MetricStoreError) -> PrometheusError,
     ) -> Result<Matched, PrometheusError> {
         let (first_ms, last_ms) = self.range_ms;

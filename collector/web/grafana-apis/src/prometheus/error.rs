@@ -1,7 +1,7 @@
 //! Errors in Prometheus' envelope: `{"status":"error","errorType":"bad_data","error":"…"}`.
 
 use api_core::json::text_of;
-use api_core::response::{Answer, JSON};
+use api_core::response::{BufferedResponse, JSON};
 use axum::Json;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
@@ -50,7 +50,7 @@ impl PrometheusError {
         PrometheusError { status, kind, message }
     }
 
-    /// Adds the name of the parameter that contains the mistake.
+    /// Adds the name of the parameter that contains the error.
     pub(crate) fn in_parameter(self, name: &str) -> PrometheusError {
         PrometheusError { message: format!("invalid parameter \"{name}\": {}", self.message), ..self }
     }
@@ -62,13 +62,13 @@ impl PrometheusError {
 }
 
 impl PrometheusError {
-    /// Converts it to an answer that several callers can share. A retryable error stays an error, with its hint.
-    pub(crate) fn into_answer(self) -> Result<Answer, ApiError> {
+    /// Converts it to a response that several callers can share. A retryable error stays an error, with its hint.
+    pub(crate) fn finish(self) -> Result<BufferedResponse, ApiError> {
         if self.kind == UNAVAILABLE {
             return Err(ApiError::new(ErrorClass::Overloaded, self.message));
         }
         let text = text_of(&self.shown());
-        Ok(Answer { status: self.status, content_type: JSON, chunks: vec![text.into()] })
+        Ok(BufferedResponse { status: self.status, content_type: JSON, chunks: vec![text.into()] })
     }
 
     fn shown(&self) -> PrometheusErrorBody {

@@ -4,11 +4,11 @@ use super::error::PrometheusError;
 use super::numbers::push_value;
 use super::otel_names::with_series;
 use super::params::Params;
-use super::{answer, ask, queries};
+use super::{queries, response, run_query};
 use crate::limits::EXEMPLARS_MAX;
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::QueryState;
 use axum::extract::State;
 use model::{LabelSet, SeriesSelection};
@@ -40,16 +40,16 @@ pub(super) async fn exemplars(
     State(state): State<QueryState>,
     access: Access,
     params: Params,
-) -> Result<Answer, PrometheusError> {
-    ask(&state, &access, "exemplars", params, answered).await
+) -> Result<BufferedResponse, PrometheusError> {
+    run_query(&state, &access, "exemplars", params, answered).await
 }
 
-fn answered(question: &Question<'_>, params: &Params) -> Result<Answer, PrometheusError> {
-    let (first_ms, last_ms) = params.range(question.state.clock.now())?;
-    let limits = question.guard.for_series();
+fn answered(ctx: &QueryContext<'_>, params: &Params) -> Result<BufferedResponse, PrometheusError> {
+    let (first_ms, last_ms) = params.range(ctx.state.clock.now())?;
+    let limits = ctx.guard.for_series();
     let (query, _) = queries::read(params, None, &limits)?;
     let mut found = Found::new();
-    with_series(&question.state, question.tenant, |source| {
+    with_series(&ctx.state, ctx.tenant, |source| {
         for matchers in query.selectors() {
             let selection =
                 source.stored_names(&SeriesSelection { matchers: matchers.to_vec(), first_ms, last_ms }, &limits)?;
@@ -64,7 +64,7 @@ fn answered(question: &Question<'_>, params: &Params) -> Result<Answer, Promethe
         exemplars: exemplars.iter().map(shown).collect(),
         series_labels: labels_of(labels.iter()),
     });
-    answer::list_with_warning(question, shown, warning.as_deref())
+    response::list_with_warning(ctx, shown, warning.as_deref())
 }
 
 fn shown(exemplar: &model::Exemplar) -> Exemplar<'_> {

@@ -3,13 +3,13 @@
 use super::otel_names::names_of;
 use api_core::advice::{overflows, series_limit};
 use api_core::limits::ADVICE_SERVICES_MAX;
-use api_core::query::Question;
+use api_core::query::QueryContext;
 use model::{LabelMatcher, LabelTest, NAME_LABEL};
 
 /// Notes that may explain why a query with these selectors has an empty result.
-pub(crate) fn of_empty_answer(question: &Question<'_>, selectors: &[&[LabelMatcher]]) -> Vec<String> {
-    let Some(tenant) = question.tenant else { return Vec::new() };
-    let metrics = &question.state.metrics.latest;
+pub(crate) fn of_empty_result(ctx: &QueryContext<'_>, selectors: &[&[LabelMatcher]]) -> Vec<String> {
+    let Some(tenant) = ctx.tenant else { return Vec::new() };
+    let metrics = &ctx.state.metrics.latest;
     let names = selectors.iter().copied().flatten().filter_map(|matcher| match &matcher.test {
         LabelTest::Equal(name) if *matcher.name == *NAME_LABEL && !matcher.is_negated => Some(&**name),
         LabelTest::Equal(_) | LabelTest::Pattern(_) => None,

@@ -2,10 +2,10 @@
 
 use super::error::PrometheusError;
 use super::params::Params;
-use super::{answer, ask};
+use super::{response, run_query};
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::QueryState;
 use axum::Json;
 use axum::extract::{Path, State};
@@ -27,23 +27,23 @@ pub(crate) async fn series(
     State(state): State<QueryState>,
     access: Access,
     params: Params,
-) -> Result<Answer, PrometheusError> {
-    let work = |question: &Question<'_>, params: &Params| {
-        let limits = question.guard.for_series();
-        let selections = params.selections(question.state.clock.now(), &limits)?;
+) -> Result<BufferedResponse, PrometheusError> {
+    let work = |ctx: &QueryContext<'_>, params: &Params| {
+        let limits = ctx.guard.for_series();
+        let selections = params.selections(ctx.state.clock.now(), &limits)?;
         if selections.is_empty() {
             return Err(PrometheusError::parameter("match[]", "it is missing; send a selector such as match[]=up"));
         }
         let limit = params.limit()?;
-        let stored = source_of(question)?;
+        let stored = source_of(ctx)?;
         let source = ClassicView::of(&stored);
         let mut found = BTreeSet::new();
         for selection in &selections {
             found.extend(source.find(selection, &limits)?.into_iter().map(|series| series.labels));
         }
-        answer::list(question, found.iter().map(|labels| labels_of(labels.iter())), limit)
+        response::list(ctx, found.iter().map(|labels| labels_of(labels.iter())), limit)
     };
-    ask(&state, &access, "series", params, work).await
+    run_query(&state, &access, "series", params, work).await
 }
 
 /// `GET` and `POST /api/v1/labels`
@@ -51,11 +51,11 @@ pub(crate) async fn labels(
     State(state): State<QueryState>,
     access: Access,
     params: Params,
-) -> Result<Answer, PrometheusError> {
-    let work = |question: &Question<'_>, params: &Params| {
-        listed(question, params, |source, selection, limits| source.label_names(selection, limits))
+) -> Result<BufferedResponse, PrometheusError> {
+    let work = |ctx: &QueryContext<'_>, params: &Params| {
+        listed(ctx, params, |source, selection, limits| source.label_names(selection, limits))
     };
-    ask(&state, &access, "labels", params, work).await
+    run_query(&state, &access, "labels", params, work).await
 }
 
 /// `GET /api/v1/label/{name}/values`
@@ -64,13 +64,13 @@ pub(crate) async fn label_values(
     access: Access,
     Path(name): Path<String>,
     params: Params,
-) -> Result<Answer, PrometheusError> {
-    let work = |question: &Question<'_>, params: &Params| {
+) -> Result<BufferedResponse, PrometheusError> {
+    let work = |ctx: &QueryContext<'_>, params: &Params| {
         let name = unescaped(params.text(LABEL).unwrap_or_default());
-        listed(question, params, |source, selection, limits| source.label_values(&name, selection, limits))
+        listed(ctx, params, |source, selection, limits| source.label_values(&name, selection, limits))
     };
     // It precedes any caller's parameter with the same name.
-    ask(&state, &access, "label values", params.with(LABEL, name), work).await
+    run_query(&state, &access, "label values", params.with(LABEL, name), work).await
 }
 
 /// Stands for the label that the path names.
@@ -78,22 +78,22 @@ const LABEL: &str = "label of the path";
 
 /// Texts of the series that are selected, each once.
 fn listed(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     params: &Params,
     look: impl Fn(&ClassicView<'_>, &SeriesSelection, &SeriesGuard) -> Result<BTreeSet<Box<str>>, SeriesError>,
-) -> Result<Answer, PrometheusError> {
-    let limits = question.guard.for_series();
-    let selections = params.selections_or_all(question.state.clock.now(), &limits)?;
-    let (source, limit) = (source_of(question)?, params.limit()?);
+) -> Result<BufferedResponse, PrometheusError> {
+    let limits = ctx.guard.for_series();
+    let selections = params.selections_or_all(ctx.state.clock.now(), &limits)?;
+    let (source, limit) = (source_of(ctx)?, params.limit()?);
     let mut texts: BTreeSet<Box<str>> = BTreeSet::new();
     for selection in &selections {
         texts.extend(look(&ClassicView::of(&source), selection, &limits)?);
     }
-    answer::list(question, texts.iter(), limit)
+    response::list(ctx, texts.iter(), limit)
 }
 
-fn source_of(question: &Question<'_>) -> Result<SeriesSnapshot, PrometheusError> {
-    Ok(question.state.metrics.history.snapshot(question.tenant.unwrap_or(TenantId::UNKNOWN)))
+fn source_of(ctx: &QueryContext<'_>) -> Result<SeriesSnapshot, PrometheusError> {
+    Ok(ctx.state.metrics.history.snapshot(ctx.tenant.unwrap_or(TenantId::UNKNOWN)))
 }
 
 pub(super) type MetadataByName = BTreeMap<Box<str>, [Metadata; 1]>;
@@ -111,19 +111,19 @@ pub(crate) async fn metadata(
     State(state): State<QueryState>,
     access: Access,
     params: Params,
-) -> Result<Answer, PrometheusError> {
-    let work = |question: &Question<'_>, params: &Params| {
+) -> Result<BufferedResponse, PrometheusError> {
+    let work = |ctx: &QueryContext<'_>, params: &Params| {
         let (limit, wanted) = (params.limit()?, params.text("metric"));
         let mut shown = MetadataByName::new();
-        if let Some(tenant) = question.tenant {
-            let families = question.state.metrics.latest.families(tenant).into_iter();
+        if let Some(tenant) = ctx.tenant {
+            let families = ctx.state.metrics.latest.families(tenant).into_iter();
             for family in families.filter(|family| wanted.is_none_or(|wanted| *wanted == *family.name)).take(limit) {
                 shown.insert(family.name, [Metadata { r#type: family.kind, help: family.help, unit: family.unit }]);
             }
         }
-        answer::data(question, shown)
+        response::data(ctx, shown)
     };
-    ask(&state, &access, "metadata", params, work).await
+    run_query(&state, &access, "metadata", params, work).await
 }
 
 // It has no `features`: those would make Grafana ask for more than there is.
@@ -141,10 +141,10 @@ pub(super) struct BuildInfo {
 }
 
 /// `GET /api/v1/status/buildinfo`
-pub(super) async fn build_info(access: Access) -> Result<Json<answer::Success<BuildInfo>>, PrometheusError> {
+pub(super) async fn build_info(access: Access) -> Result<Json<response::Success<BuildInfo>>, PrometheusError> {
     access.require(Scope::Query)?;
     let revision = concat!("outrigger-", env!("CARGO_PKG_VERSION"));
-    Ok(Json(answer::Success::of(BuildInfo { revision, version: PROMETHEUS_VERSION, ..BuildInfo::default() })))
+    Ok(Json(response::Success::of(BuildInfo { revision, version: PROMETHEUS_VERSION, ..BuildInfo::default() })))
 }
 
 /// Unescapes a label name such as `U__http_2e_route`. Clients write each character that does not fit in a path as its

@@ -9,8 +9,7 @@ use basics::TenantId;
 use live_series::FamilyView;
 use metric_store::ClassicView;
 use model::{
-    FoundSeries, LabelMatcher, LabelTest, NAME_LABEL, QuestionWatch, Samples, SeriesError, SeriesSelection,
-    SeriesSource,
+    FoundSeries, LabelMatcher, LabelTest, NAME_LABEL, QueryWatch, Samples, SeriesError, SeriesSelection, SeriesSource,
 };
 use regex::Regex;
 
@@ -41,7 +40,7 @@ impl NamedSeries<'_> {
     pub(super) fn stored_names(
         &self,
         selection: &SeriesSelection,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<SeriesSelection, SeriesError> {
         let translate = |one| watch.worked(0).map(|()| self.translated(one).unwrap_or_else(|| one.clone()));
         Ok(SeriesSelection {
@@ -82,7 +81,7 @@ pub(crate) fn names_of(sent: &str, families: &[FamilyView]) -> Vec<String> {
 }
 
 impl SeriesSource for NamedSeries<'_> {
-    fn find(&self, selection: &SeriesSelection, watch: &dyn QuestionWatch) -> Result<Vec<FoundSeries>, SeriesError> {
+    fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         self.series.find(&self.stored_names(selection, watch)?, watch)
     }
 
@@ -90,7 +89,7 @@ impl SeriesSource for NamedSeries<'_> {
         &self,
         selection: &SeriesSelection,
         series: &[FoundSeries],
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
         each: &mut dyn FnMut(usize, &Samples) -> Result<(), SeriesError>,
     ) -> Result<(), SeriesError> {
         self.series.read(selection, series, watch, each)

@@ -9,7 +9,7 @@ use axum::extract::FromRef;
 use axum::extract::{Form, FromRequest, FromRequestParts, Query, Request};
 use axum::http::Method;
 use basics::{ErrorClass, Timestamp};
-use model::{LabelMatcher, QuestionWatch, SeriesSelection};
+use model::{LabelMatcher, QueryWatch, SeriesSelection};
 
 /// Names and values in the order sent: `match[]` may come several times.
 #[derive(Debug, Clone)]
@@ -70,11 +70,11 @@ impl Params {
     /// A moment in milliseconds.
     pub(crate) fn time(&self, name: &str, now: Timestamp) -> Result<Option<i64>, PrometheusError> {
         let Some(text) = self.text(name) else { return Ok(None) };
-        let mistake = || {
+        let error = || {
             let message = format!("\"{text}\" is not a time; allowed: seconds since 1970, or 2026-12-24T18:00:00Z");
             PrometheusError::parameter(name, message)
         };
-        time_ms(text, now).map(Some).ok_or_else(mistake)
+        time_ms(text, now).map(Some).ok_or_else(error)
     }
 
     pub(crate) fn needed_time(&self, name: &str, now: Timestamp) -> Result<i64, PrometheusError> {
@@ -100,18 +100,18 @@ impl Params {
     /// A length of time in milliseconds.
     pub(crate) fn duration(&self, name: &str) -> Result<Option<i64>, PrometheusError> {
         let Some(text) = self.text(name) else { return Ok(None) };
-        let mistake = || {
+        let error = || {
             let message = format!("\"{text}\" is not a duration above 0; allowed: seconds, or a duration such as 5m");
             PrometheusError::parameter(name, message)
         };
-        duration_ms(text).map(Some).ok_or_else(mistake)
+        duration_ms(text).map(Some).ok_or_else(error)
     }
 
     /// The maximum number of results; 0 means no limit.
     pub(crate) fn limit(&self) -> Result<usize, PrometheusError> {
         let Some(text) = self.text("limit") else { return Ok(usize::MAX) };
-        let mistake = |_| PrometheusError::parameter("limit", "it is a whole number, 0 for no limit");
-        Ok(match text.parse().map_err(mistake)? {
+        let error = |_| PrometheusError::parameter("limit", "it is a whole number, 0 for no limit");
+        Ok(match text.parse().map_err(error)? {
             0 => usize::MAX,
             limit => limit,
         })
@@ -122,7 +122,7 @@ impl Params {
     pub(crate) fn selections(
         &self,
         now: Timestamp,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<SeriesSelection>, PrometheusError> {
         let now_ms = now.0.div_euclid(1_000_000);
         let first_ms = self.time("start", now)?.unwrap_or(i64::MIN / 2);
@@ -135,7 +135,7 @@ impl Params {
     pub(crate) fn selections_or_all(
         &self,
         now: Timestamp,
-        watch: &dyn QuestionWatch,
+        watch: &dyn QueryWatch,
     ) -> Result<Vec<SeriesSelection>, PrometheusError> {
         let selections = self.selections(now, watch)?;
         if !selections.is_empty() {

@@ -3,15 +3,15 @@
 use super::error::PrometheusError;
 use super::otel_names::with_series;
 use super::params::Params;
-use super::{answer, ask};
+use super::{response, run_query};
 use crate::limits::{LOOKBACK_MS, RANGE_STEPS_MAX, STEPS_USUAL};
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use api_core::state::QueryState;
 use axum::extract::State;
 use basics::Timestamp;
-use model::QuestionWatch;
+use model::QueryWatch;
 use promql::{Engine, PromqlError, Query, Settings, Steps, Value};
 
 /// `GET` and `POST /api/v1/query`
@@ -19,14 +19,14 @@ pub(crate) async fn instant(
     State(state): State<QueryState>,
     access: Access,
     params: Params,
-) -> Result<Answer, PrometheusError> {
-    let work = |question: &Question<'_>, params: &Params| {
-        let now = question.state.clock.now();
+) -> Result<BufferedResponse, PrometheusError> {
+    let work = |ctx: &QueryContext<'_>, params: &Params| {
+        let now = ctx.state.clock.now();
         let time_ms = params.time("time", now)?.unwrap_or(now.0.div_euclid(1_000_000));
-        question.is_about_times_until(Timestamp(time_ms.saturating_mul(1_000_000)));
-        answered(question, params, None, |engine, query| engine.instant(query, time_ms))
+        ctx.is_about_times_until(Timestamp(time_ms.saturating_mul(1_000_000)));
+        answered(ctx, params, None, |engine, query| engine.instant(query, time_ms))
     };
-    ask(&state, &access, "instant query", params, work).await
+    run_query(&state, &access, "instant query", params, work).await
 }
 
 /// `GET` and `POST /api/v1/query_range`
@@ -34,9 +34,9 @@ pub(crate) async fn range(
     State(state): State<QueryState>,
     access: Access,
     params: Params,
-) -> Result<Answer, PrometheusError> {
-    let work = |question: &Question<'_>, params: &Params| {
-        let now = question.state.clock.now();
+) -> Result<BufferedResponse, PrometheusError> {
+    let work = |ctx: &QueryContext<'_>, params: &Params| {
+        let now = ctx.state.clock.now();
         let (first_ms, last_ms) = (params.needed_time("start", now)?, params.needed_time("end", now)?);
         if last_ms < first_ms {
             return Err(PrometheusError::parameter("end", "it is before start"));
@@ -47,10 +47,10 @@ pub(crate) async fn range(
             return Err(PrometheusError::parameter("step", message));
         }
         let steps = Steps { first_ms, last_ms, step_ms };
-        question.is_about_times_until(Timestamp(last_ms.saturating_mul(1_000_000)));
-        answered(question, params, Some(step_ms), |engine, query| engine.range(query, steps))
+        ctx.is_about_times_until(Timestamp(last_ms.saturating_mul(1_000_000)));
+        answered(ctx, params, Some(step_ms), |engine, query| engine.range(query, steps))
     };
-    ask(&state, &access, "range query", params, work).await
+    run_query(&state, &access, "range query", params, work).await
 }
 
 /// A step that gives as many points as a chart has room for, in whole seconds.
@@ -62,7 +62,7 @@ fn usual_step(length_ms: i64) -> i64 {
 pub(super) fn read(
     params: &Params,
     step_ms: Option<i64>,
-    watch: &dyn QuestionWatch,
+    watch: &dyn QueryWatch,
 ) -> Result<(Query, Settings), PrometheusError> {
     let defaults = Settings::default();
     let settings = Settings {
@@ -78,31 +78,31 @@ pub(super) fn read(
 /// The warning that answers carry for a few seconds after a start.
 const REPLAYING: &str = "the newest samples are still being read back after a restart, and may be missing";
 
-/// Reads a query, evaluates it, and writes its answer.
+/// Reads a query, evaluates it, and writes its response.
 fn answered(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     params: &Params,
     step_ms: Option<i64>,
-    evaluate: impl FnOnce(&Engine<'_>, &Query) -> Result<promql::Answer, PromqlError>,
-) -> Result<Answer, PrometheusError> {
-    let state = &question.state;
-    // What it holds is charged until the answer is written.
-    let limits = question.guard.for_series();
+    evaluate: impl FnOnce(&Engine<'_>, &Query) -> Result<promql::QueryOutput, PromqlError>,
+) -> Result<BufferedResponse, PrometheusError> {
+    let state = &ctx.state;
+    // What it holds is charged until the response is written.
+    let limits = ctx.guard.for_series();
     let (query, settings) = read(params, step_ms, &limits)?;
-    let mut answer = with_series(state, question.tenant, |source| {
+    let mut response = with_series(state, ctx.tenant, |source| {
         Ok(evaluate(&Engine { source, watch: &limits, workers: &limits, settings: &settings }, &query)?)
     })?;
     if state.metrics.ingest.is_replaying() {
-        answer.warnings.push(REPLAYING.to_owned());
+        response.warnings.push(REPLAYING.to_owned());
     }
-    answer.warnings.extend(question.lacks().text());
-    let is_empty = match &answer.value {
+    response.warnings.extend(ctx.lacks().text());
+    let is_empty = match &response.value {
         Value::Vector(points) => points.is_empty(),
         Value::Matrix(series) => series.is_empty(),
         Value::Scalar { .. } | Value::Text { .. } => false,
     };
-    if is_empty && answer.samples_read == 0 {
-        answer.infos.extend(super::hints::of_empty_answer(question, &query.selectors()));
+    if is_empty && response.samples_read == 0 {
+        response.infos.extend(super::hints::of_empty_result(ctx, &query.selectors()));
     }
-    Ok(answer::write(&answer, question.text())?)
+    Ok(response::write(&response, ctx.text())?)
 }

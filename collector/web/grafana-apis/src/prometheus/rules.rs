@@ -3,12 +3,12 @@
 use super::error::PrometheusError;
 use super::numbers::push_value;
 use super::params::Params;
-use super::{answer, ask};
+use super::{response, run_query};
 use crate::state::GrafanaState;
-use alerts::RuleBook;
+use alerts::RuleRegistry;
 use api_core::access::Access;
-use api_core::query::Question;
-use api_core::response::Answer;
+use api_core::query::QueryContext;
+use api_core::response::BufferedResponse;
 use axum::extract::State;
 use basics::TenantName;
 use model::LabelMatcher;
@@ -102,25 +102,25 @@ pub(crate) async fn rules(
     State(GrafanaState { query: state, rules: book, .. }): State<GrafanaState>,
     access: Access,
     params: Params,
-) -> Result<Answer, PrometheusError> {
+) -> Result<BufferedResponse, PrometheusError> {
     let tenant = access.tenant().clone();
-    let work = move |question: &Question<'_>, params: &Params| shown_rules(question, &book, params, &tenant);
-    ask(&state, &access, "rules", params, work).await
+    let work = move |ctx: &QueryContext<'_>, params: &Params| shown_rules(ctx, &book, params, &tenant);
+    run_query(&state, &access, "rules", params, work).await
 }
 
 fn shown_rules(
-    question: &Question<'_>,
-    book: &RuleBook,
+    ctx: &QueryContext<'_>,
+    book: &RuleRegistry,
     params: &Params,
     tenant: &TenantName,
-) -> Result<Answer, PrometheusError> {
+) -> Result<BufferedResponse, PrometheusError> {
     let kind = params.text("type");
     if !matches!(kind, None | Some("alert" | "record")) {
         return Err(PrometheusError::parameter("type", "it is alert or record"));
     }
     let has_alerts = params.text("exclude_alerts") != Some("true");
     let allows = |name, value: &str| params.all(name).next().is_none() || params.all(name).any(|one| one == value);
-    let watch = question.guard.for_series();
+    let watch = ctx.guard.for_series();
     let selectors = promql::matchers(params.selectors(), &watch)?;
     let is_meant = |RuleView { rule, .. }: &&RuleView| {
         let other_kind = if matches!(rule.kind, RuleKind::Record(_)) { "alert" } else { "record" };
@@ -147,7 +147,7 @@ fn shown_rules(
     });
     let has_all_rules = kind.is_none() && selectors.is_empty() && params.all("rule_name[]").next().is_none();
     let groups = groups.filter(|group| has_all_rules || !group.rules.is_empty());
-    answer::data(question, RuleGroups { groups: groups.collect() })
+    response::data(ctx, RuleGroups { groups: groups.collect() })
 }
 
 /// `GET /api/v1/alerts`
@@ -155,14 +155,14 @@ pub(crate) async fn alerts(
     State(GrafanaState { query: state, rules: book, .. }): State<GrafanaState>,
     access: Access,
     params: Params,
-) -> Result<Answer, PrometheusError> {
+) -> Result<BufferedResponse, PrometheusError> {
     let tenant = access.tenant().clone();
-    let work = move |question: &Question<'_>, _: &Params| {
+    let work = move |ctx: &QueryContext<'_>, _: &Params| {
         let groups = book.groups(&tenant);
         let alerts = groups.iter().flat_map(|group| &group.rules).flat_map(|rule| &rule.alerts).map(alert);
-        answer::data(question, ActiveAlerts { alerts: alerts.collect() })
+        response::data(ctx, ActiveAlerts { alerts: alerts.collect() })
     };
-    ask(&state, &access, "alerts", params, work).await
+    run_query(&state, &access, "alerts", params, work).await
 }
 
 fn shown<'a>(view: &'a RuleView, evaluated_ms: i64, alerts: &'a [Alert]) -> Rule<'a> {

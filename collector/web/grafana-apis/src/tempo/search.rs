@@ -3,9 +3,9 @@
 use super::{Progress, compile, count_of, progress, range_of, set};
 use api_core::limits::{TRACES_DEFAULT, TRACES_MAX};
 use api_core::otlp_json::attribute;
-use api_core::query::{Question, add_question};
+use api_core::query::{QueryContext, add_query};
 use api_core::render::ServiceLabels;
-use api_core::response::Answer;
+use api_core::response::BufferedResponse;
 use api_core::state::Routes;
 use executor::{SPANSET_SPANS_MAX, SpansetsRequest, TraceSummary};
 use model::logfmt::{self, Word};
@@ -96,11 +96,11 @@ struct TempoServiceStats {
 
 pub(super) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/tempo/api/search", "Tempo: searches traces");
-    add_question(routes, operation.json::<Found<'_>>(200, "The traces, newest first."), "tempo search", search);
+    add_query(routes, operation.json::<Found<'_>>(200, "The traces, newest first."), "tempo search", search);
 }
 
-fn search(question: &Question<'_>, params: SearchParams) -> Result<Answer, ApiError> {
-    let query = set(params.q.as_ref()).map(|text| compile(question, text, FILTER_COPIES)).transpose()?;
+fn search(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedResponse, ApiError> {
+    let query = set(params.q.as_ref()).map(|text| compile(ctx, text, FILTER_COPIES)).transpose()?;
     let (mut parts, attributes) = query.map_or_else(Default::default, |query| (vec![query.filter], query.attributes));
     parts.extend(set(params.tags.as_ref()).map(tags).transpose()?.into_iter().flatten());
     for (name, text, comparison) in [
@@ -119,18 +119,18 @@ fn search(question: &Question<'_>, params: SearchParams) -> Result<Answer, ApiEr
     }
     let request = SpansetsRequest {
         filter: TraceFilter::And(parts),
-        range: range_of(question, params.start.as_ref(), params.end.as_ref())?,
+        range: range_of(ctx, params.start.as_ref(), params.end.as_ref())?,
         limit: count_of("limit", params.limit.as_ref(), TRACES_DEFAULT, TRACES_MAX)?,
         spans_max: count_of("spss", params.spss.as_ref(), SPANS_DEFAULT, SPANSET_SPANS_MAX)?,
     };
-    let answer = executor::spansets(&question.snapshot(), &request, question.guard)?;
-    let metrics = progress(question, answer.traces.len(), answer.cut_short)?;
+    let response = executor::spansets(&ctx.snapshot(), &request, ctx.guard)?;
+    let metrics = progress(ctx, response.traces.len(), response.cut_short)?;
     // One trace at a time, because a query may name a long attribute of a resource for each span.
-    let mut text = question.text();
-    let labels = ServiceLabels::of(answer.traces.iter().flat_map(|(_, spans)| spans));
-    let traces = answer.traces.iter().map(|(trace, spans)| shown(trace, spans, &attributes, &labels));
+    let mut text = ctx.text();
+    let labels = ServiceLabels::of(response.traces.iter().flat_map(|(_, spans)| spans));
+    let traces = response.traces.iter().map(|(trace, spans)| shown(trace, spans, &attributes, &labels));
     api_core::response::put_list(&mut text, r#"{"traces":["#, traces)?;
-    Ok(text.into_answer(api_core::response::JSON, format!(r#"],"metrics":{}}}"#, api_core::json::text_of(&metrics))))
+    Ok(text.finish(api_core::response::JSON, format!(r#"],"metrics":{}}}"#, api_core::json::text_of(&metrics))))
 }
 
 fn tags(text: &str) -> Result<Vec<TraceFilter>, ApiError> {
@@ -205,7 +205,7 @@ fn shown<'a>(
     }
 }
 
-/// `None` also for what every span or trace of the answer shows anyway.
+/// `None` also for what every span or trace of the response shows anyway.
 fn value_of(record: &Record, subject: &Subject, labels: &ServiceLabels) -> Option<Value> {
     let Subject::Span(field) = subject else { return None };
     let (stream, span) = (&record.stream, record.span?);

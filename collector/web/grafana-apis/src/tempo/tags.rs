@@ -8,8 +8,8 @@ use super::{Progress, compile, count_of, progress, range_of, set};
 use api_core::access::Access;
 use api_core::limits::{FIELDS_MAX, FIELDS_SAMPLE_DEFAULT, ROWS_MAX};
 use api_core::params::{Params, given};
-use api_core::query::{Question, add_question};
-use api_core::response::Answer;
+use api_core::query::{QueryContext, add_query};
+use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
 use axum::extract::{Path, State};
 use executor::{Cell, CutShort, FieldsRequest, PipelineRequest, PipelineRows};
@@ -77,35 +77,30 @@ struct TempoValue {
     value: String,
 }
 
-type ValuesWork = fn(&Question<'_>, (String, TagParams)) -> Result<Answer, ApiError>;
+type ValuesWork = fn(&QueryContext<'_>, (String, TagParams)) -> Result<BufferedResponse, ApiError>;
 
 pub(super) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/tempo/api/search/tags", "Tempo: the names of attributes");
-    add_question(routes, operation.json::<Names>(200, "The names."), "tempo tags", |question, params: TagParams| {
+    add_query(routes, operation.json::<Names>(200, "The names."), "tempo tags", |ctx, params: TagParams| {
         let wants_intrinsics = params.scope.as_deref() == Some("intrinsic");
-        let Scopes { scopes, metrics } = names(question, &params)?;
+        let Scopes { scopes, metrics } = names(ctx, &params)?;
         let scopes = scopes.into_iter().filter(|scope| wants_intrinsics || scope.name != "intrinsic");
-        question.json(&Names { tag_names: scopes.flat_map(|scope| scope.tags).collect(), metrics })
+        ctx.json(&Names { tag_names: scopes.flat_map(|scope| scope.tags).collect(), metrics })
     });
     let operation = Operation::get("/tempo/api/v2/search/tags", "Tempo v2: the names of attributes, by scope");
-    add_question(routes, operation.json::<Scopes>(200, "The names."), "tempo v2 tags", |question, params| {
-        question.json(&names(question, &params)?)
+    add_query(routes, operation.json::<Scopes>(200, "The names."), "tempo v2 tags", |ctx, params| {
+        ctx.json(&names(ctx, &params)?)
     });
     let operation = Operation::get("/tempo/api/search/tag/{tag}/values", "Tempo: the values of an attribute");
-    add_values(
-        routes,
-        operation.json::<Values<String>>(200, "The values."),
-        "tempo values",
-        |question, (tag, params)| {
-            let Values { tag_values, metrics } = values(question, &named_in_v1(&tag), &params)?;
-            question.json(&Values { tag_values: tag_values.into_iter().map(|typed| typed.value).collect(), metrics })
-        },
-    );
+    add_values(routes, operation.json::<Values<String>>(200, "The values."), "tempo values", |ctx, (tag, params)| {
+        let Values { tag_values, metrics } = values(ctx, &named_in_v1(&tag), &params)?;
+        ctx.json(&Values { tag_values: tag_values.into_iter().map(|typed| typed.value).collect(), metrics })
+    });
     let operation =
         Operation::get("/tempo/api/v2/search/tag/{tag}/values", "Tempo v2: the values of a name of TraceQL");
     let operation = operation.json::<Values<TempoValue>>(200, "The values with their types.");
-    add_values(routes, operation, "tempo v2 values", |question, (tag, params)| {
-        question.json(&values(question, &Attribute::named(&tag).unwrap_or_else(|| Attribute::unscoped(&tag)), &params)?)
+    add_values(routes, operation, "tempo v2 values", |ctx, (tag, params)| {
+        ctx.json(&values(ctx, &Attribute::named(&tag).unwrap_or_else(|| Attribute::unscoped(&tag)), &params)?)
     });
 }
 
@@ -114,7 +109,7 @@ fn add_values(routes: &mut Routes, operation: Operation, name: &'static str, wor
                         access: Access,
                         Path(tag): Path<String>,
                         params: Params<TagParams>| async move {
-        state.ask(&access, name, (tag, given(params)?), work).await
+        state.run_query(&access, name, (tag, given(params)?), work).await
     };
     routes.add(operation.query::<TagParams>().errors(&[400, 503]), handler);
 }
@@ -131,28 +126,25 @@ pub(super) fn named_in_v1(key: &str) -> Attribute {
     Attribute::named(intrinsic).unwrap_or_else(|| Attribute::unscoped(key))
 }
 
-fn selection(question: &Question<'_>, params: &TagParams) -> Result<(Filter, TimeRange), ApiError> {
-    let filter = match set(params.q.as_ref()).map(|text| compile(question, text, 1).map(|query| query.filter)) {
+fn selection(ctx: &QueryContext<'_>, params: &TagParams) -> Result<(Filter, TimeRange), ApiError> {
+    let filter = match set(params.q.as_ref()).map(|text| compile(ctx, text, 1).map(|query| query.filter)) {
         Some(Ok(TraceFilter::Spans(filter))) => filter,
         Some(Err(error)) if error.class().is_retryable() => return Err(error),
         Some(_) | None => Filter::All,
     };
-    Ok((filter, range_of(question, params.start.as_ref(), params.end.as_ref())?))
+    Ok((filter, range_of(ctx, params.start.as_ref(), params.end.as_ref())?))
 }
 
-fn names(question: &Question<'_>, params: &TagParams) -> Result<Scopes, ApiError> {
+fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError> {
     let wanted = set(params.scope.as_ref()).filter(|scope| !matches!(*scope, "all" | "none"));
     if wanted.is_some_and(|scope| !SCOPES.contains(&scope)) {
         return Err(ApiError::parameter("scope", format!("scope is one of {}", SCOPES.join(", "))));
     }
     let limit = count_of("limit", params.limit.as_ref(), FIELDS_MAX, FIELDS_MAX)?;
-    let ((filter, range), snapshot) = (selection(question, params)?, question.snapshot());
+    let ((filter, range), snapshot) = (selection(ctx, params)?, ctx.snapshot());
     let is_filtered = filter != Filter::All;
-    let sample = executor::fields(
-        &snapshot,
-        &FieldsRequest { filter, range, records_max: FIELDS_SAMPLE_DEFAULT },
-        question.guard,
-    )?;
+    let sample =
+        executor::fields(&snapshot, &FieldsRequest { filter, range, records_max: FIELDS_SAMPLE_DEFAULT }, ctx.guard)?;
     let keys = sample
         .fields
         .iter()
@@ -166,7 +158,7 @@ fn names(question: &Question<'_>, params: &TagParams) -> Result<Scopes, ApiError
         }
     };
     let mut of_senders = BTreeSet::new();
-    insights::for_each_stream(&snapshot, range, question.guard, &mut |stream| {
+    insights::for_each_stream(&snapshot, range, ctx.guard, &mut |stream| {
         let resource =
             stream.resource.iter().map(|(key, _)| ("resource", &**key)).chain([("resource", "service.name")]);
         for (scope, key) in resource.chain(stream.scope.iter().map(|(key, _)| ("instrumentation", &**key))) {
@@ -182,7 +174,7 @@ fn names(question: &Question<'_>, params: &TagParams) -> Result<Scopes, ApiError
     let shown = shown
         .filter_map(|name| Some(TempoScope { name, tags: scopes.remove(name)?.into_iter().take(limit).collect() }));
     let scopes: Vec<TempoScope> = shown.collect();
-    Ok(Scopes { metrics: progress(question, scopes.len(), sample.cut_short)?, scopes })
+    Ok(Scopes { metrics: progress(ctx, scopes.len(), sample.cut_short)?, scopes })
 }
 
 /// The scope of one of our fields, and its key there; `None` for what is no attribute in TraceQL.
@@ -194,9 +186,9 @@ fn scoped(field: &str) -> Option<(&'static str, &str)> {
         .or((!is_added).then_some(("span", field)))
 }
 
-fn values(question: &Question<'_>, attribute: &Attribute, params: &TagParams) -> Result<Values<TempoValue>, ApiError> {
+fn values(ctx: &QueryContext<'_>, attribute: &Attribute, params: &TagParams) -> Result<Values<TempoValue>, ApiError> {
     let limit = count_of("limit", params.limit.as_ref(), VALUES_DEFAULT, ROWS_MAX)?;
-    let (filter, range) = selection(question, params)?;
+    let (filter, range) = selection(ctx, params)?;
     let keywords =
         |names: &[&str]| names.iter().map(|name| TempoValue { kind: "keyword", value: (*name).into() }).collect();
     let (mut found, cut_short) = match &attribute.subject {
@@ -205,38 +197,37 @@ fn values(question: &Question<'_>, attribute: &Attribute, params: &TagParams) ->
         Subject::Span(Field::Record(RecordField::Duration)) | Subject::TraceDuration | Subject::NestedSetParent => {
             (Vec::new(), None)
         }
-        Subject::Span(field) => stored_values(question, field, (filter, range), limit)?,
+        Subject::Span(field) => stored_values(ctx, field, (filter, range), limit)?,
         Subject::Root(field) => {
             let is_root = Filter::Not(Box::new(Filter::Exists(Field::Record(RecordField::ParentSpanId))));
-            stored_values(question, field, (is_root, range), limit)?
+            stored_values(ctx, field, (is_root, range), limit)?
         }
     };
     found.truncate(limit);
-    Ok(Values { metrics: progress(question, found.len(), cut_short)?, tag_values: found.into_iter().collect() })
+    Ok(Values { metrics: progress(ctx, found.len(), cut_short)?, tag_values: found.into_iter().collect() })
 }
 
 fn stored_values(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     field: &Field,
     (filter, range): (Filter, TimeRange),
     limit: usize,
 ) -> Result<(Vec<TempoValue>, Option<CutShort>), ApiError> {
-    let snapshot = question.snapshot();
+    let snapshot = ctx.snapshot();
     if *field == Field::Service {
-        let (labels, cut_short) =
-            insights::service_labels(&snapshot, &ServicesRequest { filter, range }, question.guard)?;
+        let (labels, cut_short) = insights::service_labels(&snapshot, &ServicesRequest { filter, range }, ctx.guard)?;
         return Ok((labels.into_iter().filter_map(|label| typed(&Value::Str(label))).collect(), cut_short));
     }
     let pipes = vec![Pipe::Top { count: u32::try_from(limit).unwrap_or(u32::MAX), field: field.clone() }];
-    let request = PipelineRequest { filter, pipes, range, rows_max: limit, now: question.state.clock.now() };
-    let answer = executor::pipeline(&snapshot, &request, question.guard)?;
-    let PipelineRows::Table { rows, .. } = &answer.rows else { return Ok((Vec::new(), answer.cut_short)) };
+    let request = PipelineRequest { filter, pipes, range, rows_max: limit, now: ctx.state.clock.now() };
+    let response = executor::pipeline(&snapshot, &request, ctx.guard)?;
+    let PipelineRows::Table { rows, .. } = &response.rows else { return Ok((Vec::new(), response.cut_short)) };
     let values = rows.iter().flat_map(|row| match row.first() {
         Some(Cell::Value(Value::Array(values))) => &values[..],
         Some(Cell::Value(value)) => std::slice::from_ref(value),
         _ => &[],
     });
-    Ok((values.filter_map(typed).take(limit).collect(), answer.cut_short))
+    Ok((values.filter_map(typed).take(limit).collect(), response.cut_short))
 }
 
 fn typed(value: &Value) -> Option<TempoValue> {

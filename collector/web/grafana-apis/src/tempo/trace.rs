@@ -8,15 +8,15 @@ use api_core::json::text_of;
 use api_core::otlp_json;
 use api_core::otlp_json::{Dialect, warnings};
 use api_core::params::parse_trace_id;
-use api_core::query::Question;
-use api_core::response::{Answer, AnswerText, JSON, Stopped};
+use api_core::query::QueryContext;
+use api_core::response::{BufferedResponse, JSON, ResponseWriter, Stopped};
 use api_core::state::{QueryState, Routes};
 use axum::extract::{Path, State};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use basics::{ErrorClass, Timestamp};
 use codecs::MessageWriter;
 use codecs::otlp::records::RecordLimits;
-use executor::TraceAnswer;
+use executor::TraceResult;
 use http::{HeaderMap, header};
 use model::{SpanId, SpanKind, SpanStatus, Telemetry, TraceId};
 use schemars::JsonSchema;
@@ -74,7 +74,7 @@ pub(super) fn declare(routes: &mut Routes) {
                             headers: HeaderMap| async move {
             let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
             let is_protobuf = accepted.is_some_and(|types| types.contains("protobuf"));
-            state.ask(&access, "tempo trace", Wanted { trace_id, version, is_protobuf }, write).await
+            state.run_query(&access, "tempo trace", Wanted { trace_id, version, is_protobuf }, write).await
         };
         routes.add(
             operation.text(200, PROTOBUF, "As protobuf, when `Accept` asks for it.").errors(&[400, 404, 503]),
@@ -83,12 +83,15 @@ pub(super) fn declare(routes: &mut Routes) {
     }
 }
 
-fn write(question: &Question<'_>, Wanted { trace_id, version, is_protobuf }: Wanted) -> Result<Answer, ApiError> {
+fn write(
+    ctx: &QueryContext<'_>,
+    Wanted { trace_id, version, is_protobuf }: Wanted,
+) -> Result<BufferedResponse, ApiError> {
     let id = parse_trace_id(&trace_id)?;
-    let trace = question.trace(&question.snapshot(), id)?;
-    super::progress(question, trace.records.len(), trace.cut_short)?;
+    let trace = ctx.trace(&ctx.snapshot(), id)?;
+    super::progress(ctx, trace.records.len(), trace.cut_short)?;
     if trace.records.is_empty() {
-        return Err(ApiError::new(ErrorClass::NotFound, question.lacks().after(format!("there is no trace {id}"))));
+        return Err(ApiError::new(ErrorClass::NotFound, ctx.lacks().after(format!("there is no trace {id}"))));
     }
     let missing =
         (trace.has_more || trace.cut_short.is_some() || trace.warning.is_some()).then(|| warnings(&trace).join("; "));
@@ -99,28 +102,26 @@ fn write(question: &Question<'_>, Wanted { trace_id, version, is_protobuf }: Wan
             Version::V1 => (r#"{"batches":["#, "}".to_owned()),
             Version::V2 => (r#"{"trace":{"resourceSpans":["#, format!("}}{status}}}")),
         };
-        return Ok(
-            json(question, id, &trace, (begin, "]"), Dialect { adjust: as_tempo, ..OTLP })?.into_answer(JSON, end)
-        );
+        return Ok(json(ctx, id, &trace, (begin, "]"), Dialect { adjust: as_tempo, ..OTLP })?.finish(JSON, end));
     }
-    let otlp = json(question, id, &trace, (r#"{"resourceSpans":["#, "]}"), OTLP)?;
+    let otlp = json(ctx, id, &trace, (r#"{"resourceSpans":["#, "]}"), OTLP)?;
     drop(trace);
     // The text in one piece, and its protobuf, which is shorter but grows by doubling.
-    let _memory = question.guard.reserve(3 * otlp.len() as u64).map_err(|_| Stopped::Memory)?;
+    let _memory = ctx.guard.reserve(3 * otlp.len() as u64).map_err(|_| Stopped::Memory)?;
     let message = protobuf(&Vec::from(otlp.into_chunks()).concat(), version, missing.as_deref())?;
-    let mut text = question.text();
+    let mut text = ctx.text();
     text.piece(|text| text.write_all(&message))?;
-    Ok(text.into_answer(PROTOBUF, String::new()))
+    Ok(text.finish(PROTOBUF, String::new()))
 }
 
 fn json<'g>(
-    question: &Question<'g>,
+    ctx: &QueryContext<'g>,
     id: TraceId,
-    trace: &TraceAnswer,
+    trace: &TraceResult,
     (begin, end): (&str, &str),
     dialect: Dialect,
-) -> Result<AnswerText<'g>, Stopped> {
-    let mut text = question.text();
+) -> Result<ResponseWriter<'g>, Stopped> {
+    let mut text = ctx.text();
     text.piece(|text| {
         text.write_all(begin.as_bytes())?;
         otlp_json::write_trace(id, trace, dialect, text)?;

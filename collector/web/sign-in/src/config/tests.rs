@@ -21,11 +21,11 @@ impl Config for File {
 #[track_caller]
 fn check(oidc: &str, want: &[&str]) {
     let text = format!("collector: {{ sign_in: {{ oidc: {{ {oidc} }} }} }}");
-    let mistakes = parse::<File>("test", &text, &|_| None).err();
-    let listed = mistakes.iter().flat_map(|mistakes| mistakes.list());
-    let mut keys: Vec<&str> = listed.map(|mistake| &mistake.key[KEY.len() + 1..]).collect();
+    let errors = parse::<File>("test", &text, &|_| None).err();
+    let listed = errors.iter().flat_map(|errors| errors.list());
+    let mut keys: Vec<&str> = listed.map(|error| &error.key[KEY.len() + 1..]).collect();
     keys.sort_unstable();
-    assert_eq!(keys, want, "{mistakes:?}");
+    assert_eq!(keys, want, "{errors:?}");
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn four_keys_are_enough_and_each_is_asked_for() {
 }
 
 #[test]
-fn all_mistakes_are_reported_at_once() {
+fn all_errors_are_reported_at_once() {
     check(
         "issuer: 'http://login.example', client_id: c, client_secret_file: /does/not/exist, recheck: 0s, \
          public_url: 'https://o.example/ui', request_scopes: [email], request_parameters: { state: x, hd: y }, \

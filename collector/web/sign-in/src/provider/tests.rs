@@ -28,8 +28,8 @@ fn errors_about_our_client_or_the_providers_load_end_no_session() {
         (429, "access_denied", false),
         (500, "invalid_request", false),
     ] {
-        let answer = json!({ "error": error });
-        assert_eq!(is_about_the_person(StatusCode::from_u16(status).unwrap(), &answer), ends, "{status} {error}");
+        let response = json!({ "error": error });
+        assert_eq!(is_about_the_person(StatusCode::from_u16(status).unwrap(), &response), ends, "{status} {error}");
     }
 }
 

@@ -154,7 +154,7 @@ test('whoever sends spans only is seen on the ingest page', async () => {
 
 test('every mistake in a question is told in Korean on the Korean page', async () => {
   // The queries with which the language's own tests prove its messages.
-  const sources = ['mistakes', 'pipes'].map((name) =>
+  const sources = ['errors', 'pipes'].map((name) =>
     readFileSync(new URL(`../../../../query/search-lang/src/tests/${name}.rs`, import.meta.url), 'utf8'),
   );
   const queries = sources.flatMap((source) =>

@@ -25,7 +25,7 @@ fn request(query: &str, range: TimeRange) -> PipelineRequest {
 }
 
 #[test]
-fn each_window_has_the_answer_of_its_own_query() {
+fn each_window_has_the_result_of_its_own_query() {
     let window = |start: u64| TimeRange { start: second(start), end: second(start + 25) };
     for snapshot in [snapshot_of(&records()), sealed_snapshot_of(&records())] {
         for query in [
@@ -63,13 +63,13 @@ fn records_before_the_range_count_if_they_arrived_after_a_sequence() {
     for snapshot in [snapshot_of(&records()), sealed_snapshot_of(&records())] {
         let count = |late_after: Option<u64>| {
             let late_after = late_after.map(|after| crate::ArrivalCursor::after(model::CollectorId(0), after));
-            let answer = pipeline_with_late(
+            let result = pipeline_with_late(
                 &snapshot,
                 &request("| stats count()", range),
                 late_after.as_ref(),
                 &patient_guard(),
             );
-            let PipelineRows::Table { mut rows, .. } = answer.unwrap().rows else { panic!("a table is expected") };
+            let PipelineRows::Table { mut rows, .. } = result.unwrap().rows else { panic!("a table is expected") };
             rows.remove(0).remove(0)
         };
         // The records have consecutive sequences. Those after the range never count.

@@ -1,6 +1,6 @@
 //! A figure over values that may be numbers, durations or sizes: `max(took)` of `12.5s` and `900ms` is `12.5s`.
 //!
-//! The three kinds are never mixed: each has its own figure, and the kind with the most values is the answer. Ties go
+//! The three kinds are never mixed: each has its own figure, and the kind with the most values is the result. Ties go
 //! to numbers, then to durations. Figures that count take every value. Times have a minimum, a maximum and quantiles.
 
 use super::super::cell::Cell;

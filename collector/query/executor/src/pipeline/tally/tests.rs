@@ -251,7 +251,7 @@ fn what_it_takes_is_charged_before_and_never_more_than_there_is() {
             }
             assert!(added < 100_000, "a hundred thousand texts do not fit");
             // What waits when memory is short may be lost, but not much waits.
-            basics::carry_on(tally.settle(guard, held).map_err(|_| "no memory"), "what was counted is still there");
+            basics::ignore_error(tally.settle(guard, held).map_err(|_| "no memory"), "what was counted is still there");
             let texts = counted(&tally).len();
             assert!(texts <= added && texts * 10 >= added * 9, "{texts} of {added}");
             texts

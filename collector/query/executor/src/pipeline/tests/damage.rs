@@ -49,10 +49,10 @@ fn a_changed_byte_is_told_and_nothing_is_made_of_it() {
                 continue;
             };
             let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-            let answer = pipeline(&store.snapshot(TENANT), &request(filter, pipes), &patient_guard()).unwrap();
-            let is_damaged = answer.cut_short == Some(CutShort::Damaged);
+            let result = pipeline(&store.snapshot(TENANT), &request(filter, pipes), &patient_guard()).unwrap();
+            let is_damaged = result.cut_short == Some(CutShort::Damaged);
             damaged += u32::from(is_damaged);
-            match &answer.rows {
+            match &result.rows {
                 PipelineRows::Table { rows, .. } => {
                     for row in rows {
                         let name = shown(&row[0]);
@@ -60,7 +60,7 @@ fn a_changed_byte_is_told_and_nothing_is_made_of_it() {
                     }
                 }
                 PipelineRows::Records(_) => {
-                    let found = records(answer);
+                    let found = records(result);
                     assert!(found.iter().all(|found| made.iter().any(|made| made.body == found.body)), "{query}");
                     assert_eq!(found.len() < made.len(), is_damaged, "{query} at {offset}");
                 }

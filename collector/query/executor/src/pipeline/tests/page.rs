@@ -1,7 +1,7 @@
 //! docs/search.md: each of its pipelines does what the page says.
 //!
 //! In its blocks named `pipes` a line is a query; behind it, `<` are records, newest first: a body, and attributes in
-//! braces (`service.name` is the resource's); `>` are the lines that come out. In blocks named `pipes mistakes` each line is
+//! braces (`service.name` is the resource's); `>` are the lines that come out. In blocks named `pipes errors` each line is
 //! refused.
 
 use super::{PipelineRows, request, run, shown};
@@ -44,11 +44,10 @@ fn line(cells: &[Cell]) -> String {
 
 /// Lines with `<` and `>` behind a query.
 fn check(query: &str, records: &[Record], want: &[&str]) {
-    let (filter, pipes) =
-        search_lang::parse_pipeline(query, NOW).unwrap_or_else(|mistake| panic!("{query}: {mistake}"));
+    let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
     for snapshot in [snapshot_of(records), sealed_snapshot_of(records)] {
-        let answer = run(&snapshot, &request(filter.clone(), pipes.clone()), 1_024);
-        let got: Vec<String> = match &answer.rows {
+        let result = run(&snapshot, &request(filter.clone(), pipes.clone()), 1_024);
+        let got: Vec<String> = match &result.rows {
             PipelineRows::Table { columns, rows } => {
                 std::iter::once(columns.join(" ")).chain(rows.iter().map(|row| line(row))).collect()
             }

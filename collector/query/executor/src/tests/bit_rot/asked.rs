@@ -1,4 +1,4 @@
-//! What is asked of a damaged store, and when an answer that lacks something is still right.
+//! What is asked of a damaged store, and when a result that lacks something is still right.
 
 use crate::tests::fixture::{NOW, TENANT, exact, patient_guard, request_of};
 use crate::{CutShort, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
@@ -8,7 +8,7 @@ use record_store::{RecordStore, Snapshot};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A question.
+/// A query.
 pub(super) struct Asked {
     pub(super) text: &'static str,
     kind: Kind,
@@ -27,7 +27,7 @@ enum Kind {
     Histogram,
 }
 
-/// An answer.
+/// A result.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Answer {
     kind: Kind,
@@ -35,7 +35,7 @@ pub(super) struct Answer {
     things: Things,
 }
 
-/// What is in an answer.
+/// What is in a result.
 #[derive(Debug, Clone, PartialEq)]
 enum Things {
     Records(Vec<Record>),
@@ -96,18 +96,18 @@ impl Asked {
     }
 
     fn records(&self, snapshot: &Snapshot) -> (Option<CutShort>, Things) {
-        let filter = search_lang::parse(self.text, NOW).unwrap_or_else(|mistake| panic!("{}: {mistake}", self.text));
+        let filter = search_lang::parse(self.text, NOW).unwrap_or_else(|error| panic!("{}: {error}", self.text));
         let request = SearchRequest { limit: 10_000, ..request_of(filter) };
-        let answer = search(snapshot, &request, &patient_guard()).unwrap();
-        (answer.cut_short, Things::Records(answer.records))
+        let result = search(snapshot, &request, &patient_guard()).unwrap();
+        (result.cut_short, Things::Records(result.records))
     }
 
     fn table(&self, snapshot: &Snapshot) -> (Option<CutShort>, Things) {
         let parsed = search_lang::parse_pipeline(self.text, NOW);
-        let (filter, pipes) = parsed.unwrap_or_else(|mistake| panic!("{}: {mistake}", self.text));
+        let (filter, pipes) = parsed.unwrap_or_else(|error| panic!("{}: {error}", self.text));
         let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 10_000, now: NOW };
-        let answer = pipeline(snapshot, &request, &patient_guard()).unwrap();
-        let PipelineRows::Table { columns, rows } = &answer.rows else { panic!("{}: records", self.text) };
+        let result = pipeline(snapshot, &request, &patient_guard()).unwrap();
+        let PipelineRows::Table { columns, rows } = &result.rows else { panic!("{}: records", self.text) };
         // The first column is the group, or what `patterns` calls a pattern.
         let figure = |cell: &crate::Cell| match cell {
             crate::Cell::Value(model::Value::Int(number)) => number.to_string().parse().unwrap(),
@@ -115,25 +115,25 @@ impl Asked {
             _ => 0.0,
         };
         let rows = rows.iter().map(|row| (exact(&row[0]), row[1..columns.len()].iter().map(figure).collect()));
-        (answer.cut_short, Things::Rows(rows.collect()))
+        (result.cut_short, Things::Rows(rows.collect()))
     }
 
     fn histogram(&self, snapshot: &Snapshot) -> (Option<CutShort>, Things) {
         let filter = search_lang::parse(self.text, NOW).unwrap();
         let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 2_000_000) };
         let request = HistogramRequest { filter, range, bucket: model::TimeStep::utc(Duration::from_nanos(100_000)) };
-        let answer = histogram(snapshot, &request, &patient_guard()).unwrap();
+        let result = histogram(snapshot, &request, &patient_guard()).unwrap();
         let count = |count: u64| count.to_string().parse().unwrap();
-        let rows = answer.buckets.iter().map(|bucket| {
+        let rows = result.buckets.iter().map(|bucket| {
             let levels = bucket.levels().map(|(_, found)| count(found));
             (bucket.start.0.to_string(), std::iter::once(count(bucket.count)).chain(levels).collect())
         });
-        (answer.cut_short, Things::Rows(rows.collect()))
+        (result.cut_short, Things::Rows(rows.collect()))
     }
 }
 
 impl Answer {
-    /// Compares with the answer of the whole store and with that of a store without the damaged part.
+    /// Compares with the result of the whole store and with that of a store without the damaged part.
     pub(super) fn judged(&self, whole: &Answer, rest: &Answer) -> Result<(), String> {
         match self.cut_short {
             None if self == whole => Ok(()),

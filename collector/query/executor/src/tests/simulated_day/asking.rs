@@ -1,10 +1,10 @@
-//! What a tenant asks, and whether the answer is the naive one.
+//! What a tenant asks, and whether the result is the naive one.
 
 use super::tenants::{Page, Tenant};
 use super::{KEEP, STEP};
 use crate::tests::fixture::{NOW, patient_guard};
 use crate::{
-    Cell, HistogramRequest, PipelineRequest, PipelineRows, SearchAnswer, SearchRequest, histogram, pipeline, search,
+    Cell, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, SearchResult, histogram, pipeline, search,
 };
 use basics::Timestamp;
 use model::{Record, TimeRange, Value};
@@ -37,22 +37,22 @@ impl Held {
             before: None,
             after_sequence: None,
         };
-        let answer = search(&self.snapshot, &request, &patient_guard()).unwrap();
+        let result = search(&self.snapshot, &request, &patient_guard()).unwrap();
         let last = tenant.records[..self.sent].last().map_or(0, |sent| sent.record.position.sequence);
         let want =
             tenant.matching(|record| record.position.sequence <= last && request.range.contains(record.position.time));
-        check(&answer, &want, tenant);
+        check(&result, &want, tenant);
     }
 }
 
-/// The answer is the naive one.
+/// The result is the naive one.
 #[track_caller]
-fn check(answer: &SearchAnswer, want: &[&Record], tenant: &Tenant) {
-    let found: Vec<_> = answer.records.iter().map(|record| record.position).collect();
+fn check(result: &SearchResult, want: &[&Record], tenant: &Tenant) {
+    let found: Vec<_> = result.records.iter().map(|record| record.position).collect();
     let wanted: Vec<_> = want.iter().map(|record| record.position).collect();
     assert_eq!(found, wanted, "{}", tenant.query);
-    assert_eq!(answer.cut_short, None);
-    for (found, want) in answer.records.iter().zip(want) {
+    assert_eq!(result.cut_short, None);
+    for (found, want) in result.records.iter().zip(want) {
         assert_eq!(found, *want);
     }
 }
@@ -74,7 +74,7 @@ impl<'a> Asking<'a> {
         TimeRange { start: self.now.saturating_sub(KEEP), end: Timestamp(i64::MAX) }
     }
 
-    fn search(&self, range: TimeRange, request: &Page) -> SearchAnswer {
+    fn search(&self, range: TimeRange, request: &Page) -> SearchResult {
         let request = SearchRequest {
             filter: self.tenant.filter.clone(),
             range,
@@ -85,7 +85,7 @@ impl<'a> Asking<'a> {
         search(&self.store.snapshot(self.tenant.id), &request, &patient_guard()).unwrap()
     }
 
-    /// The next page of an answer that was begun a while ago, or the first of another one.
+    /// The next page of a result that was begun a while ago, or the first of another one.
     pub(super) fn turn_a_page(&mut self) {
         let is_over = |page: &Page| self.now.since(page.begun) > PAGING_MAX;
         let page = self.tenant.page.take().filter(|page| !is_over(page)).unwrap_or_else(|| {
@@ -93,18 +93,18 @@ impl<'a> Asking<'a> {
             let range = TimeRange { start, end: Timestamp(i64::MAX) };
             Page { range, before: None, limit: 5 + self.tenant.records.len() % 60, begun: self.now }
         });
-        let answer = self.search(page.range, &page);
+        let result = self.search(page.range, &page);
         let before = page.before;
         let want = self.tenant.matching(|record| {
             page.range.contains(record.position.time) && before.is_none_or(|before| record.position < before)
         });
         let rest = want.len().saturating_sub(page.limit);
-        check(&answer, &want[..want.len() - rest], self.tenant);
+        check(&result, &want[..want.len() - rest], self.tenant);
         // Behind a full page there may be more, as far as was read.
-        let may_follow = answer.next.is_some();
+        let may_follow = result.next.is_some();
         assert!(may_follow || rest == 0, "{rest} records are left");
-        assert!(!may_follow || answer.records.len() == page.limit, "a page that is not full is the last one");
-        self.tenant.page = answer.next.map(|next| Page { before: Some(next), ..page });
+        assert!(!may_follow || result.records.len() == page.limit, "a page that is not full is the last one");
+        self.tenant.page = result.next.map(|next| Page { before: Some(next), ..page });
     }
 
     /// What has arrived since the last look, whatever its time.
@@ -117,10 +117,10 @@ impl<'a> Asking<'a> {
             before: None,
             after_sequence: Some(crate::ArrivalCursor::after(model::CollectorId(0), after)),
         };
-        let answer = search(&self.store.snapshot(self.tenant.id), &request, &patient_guard()).unwrap();
+        let result = search(&self.store.snapshot(self.tenant.id), &request, &patient_guard()).unwrap();
         let want = self.tenant.matching(|record| record.position.sequence > after);
-        check(&answer, &want, self.tenant);
-        self.tenant.followed_records += answer.records.len();
+        check(&result, &want, self.tenant);
+        self.tenant.followed_records += result.records.len();
         self.tenant.followed = self.tenant.records.last().map_or(after, |sent| sent.record.position.sequence);
     }
 
@@ -133,9 +133,9 @@ impl<'a> Asking<'a> {
         let range = TimeRange { end: self.now.saturating_add(bucket), ..range };
         let request =
             HistogramRequest { filter: self.tenant.filter.clone(), range, bucket: model::TimeStep::utc(bucket) };
-        let answer = histogram(&snapshot, &request, &patient_guard()).unwrap();
-        assert_eq!((answer.matched, answer.cut_short), (want.len() as u64, None), "{}", self.tenant.query);
-        for found in &answer.buckets {
+        let result = histogram(&snapshot, &request, &patient_guard()).unwrap();
+        assert_eq!((result.matched, result.cut_short), (want.len() as u64, None), "{}", self.tenant.query);
+        for found in &result.buckets {
             let is_in = |record: &&&Record| {
                 let hour = i64::try_from(bucket.as_nanos()).unwrap();
                 record.position.time.0.div_euclid(hour) * hour == found.start.0
@@ -145,8 +145,8 @@ impl<'a> Asking<'a> {
         let (_, pipes) = search_lang::parse_pipeline("| stats count() as n by user", NOW).unwrap();
         let filter = self.tenant.filter.clone();
         let request = PipelineRequest { filter, pipes, range, rows_max: 1_000, now: self.now };
-        let answer = pipeline(&snapshot, &request, &patient_guard()).unwrap();
-        let PipelineRows::Table { rows, .. } = &answer.rows else { panic!("a table is expected") };
+        let result = pipeline(&snapshot, &request, &patient_guard()).unwrap();
+        let PipelineRows::Table { rows, .. } = &result.rows else { panic!("a table is expected") };
         let mut found: Vec<(String, String)> = rows.iter().map(|row| (shown(&row[0]), shown(&row[1]))).collect();
         found.sort();
         let mut users: std::collections::BTreeMap<String, i64> = std::collections::BTreeMap::new();

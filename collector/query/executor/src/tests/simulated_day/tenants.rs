@@ -1,4 +1,4 @@
-//! A tenant: what it sent, which of that each of its questions finds, and how far it has read.
+//! A tenant: what it sent, which of that each of its queries finds, and how far it has read.
 
 use super::{BEGIN, LATE_MAX, STEP};
 use crate::tests::fixture::{NOW, record};
@@ -39,7 +39,7 @@ pub(super) struct Sent {
     pub(super) is_match: bool,
 }
 
-/// An answer of several pages that is being read.
+/// A result of several pages that is being read.
 pub(super) struct Page {
     pub(super) range: TimeRange,
     pub(super) before: Option<RecordPosition>,
@@ -50,7 +50,7 @@ pub(super) struct Page {
 impl Tenant {
     pub(super) fn new(number: u32) -> Tenant {
         let query = QUESTIONS[number as usize % QUESTIONS.len()];
-        let filter = search_lang::parse(query, NOW).unwrap_or_else(|mistake| panic!("{query}: {mistake}"));
+        let filter = search_lang::parse(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
         let text = |text: &str| Value::Str(text.into());
         let stream = |service: &str| {
             let resource = vec![("service.name".into(), text(service)), ("host".into(), text("a"))];

@@ -15,7 +15,7 @@ fn at(service: &str, kind: SpanKind, (id, parent): (u8, u8), start: i64, millis:
 
 /// The trace, and its line in a list, with each span in a request of its own. They are the same in parts.
 #[track_caller]
-fn read(spans: &[Record]) -> (TraceAnswer, TraceSummary) {
+fn read(spans: &[Record]) -> (TraceResult, TraceSummary) {
     let requests: Vec<Vec<Record>> = spans.iter().map(|span| vec![span.clone()]).collect();
     let [recent, sealed] = [false, true].map(|is_sealed| {
         let snapshot = stored(&requests, is_sealed);
@@ -71,15 +71,15 @@ fn a_span_that_was_stored_twice_is_shown_and_counted_once() {
 #[test]
 fn a_server_that_shares_the_id_of_its_client_becomes_its_child() {
     let (root, call) = (at("shop", Server, (1, 0), 0, 90), named("call", at("shop", Client, (2, 1), 1, 80)));
-    let (answer, query) = (at("pay", Server, (2, 1), 2, 30), named("query", at("pay", Client, (3, 2), 3, 5)));
-    let spans = [root.clone(), call.clone(), answer.clone(), query.clone(), answer.clone()];
+    let (result, query) = (at("pay", Server, (2, 1), 2, 30), named("query", at("pay", Client, (3, 2), 3, 5)));
+    let spans = [root.clone(), call.clone(), result.clone(), query.clone(), result.clone()];
     assert_eq!(paths(&spans), ["shop", "shop>call", "shop>call>pay", "shop>call>pay>query"]);
 
     // A retry by a proxy reaches the server twice, and the client has a child of its own.
     let (again, lookup) =
         (named("again", at("pay", Server, (2, 1), 40, 30)), named("dns", at("shop", Internal, (5, 2), 4, 1)));
     let second = named("query", at("pay", Client, (4, 2), 41, 5));
-    let found = paths(&[root, call, answer, query, lookup, again, second]);
+    let found = paths(&[root, call, result, query, lookup, again, second]);
     assert_eq!(found[3..], ["shop>call>pay>query", "shop>call>dns", "shop>call>again", "shop>call>again>query"]);
 
     // The shared id is the root's, and the server's clock is behind.

@@ -63,11 +63,11 @@ fn spans_of(request: &Request, at: i64, trace: i64) -> Vec<Record> {
     };
     let root = with(span("gateway", "GET /invoices", (1, 1, 0), at, took + 3 * MILLISECOND), "tenant.id", tenant);
     let call = of_kind(SpanKind::Client, span("gateway", "GET", (1, 2, 1), at + 1, took + 2 * MILLISECOND));
-    let answer = of_kind(SpanKind::Server, span("billing", "GET /invoices", (1, 3, 2), at + 2, took + MILLISECOND));
-    let answer = with(with(answer, "tenant.id", tenant), "order.id", &request.order.to_string());
-    let answer = with(answer, "http.response.status_code", if fails { "500" } else { "200" });
+    let result = of_kind(SpanKind::Server, span("billing", "GET /invoices", (1, 3, 2), at + 2, took + MILLISECOND));
+    let result = with(with(result, "tenant.id", tenant), "order.id", &request.order.to_string());
+    let result = with(result, "http.response.status_code", if fails { "500" } else { "200" });
     let query = of_kind(SpanKind::Client, span("billing", "SELECT", (1, 4, 3), at + 3, took));
-    let spans = [root, with(call, "server.address", "billing"), of_billing(answer)];
+    let spans = [root, with(call, "server.address", "billing"), of_billing(result)];
     let spans = spans.map(|record| if fails || is_lost { failed(record) } else { record });
     let spans = spans.into_iter().chain([of_billing(with(query, "db.system.name", "postgresql"))]);
     let trace_id = model::TraceId::new(i128::from(trace).to_be_bytes());
@@ -76,9 +76,9 @@ fn spans_of(request: &Request, at: i64, trace: i64) -> Vec<Record> {
 
 fn faults_in(spans: &Snapshot, start: Timestamp, end: Timestamp) -> Vec<Fault> {
     let request = FindingsRequest { range: TimeRange { start, end }, limit: 10 };
-    let answer = findings(&RecordStore::new(Signal::Logs).snapshot(TENANT), spans, &request, &patient_guard()).unwrap();
-    assert_eq!(answer.cut_short, None);
-    answer.faults
+    let result = findings(&RecordStore::new(Signal::Logs).snapshot(TENANT), spans, &request, &patient_guard()).unwrap();
+    assert_eq!(result.cut_short, None);
+    result.faults
 }
 
 fn faults_of(spans: &Snapshot) -> Vec<Fault> {
@@ -149,7 +149,7 @@ fn two_tenants_are_two_findings_and_one_that_was_always_slow_is_none() {
 }
 
 #[test]
-fn one_pod_that_fails_is_found_and_the_status_of_its_answers_is_not_blamed() {
+fn one_pod_that_fails_is_found_and_the_status_of_its_results_is_not_blamed() {
     let scenario =
         |request: &mut Request| request.fails |= request.at > 20 * MINUTE && request.pod == 7 && request.lot < 60;
     check_first(&fleet(7, 30, scenario), "failure:billing:k8s.pod.name=1-7");

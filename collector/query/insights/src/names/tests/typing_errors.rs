@@ -108,8 +108,8 @@ fn of_200_names_with_one_letter_wrong_190_are_among_the_first_five() {
             let thing = 1 + numbers.below(12) * by_length[1];
             let name = &crowd[area + [0, thing, thing + 1 + numbers.below(10)][number % 3]];
             let typed = std::iter::repeat_with(|| mistyped(name, &mut numbers)).find(|typed| typed != name).unwrap();
-            let answer = search(&mut names, &[], &NamesRequest { limit: 5, ..request(&typed, &NameKind::ALL) });
-            if !answer.names.iter().any(|found| *found.name.text == **name) {
+            let result = search(&mut names, &[], &NamesRequest { limit: 5, ..request(&typed, &NameKind::ALL) });
+            if !result.names.iter().any(|found| *found.name.text == **name) {
                 missed.push(format!("{typed} for {name}"));
             }
         }

@@ -13,10 +13,10 @@ use testkit::spans::of_proxy;
 
 const MINUTE: i64 = 60_000_000_000;
 
-/// Checks an answer with the spans in memory, in one part and in a part each, also after merges and a restart.
+/// Checks a result with the spans in memory, in one part and in a part each, also after merges and a restart.
 #[track_caller]
-fn check(spans: &[Record], answer: impl Fn(&Snapshot) -> Vec<String>, wanted: &[&str]) {
-    assert_eq!(answer(&snapshot_of(&[spans.to_vec()])), wanted, "in memory");
+fn check(spans: &[Record], result: impl Fn(&Snapshot) -> Vec<String>, wanted: &[&str]) {
+    assert_eq!(result(&snapshot_of(&[spans.to_vec()])), wanted, "in memory");
     for per_part in [spans.len(), 1] {
         let disk = Arc::new(FaultyDisk::new(1));
         let open =
@@ -34,10 +34,10 @@ fn check(spans: &[Record], answer: impl Fn(&Snapshot) -> Vec<String>, wanted: &[
             }]);
             store.seal_all().unwrap();
         }
-        assert_eq!(answer(&store.snapshot(TENANT)), wanted, "{per_part} in a part");
+        assert_eq!(result(&store.snapshot(TENANT)), wanted, "{per_part} in a part");
         while matches!(store.parts().merge(Timestamp(9_000 * MINUTE), &|| false).unwrap(), MergeOutcome::Merged(_)) {}
         drop(store);
-        assert_eq!(answer(&open().snapshot(TENANT)), wanted, "{per_part} in a part, merged");
+        assert_eq!(result(&open().snapshot(TENANT)), wanted, "{per_part} in a part, merged");
     }
 }
 
@@ -118,7 +118,7 @@ fn other_links_are_no_calls() {
 fn figures(snapshot: &Snapshot, range: TimeRange) -> Vec<String> {
     let (request, guard) = (ServicesRequest { filter: Filter::All, range }, patient_guard());
     let groups = [services(snapshot, &request, &guard), operations(snapshot, "pay", &request, &guard)];
-    let groups = groups.into_iter().flat_map(|answer| answer.unwrap().groups).map(|group| {
+    let groups = groups.into_iter().flat_map(|result| result.unwrap().groups).map(|group| {
         let Figures { requests, errors, p50_nanos, .. } = group.figures;
         let name = group.operation.map_or(group.service, |operation| operation.name);
         format!("{name} {requests}/{errors} {}", p50_nanos.unwrap_or(0).ilog10())
@@ -167,13 +167,13 @@ fn a_404_that_a_proxy_passes_on_fails_only_if_its_server_says_so() {
     let call = |service, status| {
         with(failed(of_kind(Client, span(service, "GET", (1, 1, 9), 10, 50))), "http.response.status_code", status)
     };
-    let answer = of_kind(Server, span("pay", "GET", (1, 2, 1), 11, 5));
+    let result = of_kind(Server, span("pay", "GET", (1, 2, 1), 11, 5));
     let first = |snapshot: &Snapshot| calls(snapshot)[..1].to_vec();
-    check(&[call("traefik", "404"), answer.clone()], first, &["traefik > pay 1/0"]);
-    check(&[of_proxy(ProxyRole::Gateway, call("edge", "404")), answer.clone()], first, &["edge > pay 1/0"]);
-    check(&[call("traefik", "404"), failed(answer.clone())], first, &["traefik > pay 1/1"]);
-    check(&[call("traefik", "503"), answer.clone()], first, &["traefik > pay 1/1"]);
-    check(&[call("shop", "404"), answer], first, &["shop > pay 1/1"]);
+    check(&[call("traefik", "404"), result.clone()], first, &["traefik > pay 1/0"]);
+    check(&[of_proxy(ProxyRole::Gateway, call("edge", "404")), result.clone()], first, &["edge > pay 1/0"]);
+    check(&[call("traefik", "404"), failed(result.clone())], first, &["traefik > pay 1/1"]);
+    check(&[call("traefik", "503"), result.clone()], first, &["traefik > pay 1/1"]);
+    check(&[call("shop", "404"), result], first, &["shop > pay 1/1"]);
 }
 
 #[test]
@@ -192,8 +192,8 @@ fn a_request_is_slow_by_what_is_usual_for_its_own_operation() {
     };
     let spans: Vec<Record> = (0..240).map(request).collect();
     let shape = crate::SeriesShape { width: Duration::from_secs(60), service: Some("shop") };
-    let answer = service_series(&snapshot_of(&[spans]), &everything(), shape, &patient_guard()).unwrap();
+    let result = service_series(&snapshot_of(&[spans]), &everything(), shape, &patient_guard()).unwrap();
     let slow = |buckets: &[crate::ServiceBucket]| buckets.iter().map(|bucket| bucket.slow).collect::<Vec<_>>();
-    assert_eq!(slow(&answer.services["shop"]), [0, 0, 5]);
-    assert_eq!((slow(&answer.operations["cart"]), slow(&answer.operations["report"])), (vec![0, 0, 5], vec![0, 0]));
+    assert_eq!(slow(&result.services["shop"]), [0, 0, 5]);
+    assert_eq!((slow(&result.operations["cart"]), slow(&result.operations["report"])), (vec![0, 0, 5], vec![0, 0]));
 }

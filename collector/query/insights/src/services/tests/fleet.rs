@@ -1,4 +1,4 @@
-//! A fleet with every mix of SDKs and proxies. Its answers are those that its generator counted, however its spans are
+//! A fleet with every mix of SDKs and proxies. Its results are those that its generator counted, however its spans are
 //! spread over memory, parts and pieces.
 
 use crate::tests::fixture::{NOW, TENANT, guard_of, patient_guard, text};

@@ -179,7 +179,7 @@ impl Run {
         let next = self.truth.with(&edits).map_err(|broken| Violation(format!("{broken:?}")))?;
         let result = manifest.commit(&edits);
         if self.disk.is_stopped() && result.is_err() {
-            // The caller got no answer.
+            // The caller got no result.
             self.maybe = Some(next);
             return Ok(false);
         }

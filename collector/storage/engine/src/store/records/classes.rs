@@ -3,11 +3,11 @@
 use crate::layout::Layout;
 use crate::part::{Part, PartError, keeps_of};
 use crate::retention::{PartExpiry, RetentionClass, TenantRetention};
-use basics::{ErrorClass, Timestamp, carry_on, error_chain};
+use basics::{ErrorClass, Timestamp, error_chain, ignore_error};
 
 /// Reads the part's rollup, whose times are only bounds. `None` when it has not counted all records.
 pub(super) fn estimate(layout: &Layout, part: &Part, retention: &TenantRetention<'_>) -> Option<PartExpiry> {
-    let rollup = carry_on(part.rollup(None), "the records are read instead")?;
+    let rollup = ignore_error(part.rollup(None), "the records are read instead")?;
     let rollup = rollup.as_ref().as_ref()?;
     let keeps = keeps_of(layout, rollup.batch(), retention);
     let mut expiry = PartExpiry::default();

@@ -14,7 +14,7 @@ use crate::merge_plan::{Merge, MergeReason};
 use crate::part::PartError;
 use crate::store::tombstones::REMOVE_AFTER;
 use crate::store::{LivePart, MergeOutcome, PartStore, StoreError, View};
-use basics::{ErrorClass, TenantId, Timestamp, carry_on, error_chain};
+use basics::{ErrorClass, TenantId, Timestamp, error_chain, ignore_error};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -75,7 +75,7 @@ impl PartStore {
         let (disk, dir) = (&*durable.dir.disk, &durable.dir.path);
         for tenant in obsolete.iter().map(|(_, tenant)| *tenant).collect::<BTreeSet<_>>() {
             let left = read_hidden_of(disk, dir, durable.manifest.state(), tenant);
-            match carry_on(
+            match ignore_error(
                 left,
                 "the old set also hides sequences that no record has, until the next tombstone is dropped",
             ) {

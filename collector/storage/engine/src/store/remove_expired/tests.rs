@@ -3,7 +3,7 @@ use crate::retention::{RetentionRule, RetentionRules, RetentionSettings};
 use crate::store::tests::{DAY, DIR, TENANTS, part_dirs, sequences};
 use crate::store::{DeletedRecords, MergeOutcome, PartStore, StoreError};
 use crate::tests::{Sample, attribute, batch, new_layout, sample, text};
-use basics::{TenantId, Timestamp, carry_on};
+use basics::{TenantId, Timestamp, ignore_error};
 use model::Stream;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -165,7 +165,7 @@ impl StoreWorkload for Split {
         let store = open(disk, rules()).unwrap();
         fill(&store, &Split::TIMES);
         for _ in 0..2 {
-            carry_on(maintain(&store, Split::NOW), "the fault under test may last");
+            ignore_error(maintain(&store, Split::NOW), "the fault under test may last");
         }
         (Some(store), ())
     }

@@ -3,7 +3,7 @@
 use crate::limits::{ADVICE_RECORDS_LEAST, ADVICE_TIME};
 use api_core::advice::advice_for;
 use api_core::limits::{ADVICE_SERVICES_MAX, ROWS_MAX, SINCE_DEFAULT};
-use api_core::query::Question;
+use api_core::query::QueryContext;
 use api_types::ingestion::{Advice, Problem};
 use executor::{Cell, CutShort, PipelineRequest, PipelineRows, QueryGuard};
 use insights::field_of;
@@ -16,7 +16,7 @@ type Counts = BTreeMap<String, u64>;
 
 /// Runs checks over one range.
 struct Checker<'a> {
-    question: &'a Question<'a>,
+    ctx: &'a QueryContext<'a>,
     guard: &'a QueryGuard,
     range: TimeRange,
     /// Conditions on the service that each check also has to meet.
@@ -26,8 +26,8 @@ struct Checker<'a> {
 }
 
 /// All advice about a range, and why some may be missing.
-pub(super) fn all(question: &Question<'_>, range: TimeRange) -> Result<(Vec<Advice>, Option<CutShort>), ApiError> {
-    let mut checker = Checker::new(question, question.guard, range, Vec::new());
+pub(super) fn all(ctx: &QueryContext<'_>, range: TimeRange) -> Result<(Vec<Advice>, Option<CutShort>), ApiError> {
+    let mut checker = Checker::new(ctx, ctx.guard, range, Vec::new());
     checker.check_services()?;
     checker.check_levels()?;
     checker.check_trace_ids()?;
@@ -39,17 +39,17 @@ pub(super) fn all(question: &Question<'_>, range: TimeRange) -> Result<(Vec<Advi
 
 /// The advice that may explain why a search found nothing, from the last hour of its range.
 pub(crate) fn of_empty_search(
-    question: &Question<'_>,
+    ctx: &QueryContext<'_>,
     filter: &Filter,
     range: TimeRange,
 ) -> Result<Vec<Advice>, ApiError> {
     let conditions = if let Filter::And(parts) = filter { &parts[..] } else { std::slice::from_ref(filter) };
     let asks_for = |fields: &[Field]| conditions.iter().filter_map(field_of).any(|field| fields.contains(field));
     let services = conditions.iter().filter(|one| field_of(one) == Some(&Field::Service)).cloned().collect();
-    let start = range.start.max(range.end.min(question.state.clock.now()).saturating_sub(SINCE_DEFAULT));
-    let guard = question.guard.sooner(ADVICE_TIME);
-    let mut checker = Checker::new(question, &guard, TimeRange { start, ..range }, services);
-    match question.state.store.signal() {
+    let start = range.start.max(range.end.min(ctx.state.clock.now()).saturating_sub(SINCE_DEFAULT));
+    let guard = ctx.guard.sooner(ADVICE_TIME);
+    let mut checker = Checker::new(ctx, &guard, TimeRange { start, ..range }, services);
+    match ctx.state.store.signal() {
         Signal::Logs if asks_for(&[Field::Level]) => checker.check_levels()?,
         Signal::Logs if asks_for(&[Field::TraceId]) && !checker.services.is_empty() => checker.check_trace_ids()?,
         Signal::Logs => {}
@@ -70,8 +70,8 @@ pub(crate) fn of_empty_search(
 }
 
 impl<'a> Checker<'a> {
-    fn new(question: &'a Question<'a>, guard: &'a QueryGuard, range: TimeRange, services: Vec<Filter>) -> Checker<'a> {
-        Checker { question, guard, range, services, advice: Vec::new(), cut_short: None }
+    fn new(ctx: &'a QueryContext<'a>, guard: &'a QueryGuard, range: TimeRange, services: Vec<Filter>) -> Checker<'a> {
+        Checker { ctx, guard, range, services, advice: Vec::new(), cut_short: None }
     }
 
     fn check_services(&mut self) -> Result<(), ApiError> {
@@ -142,18 +142,18 @@ impl<'a> Checker<'a> {
 
     /// `None` when the count is incomplete: advice from it could be false.
     fn count(&mut self, signal: Signal, condition: &str) -> Result<Option<Counts>, ApiError> {
-        let state = self.question.state.about(signal);
+        let state = self.ctx.state.about(signal);
         let present = state.present(None)?;
         let (filter, pipes) = search_lang::parse_pipeline(&format!("{condition} | stats count() by service"), present)
-            .map_err(|mistake| api_core::params::syntax_error(&mistake))?;
+            .map_err(|error| api_core::params::syntax_error(&error))?;
         let filter = match &self.services[..] {
             [] => filter,
             services => Filter::And(services.iter().cloned().chain([filter]).collect()),
         };
         let request = PipelineRequest { filter, pipes, range: self.range, rows_max: ROWS_MAX, now: present.now };
-        let answer = executor::pipeline(&state.store.snapshot_of(self.question.tenant), &request, self.guard)?;
-        self.cut_short = self.cut_short.or(answer.cut_short);
-        let PipelineRows::Table { rows, .. } = answer.rows else { return Ok(None) };
+        let response = executor::pipeline(&state.store.snapshot_of(self.ctx.tenant), &request, self.guard)?;
+        self.cut_short = self.cut_short.or(response.cut_short);
+        let PipelineRows::Table { rows, .. } = response.rows else { return Ok(None) };
         let counted = |row: &Vec<Cell>| match &row[..] {
             [Cell::Value(Value::Str(service)), Cell::Value(Value::Int(count))] => {
                 Some((service.to_string(), count.unsigned_abs()))
@@ -161,6 +161,6 @@ impl<'a> Checker<'a> {
             [_, Cell::Value(Value::Int(count))] => Some((String::new(), count.unsigned_abs())),
             _ => None,
         };
-        Ok((answer.cut_short.is_none() && !answer.has_more).then(|| rows.iter().filter_map(counted).collect()))
+        Ok((response.cut_short.is_none() && !response.has_more).then(|| rows.iter().filter_map(counted).collect()))
     }
 }

@@ -18,7 +18,7 @@ impl Clock for StandingClock {
     }
 }
 
-/// The text of an answer about no records.
+/// The text of a response about no records.
 fn answered(query: &str, as_ndjson: bool) -> String {
     let memory = MemoryBudget::new(1 << 20);
     let guard =
@@ -29,9 +29,9 @@ fn answered(query: &str, as_ndjson: bool) -> String {
     let request = PipelineRequest { filter, pipes, range, rows_max: 10, now: Timestamp(0) };
     let answer =
         executor::pipeline(&RecordStore::new(model::Signal::Logs).snapshot(TenantId(0)), &request, &guard).unwrap();
-    let text = AnswerText::new(memory, &guard);
-    let answered = Answered { answer, nothing: None, lacks: Lacks::default() };
-    let answer = render_answer(answered, Form { as_ndjson, is_explained: false }, text, || Duration::ZERO).unwrap();
+    let text = ResponseWriter::new(memory, &guard);
+    let answered = Answered { answer, nothing: None, lacks: DataGaps::default() };
+    let answer = render_result(answered, Form { as_ndjson, is_explained: false }, text, || Duration::ZERO).unwrap();
     String::from_utf8(answer.chunks.concat()).unwrap()
 }
 

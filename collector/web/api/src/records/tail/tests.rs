@@ -24,13 +24,13 @@ fn after(sequence: u64) -> ArrivalCursor {
     ArrivalCursor::after(model::CollectorId(0), sequence)
 }
 
-fn answer(records: Vec<Record>) -> TailAnswer {
+fn answer(records: Vec<Record>) -> TailResult {
     let (start, next) = (after(records[0].position.sequence - 1), after(records.last().unwrap().position.sequence));
-    TailAnswer { records, start, next, ..TailAnswer::default() }
+    TailResult { records, start, next, ..TailResult::default() }
 }
 
-fn look_of(answer: TailAnswer, memory_bytes: u64) -> (String, Option<u64>, bool) {
-    match arrived(answer, ArrivalText::new(model::CollectorId(0), None), MemoryBudget::new(memory_bytes)) {
+fn look_of(response: TailResult, memory_bytes: u64) -> (String, Option<u64>, bool) {
+    match arrived(response, CursorCodec::new(model::CollectorId(0), None), MemoryBudget::new(memory_bytes)) {
         TailPoll::Arrived { text, next, has_more } => {
             (String::from_utf8(text.unwrap_or_default().to_vec()).unwrap(), next.after.into_values().next(), has_more)
         }
@@ -48,9 +48,9 @@ fn a_record_is_an_event_of_one_line_with_its_sequence() {
 
 #[test]
 fn what_was_missed_stands_before_what_came() {
-    let (text, ..) = look_of(TailAnswer { missed: 5, ..answer(vec![record(7, "x")]) }, 1 << 20);
+    let (text, ..) = look_of(TailResult { missed: 5, ..answer(vec![record(7, "x")]) }, 1 << 20);
     assert!(text.starts_with("event: missed\ndata: {\"reason\":\"too_slow\",\"records\":5}\n\nid: 7\n"), "{text}");
-    let cut = TailAnswer { cut_short: Some(executor::CutShort::Deadline), next: after(9), ..TailAnswer::default() };
+    let cut = TailResult { cut_short: Some(executor::CutShort::Deadline), next: after(9), ..TailResult::default() };
     let (text, next, _) = look_of(cut, 1 << 20);
     assert_eq!(
         (text.as_str(), next),
@@ -80,9 +80,9 @@ fn what_there_is_no_memory_for_comes_later() {
 fn with_a_bucket_any_collector_reads_the_id_that_another_wrote() {
     let (one, other, now) = (model::CollectorId(0xa), model::CollectorId(0xb), Some(Timestamp(5_000_000)));
     let cursor = ArrivalCursor { after: [(one, 7), (other, 0)].into(), since: now };
-    let id = ArrivalText::new(one, now).write(&cursor).unwrap();
+    let id = CursorCodec::new(one, now).write(&cursor).unwrap();
     assert_eq!(id, "0000000a.7_0000000b.0_t5");
-    let reader = ArrivalText::new(other, Some(Timestamp(9)));
+    let reader = CursorCodec::new(other, Some(Timestamp(9)));
     assert_eq!(reader.read("after", &id).unwrap(), cursor);
     for wrong in ["", "1.5", "0000000a.", "0000000a.7_", "t", "t9223372036854775807", &"t1_".repeat(2_000)] {
         assert!(reader.read("after", wrong).is_err(), "{wrong}");
@@ -91,9 +91,10 @@ fn with_a_bucket_any_collector_reads_the_id_that_another_wrote() {
 
 #[test]
 fn a_missing_collector_is_named_once_however_its_time_moves() {
-    let lacks = |since| Lacks(vec![record_store::Missing { collector: Some("b".into()), since }]);
+    let lacks = |since| DataGaps(vec![record_store::Missing { collector: Some("b".into()), since }]);
     assert!(
-        lacks(None).names_the_same_as(&lacks(Some(Timestamp(1)))) && !lacks(None).names_the_same_as(&Lacks::default())
+        lacks(None).names_the_same_as(&lacks(Some(Timestamp(1))))
+            && !lacks(None).names_the_same_as(&DataGaps::default())
     );
     let told = EventStream { filter: Filter::All, start: Start::Now }.missing(&lacks(None)).unwrap();
     assert_eq!(told, "event: missing\ndata: {\"missing\":[{\"collector\":\"b\",\"since\":null}]}\n\n");

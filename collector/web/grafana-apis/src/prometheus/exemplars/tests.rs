@@ -1,7 +1,7 @@
 use super::*;
 
 #[test]
-fn an_answer_with_too_many_exemplars_keeps_the_outliers_of_all_its_times() {
+fn a_response_with_too_many_exemplars_keeps_the_outliers_of_all_its_times() {
     let exemplar = |(time_ms, value)| model::Exemplar { time_ms, value, labels: LabelSet::default() };
     let all = (0..).zip([1.0, 9.0, 2.0, 1.0, 1.0, 3.0, 0.5]).map(exemplar).collect();
     let mut found = Found::from([(LabelSet::default(), all)]);

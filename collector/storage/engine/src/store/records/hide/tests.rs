@@ -7,7 +7,7 @@ use crate::store::MergeOutcome;
 use crate::store::tests::{
     DAY, DIR, FAULTS, Request, TENANTS, append, first_several, open, part_dirs, replay, sequences,
 };
-use basics::carry_on;
+use basics::ignore_error;
 use proptest::prelude::*;
 use std::cell::RefCell;
 use testkit::faulty_disk::{FaultyDisk, Unsynced};
@@ -90,7 +90,7 @@ impl Model {
 
 fn twice(work: impl Fn() -> Result<(), StoreError>) {
     if work().is_err() {
-        carry_on(work(), "the fault under test may last");
+        ignore_error(work(), "the fault under test may last");
     }
 }
 

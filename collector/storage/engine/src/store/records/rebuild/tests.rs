@@ -6,7 +6,7 @@ use crate::store::tests::{
     DIR, FAULTS, Request, Step, TENANTS, all_sequences, expected, merge_all, open, part_dirs, perform,
 };
 use crate::tests::new_layout;
-use basics::carry_on;
+use basics::ignore_error;
 use std::path::PathBuf;
 use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 
@@ -37,7 +37,7 @@ fn file(id: u64, name: &str) -> PathBuf {
 }
 
 #[test]
-fn an_index_that_is_gone_or_damaged_is_made_anew_and_the_answers_are_as_before() {
+fn an_index_that_is_gone_or_damaged_is_made_anew_and_the_results_are_as_before() {
     let disk = Arc::new(FaultyDisk::new(1));
     assert_eq!(run(&disk).unwrap(), None, "where there is no store, none is made");
     let requests = store_of_three(&disk);
@@ -144,7 +144,7 @@ mod suite_proofs {
             for fault in FAULTS.into_iter().filter(|fault| fault.befalls(kind)).filter(is_worth_it) {
                 let (disk, requests) = prepare(u64::try_from(call).unwrap());
                 disk.fail_at(call, fault);
-                carry_on(run(&disk), "the fault under test");
+                ignore_error(run(&disk), "the fault under test");
                 disk.fail_no_more();
                 disk.cut_power(Unsynced::Lost);
                 disk.start_again();

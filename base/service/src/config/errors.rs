@@ -1,0 +1,152 @@
+//! All errors of a file, in file order.
+
+use std::fmt;
+
+use basics::ErrorClass;
+
+use crate::escape::escaped;
+use crate::limits::{CONFIG_ERRORS_MAX, HIDDEN_TEXTS_MAX};
+use crate::secret::shown_within;
+
+/// A location in a text, counted from 1 in characters.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Location {
+    /// The line.
+    pub line: usize,
+    /// The column.
+    pub column: usize,
+}
+
+/// One error.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ValidationError {
+    /// Its location; `None` if it concerns the whole file.
+    pub place: Option<Location>,
+    /// The path of the key, for example `collector.wal.budget`; empty for the file as a whole.
+    pub key: String,
+    /// What is wrong.
+    pub message: String,
+    /// What would be right.
+    pub allowed: String,
+}
+
+/// Every error of a file. None of them repeats a secret: addresses are cut, and values of variables are shown as the file
+/// writes them.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ValidationErrors {
+    file: String,
+    listed: Vec<ValidationError>,
+    unlisted: usize,
+    /// Texts that no message may repeat, and what is shown instead.
+    hidden: Vec<(String, String)>,
+}
+
+impl ValidationErrors {
+    pub(crate) fn new(file: &str) -> ValidationErrors {
+        ValidationErrors { file: file.to_owned(), listed: Vec::new(), unlisted: 0, hidden: Vec::new() }
+    }
+
+    pub(crate) fn of_file(file: &str, message: impl Into<String>, allowed: impl Into<String>) -> ValidationErrors {
+        let mut errors = ValidationErrors::new(file);
+        errors.push(ValidationError {
+            place: None,
+            key: String::new(),
+            message: message.into(),
+            allowed: allowed.into(),
+        });
+        errors
+    }
+
+    pub(crate) fn note(&mut self, place: Location, key: &str, message: impl Into<String>, allowed: impl Into<String>) {
+        self.push(ValidationError {
+            place: Some(place),
+            key: key.to_owned(),
+            message: message.into(),
+            allowed: allowed.into(),
+        });
+    }
+
+    /// Replaces `secret` with another text in all later messages.
+    pub(crate) fn hide(&mut self, secret: &str, shown: &str) {
+        let is_new = secret != shown && !self.hidden.iter().any(|(hidden, _)| hidden == secret);
+        if is_new && self.hidden.len() < HIDDEN_TEXTS_MAX {
+            self.hidden.push((secret.to_owned(), shown.to_owned()));
+        }
+    }
+
+    fn without_secrets(&self, message: &str) -> String {
+        let mut message = message.to_owned();
+        for (secret, shown) in &self.hidden {
+            // Messages quote values, and quoting escapes some characters.
+            message = message.replace(&format!("{secret:?}"), &format!("{shown:?}")).replace(secret, shown);
+        }
+        shown_within(&message).into_owned()
+    }
+
+    fn push(&mut self, mut error: ValidationError) {
+        if self.listed.len() < CONFIG_ERRORS_MAX {
+            error.message = self.without_secrets(&error.message);
+            error.key = shown_within(&error.key).into_owned();
+            self.listed.push(error);
+        } else {
+            self.unlisted += 1;
+        }
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.listed.is_empty()
+    }
+
+    /// Tells whether a key or one below it is mistaken.
+    pub(crate) fn is_invalid(&self, key: &str) -> bool {
+        let is_below =
+            |found: &str| found.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']));
+        self.listed.iter().any(|error| is_below(&error.key))
+    }
+
+    pub(crate) fn in_order(mut self) -> ValidationErrors {
+        self.listed.sort_by_key(|error| error.place);
+        self
+    }
+
+    /// Rewords each error.
+    pub(crate) fn reworded(mut self, reword: impl FnMut(&mut ValidationError)) -> ValidationErrors {
+        self.listed.iter_mut().for_each(reword);
+        self
+    }
+
+    /// The errors in the order of the file.
+    pub fn list(&self) -> &[ValidationError] {
+        &self.listed
+    }
+
+    /// Who must act: the author of the file.
+    pub fn class(&self) -> ErrorClass {
+        ErrorClass::Invalid
+    }
+}
+
+impl std::error::Error for ValidationErrors {}
+
+/// One line per error: `file:line:column: key: what is wrong; allowed: what would be right`.
+impl fmt::Display for ValidationErrors {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (index, error) in self.listed.iter().enumerate() {
+            if index > 0 {
+                writeln!(out)?;
+            }
+            write!(out, "{}:", escaped(&self.file))?;
+            if let Some(Location { line, column }) = error.place {
+                write!(out, "{line}:{column}:")?;
+            }
+            if !error.key.is_empty() {
+                write!(out, " {}:", escaped(&error.key))?;
+            }
+            write!(out, " {}; allowed: {}", escaped(&error.message), escaped(&error.allowed))?;
+        }
+        if self.unlisted > 0 {
+            write!(out, "\n{}: and {} more", escaped(&self.file), self.unlisted)?;
+        }
+        Ok(())
+    }
+}

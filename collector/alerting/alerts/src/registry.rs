@@ -1,0 +1,167 @@
+//! The state of rules and alerts, written by their evaluators and read by the API, and what tenants add to it.
+//!
+//! Always true: an alert that is sent has the label [`TENANT_LABEL`] with the name of its tenant, or lacks it if that is
+//! `default`. No rule and no data can change that.
+
+use crate::saved_rules::{SAVED_RULES_FILE, SavedRules};
+use crate::silences::{Silence, Silences};
+use crate::tenant_label::{TENANT_LABEL, tenant_label};
+use basics::{Clock, Disk, TenantName};
+use model::{CollectorId, LabelSet};
+use parking_lot::Mutex;
+use rules::GroupView;
+use service::tenant_file;
+use service::tenant_file::{Entry, TenantEntries};
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Takes the value of a label that a rule or its data named like [`TENANT_LABEL`].
+const EXPORTED_LABEL: &str = "exported_outrigger_tenant";
+
+/// Shown while the rule files in effect are another collector's, and not the same as those of this one.
+const FILES_DIFFER: &str = "the rule files of this collector differ from those of the collector that evaluates rules; give all collectors the same files";
+
+/// The two kinds of rules. Different collectors may evaluate them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RuleSource {
+    /// The rule files.
+    Files,
+    /// The rules that tenants have saved.
+    Saved,
+}
+
+/// Which collector evaluates a kind of rules, and sends its alerts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum EvaluatedBy {
+    /// This one.
+    #[default]
+    Own,
+    /// Another one, or none at present.
+    Other(Option<CollectorId>),
+}
+
+type Groups = Vec<Arc<GroupView>>;
+
+/// The rules of all groups as they were after the last evaluation.
+pub struct RuleRegistry {
+    external_labels: LabelSet,
+    /// With the tenant whose data the rule files cover: alerts reveal its labels and values.
+    of_files: Mutex<(TenantName, Groups)>,
+    of_saved: Mutex<BTreeMap<TenantName, Groups>>,
+    /// By [`RuleSource`].
+    evaluated_by: Mutex<[EvaluatedBy; 2]>,
+    do_files_differ: AtomicBool,
+    /// The silences of all tenants.
+    pub silences: Arc<Silences>,
+    /// The rules that tenants have saved.
+    pub saved: SavedRules,
+}
+
+impl RuleRegistry {
+    /// Reads the silences and saved rules of a data directory. `tenant` is that of the rule files.
+    pub fn open(
+        tenant: TenantName,
+        external_labels: LabelSet,
+        disk: &Arc<dyn Disk>,
+        dir: &Path,
+        clock: Arc<dyn Clock>,
+    ) -> RuleRegistry {
+        let (silences, saved) =
+            (Arc::new(Silences::open(disk.clone(), dir, clock)), SavedRules::open(disk.clone(), dir));
+        let of_files = Mutex::new((tenant, Groups::new()));
+        let (of_saved, evaluated_by, do_files_differ) = Default::default();
+        RuleRegistry { external_labels, of_files, of_saved, evaluated_by, do_files_differ, silences, saved }
+    }
+
+    /// The silences and the saved rules, for sharing them with other collectors.
+    pub fn entries(&self) -> [Arc<dyn TenantEntries>; 2] {
+        [self.silences.file.clone(), self.saved.0.clone()]
+    }
+
+    /// Says which collector evaluates a kind of rules. One that evaluates neither copies no silences to Alertmanagers.
+    pub fn set_evaluated_by(&self, source: RuleSource, collector: EvaluatedBy) {
+        let mut both = self.evaluated_by.lock();
+        both[source as usize] = collector;
+        self.silences.is_copied_elsewhere.store(!both.contains(&EvaluatedBy::Own), Ordering::Relaxed);
+    }
+
+    /// Returns the collector that evaluates a group.
+    pub fn evaluated_by(&self, group: &GroupView) -> EvaluatedBy {
+        let source = if group.file == SAVED_RULES_FILE { RuleSource::Saved } else { RuleSource::Files };
+        self.evaluated_by.lock()[source as usize]
+    }
+
+    /// Says whether the own rule files differ from those in effect. The start of that is logged.
+    pub fn set_files_differ(&self, do_differ: bool) {
+        if !self.do_files_differ.swap(do_differ, Ordering::Relaxed) && do_differ {
+            tracing::warn!("{FILES_DIFFER}");
+        }
+    }
+
+    /// What a tenant is told about that.
+    pub fn problem_of_files(&self, tenant: &TenantName) -> Option<&'static str> {
+        (self.do_files_differ.load(Ordering::Relaxed) && self.has_files(tenant)).then_some(FILES_DIFFER)
+    }
+
+    /// Verifies those files without changing them. Gives the name of each, and its number of entries or its damage.
+    pub fn check(disk: &dyn Disk, dir: &Path) -> [(&'static str, Result<usize, String>); 2] {
+        fn of<T: Entry>(disk: &dyn Disk, dir: &Path) -> (&'static str, Result<usize, String>) {
+            (T::FILE, tenant_file::read::<T>(disk, dir).map(|all| all.values().map(|own| own.len()).sum()))
+        }
+        [of::<Silence>(disk, dir), of::<crate::saved_rules::SavedRule>(disk, dir)]
+    }
+
+    /// Replaces the state of the rule files with the latest evaluation, which covered this tenant.
+    pub fn set(&self, tenant: &TenantName, groups: Vec<GroupView>) {
+        let new = (tenant.clone(), groups.into_iter().map(Arc::new).collect());
+        *self.of_files.lock() = new;
+    }
+
+    /// Like [`RuleRegistry::set`], for the saved rules of a tenant.
+    pub fn set_saved(&self, tenant: &TenantName, groups: Vec<GroupView>) {
+        let groups = groups.into_iter().map(Arc::new).collect();
+        self.of_saved.lock().insert(tenant.clone(), groups);
+    }
+
+    /// Whether the rule files are this tenant's.
+    pub fn has_files(&self, tenant: &TenantName) -> bool {
+        *tenant == self.of_files.lock().0
+    }
+
+    /// The groups of the rule files, if they are this tenant's.
+    pub fn file_groups(&self, tenant: &TenantName) -> Groups {
+        let (owner, groups) = &*self.of_files.lock();
+        if owner == tenant { groups.clone() } else { Groups::new() }
+    }
+
+    pub(crate) fn saved_groups(&self, tenant: &TenantName) -> Groups {
+        self.of_saved.lock().get(tenant).cloned().unwrap_or_default()
+    }
+
+    /// All groups that a tenant may see.
+    pub fn groups(&self, tenant: &TenantName) -> Groups {
+        [self.file_groups(tenant), self.saved_groups(tenant)].concat()
+    }
+
+    /// The labels with which a tenant's alert is sent, and by which it is silenced.
+    pub fn sent_labels(&self, tenant: &TenantName, labels: &LabelSet) -> LabelSet {
+        let renamed = |(name, value): &(Arc<str>, Arc<str>)| {
+            (if **name == *TENANT_LABEL { EXPORTED_LABEL.into() } else { name.clone() }, value.clone())
+        };
+        let own = Some(tenant_label(tenant)).filter(|name| !name.is_empty());
+        let labels = self.external_labels.iter().chain(labels.iter()).map(renamed);
+        LabelSet::new(labels.chain(own.map(|name| (TENANT_LABEL.into(), name.into()))).collect())
+    }
+
+    /// The labels, as they are sent, of a tenant's pending and firing alerts.
+    pub fn alert_labels(&self, tenant: &TenantName) -> Vec<LabelSet> {
+        let groups = self.groups(tenant);
+        let alerts = groups.iter().flat_map(|group| &group.rules).flat_map(|rule| &rule.alerts);
+        alerts.map(|alert| self.sent_labels(tenant, &alert.labels)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests;
