@@ -1,4 +1,4 @@
-//! Turns bytes from the network into records of `model`, and answers into bytes.
+//! Decodes requests into the records of `model`, and encodes the responses.
 //!
 //! Always true:
 //! - pure: no socket, no clock, no thread; what depends on the time of day gets it as an argument;

@@ -1,4 +1,4 @@
-//! The vocabulary of the collector: records (log records and spans), queries about them, and points of metrics.
+//! The collector's data model: log records, spans, metric points, and the filters that select them.
 //!
 //! This is the narrow waist: receivers translate wire formats into these types, languages are compiled into [`Filter`],
 //! and stores and queries know nothing else. No wire format, query syntax or storage layout is known here. The readers of

@@ -1,4 +1,4 @@
-//! The state of rules and alerts, written by their evaluators and read by the API, and what tenants add to it.
+//! Holds the latest state of rules and alerts, with the silences and the saved rules. The runners write it, and the API reads it.
 //!
 //! Always true: an alert that is sent has the label [`TENANT_LABEL`] with the name of its tenant, or lacks it if that is
 //! `default`. No rule and no data can change that.

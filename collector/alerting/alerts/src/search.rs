@@ -1,4 +1,4 @@
-//! Answers the searches of rules with the query engine: the other side of [`rules::Records`].
+//! Runs the searches of rules with the executor. It implements [`rules::Records`].
 //!
 //! Always true: a response that is cut short is an error, and is never passed on. Data of another collector that has
 //! not arrived is no error: alerts must go on while a machine is down.

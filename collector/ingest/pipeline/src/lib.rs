@@ -1,4 +1,4 @@
-//! The write path: a request is validated, made durable, answered, and only then decoded into the store.
+//! The write path: a request is validated, made durable, acknowledged, and only then decoded into the store.
 //!
 //! Always true:
 //! - a request is acknowledged only after its entry is durable in the write-ahead log;

@@ -1,4 +1,4 @@
-//! Answers queries about records: which of them match, and how many over time.
+//! Executes queries over log records and spans: searches, counts, pipes and traces.
 //!
 //! A query runs on a snapshot: immutable batches, read without a lock. Every query reads it through the one loop in
 //! `scan.rs`: newest first, stopping as soon as nothing newer can follow, or in any order on several workers.

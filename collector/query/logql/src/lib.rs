@@ -1,4 +1,4 @@
-//! LogQL, the query language of Loki: text to a [`model::Filter`], and the stages that change a line or its labels.
+//! Parses LogQL, Loki's query language, into a [`model::Filter`] and the stages that change a line or its labels.
 //!
 //! A log query becomes a [`Plan`]: conditions on the record as it is stored are one filter, which the indexes answer. The
 //! stages from the first parser on work on an [`Entry`], which is a record as Loki shows it. A metric query becomes its

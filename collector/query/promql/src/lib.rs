@@ -1,4 +1,4 @@
-//! PromQL: text to a plan, and a plan to a result over any [`model::SeriesSource`].
+//! Parses PromQL, and evaluates it over any [`model::SeriesSource`].
 //!
 //! The parser builds the plan directly, and checks types and limits as it reads. A plan is evaluated one series at a
 //! time over all steps, so that a query holds its result and one series of samples for each thread, not all that it

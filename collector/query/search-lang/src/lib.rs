@@ -1,4 +1,4 @@
-//! The search language: text that people type, compiled to a [`model::Filter`].
+//! Parses the search language into a [`model::Filter`].
 //!
 //! Always true:
 //! - any text gets a result in time linear in its length: a filter, or an error with its location;

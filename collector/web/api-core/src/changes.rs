@@ -1,4 +1,4 @@
-//! What the requests that change stored data share: reading their bodies, and waiting for the disk.
+//! Reads the bodies of requests that change stored data, and waits for the disk on their behalf.
 
 use crate::access::Access;
 use crate::limits::BODY_BYTES_MAX;

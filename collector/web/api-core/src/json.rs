@@ -1,4 +1,4 @@
-//! Values that many answers share, with their JSON form.
+//! Converts shared values to JSON, and writes the ends of streamed responses.
 
 use api_types::range::Range;
 use api_types::search::SummaryLine;

@@ -1,4 +1,4 @@
-//! What all HTTP APIs of the collector share: access, parameters, running a query, and writing its response.
+//! The code that all HTTP APIs of the collector share: access, parameters, running a query, and writing its response.
 //!
 //! Always true:
 //! - a query is parsed, executed and serialized on a query thread, never on the event loop. It stops soon after its caller

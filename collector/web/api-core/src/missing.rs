@@ -1,4 +1,4 @@
-//! How answers say that they lack the newest data of other collectors.
+//! Reports in a response that the newest data of other collectors is missing.
 //!
 //! Queries know nothing of it: they answer from what is there, so paging, rules and findings go on. The note is added when
 //! the response is written, from what was missing before the query took its snapshot.

@@ -1,4 +1,4 @@
-//! Deletes of data that other collectors own. `collector` supplies the way to them.
+//! Deletes of data that other collectors own. The crate `collector` implements [`Peers`].
 
 use basics::{ErrorClass, TenantName, Timestamp};
 use model::Signal;

@@ -1,4 +1,4 @@
-//! What all queries share: authorisation, where they run, and how their responses are written.
+//! Runs a query: checks the caller's scope, submits it to the pool, and gives the handler its context.
 //!
 //! The event loop only splits parameters. Parsing the query, executing it and writing the response happen on a query
 //! thread, whose time is limited and shared.

@@ -1,4 +1,4 @@
-//! What answering a query cost, as JSON.
+//! Converts the executor's counters for `explain=true`.
 
 use api_types::stats::{BytesRead, Explanation, PartCounts, RowGroupCounts};
 use executor::Work;

@@ -1,4 +1,4 @@
-//! The list of tools: what a model reads about each, the routes that it asks, and how their responses are shortened.
+//! The list of tools. Each has a description for the model, the routes that it calls, and a function that shortens their responses.
 
 use crate::arguments::Call;
 use crate::parameter::{Kind, Parameter, optional, required};

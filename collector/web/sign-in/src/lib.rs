@@ -1,4 +1,4 @@
-//! Signing in to the page: sessions in a cookie, opened with a token or by OpenID Connect.
+//! Sign-in to the web UI. A token or OpenID Connect opens a session, which is kept in a cookie.
 //!
 //! There are no users here. A session remembers a token, or what the identity provider said about a person; its rights
 //! are worked out for each request, from the token file or from the roles of the configuration.

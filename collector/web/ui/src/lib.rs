@@ -1,4 +1,4 @@
-//! Serves the page, whose built files are embedded in the binary.
+//! Serves the web UI, whose built files are embedded in the binary.
 //!
 //! The page itself is written in TypeScript (`web`, with its own README). This crate only serves files and knows
 //! nothing about stored data; the page uses the API like any other client.

@@ -1,4 +1,4 @@
-//! Receivers that people read: which alerts they are told about, and the body of a message.
+//! Chat receivers: which alerts they get, and the body of a message.
 //!
 //! Always true: a chat hears of an alert when it fires, when it ends, and after each `repeat_interval` in between. What
 //! it has heard is kept in memory, so it hears it once more after a restart.

@@ -1,4 +1,4 @@
-//! Where an alert is sent, and whether that has worked: for the tenant that the alert belongs to.
+//! Reports the delivery of an alert to each receiver, for the alert's tenant.
 
 use super::{AlertReceivers, Receiver};
 use model::LabelSet;

@@ -1,4 +1,4 @@
-//! What the collector that evaluates rules tells the others: the rules, their alerts and their health.
+//! The state that the evaluating collector publishes for the others: the rules, their alerts and their health.
 //! docs/formats/bucket-shared.md draws the bytes.
 
 use basics::{ByteReader, TenantName};

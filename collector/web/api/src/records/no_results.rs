@@ -1,4 +1,4 @@
-//! Why nothing was found, as JSON.
+//! Explains why a search found nothing.
 
 use crate::ingestion::advice;
 use crate::limits::UNKNOWN_FIELDS_MAX;
