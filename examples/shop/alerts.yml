@@ -12,7 +12,8 @@ groups:
           (sum by (service) (rate(traces_spanmetrics_calls_total{span_kind="SPAN_KIND_CLIENT",status_code="STATUS_CODE_ERROR"}[1m])) > 0)
           unless on (service)
           label_replace(sum by (client) (rate(traces_service_graph_request_failed_total[1m])) > 0, "service", "$1", "client", "(.*)")
-        for: 10s
+        # Long enough for the graph to learn that the gateway's callee fails, also on a busy machine.
+        for: 20s
         labels: { severity: page }
         annotations:
           summary: '{{ $labels.service }} fails {{ printf "%.2f" $value }} requests a second, and nothing that it calls fails'

@@ -1,4 +1,4 @@
-//! Adds tips to the parser's errors for common errors on the command line.
+//! Adds tips to the parser's errors for common mistakes on the command line.
 //!
 //! An argument that begins with a minus is always an option, so a mistyped option is refused rather than used as a
 //! negated term in a search or delete. A query that begins with a minus must therefore follow `--`, and this file says

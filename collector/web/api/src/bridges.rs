@@ -148,7 +148,7 @@ impl Bridges {
             Kind::Cache => &self.caches,
             Kind::Queue => &self.queues,
         };
-        let Some((name, ctx)) = rest.strip_prefix('/').map(|rest| rest.split_once('/').unwrap_or((rest, ""))) else {
+        let Some((name, route)) = rest.strip_prefix('/').map(|rest| rest.split_once('/').unwrap_or((rest, ""))) else {
             let names: Vec<&str> = bridges.iter().map(|bridge| bridge.name.as_str()).collect();
             return Ok(answer_with(StatusCode::OK, text_of(&BridgeList { bridges: names })));
         };
@@ -158,7 +158,7 @@ impl Bridges {
                 format!("no {} has this name; {CACHES} and {QUEUES} list them", kind.name()),
             )
         })?;
-        let target = question_of(kind, request.method(), ctx).ok_or_else(no_page)?;
+        let target = bridge_path(kind, request.method(), route).ok_or_else(no_page)?;
         let shows_token = request.extensions().get::<ShownCredential>().is_some();
         let target = match request.uri().query() {
             Some(query) => format!("{target}?{query}"),
@@ -300,16 +300,16 @@ fn kind_of(path: &str) -> Option<(Kind, &str)> {
 }
 
 /// The bridge's path for a request; `None` for requests that the page does not make.
-fn question_of(kind: Kind, method: &Method, ctx: &str) -> Option<String> {
-    let segments: Vec<&str> = ctx.split('/').collect();
+fn bridge_path(kind: Kind, method: &Method, route: &str) -> Option<String> {
+    let segments: Vec<&str> = route.split('/').collect();
     if !segments.iter().all(|segment| is_name(segment)) {
         return None;
     }
     match (kind, method.as_str(), segments.as_slice()) {
-        (Kind::Cache, "GET", ["overview" | "hot" | "key"]) => Some(format!("/v1/{ctx}")),
+        (Kind::Cache, "GET", ["overview" | "hot" | "key"]) => Some(format!("/v1/{route}")),
         (Kind::Queue, "GET", ["topics"] | ["topics", _, "subscriptions", _, "dead-letters"])
         | (Kind::Queue, "POST", ["topics", _, "subscriptions", _, "dead-letters", "redrive" | "delete"]) => {
-            Some(format!("/api/v1/queue/{ctx}"))
+            Some(format!("/api/v1/queue/{route}"))
         }
         _ => None,
     }

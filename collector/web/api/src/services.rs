@@ -28,14 +28,14 @@ use std::collections::BTreeMap;
 #[serde(deny_unknown_fields)]
 struct ServicesParams {
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
 }
 
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct ServiceSeriesParams {
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
     /// The width of a bucket, such as `5m`; buckets start at multiples of it since 1970. When absent, the range is divided
     /// into about 60 buckets of a round width. Whole minutes are the fastest.
     interval: Option<String>,
@@ -79,7 +79,7 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 fn services(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
-    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let response = insights::services(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
     ctx.json(&Services {
         services: response.groups.iter().map(|group| service_figures(group, range)).collect(),
@@ -89,7 +89,7 @@ fn services(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedRe
 }
 
 fn series(ctx: &QueryContext<'_>, params: ServiceSeriesParams) -> Result<BufferedResponse, ApiError> {
-    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let interval = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, SERIES_BUCKETS_MAX)?,
         None => round_interval(range.end.since(range.start), BUCKETS_DEFAULT),
@@ -129,7 +129,7 @@ fn operations(
     ctx: &QueryContext<'_>,
     (service, params): (String, ServicesParams),
 ) -> Result<BufferedResponse, ApiError> {
-    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let request = ServicesRequest { filter, range };
     let response = insights::operations(&ctx.snapshot(), &service, &request, ctx.guard)?;
     let operations = response.groups.iter().filter_map(|group| {
@@ -148,7 +148,7 @@ fn operations(
 }
 
 fn graph(ctx: &QueryContext<'_>, params: ServicesParams) -> Result<BufferedResponse, ApiError> {
-    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let graph = insights::service_graph(&ctx.snapshot(), &ServicesRequest { filter, range }, ctx.guard)?;
     let nodes = graph.nodes.iter().map(|node| GraphNode {
         name: Cow::Borrowed(&node.name),

@@ -29,7 +29,7 @@ use std::sync::Arc;
 #[serde(deny_unknown_fields)]
 struct TracesParams {
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
     /// Maximum number of traces in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = TRACES_MAX), extend("default" = TRACES_DEFAULT))]
     limit: Option<String>,
@@ -74,7 +74,7 @@ pub(crate) fn declare(routes: &mut Routes) {
 }
 
 fn search(ctx: &QueryContext<'_>, params: TracesParams) -> Result<BufferedResponse, ApiError> {
-    let Selection { filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { filter, range, is_explained, .. } = ctx.select(&params.filter)?;
     let order = match params.order.as_deref() {
         None | Some("newest") => TracesOrder::Newest,
         Some("slowest") => TracesOrder::Slowest,

@@ -9,6 +9,8 @@ use api_types::fields::{FieldValues, Fields};
 use api_types::patterns::Patterns;
 use api_types::search::QueryResponse;
 use axum::body::Bytes;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Value, from_slice, json};
 use service::ApiError;
 
@@ -19,7 +21,7 @@ pub(crate) fn search_targets(call: &Call) -> Result<Vec<String>, ApiError> {
 }
 
 pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
-    let response: QueryResponse = from_slice(&bodies[0])?;
+    let response = parse_query_response(&bodies[0])?;
     let for_the_rest = if matches!(response, QueryResponse::Table(_)) {
         "narrow the filter or the time, use fewer groups, or put the rows that matter first with `| sort by`"
     } else {
@@ -86,6 +88,20 @@ pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
 }
 
 /// Bounds each cell alone, so that all of them stay under their columns.
+/// Chooses the variant first. For an untagged enum, serde would hold a second copy of all records.
+fn parse_query_response(body: &[u8]) -> serde_json::Result<QueryResponse> {
+    #[derive(Deserialize)]
+    struct Variant {
+        columns: Option<IgnoredAny>,
+        has_more: Option<IgnoredAny>,
+    }
+    match from_slice(body)? {
+        Variant { columns: Some(_), .. } => from_slice(body).map(QueryResponse::Table),
+        Variant { has_more: Some(_), .. } => from_slice(body).map(QueryResponse::Records),
+        Variant { .. } => from_slice(body).map(QueryResponse::WithoutPipes),
+    }
+}
+
 fn cells(report: &mut Report, row: &[Value]) -> Value {
     row.iter().map(|cell| report.shortener.foreign(cell)).collect()
 }

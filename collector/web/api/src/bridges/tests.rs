@@ -1,8 +1,8 @@
 use super::*;
 
 #[track_caller]
-fn check(kind: Kind, method: Method, ctx: &str, want: Option<&str>) {
-    assert_eq!(question_of(kind, &method, ctx).as_deref(), want, "{method} {ctx}");
+fn check(kind: Kind, method: Method, route: &str, want: Option<&str>) {
+    assert_eq!(bridge_path(kind, &method, route).as_deref(), want, "{method} {route}");
 }
 
 #[test]

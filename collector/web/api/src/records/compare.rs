@@ -32,7 +32,7 @@ use std::borrow::Cow;
 #[serde(deny_unknown_fields)]
 struct CompareParams {
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
     /// The query that selects among the matches of `q`.
     selected: Option<String>,
     /// Selects only what began at this time or later.
@@ -52,7 +52,7 @@ struct CompareParams {
 #[serde(deny_unknown_fields)]
 struct DurationsParams {
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
     /// The width of a bucket, such as `30s`. Buckets begin at multiples of it since 1970.
     interval: Option<String>,
 }
@@ -82,7 +82,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 }
 
 fn compare(ctx: &QueryContext<'_>, params: CompareParams) -> Result<BufferedResponse, ApiError> {
-    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.filter)?;
     let limit = number("limit", params.limit.as_deref(), 1..=DIFFERENCES_MAX, DIFFERENCES_DEFAULT)?;
     let (snapshot, guard) = (ctx.snapshot(), ctx.guard);
     let compare = |filter, selected| {
@@ -246,7 +246,7 @@ fn trace_comparison(traces: &ComparedTraces, limit: usize) -> TraceComparison {
 }
 
 fn durations(ctx: &QueryContext<'_>, params: DurationsParams) -> Result<BufferedResponse, ApiError> {
-    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let interval = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, DURATION_BUCKETS_MAX)?,
         None => round_interval(range.end.since(range.start), DURATION_BUCKETS_DEFAULT),

@@ -28,7 +28,7 @@ struct ValuesParams {
     #[schemars(required)]
     field: Option<String>,
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
     /// Maximum number of values in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = ROWS_MAX), extend("default" = VALUES_DEFAULT))]
     limit: Option<String>,
@@ -53,7 +53,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 
 fn values(ctx: &QueryContext<'_>, params: ValuesParams) -> Result<BufferedResponse, ApiError> {
     let field = params::field("field", params.field.as_deref(), ctx.state.store.signal())?;
-    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.filter)?;
     let limit = number("limit", params.limit.as_deref(), 1..=ROWS_MAX, VALUES_DEFAULT)?;
     // Asking for one extra value shows whether there are more.
     let count = u32::try_from(limit).unwrap_or(u32::MAX).saturating_add(1);

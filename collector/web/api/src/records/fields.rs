@@ -19,7 +19,7 @@ use service::openapi::{Example, Operation};
 #[serde(deny_unknown_fields)]
 struct FieldsParams {
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
     /// Maximum number of fields in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_MAX), extend("default" = FIELDS_DEFAULT))]
     limit: Option<String>,
@@ -41,7 +41,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 }
 
 fn fields(ctx: &QueryContext<'_>, params: FieldsParams) -> Result<BufferedResponse, ApiError> {
-    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { present, filter, range, is_explained, .. } = ctx.select(&params.filter)?;
     let limit = number("limit", params.limit.as_deref(), 1..=FIELDS_MAX, FIELDS_DEFAULT)?;
     let records_max = number("sample", params.sample.as_deref(), 1..=FIELDS_SAMPLE_MAX, FIELDS_SAMPLE_DEFAULT)?;
     let request = FieldsRequest { filter, range, records_max };

@@ -22,7 +22,7 @@ use std::time::Duration;
 #[serde(deny_unknown_fields)]
 struct HistogramParams {
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
     /// The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. When absent, the range is divided
     /// into about 60 buckets of a round width.
     interval: Option<String>,
@@ -65,7 +65,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 
 fn histogram(ctx: &QueryContext<'_>, params: HistogramParams) -> Result<BufferedResponse, ApiError> {
     let (state, guard) = (&ctx.state, ctx.guard);
-    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let interval = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, BUCKETS_MAX)?,
         None => round_interval(range.end.since(range.start), BUCKETS_DEFAULT),

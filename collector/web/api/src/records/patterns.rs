@@ -24,7 +24,7 @@ use std::borrow::Cow;
 #[serde(deny_unknown_fields)]
 struct PatternsParams {
     #[serde(flatten)]
-    ctx: FilterParams,
+    filter: FilterParams,
     /// Maximum number of patterns in the answer.
     #[schemars(with = "Option<usize>", range(min = 1, max = PATTERNS_MAX), extend("default" = PATTERNS_DEFAULT))]
     limit: Option<String>,
@@ -49,7 +49,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 }
 
 fn patterns(ctx: &QueryContext<'_>, params: PatternsParams) -> Result<BufferedResponse, ApiError> {
-    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { present, filter, closed_range: range, is_explained, .. } = ctx.select(&params.filter)?;
     let count = number("limit", params.limit.as_deref(), 1..=PATTERNS_MAX, PATTERNS_DEFAULT)?;
     let width = match params.interval.as_deref() {
         Some(text) => parse_interval(text, range, present.now, PATTERN_BUCKETS_MAX)?,

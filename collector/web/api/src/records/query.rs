@@ -4,7 +4,7 @@
 
 use crate::limits::ROWS_DEFAULT;
 use crate::records::paths::{log_examples, signal_path};
-use crate::records::search::{Asked, SearchParams, accepts_ndjson, params_of, wants_ndjson};
+use crate::records::search::{SearchInput, SearchParams, accepts_ndjson, params_of, wants_ndjson};
 use crate::records::{no_results, search};
 use api_core::access::Access;
 use api_core::json::NDJSON;
@@ -80,24 +80,24 @@ async fn by_post(
     state.run_query(&access, "query", asked, answer).await
 }
 
-fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): Asked) -> Result<BufferedResponse, ApiError> {
+fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Result<BufferedResponse, ApiError> {
     let guard = ctx.guard;
-    let present = ctx.state.present(params.ctx.tz.as_deref())?;
-    let (filter, pipes) =
-        search_lang::parse_pipeline(&params.ctx.q, present).map_err(|error| api_core::params::syntax_error(&error))?;
+    let present = ctx.state.present(params.filter.tz.as_deref())?;
+    let (filter, pipes) = search_lang::parse_pipeline(&params.filter.q, present)
+        .map_err(|error| api_core::params::syntax_error(&error))?;
     if pipes.is_empty() {
         return search::search(ctx, (params, accepts_ndjson));
     }
-    ctx.hold_regexes_of(&params.ctx.q, present)?;
+    ctx.hold_regexes_of(&params.filter.q, present)?;
     for (name, value) in [("cursor", &params.cursor), ("after", &params.after)] {
         if value.is_some() {
             return Err(ApiError::parameter(name, "a query with pipes is answered at once; it has no pages"));
         }
     }
-    let is_explained = params.ctx.is_explained()?;
+    let is_explained = params.filter.is_explained()?;
     let is_asked_why = flag("why", params.why.as_deref())?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
-    let range = params.ctx.range(present)?;
+    let range = params.filter.range(present)?;
     ctx.is_about(range);
     let rows_max = parse_rows(params.limit.as_deref())?;
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
@@ -109,7 +109,7 @@ fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): Asked) -> Result<Buf
     };
     drop(snapshot);
     let form = Form { as_ndjson, is_explained };
-    render_result(Answered { answer, nothing, lacks: ctx.lacks() }, form, ctx.text(), || ctx.took())
+    render_result(SearchOutput { answer, nothing, lacks: ctx.lacks() }, form, ctx.text(), || ctx.took())
 }
 
 fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
@@ -117,15 +117,15 @@ fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
 }
 
 /// The result and, if requested, why it is empty.
-struct Answered {
+struct SearchOutput {
     answer: PipelineResult,
     nothing: Option<Nothing>,
     lacks: DataGaps,
 }
 
 /// Consumes the rows too, so they are freed before their text waits for its reader.
-fn summary(answered: Answered, is_explained: bool, took: Duration) -> QuerySummary {
-    let Answered { answer, nothing, lacks } = answered;
+fn summary(answered: SearchOutput, is_explained: bool, took: Duration) -> QuerySummary {
+    let SearchOutput { answer, nothing, lacks } = answered;
     QuerySummary {
         cut_short: lacks.with(answer.cut_short),
         explain: is_explained.then(|| explanation_of(&answer.work)),
@@ -154,7 +154,7 @@ struct Form {
 /// Writes a response: `columns` and `rows`, or `records`, then everything else. As NDJSON that is a line with the columns
 /// (of a table), one row or record a line, and last a line with the key `summary`.
 fn render_result(
-    mut answered: Answered,
+    mut answered: SearchOutput,
     form: Form,
     mut text: ResponseWriter<'_>,
     took: impl FnOnce() -> Duration,

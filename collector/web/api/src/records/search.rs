@@ -35,7 +35,7 @@ use std::time::Duration;
 #[serde(deny_unknown_fields)]
 pub(crate) struct SearchParams {
     #[serde(flatten)]
-    pub(crate) ctx: FilterParams,
+    pub(crate) filter: FilterParams,
     /// Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
     /// absent.
     #[serde(default, deserialize_with = "text_or_number")]
@@ -127,11 +127,14 @@ pub(crate) async fn params_of(state: &QueryState, access: &Access, request: Requ
 }
 
 /// The parameters, and whether the Accept header asks for NDJSON.
-pub(crate) type Asked = (SearchParams, bool);
+pub(crate) type SearchInput = (SearchParams, bool);
 
-pub(crate) fn search(ctx: &QueryContext<'_>, (params, accepts_ndjson): Asked) -> Result<BufferedResponse, ApiError> {
+pub(crate) fn search(
+    ctx: &QueryContext<'_>,
+    (params, accepts_ndjson): SearchInput,
+) -> Result<BufferedResponse, ApiError> {
     let guard = ctx.guard;
-    let Selection { filter, range, is_explained, .. } = ctx.select(&params.ctx)?;
+    let Selection { filter, range, is_explained, .. } = ctx.select(&params.filter)?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
     let arrivals = CursorCodec::of(&ctx.state);
     let request = SearchRequest {
@@ -156,7 +159,7 @@ pub(crate) fn search(ctx: &QueryContext<'_>, (params, accepts_ndjson): Asked) ->
         false => None,
     };
     drop(snapshot);
-    let answered = Answered { answer, newest_sequence, is_explained, nothing, lacks: ctx.lacks() };
+    let answered = SearchOutput { answer, newest_sequence, is_explained, nothing, lacks: ctx.lacks() };
     render_result(answered, as_ndjson, ctx.text(), || ctx.took())
 }
 
@@ -175,7 +178,7 @@ pub(crate) fn accepts_ndjson(headers: &HeaderMap) -> bool {
 }
 
 /// The result, and the store's newest sequence at that time.
-struct Answered {
+struct SearchOutput {
     answer: executor::SearchResult,
     newest_sequence: Option<String>,
     lacks: DataGaps,
@@ -185,8 +188,8 @@ struct Answered {
 }
 
 /// Consumes the records too, so they are freed before their text waits for its reader.
-fn summary(answered: Answered, took: Duration) -> SearchSummary {
-    let Answered { answer, newest_sequence, is_explained, nothing, lacks } = answered;
+fn summary(answered: SearchOutput, took: Duration) -> SearchSummary {
+    let SearchOutput { answer, newest_sequence, is_explained, nothing, lacks } = answered;
     SearchSummary {
         cut_short: lacks.with(answer.cut_short),
         explain: is_explained.then(|| explanation_of(&answer.work)),
@@ -202,7 +205,7 @@ fn summary(answered: Answered, took: Duration) -> SearchSummary {
 /// Writes a response: its records, then everything else. As NDJSON that is one record a line, and last a line with the
 /// key `summary`, so that a cut-short answer cannot pass for a whole one.
 fn render_result(
-    mut answered: Answered,
+    mut answered: SearchOutput,
     as_ndjson: bool,
     mut text: ResponseWriter<'_>,
     took: impl FnOnce() -> Duration,

@@ -30,7 +30,7 @@ fn answered(query: &str, as_ndjson: bool) -> String {
     let answer =
         executor::pipeline(&RecordStore::new(model::Signal::Logs).snapshot(TenantId(0)), &request, &guard).unwrap();
     let text = ResponseWriter::new(memory, &guard);
-    let answered = Answered { answer, nothing: None, lacks: DataGaps::default() };
+    let answered = SearchOutput { answer, nothing: None, lacks: DataGaps::default() };
     let answer = render_result(answered, Form { as_ndjson, is_explained: false }, text, || Duration::ZERO).unwrap();
     String::from_utf8(answer.chunks.concat()).unwrap()
 }

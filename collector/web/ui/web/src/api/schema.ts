@@ -11003,16 +11003,22 @@ export interface components {
             /** Format: date-time */
             start: string;
         };
-        /** @description The body of every answer with a status of 400 or above. */
+        /** @description The body of every response with a status of 400 or above. */
         Error: {
+            /** @description What went wrong. */
             error: components["schemas"]["ErrorDetails"];
         };
+        /** @description Describes one error. */
         ErrorDetails: {
             /** @description The kind of error, such as `invalid`, `not_found` or `overloaded`. */
             class: string;
+            /** @description The exact reason, as a stable name for programs. It equals `class` when there is no more specific one. */
+            code: string;
+            /** @description The reason, for people. */
             message: string;
             /** @description The parameter that is wrong. */
             parameter?: string;
+            /** @description The part of the query that is wrong. */
             span?: components["schemas"]["QuerySpan"];
             /** @description What may have been meant. */
             suggestion?: string;
@@ -12134,11 +12140,17 @@ export interface components {
             /** @constant */
             resultType: "matrix";
         };
-        /** @description The position of a mistake in the query text, in bytes. */
+        /** @description The position of an error in the query text, in bytes. */
         QuerySpan: {
-            /** Format: uint */
+            /**
+             * Format: uint
+             * @description Exclusive.
+             */
             end: number;
-            /** Format: uint */
+            /**
+             * Format: uint
+             * @description Inclusive.
+             */
             start: number;
         };
         QueryTable: {

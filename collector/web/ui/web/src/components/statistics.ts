@@ -13,9 +13,11 @@ const UNITS: Record<string, number> = {
   ms: 1e6,
   s: 1e9,
   m: 6e10,
+  min: 6e10,
   h: 36e11,
   d: 864e11,
   w: 6048e11,
+  y: 31536e12,
 };
 const SIZES: Record<string, number> = {
   B: 1,
