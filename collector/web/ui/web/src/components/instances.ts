@@ -399,14 +399,12 @@ function health(
       .sort((a, b) => a[0] - b[0]);
   };
   const steps = (all: [number, number][]) =>
-    all
-      .slice(1)
-      .map(([time, value], index) => ({
-        time,
-        value,
-        before: all[index]?.[1] ?? 0,
-        passed: time - (all[index]?.[0] ?? 0),
-      }));
+    all.slice(1).map(([time, value], index) => ({
+      time,
+      value,
+      before: all[index]?.[1] ?? 0,
+      passed: time - (all[index]?.[0] ?? 0),
+    }));
   const [uptime, startTimes, counted, cpu] = [
     samples('uptime'),
     samples('started'),
