@@ -127,6 +127,8 @@ fn nutcracker(folder: &Path, address: SocketAddr, server: SocketAddr) -> io::Res
     fs::write(folder.join("nutcracker.yml"), settings)?;
     let stats = reserve_address()?.port().to_string();
     let mut command = Command::new("nutcracker");
+    // Its default log is in /var/log, which only an installed package can write.
+    command.args(["--output", "/dev/stderr"]);
     command.args(["-c", "nutcracker.yml", "-s", &stats]);
     Ok(command)
 }
