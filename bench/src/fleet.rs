@@ -50,7 +50,7 @@ pub struct Fleet {
 
 /// What to make.
 #[derive(Debug, Clone, Copy)]
-pub struct LiveSeriesSettings {
+pub struct FleetSettings {
     /// Two fleets with the same settings make the same bytes.
     pub seed: u64,
     /// Records in all.
@@ -133,7 +133,7 @@ const STATUSES: [u64; 10] = [200, 200, 200, 200, 201, 204, 304, 400, 404, 503];
 
 impl Fleet {
     /// Plans a fleet.
-    pub fn new(settings: LiveSeriesSettings) -> Fleet {
+    pub fn new(settings: FleetSettings) -> Fleet {
         let mut random = Random::new(settings.seed);
         let services = (0..SERVICES).map(|number| Service::new(number, &mut random)).collect();
         Fleet {
@@ -171,7 +171,7 @@ impl Fleet {
 
     /// A number that changes when the bytes of a fleet of this seed change: that of its first 100 requests on a fixed day.
     pub fn hash(seed: u64) -> u64 {
-        let fleet = Fleet::new(LiveSeriesSettings {
+        let fleet = Fleet::new(FleetSettings {
             seed,
             records: 100_000,
             records_per_request: 1_000,

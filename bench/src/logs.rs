@@ -27,7 +27,7 @@ pub use settings::{Before, Compared, LogsSettings};
 
 use crate::day::{Day, DayRun, SPAN, TIMEOUT, mib, now, range_of, yesterday};
 use crate::figures::millis;
-use crate::fleet::{Fleet, LiveSeriesSettings};
+use crate::fleet::{Fleet, FleetSettings};
 use crate::process::{peak_memory_kib_of, read_bytes_of, syncs_of};
 use crate::report::scratch_dir;
 use asking::{Asking, FIGURES};
@@ -49,7 +49,7 @@ const QUESTIONS: usize = 50;
 
 /// Runs the phases that are wanted, prints each figure once, and keeps everything.
 pub fn run(settings: &LogsSettings) -> io::Result<()> {
-    let LogsSettings { day, before } = settings;
+    let (day, before) = (&settings.day, &settings.before());
     let is_alone = before.as_ref().is_some_and(|before| before.compared != Compared::Last);
     let name = if is_alone { "logs-fields" } else { "logs" };
     let scratch = scratch_dir()?;
@@ -149,7 +149,7 @@ fn count_bytes(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, 
 
 /// The fleet that is measured.
 pub(crate) fn fleet_of(records: u64, start: Timestamp) -> Fleet {
-    Fleet::new(LiveSeriesSettings {
+    Fleet::new(FleetSettings {
         seed: SEED,
         records,
         records_per_request: BATCH_RECORDS,

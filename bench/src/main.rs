@@ -3,124 +3,105 @@
 use bench::day::DaySettings;
 use bench::logs::LogsSettings;
 use bench::store_cost::RECORDS_DEFAULT;
+use clap::{Parser, value_parser};
 use model::Signal;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 /// That of the program, so that what is measured in this process allocates as it does there.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// What the shell hears when the command line itself is wrong (sysexits.h, EX_USAGE).
-const EXIT_USAGE: u8 = 64;
-
-/// What `bench metrics` stores unless told otherwise.
-const HOURS: u64 = 24;
+/// Run a benchmark and print its figures
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask bench")]
+enum Benchmark {
+    /// Latency of a durable acknowledgement
+    Ack,
+    /// The cost of a bucket, and the lag between collectors that share one; needs MinIO
+    Bucket(bench::bucket::BucketSettings),
+    /// The cache beside Redis, Valkey and another proxy
+    Cache,
+    /// CPU time of findings, services and patterns on an hour of 60 services
+    Fleet(bench::first_page::FleetPageSettings),
+    /// Threads and disk space of an idle process
+    Footprint {
+        /// An older binary to compare with
+        #[arg(long)]
+        before: Option<PathBuf>,
+    },
+    /// Disk space and CPU time for the log lines of real servers
+    Lines(bench::lines::LineSettings),
+    /// Ingestion and queries on a day of logs
+    Logs(LogsSettings),
+    /// Ingestion and queries of metrics, beside Prometheus
+    Metrics {
+        /// Hours of samples to store
+        #[arg(long, default_value_t = 24, value_parser = value_parser!(u64).range(1..=168))]
+        hours: u64,
+    },
+    /// The cost of exposing metrics for scraping
+    MetricsOut,
+    /// The queue beside RabbitMQ
+    Queue {
+        /// Measure only this part
+        #[arg(value_parser = bench::queue::PARTS)]
+        part: Option<String>,
+    },
+    /// The time to backtest 50 rules
+    Rules {
+        /// Days to backtest
+        #[arg(long, default_value_t = bench::rules::DAYS, value_parser = value_parser!(u64).range(1..=bench::rules::DAYS))]
+        days: u64,
+    },
+    /// Ingestion and queries on a day of spans
+    Spans(DaySettings),
+    /// JSON lines beside the same records with attributes
+    Stdout,
+    /// The cost of decoding, sealing and merging on one thread, for profiling
+    Store {
+        /// The kind of records
+        #[arg(default_value = "logs", value_parser = ["logs", "spans"])]
+        signal: String,
+        /// Records to store
+        #[arg(long, default_value_t = RECORDS_DEFAULT)]
+        records: u64,
+    },
+    /// Load times of the web UI
+    Ui(DaySettings),
+    /// This build beside VictoriaLogs and an older build
+    Versus(bench::versus::VersusSettings),
+    /// The write-ahead log beside plain writes to the disk
+    Wal,
+}
 
 fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let result = match arguments.as_slice() {
-        [name] if name == "ack" => bench::ack::run(),
-        [name, rest @ ..] if name == "bucket" => match bench::bucket::BucketSettings::parse(rest) {
-            Ok(settings) => bench::bucket::run(&settings),
-            Err(mistake) => {
-                eprintln!("{mistake}");
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        [name] if name == "cache" => bench::cache::run(),
-        [name, rest @ ..] if name == "fleet" => match bench::first_page::FleetPageSettings::parse(rest) {
-            Ok(settings) => bench::first_page::run(&settings),
-            Err(mistake) => {
-                eprintln!("{mistake}");
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        [name] if name == "footprint" => bench::footprint::run(None),
-        [name, word, binary] if name == "footprint" && word == "--before" => bench::footprint::run(Some(binary.into())),
-        [name, rest @ ..] if name == "store" => match store_arguments(rest) {
-            Some((signal, records)) => bench::store_cost::run(signal, records),
-            None => {
-                eprintln!("allowed behind store: spans (instead of logs), --records N");
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        [name, rest @ ..] if name == "lines" => match bench::lines::LineSettings::parse(rest) {
-            Ok(settings) => bench::lines::run(&settings),
-            Err(mistake) => {
-                eprintln!("{mistake}");
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        [name] if name == "metrics" => bench::metrics::run(HOURS),
-        [name, word, hours] if name == "metrics" && word == "--hours" => match hours.parse() {
-            Ok(hours) if (1..=24 * 7).contains(&hours) => bench::metrics::run(hours),
-            Ok(_) | Err(_) => {
-                eprintln!("allowed behind metrics: --hours N, from 1 to 168");
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        [name] if name == "metrics-out" => bench::metrics_out::run(),
-        [name] if name == "queue" => bench::queue::run(None),
-        [name, part] if name == "queue" && bench::queue::PARTS.contains(&part.as_str()) => {
-            bench::queue::run(Some(part))
+    let result = match Benchmark::parse() {
+        Benchmark::Ack => bench::ack::run(),
+        Benchmark::Bucket(settings) => bench::bucket::run(&settings),
+        Benchmark::Cache => bench::cache::run(),
+        Benchmark::Fleet(settings) => bench::first_page::run(&settings),
+        Benchmark::Footprint { before } => bench::footprint::run(before),
+        Benchmark::Lines(settings) => bench::lines::run(&settings),
+        Benchmark::Logs(settings) => bench::logs::run(&settings),
+        Benchmark::Metrics { hours } => bench::metrics::run(hours),
+        Benchmark::MetricsOut => bench::metrics_out::run(),
+        Benchmark::Queue { part } => bench::queue::run(part.as_deref()),
+        Benchmark::Rules { days } => bench::rules::run(days),
+        Benchmark::Spans(settings) => bench::spans::run(&settings),
+        Benchmark::Stdout => bench::stdout::run(),
+        Benchmark::Store { signal, records } => {
+            bench::store_cost::run(if signal == "spans" { Signal::Spans } else { Signal::Logs }, records)
         }
-        [name] if name == "rules" => bench::rules::run(bench::rules::DAYS),
-        [name, word, days] if name == "rules" && word == "--days" => match days.parse() {
-            Ok(days) if (1..=bench::rules::DAYS).contains(&days) => bench::rules::run(days),
-            Ok(_) | Err(_) => {
-                eprintln!("allowed behind rules: --days N, from 1 to {}", bench::rules::DAYS);
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        [name] if name == "stdout" => bench::stdout::run(),
-        [name, rest @ ..] if name == "versus" => match bench::versus::VersusSettings::parse(rest) {
-            Ok(settings) => bench::versus::run(&settings),
-            Err(mistake) => {
-                eprintln!("{mistake}");
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        [name] if name == "wal" => bench::wal_ratio::run(),
-        [name, rest @ ..] if name == "logs" => match LogsSettings::parse(rest) {
-            Ok(settings) => bench::logs::run(&settings),
-            Err(mistake) => {
-                eprintln!("{mistake}");
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        [name, rest @ ..] if ["spans", "ui"].contains(&name.as_str()) => match DaySettings::parse(rest) {
-            Ok(settings) if name == "ui" => bench::ui::run(&settings),
-            Ok(settings) => bench::spans::run(&settings),
-            Err(mistake) => {
-                eprintln!("{mistake}");
-                return ExitCode::from(EXIT_USAGE);
-            }
-        },
-        other => {
-            eprintln!(
-                "no measurement is called {:?}; there are: ack, bucket, cache, fleet, footprint, lines, logs, metrics, metrics-out, queue, rules, spans, stdout, store, ui, versus, wal",
-                other.join(" ")
-            );
-            return ExitCode::from(EXIT_USAGE);
-        }
+        Benchmark::Ui(settings) => bench::ui::run(&settings),
+        Benchmark::Versus(settings) => bench::versus::run(&settings),
+        Benchmark::Wal => bench::wal_ratio::run(),
     };
     match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            eprintln!("bench {}: {error}", arguments.join(" "));
+            eprintln!("bench: {error}");
             ExitCode::FAILURE
         }
-    }
-}
-
-fn store_arguments(words: &[String]) -> Option<(Signal, u64)> {
-    let (signal, rest) = match words.split_first() {
-        Some((first, rest)) if first == Signal::Spans.name() => (Signal::Spans, rest),
-        _ => (Signal::Logs, words),
-    };
-    match rest {
-        [] => Some((signal, RECORDS_DEFAULT)),
-        [word, records] if word == "--records" => Some((signal, records.parse().ok()?)),
-        _ => None,
     }
 }

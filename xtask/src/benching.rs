@@ -11,14 +11,7 @@ const PEERS: &[(&str, &str)] =
 
 /// Builds the release binary, then runs one measurement of the crate `bench`.
 pub(crate) fn bench(arguments: &[String]) -> Result<(), Failure> {
-    let Some(name) = arguments.first() else {
-        return Err(Failure::Usage(
-            "name what to measure: `cargo xtask bench wal`, `cargo xtask bench ack`, `cargo xtask bench bucket [FIGURE] [--records N] [--minio PROGRAM]`, `cargo xtask bench cache`, `cargo xtask bench queue`, `cargo xtask bench footprint`, `cargo xtask bench store [spans] [--records N]`, \
-             `cargo xtask bench fleet [--spans N] [--logs N] [--sidecars]`, `cargo xtask bench metrics-out`, `cargo xtask bench rules [--days N]`, `cargo xtask bench logs [--records N]`, `cargo xtask bench lines --lines FOLDER --before BINARY [--records N]`, `cargo xtask bench versus [--before BINARY] [--records N]`, `cargo xtask bench spans [--records N]`, `cargo xtask bench metrics [--hours N]`, or `cargo xtask bench ui [--records N]`"
-                .to_string(),
-        ));
-    };
-    if let Some((_, suite)) = PEERS.iter().find(|(bench, _)| bench == name) {
+    if let Some((_, suite)) = PEERS.iter().find(|(bench, _)| arguments.first().is_some_and(|name| name == bench)) {
         ready::require(suites::named(suite)?.needs)?;
     }
     let binary = Profile::Release.build_binary()?;

@@ -1,9 +1,9 @@
-//! Why a chore did not succeed, in words for the person who called it.
+//! The error type of all tasks.
 
 use std::fmt;
 use std::io;
 
-/// Why a chore failed.
+/// Why a task failed.
 #[derive(Debug)]
 pub(crate) enum Failure {
     /// The command line makes no sense.
@@ -32,3 +32,5 @@ impl fmt::Display for Failure {
         }
     }
 }
+
+impl std::error::Error for Failure {}

@@ -16,22 +16,23 @@ const RUSTFLAGS: &str = "--cfg fuzzing -Cpasses=sancov-module -Cllvm-args=-sanit
 /// Named, so that the flags above do not reach build scripts and macros.
 const TRIPLE: &str = "x86_64-unknown-linux-gnu";
 const MANIFEST: &str = "tests/fuzz/Cargo.toml";
-const SECONDS: u64 = 60;
 /// A decoder that needs more memory than this for one input has no limit.
 const MEMORY_MIB_MAX: u32 = 512;
 /// An input that takes longer is a finding.
 const INPUT_SECONDS_MAX: u32 = 5;
 
-/// What the command line asks for.
-#[derive(Debug, PartialEq, Eq)]
-struct Request {
+/// The arguments of `fuzz`.
+#[derive(clap::Args)]
+pub(crate) struct Request {
+    /// A target of tests/fuzz
     target: String,
+    /// How long to run
+    #[arg(long, default_value_t = 60)]
     seconds: u64,
 }
 
 /// Fuzzes one target.
-pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    let request = parse(arguments)?;
+pub(crate) fn run(request: &Request) -> Result<(), Failure> {
     let build_folder = stage::target_folder().join("fuzz");
     let words = ["build", "--release", "--target", TRIPLE, "--manifest-path", MANIFEST, "--bin", &request.target];
     stage::run(stage::cargo(&words).env("RUSTFLAGS", RUSTFLAGS).env("CARGO_TARGET_DIR", &build_folder))?;
@@ -55,20 +56,6 @@ pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
             &seeds.to_string_lossy(),
         ],
     ))
-}
-
-fn parse(arguments: &[String]) -> Result<Request, Failure> {
-    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    match words.as_slice() {
-        [target] => Ok(Request { target: (*target).to_string(), seconds: SECONDS }),
-        [target, "--seconds", seconds] => match seconds.parse() {
-            Ok(seconds) => Ok(Request { target: (*target).to_string(), seconds }),
-            Err(_) => Err(Failure::Usage(format!("`{seconds}` is no number of seconds"))),
-        },
-        _ => Err(Failure::Usage(
-            "call it as `cargo xtask fuzz TARGET [--seconds N]`; the targets are in tests/fuzz".to_string(),
-        )),
-    }
 }
 
 #[cfg(test)]

@@ -1,11 +1,11 @@
-//! The chores of this repository, as `cargo xtask NAME`.
+//! The development tasks of this repository: `cargo xtask NAME`.
 //!
-//! This crate has no dependencies: it must be built before anything else is, on two
-//! cores, and what it checks must not be what it is made of.
+//! This crate is built before every task, so it depends on none of the product's crates.
 //!
-//! Start at [`COMMANDS`], the list of all chores.
+//! Start at [`Task`].
 
 mod benching;
+mod book;
 mod failure;
 mod fuzzing;
 mod judging;
@@ -22,118 +22,80 @@ mod tidy;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use clap::Parser;
 use failure::Failure;
 
-/// One chore: its name, what follows the name, what it does, and its body.
-struct Command {
-    name: &'static str,
-    arguments: &'static str,
-    summary: &'static str,
-    run: fn(&[String]) -> Result<(), Failure>,
+/// Development tasks of Outrigger
+#[derive(Parser)]
+#[command(bin_name = "cargo xtask")]
+enum Task {
+    /// Run the default tests, or named suites
+    Test(test_command::Request),
+    /// Install what suites need, without running them
+    Ready {
+        /// By default, all suites
+        suites: Vec<String>,
+    },
+    /// Check the dependencies between crates, and the layout of the code
+    Tidy,
+    /// Build the documentation site in target/book, and check its links
+    Book,
+    /// Count the lines of product code
+    Size {
+        /// Another checkout to count
+        checkout: Option<PathBuf>,
+    },
+    /// Run a benchmark; `bench --help` builds and lists them
+    #[command(disable_help_flag = true)]
+    Bench(Forwarded),
+    /// Run real programs and test suites against the cache and against Redis; see `judge cache --help`
+    #[command(disable_help_flag = true)]
+    Judge(Forwarded),
+    /// Retake the screenshots of the documentation
+    Pictures,
+    /// Run the crash proofs and the property tests with many more cases
+    Soak {
+        /// Only the end-to-end tests that match, such as `neighbours` or `bucket`
+        tests: Vec<String>,
+    },
+    /// Run libFuzzer on a decoder
+    Fuzz(fuzzing::Request),
+    /// Build the archives, packages, image and chart of a version
+    Release(release::Request),
 }
 
-/// All chores, in the order a newcomer meets them.
-const COMMANDS: &[Command] = &[
-    Command {
-        name: "test",
-        arguments: "[SUITE ...] [--all]",
-        summary: "runs the default tests, or named suites; `test --list` lists them",
-        run: test_command::run,
-    },
-    Command {
-        name: "ready",
-        arguments: "[SUITE ...]",
-        summary: "installs what suites need, without running them",
-        run: ready::run,
-    },
-    Command {
-        name: "tidy",
-        arguments: "",
-        summary: "checks who may import whom and how code is laid out",
-        run: tidy::run,
-    },
-    Command {
-        name: "size",
-        arguments: "[CHECKOUT]",
-        summary: "counts the lines of product code, of this checkout or another",
-        run: size::run,
-    },
-    Command {
-        name: "bench",
-        arguments: "NAME [ARGUMENTS]",
-        summary: "measures one thing and prints its figures",
-        run: benching::bench,
-    },
-    Command {
-        name: "judge",
-        arguments: "cache [NAME ...]",
-        summary: "runs real programs and test suites against the cache, and against redis-server; `judge --help` says more",
-        run: judging::judge,
-    },
-    Command {
-        name: "pictures",
-        arguments: "",
-        summary: "takes the pictures of the README anew, of the demo",
-        run: page::pictures,
-    },
-    Command {
-        name: "soak",
-        arguments: "[TEST ...]",
-        summary: "the long forms of the crash proofs and of the properties; `soak neighbours`: who can hold up whom; `soak bucket`: collectors on real object stores",
-        run: benching::soak,
-    },
-    Command {
-        name: "fuzz",
-        arguments: "TARGET [--seconds N]",
-        summary: "lets libFuzzer look for input that breaks a decoder",
-        run: fuzzing::run,
-    },
-    Command {
-        name: "release",
-        arguments: "[prove|manifests]",
-        summary: "makes the archives, packages, image and chart of a version; `release --help` says more",
-        run: release::run,
-    },
-];
-
-/// What the shell hears when the command line itself is wrong (sysexits.h, EX_USAGE).
-const EXIT_USAGE: u8 = 64;
+/// Arguments that another program parses.
+#[derive(clap::Args)]
+struct Forwarded {
+    #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+    arguments: Vec<String>,
+}
 
 fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let Some((name, rest)) = arguments.split_first() else {
-        eprint!("{}", usage());
-        return ExitCode::from(EXIT_USAGE);
+    let result = match Task::parse() {
+        Task::Test(request) => test_command::run(&request),
+        Task::Ready { suites } => ready::run(&suites),
+        Task::Tidy => tidy::run(),
+        Task::Book => book::build(),
+        Task::Size { checkout } => size::run(&checkout.unwrap_or_else(repository)),
+        Task::Bench(Forwarded { arguments }) => benching::bench(&arguments),
+        Task::Judge(Forwarded { arguments }) => judging::judge(&arguments),
+        Task::Pictures => page::pictures(),
+        Task::Soak { tests } => benching::soak(&tests),
+        Task::Fuzz(request) => fuzzing::run(&request),
+        Task::Release(request) => release::run(&request),
     };
-    if ["--help", "-h", "help"].contains(&name.as_str()) {
-        print!("{}", usage());
-        return ExitCode::SUCCESS;
-    }
-    let Some(command) = COMMANDS.iter().find(|command| command.name == name) else {
-        eprintln!("xtask: there is no command `{name}`");
-        eprint!("{}", usage());
-        return ExitCode::from(EXIT_USAGE);
-    };
-    match (command.run)(rest) {
+    match result {
         Ok(()) => ExitCode::SUCCESS,
         Err(Failure::Reported) => ExitCode::FAILURE,
         Err(failure) => {
-            eprintln!("xtask {name}: {failure}");
+            eprintln!("xtask: {failure}");
             ExitCode::FAILURE
         }
     }
 }
 
-fn usage() -> String {
-    let mut text = String::from("usage: cargo xtask COMMAND\n\n");
-    for command in COMMANDS {
-        let call = format!("{} {}", command.name, command.arguments);
-        text.push_str(&format!("  {call:<28} {}\n", command.summary));
-    }
-    text
-}
-
-/// The folder that holds the root `Cargo.toml`: every chore works there, wherever it was called.
+/// The folder that holds the root `Cargo.toml`: every task works there, wherever it was called.
 fn repository() -> PathBuf {
     let own_folder = PathBuf::from(env!("CARGO_MANIFEST_DIR"));
     own_folder.parent().map_or(own_folder.clone(), PathBuf::from)

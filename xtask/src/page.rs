@@ -43,10 +43,7 @@ pub(crate) fn check() -> Result<(), Failure> {
 }
 
 /// Runs the end-to-end tests of the page, and keeps the pictures that they take for the documents.
-pub(crate) fn pictures(arguments: &[String]) -> Result<(), Failure> {
-    if let Some(argument) = arguments.first() {
-        return Err(Failure::Usage(format!("`{argument}` is not understood; `pictures` takes nothing")));
-    }
+pub(crate) fn pictures() -> Result<(), Failure> {
     ready::require(suites::named("browser")?.needs)?;
     let mut command = stage::cargo(&["test", "--locked", "--workspace", "--test", "e2e", "--", "page::"]);
     ready::add_unpacked_programs(&mut command).env("OUTRIGGER_BIN", Profile::Release.build_binary()?);

@@ -30,7 +30,8 @@ use crate::failure::Failure;
 use crate::stage;
 use architecture::Architecture;
 use checkout::Checkout;
-use request::Request;
+use request::ReleaseTask;
+pub(crate) use request::Request;
 use tools::Tools;
 
 /// The largest archive or package that a user has to download. A larger one fails the release.
@@ -56,16 +57,17 @@ struct Program {
 }
 
 /// Makes a release, or runs one of the subcommands.
-pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    match arguments.split_first() {
-        Some((first, rest)) if first == "prove" => prove::run(rest),
-        Some((first, [])) if first == "manifests" => manifests::write(),
-        Some((first, [])) if first == "--help" => {
-            print!("{}", request::USAGE);
-            Ok(())
-        }
-        _ => release(&Request::parse(arguments)?),
+pub(crate) fn run(request: &Request) -> Result<(), Failure> {
+    match &request.task {
+        Some(ReleaseTask::Prove(request)) => prove::run(request),
+        Some(ReleaseTask::Manifests) => manifests::write(),
+        None => release(request),
     }
+}
+
+/// Installs the pinned mdBook and link checker, and returns their directory.
+pub(crate) fn install_book_tools() -> Result<PathBuf, Failure> {
+    Tools::new()?.book()
 }
 
 /// Installs helm and actionlint for the tests.
@@ -147,16 +149,16 @@ fn make(release: &Release<'_>, request: &Request) -> Result<String, Failure> {
     files::empty_folder(&release.out)?;
     // Everything that can fail quickly comes before the long build.
     chart::package(release)?;
-    for architecture in &request.architectures {
+    for architecture in request.architectures() {
         image::fetch_packages(release, architecture)?;
     }
     let mut programs = Vec::new();
-    for &architecture in &request.architectures {
+    for architecture in request.architectures() {
         let libraries = contents::list(release, architecture)?;
         let documents = notices::documents(release, architecture, &libraries)?;
         let given = request.binary_for(architecture);
         let binary = given.map_or_else(|| binary::build(release, architecture), Ok)?;
-        binary::check(release, architecture, &binary, request.glibc)?;
+        binary::check(release, architecture, &binary, request.newer_glibc())?;
         let program = Program { architecture, binary, documents };
         sbom::write(release, &program, &libraries)?;
         programs.push(program);

@@ -9,7 +9,7 @@ mod needs;
 use crate::failure::Failure;
 use crate::ready::Need;
 use crate::runner::{Profile, SUITE_PREFIX, Selection};
-use crate::{page, release, stage, tidy};
+use crate::{book, page, release, stage, tidy};
 use needs::*;
 
 /// The suite that runs when none is named.
@@ -87,7 +87,7 @@ pub(crate) const SUITES: &[Suite] = &[
         needs: &[],
         steps: &[
             Step::Check("format", format),
-            Step::Check("tidy", || tidy::run(&[])),
+            Step::Check("tidy", tidy::run),
             Step::Tests(ALL_DEV, Tests::DefaultAndOfSuite),
         ],
     },
@@ -115,7 +115,7 @@ pub(crate) const SUITES: &[Suite] = &[
     Suite {
         name: "promql",
         summary: "the 2,214 cases of Prometheus' own test scripts",
-        folders: &["collector/query/promql/", "docs/promql.md"],
+        folders: &["collector/query/promql/", "docs/reference/promql.md"],
         needs: &[Need::PromqlScripts],
         steps: &[Step::Tests(
             Selection { programs: &["-p", "promql", "--features", "suites"], binary: None, ..ALL_DEV },
@@ -241,21 +241,16 @@ pub(crate) const SUITES: &[Suite] = &[
     },
     Suite {
         name: "docs",
-        summary: "the commands of the README and the guides",
-        folders: &["README", "docs/", "outrigger/src/"],
-        needs: &[LINUX, CURL, OPENSSL, REDIS, IP],
-        steps: &[Step::Tests(E2E, Tests::OfSuite)],
+        summary: "the documentation site, its links, and the commands of the README and the guides",
+        folders: &["README", "book.toml", "docs/", "outrigger/src/"],
+        needs: &[LINUX, MICROMAMBA, CURL, OPENSSL, REDIS, IP, BOOK],
+        steps: &[Step::Check("site", book::build), Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {
         name: "network",
         summary: "several machines in network namespaces: the guides' scenarios, and cut links to a bucket",
-        folders: &[
-            "collector/scale-out/bucket/",
-            "collector/scale-out/replication/",
-            "docs/scale.md",
-            "docs/operations/",
-        ],
-        needs: &[NAMESPACES, CURL, OPENSSL, REDIS, FAKETIME, IP],
+        folders: &["collector/scale-out/bucket/", "collector/scale-out/replication/", "docs/"],
+        needs: &[NAMESPACES, PYTHON, CURL, OPENSSL, REDIS, FAKETIME, IP],
         steps: &[Step::Tests(E2E, Tests::OfSuite)],
     },
     Suite {

@@ -15,30 +15,29 @@ use crate::runner::{Runner, Tally};
 use crate::suites::{self, SUITES, Step, Suite};
 use crate::{ready, stage};
 
-const USAGE: &str = "\
-usage: cargo xtask test [SUITE ...] [--all | --changed COMMIT] [--minutes N] [--list] [-- FILTER ...]
-
-Without a suite, runs `default`, which needs only Rust and a C compiler.
-
-  --all             every suite that this machine can run
-  --changed COMMIT  also the suites whose files have changed since COMMIT
-  --minutes N       after N minutes, starts only the suites that are named; the others are listed as not run
-  --list            lists the suites, or the chosen ones, and runs nothing
-  -- FILTER         only the tests whose path contains FILTER, with the programs and the build of the suite
-";
-
 /// How many of the slowest tests are shown.
 const SLOWEST_SHOWN: usize = 10;
 
-/// What the command line asks for.
-#[derive(Debug, Default, PartialEq, Eq)]
-struct Request {
-    /// These must run: a missing need is a failure.
+/// The arguments of `test`.
+#[derive(Debug, clap::Parser)]
+pub(crate) struct Request {
+    /// Suites that must run. Without any, runs `default`, which needs only Rust and a C compiler
+    #[arg(value_name = "SUITE", value_parser = |name: &str| suites::named(name).map(|suite| suite.name))]
     named: Vec<&'static str>,
+    /// Run every suite that this machine can run
+    #[arg(long = "all")]
     is_all: bool,
+    /// Also run the suites whose files have changed since this commit
+    #[arg(long = "changed", value_name = "COMMIT")]
     changed_since: Option<String>,
-    time_limit: Option<Duration>,
+    /// After this many minutes, start only the named suites, and list the others as not run
+    #[arg(long)]
+    minutes: Option<u64>,
+    /// List the suites instead of running them
+    #[arg(long = "list")]
     is_list: bool,
+    /// Run only the tests whose path contains one of these
+    #[arg(last = true)]
     filter: Vec<String>,
 }
 
@@ -58,12 +57,8 @@ struct Report {
 }
 
 /// Runs the chosen suites.
-pub(crate) fn run(arguments: &[String]) -> Result<(), Failure> {
-    if arguments.iter().any(|word| word == "--help" || word == "-h") {
-        print!("{USAGE}");
-        return Ok(());
-    }
-    let (request, started) = (Request::parse(arguments)?, Instant::now());
+pub(crate) fn run(request: &Request) -> Result<(), Failure> {
+    let started = Instant::now();
     let mut chosen = request.chosen()?;
     if request.is_list {
         list(&chosen);
@@ -141,35 +136,10 @@ fn list(chosen: &[&Suite]) {
 }
 
 impl Request {
-    fn parse(arguments: &[String]) -> Result<Request, Failure> {
-        let mut request = Request::default();
-        let mut words = arguments.iter();
-        while let Some(word) = words.next() {
-            match word.as_str() {
-                "--all" => request.is_all = true,
-                "--list" => request.is_list = true,
-                "--changed" => {
-                    let commit = words.next().ok_or_else(|| Failure::Usage("--changed needs a commit".to_string()))?;
-                    request.changed_since = Some(commit.clone());
-                }
-                "--minutes" => {
-                    let minutes = words.next().and_then(|text| text.parse::<u32>().ok());
-                    let minutes =
-                        minutes.ok_or_else(|| Failure::Usage("--minutes needs a whole number".to_string()))?;
-                    request.time_limit = Some(Duration::from_mins(minutes.into()));
-                }
-                "--" => request.filter.extend(words.by_ref().cloned()),
-                option if option.starts_with('-') => {
-                    return Err(Failure::Usage(format!("unknown option `{option}`\n\n{USAGE}")));
-                }
-                name => request.named.push(suites::named(name)?.name),
-            }
-        }
-        Ok(request)
-    }
-
     fn may_start(&self, suite: &str, elapsed: Duration) -> bool {
-        suite == suites::DEFAULT || self.named.contains(&suite) || self.time_limit.is_none_or(|limit| elapsed < limit)
+        suite == suites::DEFAULT
+            || self.named.contains(&suite)
+            || self.minutes.is_none_or(|limit| elapsed.as_secs() / 60 < limit)
     }
 
     /// The suites to run, in the order of the table.

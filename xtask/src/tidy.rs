@@ -83,7 +83,7 @@ const RULES: &[Rule] = &[
 ];
 
 /// Checks the repository and prints what breaks a rule.
-pub(crate) fn run(_arguments: &[String]) -> Result<(), Failure> {
+pub(crate) fn run() -> Result<(), Failure> {
     let tree = Tree::read(&crate::repository())?;
     for warning in files::long(&tree) {
         println!("tidy: warning: {warning}");

@@ -20,6 +20,7 @@ mod state_file;
 mod tenant;
 mod text_hash;
 mod time;
+mod token_bucket;
 mod try_sort;
 
 pub use budget::{MemoryBudget, Reservation, SharedBytes};
@@ -33,4 +34,5 @@ pub use state_file::{StateError, StateFile, StateFormat, StateLayout, sync_ances
 pub use tenant::{TenantId, TenantName, TenantNameError};
 pub use text_hash::{TextHash, TextHasher};
 pub use time::{Clock, Timestamp};
+pub use token_bucket::{Allowance, TokenBucket};
 pub use try_sort::{try_sort_by, try_sort_unstable_by};

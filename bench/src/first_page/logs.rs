@@ -6,7 +6,7 @@ use super::traces::{FAILING, version_at};
 use super::{HOUR, INCIDENT, LEAD, list, with_lead, written};
 use crate::day::{Day, same};
 use crate::fleet::protobuf::{put_fixed64, put_message, put_number, text};
-use crate::fleet::{Fleet, LiveSeriesSettings};
+use crate::fleet::{Fleet, FleetSettings};
 use basics::Timestamp;
 use model::{Signal, TimeRange};
 use parking_lot::Mutex;
@@ -39,7 +39,7 @@ pub(super) struct FleetLogs {
 
 impl FleetLogs {
     pub(super) fn new(records: u64, hour: TimeRange) -> FleetLogs {
-        let fleet = Fleet::new(LiveSeriesSettings {
+        let fleet = Fleet::new(FleetSettings {
             seed: SEED,
             records: with_lead(records),
             records_per_request: REQUEST_RECORDS,

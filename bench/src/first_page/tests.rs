@@ -4,15 +4,15 @@ use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost::Message;
 use std::collections::HashSet;
 
-fn settings_of(line: &str) -> Result<FleetPageSettings, String> {
-    FleetPageSettings::parse(&line.split_whitespace().map(str::to_owned).collect::<Vec<String>>())
+fn settings_of(line: &str) -> FleetPageSettings {
+    clap::Parser::parse_from(["fleet"].into_iter().chain(line.split_whitespace()))
 }
 
 #[test]
 fn the_requests_hold_the_counted_spans_of_61_services_and_every_parent() {
     let end = Timestamp::from_seconds(1_767_225_600);
     for line in ["--spans 50000", "--sidecars --spans 50000"] {
-        let traces = FleetTraces::new(&settings_of(line).unwrap(), TimeRange { start: end.saturating_sub(HOUR), end });
+        let traces = FleetTraces::new(&settings_of(line), TimeRange { start: end.saturating_sub(HOUR), end });
         assert_eq!(traces.known.requests.len(), 61, "{line}");
         assert!(traces.known.spans_in_hour.abs_diff(50_000) < 1_500, "{line}: {}", traces.known.spans_in_hour);
         let requests = (0..traces.batches()).flat_map(|number| traces.batch(number));
@@ -22,12 +22,5 @@ fn the_requests_hold_the_counted_spans_of_61_services_and_every_parent() {
         assert_eq!(ids.len() as u64, traces.records(), "{line}");
         assert!(spans.iter().all(|span| span.parent_span_id.is_empty() || ids.contains(&*span.parent_span_id)));
         assert!(spans.iter().all(|span| span.start_time_unix_nano < span.end_time_unix_nano), "{line}");
-    }
-}
-
-#[test]
-fn a_wrong_argument_is_refused_with_what_is_allowed() {
-    for line in ["--spans", "--spans 10", "--logs many", "--sidecar"] {
-        assert!(settings_of(line).unwrap_err().contains("allowed: --spans N"), "{line}");
     }
 }

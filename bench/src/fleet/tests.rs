@@ -2,7 +2,7 @@ use super::*;
 use std::collections::HashSet;
 
 fn fleet(rare_keys: u32) -> Fleet {
-    Fleet::new(LiveSeriesSettings {
+    Fleet::new(FleetSettings {
         seed: 1,
         records: 20_000,
         records_per_request: 1_000,

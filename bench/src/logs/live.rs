@@ -7,7 +7,7 @@ use super::questions::Questions;
 use super::{BATCH_RECORDS, RARE_KEYS, SEED};
 use crate::day::TIMEOUT;
 use crate::figures::{millis, p50, p99};
-use crate::fleet::{Fleet, LiveSeriesSettings};
+use crate::fleet::{Fleet, FleetSettings};
 use crate::load::{Bodies, OverHttp, Target, open_loop};
 use basics::Timestamp;
 use bytes::Bytes;
@@ -62,7 +62,7 @@ pub(super) fn measure(
     now: Timestamp,
     per_second: f64,
 ) -> io::Result<Live> {
-    let fleet = Fleet::new(LiveSeriesSettings {
+    let fleet = Fleet::new(FleetSettings {
         seed: SEED + 1,
         records: DISTINCT_REQUESTS * BATCH_RECORDS,
         records_per_request: BATCH_RECORDS,
@@ -116,7 +116,7 @@ fn visibility(
     #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "some thousand requests")]
     let count = (VISIBLE_SECONDS / interval.as_secs_f64()) as usize;
     let is_over = AtomicBool::new(false);
-    let probes = Fleet::new(LiveSeriesSettings {
+    let probes = Fleet::new(FleetSettings {
         seed: SEED + 2,
         records: PROBES * PROBE_RECORDS,
         records_per_request: PROBE_RECORDS,

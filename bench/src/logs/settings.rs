@@ -1,15 +1,24 @@
-//! What may be said on the command line of `bench logs` besides what holds for every day.
+//! The command line of `bench logs`.
 
 use crate::day::DaySettings;
+use clap::Parser;
 use std::path::PathBuf;
 
-/// How a run is to be.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The settings of a run.
+#[derive(Debug, Clone, Parser)]
 pub struct LogsSettings {
-    /// What holds for every day.
+    /// The records to store.
+    #[command(flatten)]
     pub day: DaySettings,
-    /// The older build that queries about fields are asked of as well; `None` leaves these queries out.
-    pub before: Option<Before>,
+    /// An older binary, with which queries on fields are compared.
+    #[arg(long)]
+    before: Option<PathBuf>,
+    /// Measure only the queries on fields.
+    #[arg(long, requires = "before")]
+    only_fields: bool,
+    /// Like --only-fields, on the records that an earlier run left in --dir.
+    #[arg(long, requires_all = ["before", "dir"])]
+    stored: bool,
 }
 
 /// The build that this one is compared with.
@@ -33,34 +42,12 @@ pub enum Compared {
 }
 
 impl LogsSettings {
-    /// Reads the arguments behind `logs`; the error says what is allowed.
-    pub fn parse(arguments: &[String]) -> Result<LogsSettings, String> {
-        let (mut binary, mut compared) = (None, Compared::Last);
-        let mut others = Vec::new();
-        let mut words = arguments.iter();
-        while let Some(word) = words.next() {
-            match word.as_str() {
-                "--before" => binary = Some(words.next().ok_or_else(|| format!("--before needs a value; {ALLOWED}"))?),
-                "--only-fields" if compared == Compared::Last => compared = Compared::Alone,
-                "--only-fields" => {}
-                "--stored" => compared = Compared::AsStored,
-                _ => others.extend([word.clone()].into_iter().chain(words.next().cloned())),
-            }
-        }
-        let day = DaySettings::parse(&others).map_err(|error| format!("{error}; {ALLOWED}"))?;
-        if compared == Compared::AsStored && day.dir.is_none() {
-            return Err(format!("--stored needs the --dir of an earlier run; {ALLOWED}"));
-        }
-        let before = binary.map(|binary| Before { binary: PathBuf::from(binary), compared });
-        if before.is_none() && compared != Compared::Last {
-            return Err(format!("questions about fields need a build to compare with; {ALLOWED}"));
-        }
-        Ok(LogsSettings { day, before })
+    pub(super) fn before(&self) -> Option<Before> {
+        let compared = match (self.stored, self.only_fields) {
+            (true, _) => Compared::AsStored,
+            (false, true) => Compared::Alone,
+            (false, false) => Compared::Last,
+        };
+        self.before.clone().map(|binary| Before { binary, compared })
     }
 }
-
-const ALLOWED: &str = "behind logs also: --before BINARY (an older build, which questions about fields are asked of in turns with \
-                       this one), --only-fields (nothing else), --stored (nothing else, on what an earlier run left in --dir)";
-
-#[cfg(test)]
-mod tests;

@@ -245,7 +245,7 @@ function lines(word, from, to) {
 async function follow(rate) {
   const word = `followed${rate}`;
   const { page, context } = await open(`/ui/logs?since=15m&follow=1&q=${word}`);
-  await page.getByText('following').first().waitFor();
+  await page.getByText('streaming').first().waitFor();
   await page.waitForLoadState('domcontentloaded');
   await page.evaluate(() => {
     const seen = { late: 0, still: 0 };

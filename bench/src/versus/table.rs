@@ -6,7 +6,7 @@ use std::io;
 /// The name of each row as a figure, and its label. Less is better in all of them.
 const ROWS: [(&str, &str); 7] = [
     ("cpu", "CPU, s per million records"),
-    ("bytes", "bytes a record on disk"),
+    ("bytes", "bytes per record on disk"),
     ("memory", "peak memory, MiB"),
     ("count_user", "count of one value of `user.id`, ms"),
     ("count_service_word", "count of a service and a word, ms"),

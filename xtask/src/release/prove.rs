@@ -3,36 +3,25 @@
 use std::path::Path;
 
 use super::architecture::{ARCHITECTURES, Architecture};
+use super::request::ProveRequest;
 use super::tools::{self, Tools};
-use super::{checkout, files, request};
+use super::{checkout, files};
 use crate::failure::Failure;
 use crate::stage;
 
 const OLDEST_GLIBC_PLACE: &str = "oldest-glibc";
 
-pub(super) fn run(arguments: &[String]) -> Result<(), Failure> {
-    let mut from = super::default_out(&checkout::workspace_version(&crate::repository())?);
-    let (mut next, mut architectures, mut places) = (None, Vec::new(), Vec::new());
-    let mut arguments = arguments.iter();
-    while let Some(option) = arguments.next() {
-        let mut value = || arguments.next().ok_or_else(|| request::needs_value(option));
-        match option.as_str() {
-            "--from" => from = files::absolute(value()?)?,
-            "--next" => next = Some(files::absolute(value()?)?),
-            "--arch" => architectures.push(Architecture::named(value()?)?),
-            "--only" => places.push(value()?.as_str()),
-            _ => return Err(request::unknown(option)),
-        }
-    }
+pub(super) fn run(ProveRequest { from, next, arch, places }: &ProveRequest) -> Result<(), Failure> {
+    let from = from.clone().unwrap_or(super::default_out(&checkout::workspace_version(&crate::repository())?));
     let released = architectures_in(&from)?;
     let tools = Tools::new()?;
-    for architecture in if architectures.is_empty() { released } else { architectures } {
+    for architecture in if arch.is_empty() { &released } else { arch } {
         let mut python = stage::program("python3", &["-B", "packaging/prove/prove.py", "--arch", architecture.name]);
         python.arg("--release").arg(&from).arg("--next").arg(next.as_ref().unwrap_or(&from));
         python.arg("--work").arg(super::work_folder("prove"));
         python.args(tools::debian_mirrors().iter().flat_map(|mirror| ["--mirror", mirror]));
         python.args(places.iter().flat_map(|place| ["--only", place]));
-        if places.is_empty() || places.contains(&OLDEST_GLIBC_PLACE) {
+        if places.is_empty() || places.iter().any(|place| place == OLDEST_GLIBC_PLACE) {
             python.arg("--oldest-glibc").arg(tools.oldest_glibc(architecture)?);
         }
         stage::run(&mut python)?;

@@ -6,25 +6,6 @@ use super::architecture::{ARCHITECTURES, Architecture};
 use super::files;
 use crate::failure::Failure;
 
-pub(super) const USAGE: &str = "\
-usage: cargo xtask release [OPTIONS]       makes archives, packages, the image and the chart
-  --arch ARCH          only for x86_64 or aarch64 (default: both)
-  --out DIR            where the files go (default: target/packages/VERSION)
-  --twice              builds again from a copy in another folder, and compares the bytes
-  --version VERSION    the program calls itself VERSION, for the proof of an upgrade
-  --binary ARCH=FILE   packs FILE and builds nothing for ARCH
-  --allow-newer-glibc  only warns if a binary needs more than glibc 2.17
-  --allow-dirty        accepts changes that are not committed
-
-       cargo xtask release prove [OPTIONS] installs, upgrades and removes a release on bare Debian; needs root
-  --from DIR           the release (default: target/packages/VERSION)
-  --next DIR           a newer release to upgrade to (default: the same one again)
-  --arch ARCH          only for x86_64 or aarch64 (default: all that the release has)
-  --only PLACE         only debian-11, debian-12, systemd, image or oldest-glibc; may be repeated
-
-       cargo xtask release manifests       generates the files of kubernetes/ from the chart
-";
-
 /// How to treat a binary that the oldest supported system cannot run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NewerGlibc {
@@ -32,60 +13,72 @@ pub(super) enum NewerGlibc {
     Warn,
 }
 
-/// What the caller asked for.
-#[derive(Debug)]
-pub(super) struct Request {
-    pub(super) architectures: Vec<&'static Architecture>,
+/// The arguments of `release`.
+#[derive(clap::Args)]
+#[command(args_conflicts_with_subcommands = true)]
+pub(crate) struct Request {
+    #[command(subcommand)]
+    pub(super) task: Option<ReleaseTask>,
+    /// Build only for x86_64 or aarch64
+    #[arg(long, value_parser = Architecture::named)]
+    arch: Vec<&'static Architecture>,
+    /// Pack this file instead of building for the architecture
+    #[arg(long = "binary", value_name = "ARCH=FILE", value_parser = given_binary)]
     binaries: Vec<(&'static Architecture, PathBuf)>,
+    /// The output directory [default: target/packages/VERSION]
+    #[arg(long, value_parser = files::absolute)]
     pub(super) out: Option<PathBuf>,
+    /// Override the version, to test an upgrade
+    #[arg(long, value_parser = version)]
     pub(super) version: Option<String>,
-    pub(super) glibc: NewerGlibc,
+    /// Only warn if a binary needs more than glibc 2.17
+    #[arg(long)]
+    allow_newer_glibc: bool,
+    /// Accept uncommitted changes
+    #[arg(long = "allow-dirty")]
     pub(super) allows_changes: bool,
+    /// Build again in another directory, and compare the bytes
+    #[arg(long = "twice")]
     pub(super) is_twice: bool,
 }
 
+#[derive(clap::Subcommand)]
+pub(super) enum ReleaseTask {
+    /// Install, upgrade and remove a release on bare Debian; needs root
+    Prove(ProveRequest),
+    /// Generate the files of kubernetes/ from the chart
+    Manifests,
+}
+
+#[derive(clap::Args)]
+pub(super) struct ProveRequest {
+    /// The directory of the release [default: target/packages/VERSION]
+    #[arg(long, value_parser = files::absolute)]
+    pub(super) from: Option<PathBuf>,
+    /// A newer release to upgrade to [default: the same release]
+    #[arg(long, value_parser = files::absolute)]
+    pub(super) next: Option<PathBuf>,
+    /// Test only x86_64 or aarch64
+    #[arg(long, value_parser = Architecture::named)]
+    pub(super) arch: Vec<&'static Architecture>,
+    /// Test only on debian-11, debian-12, systemd, image or oldest-glibc
+    #[arg(long = "only", value_name = "PLACE")]
+    pub(super) places: Vec<String>,
+}
+
 impl Request {
-    pub(super) fn parse(arguments: &[String]) -> Result<Request, Failure> {
-        let mut request = Request {
-            architectures: Vec::new(),
-            binaries: Vec::new(),
-            out: None,
-            version: None,
-            glibc: NewerGlibc::Refuse,
-            allows_changes: false,
-            is_twice: false,
-        };
-        let mut named = Vec::new();
-        let mut arguments = arguments.iter();
-        while let Some(option) = arguments.next() {
-            let mut value = || arguments.next().ok_or_else(|| needs_value(option));
-            match option.as_str() {
-                "--arch" => named.push(Architecture::named(value()?)?),
-                "--binary" => request.binaries.push(given_binary(value()?)?),
-                "--out" => request.out = Some(files::absolute(value()?)?),
-                "--version" => request.version = Some(version(value()?)?),
-                "--twice" => request.is_twice = true,
-                "--allow-dirty" => request.allows_changes = true,
-                "--allow-newer-glibc" => request.glibc = NewerGlibc::Warn,
-                _ => return Err(unknown(option)),
-            }
-        }
-        request.architectures = ARCHITECTURES.iter().filter(|one| named.is_empty() || named.contains(one)).collect();
-        Ok(request)
+    pub(super) fn architectures(&self) -> impl Iterator<Item = &'static Architecture> {
+        ARCHITECTURES.iter().filter(|one| self.arch.is_empty() || self.arch.contains(one))
+    }
+
+    pub(super) fn newer_glibc(&self) -> NewerGlibc {
+        if self.allow_newer_glibc { NewerGlibc::Warn } else { NewerGlibc::Refuse }
     }
 
     /// The file that replaces the build for this architecture.
     pub(super) fn binary_for(&self, architecture: &Architecture) -> Option<PathBuf> {
         self.binaries.iter().find(|(given, _)| *given == architecture).map(|(_, file)| file.clone())
     }
-}
-
-pub(super) fn unknown(option: &str) -> Failure {
-    Failure::Usage(format!("there is no option `{option}`\n{USAGE}"))
-}
-
-pub(super) fn needs_value(option: &str) -> Failure {
-    Failure::Usage(format!("`{option}` needs a value"))
 }
 
 fn given_binary(text: &str) -> Result<(&'static Architecture, PathBuf), Failure> {

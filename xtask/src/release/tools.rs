@@ -64,6 +64,11 @@ impl Tools {
         Ok(self.conda(&checkers_folder(), &["kubernetes-helm", "actionlint"])?.join("bin"))
     }
 
+    /// Returns the folder with `mdbook` and `lychee`.
+    pub(super) fn book(&self) -> Result<PathBuf, Failure> {
+        Ok(self.conda(&ready::real_input_folder().join("book"), &["mdbook", "lychee"])?.join("bin"))
+    }
+
     /// Returns the program cargo-deny.
     pub(super) fn deny(&self) -> Result<PathBuf, Failure> {
         Ok(self.conda(&ready::real_input_folder().join("deny"), &["cargo-deny"])?.join("bin/cargo-deny"))

@@ -45,6 +45,7 @@ pub(super) const IP: Need = Unpacked("iproute2", "command -v ip");
 pub(super) const XFS: Need = Unpacked("xfsprogs", "command -v mkfs.xfs");
 pub(super) const EXT4: Need = Unpacked("e2fsprogs", "command -v mkfs.ext4");
 
+pub(super) const BOOK: Need = Tools(|| release::install_book_tools().map(drop), "mdBook and lychee");
 pub(super) const HELM: Need = Tools(release::install_checkers, "helm and actionlint");
 pub(super) const API_SERVER: Need =
     Script("tests/real-input/kubernetes/prepare.sh", "kube-apiserver, kubectl and etcd");

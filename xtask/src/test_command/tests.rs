@@ -1,7 +1,7 @@
 use super::*;
 
-fn parse(line: &str) -> Result<Request, Failure> {
-    Request::parse(&line.split_whitespace().map(str::to_string).collect::<Vec<_>>())
+fn parse(line: &str) -> Result<Request, clap::Error> {
+    clap::Parser::try_parse_from(["test"].into_iter().chain(line.split_whitespace()))
 }
 
 fn chosen(line: &str) -> Vec<&'static str> {
@@ -49,7 +49,7 @@ fn a_failed_check_or_installation_counts_as_a_failure() {
 
 #[test]
 fn after_the_time_limit_only_named_suites_start() {
-    let request = Request::parse(&["redis", "--all", "--minutes", "5"].map(String::from)).unwrap();
+    let request = parse("redis --all --minutes 5").unwrap();
     let may_start = |suite, minutes| request.may_start(suite, Duration::from_mins(minutes));
     assert!(may_start("browser", 4) && may_start("redis", 5) && !may_start("browser", 5));
 }

@@ -23,7 +23,8 @@ const WORLD: &[(&str, &str)] = &[
     ("UdpSocket", "sockets belong in a crate with I/O"),
     ("std::process", "programs are started by the service crate and by tests"),
     ("async fn", "crates without I/O are plain synchronous Rust"),
-    ("RandomState::new", "chance is an argument"),
+    ("RandomState::new", "take a seed as an argument"),
+    ("Rng::new", "take a seed as an argument"),
 ];
 /// Crates whose input comes from strangers.
 const STRANGERS: &[&str] = &["codecs", "resp"];

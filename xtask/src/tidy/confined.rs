@@ -46,7 +46,7 @@ const CONFINED: &[(&str, AllowedIn)] = &[
     ("serde", AllowedIn::WithIoAnd(&["codecs"])),
     ("schemars", AllowedIn::WithIoAnd(&[])),
     ("anyhow", AllowedIn::Crates(&["outrigger"])),
-    ("clap", AllowedIn::Crates(&["outrigger"])),
+    ("clap", AllowedIn::Crates(&["outrigger", "bench", "xtask"])),
 ];
 
 /// Refuses a confined crate anywhere else.

@@ -1,25 +1,10 @@
-//! As much of TOML as our manifests use: tables, `key = value` on one line, lists over several.
-//!
-//! What it cannot read it does not guess at: such a line yields no key, and the rules that ask for one refuse.
+//! Reads a `Cargo.toml`. `cargo metadata` would not do: it reports neither lines nor what a member inherits.
 
-/// A manifest, line by line.
-#[derive(Debug, Default)]
-pub(crate) struct Manifest {
-    entries: Vec<Entry>,
-}
+use toml_edit::{Document, Item};
 
-/// One `key = value`.
+/// A parsed manifest. One that is not valid TOML has no keys.
 #[derive(Debug)]
-pub(crate) struct Entry {
-    /// The table it stands in, such as `dependencies`.
-    pub(crate) table: String,
-    /// Left of the equals sign, such as `basics.workspace`.
-    pub(crate) key: String,
-    /// Right of it, as written; lists are joined into one line.
-    pub(crate) value: String,
-    /// From 1.
-    pub(crate) line: usize,
-}
+pub(crate) struct Manifest(Option<Document<String>>);
 
 /// What a dependency is needed for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,88 +22,64 @@ pub(crate) struct Dependency {
     pub(crate) name: String,
     /// What it is needed for.
     pub(crate) kind: DependencyKind,
-    /// All that is said about it, such as `workspace = true`.
-    pub(crate) says: String,
+    /// Whether it says `workspace = true`, and nothing else.
+    pub(crate) is_inherited: bool,
+    /// Whether it has the key `package`.
+    pub(crate) is_renamed: bool,
     /// From 1.
     pub(crate) line: usize,
 }
 
 impl Manifest {
-    /// Reads a manifest.
     pub(crate) fn parse(text: &str) -> Manifest {
-        let mut manifest = Manifest::default();
-        let mut table = String::new();
-        let mut lines = text.lines().enumerate();
-        while let Some((index, line)) = lines.next() {
-            let line = without_comment(line);
-            if let Some(name) = line.strip_prefix('[') {
-                table = name.trim_matches(|c| c == '[' || c == ']').trim().to_string();
-                continue;
-            }
-            let Some((key, value)) = line.split_once('=') else { continue };
-            let mut value = value.trim().to_string();
-            while value.starts_with('[') && !value.ends_with(']') {
-                let Some((_, more)) = lines.next() else { break };
-                value.push_str(without_comment(more));
-            }
-            let key = key.trim().trim_matches('"').to_string();
-            manifest.entries.push(Entry { table: table.clone(), key, value, line: index + 1 });
-        }
-        manifest
+        Manifest(text.parse().ok())
     }
 
-    /// Everything in one table.
-    pub(crate) fn table<'a>(&'a self, table: &'a str) -> impl Iterator<Item = &'a Entry> {
-        self.entries.iter().filter(move |entry| entry.table == table)
+    /// Looks up a dotted path, such as `package.name`.
+    pub(crate) fn get(&self, path: &str) -> Option<&Item> {
+        path.split('.').try_fold(self.0.as_ref()?.as_item(), Item::get)
     }
 
-    /// A value without its quotes.
-    pub(crate) fn value(&self, table: &str, key: &str) -> Option<&str> {
-        let entry = self.entries.iter().find(|entry| entry.table == table && entry.key == key)?;
-        Some(entry.value.trim_matches('"'))
+    pub(crate) fn is_true(&self, path: &str) -> bool {
+        self.get(path).and_then(Item::as_bool) == Some(true)
     }
 
-    /// A list of strings; empty when there is none.
-    pub(crate) fn list(&self, table: &str, key: &str) -> Vec<String> {
-        let value = self.value(table, key).unwrap_or_default();
-        value
-            .trim_matches(|c| c == '[' || c == ']')
-            .split(',')
-            .map(|item| item.trim().trim_matches('"').to_string())
-            .filter(|item| !item.is_empty())
-            .collect()
+    /// The strings of an array.
+    pub(crate) fn list(&self, path: &str) -> Vec<String> {
+        let items = self.get(path).and_then(Item::as_array).into_iter().flatten();
+        items.filter_map(|item| item.as_str().map(str::to_owned)).collect()
     }
 
-    /// Every dependency, whatever table names it.
+    /// The dependencies of a package, for all targets.
     pub(crate) fn dependencies(&self) -> Vec<Dependency> {
-        self.entries.iter().filter_map(dependency).collect()
+        let targets = self.get("target").and_then(Item::as_table_like).into_iter().flat_map(|table| table.iter());
+        let parents = self.0.iter().map(Document::as_item).chain(targets.map(|(_, target)| target));
+        parents.flat_map(|parent| self.dependencies_in(parent)).collect()
     }
-}
 
-fn dependency(entry: &Entry) -> Option<Dependency> {
-    // `[dependencies]`, `[target.'cfg(unix)'.dependencies]` and `[dependencies.name]` all count.
-    let names: Vec<&str> = entry.table.split('.').collect();
-    let at = names.iter().position(|name| name.ends_with("dependencies"))?;
-    if names.first() == Some(&"workspace") {
-        return None;
+    /// The entries of `[workspace.dependencies]`.
+    pub(crate) fn workspace_dependencies(&self) -> Vec<Dependency> {
+        self.get("workspace").map(|workspace| self.dependencies_in(workspace)).unwrap_or_default()
     }
-    let kind = if names.get(at) == Some(&"dev-dependencies") { DependencyKind::Tests } else { DependencyKind::Product };
-    let (name, says) = match (names.get(at + 1), entry.key.split_once('.')) {
-        (Some(name), _) => ((*name).to_string(), format!("{} = {}", entry.key, entry.value)),
-        (None, Some((name, attribute))) => (name.to_string(), format!("{attribute} = {}", entry.value)),
-        (None, None) => (entry.key.clone(), entry.value.clone()),
-    };
-    Some(Dependency { name, kind, says, line: entry.line })
-}
 
-fn without_comment(line: &str) -> &str {
-    let mut is_quoted = false;
-    for (at, character) in line.char_indices() {
-        match character {
-            '"' => is_quoted = !is_quoted,
-            '#' if !is_quoted => return line.split_at(at).0.trim(),
-            _ => {}
+    fn dependencies_in(&self, parent: &Item) -> Vec<Dependency> {
+        use DependencyKind::{Product, Tests};
+        let text = self.0.as_ref().map_or("", Document::raw);
+        let mut found = Vec::new();
+        for (key, kind) in [("dependencies", Product), ("build-dependencies", Product), ("dev-dependencies", Tests)] {
+            let Some(table) = parent.get(key).and_then(Item::as_table_like) else { continue };
+            for (name, item) in table.iter() {
+                let offset = table.key(name).and_then(|key| key.span()).map_or(0, |span| span.start);
+                let has_one_key = item.as_table_like().is_some_and(|keys| keys.len() == 1);
+                found.push(Dependency {
+                    name: name.to_owned(),
+                    kind,
+                    is_inherited: has_one_key && item.get("workspace").and_then(Item::as_bool) == Some(true),
+                    is_renamed: item.get("package").is_some(),
+                    line: text[..offset].matches('\n').count() + 1,
+                });
+            }
         }
+        found
     }
-    line.trim()
 }

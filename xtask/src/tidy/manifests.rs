@@ -27,7 +27,7 @@ pub(super) fn versions(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for member in tree.members() {
         for dependency in member.manifest.dependencies() {
-            if dependency.says != "workspace = true" {
+            if !dependency.is_inherited {
                 let message = format!(
                     "write `{}.workspace = true`; versions and features stand in the root manifest",
                     dependency.name
@@ -36,8 +36,8 @@ pub(super) fn versions(tree: &Tree) -> Vec<Finding> {
             }
         }
     }
-    for entry in tree.root().table("workspace.dependencies") {
-        if entry.value.contains("package =") {
+    for entry in tree.root().workspace_dependencies() {
+        if entry.is_renamed {
             findings.push(Finding::at("Cargo.toml", entry.line, "a crate goes by its own name"));
         }
     }
@@ -79,11 +79,11 @@ fn has_path(code: &str, start: &str) -> bool {
 pub(super) fn inherited(tree: &Tree) -> Vec<Finding> {
     let mut findings = Vec::new();
     for member in tree.members() {
-        if member.manifest.value("lints", "workspace") != Some("true") {
+        if !member.manifest.is_true("lints.workspace") {
             findings.push(Finding::of(member.manifest_path(), "takes no lints: add `[lints] workspace = true`"));
         }
         for field in INHERITED {
-            if member.manifest.value("package", field) != Some("true") {
+            if !member.manifest.is_true(&format!("package.{field}")) {
                 findings.push(Finding::of(member.manifest_path(), format!("add `{field} = true` to `[package]`")));
             }
         }

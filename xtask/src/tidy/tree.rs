@@ -44,7 +44,7 @@ impl Member {
 
     /// The name in its manifest; empty when there is none.
     pub(crate) fn name(&self) -> &str {
-        self.manifest.value("package", "name").unwrap_or_default()
+        self.manifest.get("package.name").and_then(|name| name.as_str()).unwrap_or_default()
     }
 }
 
@@ -95,7 +95,7 @@ impl Tree {
     /// The crates of the workspace in the order of the root manifest.
     pub(crate) fn members(&self) -> Vec<Member> {
         self.root()
-            .list("workspace", "members")
+            .list("workspace.members")
             .into_iter()
             .map(|folder| Member { manifest: Manifest::parse(self.text(&format!("{folder}/Cargo.toml"))), folder })
             .collect()

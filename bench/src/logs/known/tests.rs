@@ -1,9 +1,9 @@
 use super::*;
-use crate::fleet::LiveSeriesSettings;
+use crate::fleet::FleetSettings;
 use std::time::Duration;
 
 fn fleet() -> Fleet {
-    Fleet::new(LiveSeriesSettings {
+    Fleet::new(FleetSettings {
         seed: 9,
         records: 20_000,
         records_per_request: 1_000,

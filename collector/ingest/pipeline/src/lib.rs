@@ -62,7 +62,7 @@ pub use log_view::LogView;
 pub use mask::{DropRule, DropRuleError, MaskSettings, NamedRule};
 pub use model::{Signal, Telemetry};
 pub use outbox::{Outbox, OutboxEntries, blank_entry};
-pub use quota::{Allowance, OverQuota, Quota, QuotaSettings};
+pub use quota::{OverQuota, Quota, QuotaSettings};
 pub use refused_requests::{RefusedLine, RefusedRequest, RefusedRequests};
 pub use series_limit::SeriesVerdict;
 pub use telemetry_log::{ReplayProgress, TelemetryLog};

@@ -9,27 +9,14 @@
 //! - time is passed in, and refills are computed without rounding;
 //! - buckets live in memory and start full, so a restart cancels a tenant's debt.
 //!
-//! Start at [`Quotas::take`]; the arithmetic is in `bucket`.
-
-mod bucket;
+//! Start at [`Quotas::take`].
 
 use crate::tenant_directory::TenantDirectory;
-use basics::{TenantId, TenantName};
-use bucket::Bucket;
+use basics::{Allowance, TenantId, TenantName, TokenBucket};
 use parking_lot::{Mutex, MutexGuard};
 use std::collections::BTreeMap;
-use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::time::Duration;
-
-/// A sustained rate and a burst size.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Allowance {
-    /// Tokens added per second.
-    pub per_second: NonZeroU64,
-    /// The capacity of the bucket.
-    pub burst: u64,
-}
 
 /// What one tenant may send; a missing allowance means no limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -119,7 +106,6 @@ impl Quotas {
         }
     }
 
-    /// The buckets stay valid even if another thread panicked while it held the lock.
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TenantId, Buckets>> {
         self.buckets.lock()
     }
@@ -127,13 +113,13 @@ impl Quotas {
 
 /// The buckets of one tenant.
 struct Buckets {
-    bytes: Option<Bucket>,
-    records: Option<Bucket>,
+    bytes: Option<TokenBucket>,
+    records: Option<TokenBucket>,
 }
 
 impl Buckets {
     fn full(quota: Quota, now: Duration) -> Buckets {
-        let full = |allowance: Allowance| Bucket::full(allowance, now);
+        let full = |allowance: Allowance| TokenBucket::full(allowance, now);
         Buckets { bytes: quota.bytes.map(full), records: quota.records.map(full) }
     }
 
@@ -163,7 +149,7 @@ impl Buckets {
     }
 
     /// Each configured bucket, with its unit and the cost of the request in that unit.
-    fn charged(&mut self, cost: Cost) -> impl Iterator<Item = (&mut Bucket, &'static str, u64)> {
+    fn charged(&mut self, cost: Cost) -> impl Iterator<Item = (&mut TokenBucket, &'static str, u64)> {
         let bytes = self.bytes.as_mut().map(|bucket| (bucket, "bytes", cost.bytes));
         let records = self.records.as_mut().map(|bucket| (bucket, "records", cost.records));
         bytes.into_iter().chain(records)

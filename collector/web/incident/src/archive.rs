@@ -87,14 +87,15 @@ pub(crate) fn charge(bytes: usize) -> u64 {
 }
 
 pub(crate) struct ArchiveWriter<W: Write> {
-    out: zstd::Encoder<'static, W>,
+    out: tar::Builder<zstd::Encoder<'static, W>>,
     count: u32,
 }
 
 impl<W: Write> ArchiveWriter<W> {
     pub(crate) fn new(out: W) -> io::Result<ArchiveWriter<W>> {
-        let mut writer = ArchiveWriter { out: zstd::Encoder::new(out, LEVEL)?, count: 0 };
-        writer.out.include_checksum(true)?;
+        let mut encoder = zstd::Encoder::new(out, LEVEL)?;
+        encoder.include_checksum(true)?;
+        let mut writer = ArchiveWriter { out: tar::Builder::new(encoder), count: 0 };
         writer.add(Member::Version, format!("{SIGNATURE}{VERSION}\n").as_bytes())?;
         Ok(writer)
     }
@@ -103,30 +104,21 @@ impl<W: Write> ArchiveWriter<W> {
         let name = NAMES[member as usize].1;
         let name = if name.ends_with('/') { format!("{name}{:06}.pb", self.count) } else { name.to_owned() };
         self.count += 1;
-        self.out.write_all(&header(&name, bytes.len()))?;
-        self.out.write_all(bytes)?;
-        self.out.write_all(&[0; BLOCK_BYTES][..bytes.len().next_multiple_of(BLOCK_BYTES) - bytes.len()])
+        let mut header = tar::Header::new_ustar();
+        header.set_entry_type(tar::EntryType::Regular);
+        header.set_mode(0o644);
+        header.set_uid(0);
+        header.set_gid(0);
+        header.set_size(bytes.len() as u64);
+        self.out.append_data(&mut header, name, bytes)
     }
 
-    pub(crate) fn finish(mut self) -> io::Result<W> {
-        self.out.write_all(&[0; 2 * BLOCK_BYTES])?;
-        self.out.finish()
+    pub(crate) fn finish(self) -> io::Result<W> {
+        self.out.into_inner()?.finish()
     }
 }
 
-/// A ustar header of a plain file without owner or time.
-fn header(name: &str, bytes: usize) -> [u8; BLOCK_BYTES] {
-    let mut block = [0; BLOCK_BYTES];
-    // Mode, owner, group, size, time, the checksum as spaces, and the type.
-    let numbers = format!("{:07o}\0{:07o}\0{:07o}\0{bytes:011o}\0{:011o}\0        0", 0o644, 0, 0, 0);
-    for (at, text) in [(0, name), (100, &numbers), (257, "ustar\x0000")] {
-        block[at..at + text.len()].copy_from_slice(text.as_bytes());
-    }
-    let sum: u32 = block.iter().copied().map(u32::from).sum();
-    block[148..155].copy_from_slice(format!("{sum:06o}\0").as_bytes());
-    block
-}
-
+/// Reads one header at a time, so that every size is checked before memory is allocated.
 pub(crate) struct ArchiveReader<R: Read>(zstd::Decoder<'static, BufReader<R>>);
 
 impl<R: Read> ArchiveReader<R> {
@@ -151,10 +143,10 @@ impl<R: Read> ArchiveReader<R> {
     }
 
     pub(crate) fn next(&mut self) -> Result<(Member, Vec<u8>), IncidentError> {
-        let mut block = [0; BLOCK_BYTES];
-        self.0.read_exact(&mut block).map_err(IncidentError::damaged)?;
-        let member = NAMES.iter().find(|(_, name)| block.starts_with(name.as_bytes()));
-        let size = str::from_utf8(&block[124..135]).ok().and_then(|digits| usize::from_str_radix(digits, 8).ok());
+        let mut header = tar::Header::new_old();
+        self.0.read_exact(header.as_mut_bytes()).map_err(IncidentError::damaged)?;
+        let member = NAMES.iter().find(|(_, name)| header.path_bytes().starts_with(name.as_bytes()));
+        let size = header.entry_size().ok().and_then(|size| usize::try_from(size).ok());
         let ((member, _), size) = member.zip(size).ok_or_else(|| IncidentError::damaged("an unknown member"))?;
         if size > INCIDENT_MEMBER_BYTES_MAX {
             return Err(IncidentError::TooLarge);

@@ -1,10 +1,10 @@
 use super::*;
-use crate::fleet::LiveSeriesSettings;
+use crate::fleet::FleetSettings;
 use basics::Timestamp;
 use std::time::Duration;
 
 fn fleet() -> Fleet {
-    Fleet::new(LiveSeriesSettings {
+    Fleet::new(FleetSettings {
         seed: 9,
         records: 20_000,
         records_per_request: 1_000,

@@ -1,8 +1,9 @@
 use super::*;
 use crate::ledger::RefuseReason;
 use crate::limits::MESSAGE_BYTES_MAX;
-use crate::quota::{Allowance, Quota, QuotaSettings};
+use crate::quota::{Quota, QuotaSettings};
 use crate::tests::{DAY, NOW, Reply, Setup, Shop, TENANT, bad_record, encoded, record};
+use basics::Allowance;
 use basics::{ErrorClass, KIB, MIB};
 use codecs::CodecError;
 use codecs::otlp::records::{RejectReason, Rejection, Validation};

@@ -1,5 +1,6 @@
 use super::*;
 use basics::Disk;
+use std::num::NonZeroU64;
 use std::path::Path;
 use testkit::faulty_disk::FaultyDisk;
 

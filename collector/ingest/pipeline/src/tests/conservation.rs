@@ -1,7 +1,8 @@
 //! received = stored + rejected + dropped + in_flight, whatever happens, at every moment.
 
 use super::{Setup, Shop, TENANT, bad_record, encoded, record};
-use crate::{Allowance, Format, IngestRequest, Telemetry};
+use crate::{Format, IngestRequest, Telemetry};
+use basics::Allowance;
 use basics::KIB;
 use codecs::inflate::Coding;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;

@@ -1,4 +1,4 @@
-//! Runs the test scripts of Prometheus and counts what passes, by file, in docs/promql.md.
+//! Runs the test scripts of Prometheus and counts what passes, by file, in docs/reference/promql.md.
 //!
 //! The scripts are no part of this project. They are run by the suite `promql`, from the folder
 //! `OUTRIGGER_PROMQL_SCRIPTS`. Our own in `test_data` are always run.
@@ -326,14 +326,15 @@ mod suite_promql {
     }
 
     fn compare_with_docs(table: &str) {
-        let path = root().join("docs/promql.md");
+        let path = root().join("docs/reference/promql.md");
         let text = fs::read_to_string(&path).unwrap();
-        let (before, rest) = text.split_once(TABLE_BEGIN).expect("docs/promql.md has a place for the table");
-        let (documented, after) = rest.split_once(TABLE_END).expect("docs/promql.md has a place for the table");
+        let (before, rest) = text.split_once(TABLE_BEGIN).expect("docs/reference/promql.md has a place for the table");
+        let (documented, after) =
+            rest.split_once(TABLE_END).expect("docs/reference/promql.md has a place for the table");
         if std::env::var_os("UPDATE_EXPECT").is_some() {
             fs::write(&path, format!("{before}{TABLE_BEGIN}{table}{TABLE_END}{after}")).unwrap();
             return;
         }
-        assert_eq!(documented, table, "docs/promql.md tells other counts; UPDATE_EXPECT=1 writes these");
+        assert_eq!(documented, table, "docs/reference/promql.md tells other counts; UPDATE_EXPECT=1 writes these");
     }
 }

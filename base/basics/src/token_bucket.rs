@@ -10,15 +10,24 @@
 //! The level is counted in billionths of a token, which is what a nanosecond adds at one token per second, so integer
 //! arithmetic is exact.
 
-use super::Allowance;
+use std::num::NonZeroU64;
 use std::time::Duration;
 
 /// Parts of a token.
 const PARTS: i128 = 1_000_000_000;
 
-/// The tokens of one tenant, for bytes or for records.
+/// A sustained rate and a burst size.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Allowance {
+    /// Tokens added per second.
+    pub per_second: NonZeroU64,
+    /// The capacity of the bucket.
+    pub burst: u64,
+}
+
+/// Limits a rate. All times are monotonic, and measured from the same origin.
 #[derive(Debug)]
-pub(super) struct Bucket {
+pub struct TokenBucket {
     allowance: Allowance,
     /// In billionths of a token; below zero it is a debt.
     level: i128,
@@ -26,17 +35,19 @@ pub(super) struct Bucket {
     filled_at: Duration,
 }
 
-impl Bucket {
-    pub(super) fn full(allowance: Allowance, now: Duration) -> Bucket {
-        Bucket { allowance, level: i128::from(allowance.burst) * PARTS, filled_at: now }
+impl TokenBucket {
+    /// Creates a full bucket.
+    pub fn full(allowance: Allowance, now: Duration) -> TokenBucket {
+        TokenBucket { allowance, level: i128::from(allowance.burst) * PARTS, filled_at: now }
     }
 
-    pub(super) fn per_second(&self) -> u64 {
+    /// The tokens added per second.
+    pub fn per_second(&self) -> u64 {
         self.allowance.per_second.get()
     }
 
     /// Adds the tokens earned since the last refill. An earlier time, as a delayed thread may pass, adds nothing.
-    pub(super) fn refill(&mut self, now: Duration) {
+    pub fn refill(&mut self, now: Duration) {
         let elapsed = now.saturating_sub(self.filled_at).as_nanos();
         let earned = i128::try_from(elapsed).unwrap_or(i128::MAX).saturating_mul(self.rate());
         self.level = self.level.saturating_add(earned).min(self.burst());
@@ -44,7 +55,7 @@ impl Bucket {
     }
 
     /// The wait until a request passes; zero if it passes now. A request that costs nothing always passes.
-    pub(super) fn wait_for(&self, cost: u64) -> Duration {
+    pub fn wait_for(&self, cost: u64) -> Duration {
         if cost == 0 {
             return Duration::ZERO;
         }
@@ -56,12 +67,12 @@ impl Bucket {
     }
 
     /// Takes out what a request costs, into debt if need be.
-    pub(super) fn take(&mut self, cost: u64) {
+    pub fn take(&mut self, cost: u64) {
         self.level = self.level.saturating_sub(i128::from(cost) * PARTS);
     }
 
     /// Puts back what a request took.
-    pub(super) fn give_back(&mut self, cost: u64) {
+    pub fn give_back(&mut self, cost: u64) {
         self.level = self.level.saturating_add(i128::from(cost) * PARTS).min(self.burst());
     }
 

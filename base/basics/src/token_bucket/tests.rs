@@ -10,7 +10,7 @@ fn allowance(per_second: u64, burst: u64) -> Allowance {
 }
 
 /// Asks for a request and takes it when it passes.
-fn ask(bucket: &mut Bucket, cost: u64, now: Duration) -> Result<(), Duration> {
+fn ask(bucket: &mut TokenBucket, cost: u64, now: Duration) -> Result<(), Duration> {
     bucket.refill(now);
     match bucket.wait_for(cost) {
         Duration::ZERO => {
@@ -23,7 +23,7 @@ fn ask(bucket: &mut Bucket, cost: u64, now: Duration) -> Result<(), Duration> {
 
 #[test]
 fn after_the_burst_comes_the_rate() {
-    let mut bucket = Bucket::full(allowance(100, 300), Duration::ZERO);
+    let mut bucket = TokenBucket::full(allowance(100, 300), Duration::ZERO);
     assert_eq!([100; 3].map(|cost| ask(&mut bucket, cost, Duration::ZERO)), [Ok(()); 3]);
     assert_eq!(ask(&mut bucket, 50, Duration::ZERO), Err(500 * MS));
     assert_eq!(ask(&mut bucket, 50, 499 * MS), Err(MS));
@@ -33,7 +33,7 @@ fn after_the_burst_comes_the_rate() {
 
 #[test]
 fn rest_earns_a_burst_and_no_more() {
-    let mut bucket = Bucket::full(allowance(100, 300), Duration::ZERO);
+    let mut bucket = TokenBucket::full(allowance(100, 300), Duration::ZERO);
     let year = Duration::from_secs(365 * 86_400);
     assert_eq!(ask(&mut bucket, 300, year), Ok(()));
     assert_eq!(ask(&mut bucket, 1, year), Err(10 * MS));
@@ -41,7 +41,7 @@ fn rest_earns_a_burst_and_no_more() {
 
 #[test]
 fn more_than_a_burst_passes_when_the_bucket_is_full_and_is_paid_for_afterwards() {
-    let mut bucket = Bucket::full(allowance(100, 300), Duration::ZERO);
+    let mut bucket = TokenBucket::full(allowance(100, 300), Duration::ZERO);
     assert_eq!(ask(&mut bucket, 1_000, Duration::ZERO), Ok(()));
     assert_eq!(ask(&mut bucket, 1, Duration::ZERO), Err(7_010 * MS), "the debt first");
     assert_eq!(ask(&mut bucket, 0, Duration::ZERO), Ok(()), "what costs nothing waits for nothing");
@@ -52,7 +52,7 @@ fn more_than_a_burst_passes_when_the_bucket_is_full_and_is_paid_for_afterwards()
 
 #[test]
 fn what_is_given_back_is_there_again_and_fills_no_bucket_over_its_brim() {
-    let mut bucket = Bucket::full(allowance(100, 300), Duration::ZERO);
+    let mut bucket = TokenBucket::full(allowance(100, 300), Duration::ZERO);
     assert_eq!(ask(&mut bucket, 300, Duration::ZERO), Ok(()));
     bucket.give_back(300);
     assert_eq!(ask(&mut bucket, 300, Duration::ZERO), Ok(()));
@@ -64,7 +64,7 @@ fn what_is_given_back_is_there_again_and_fills_no_bucket_over_its_brim() {
 
 #[test]
 fn a_time_that_comes_late_earns_nothing_twice() {
-    let mut bucket = Bucket::full(allowance(100, 300), Duration::ZERO);
+    let mut bucket = TokenBucket::full(allowance(100, 300), Duration::ZERO);
     assert_eq!(ask(&mut bucket, 300, 1_000 * MS), Ok(()));
     assert_eq!(ask(&mut bucket, 1, 500 * MS), Err(10 * MS));
     assert_eq!(ask(&mut bucket, 100, 1_500 * MS), Err(500 * MS), "counted from 1 s, not again from 0.5 s");
@@ -72,10 +72,10 @@ fn a_time_that_comes_late_earns_nothing_twice() {
 
 #[test]
 fn the_largest_numbers_are_survived() {
-    let mut bucket = Bucket::full(allowance(u64::MAX, u64::MAX), Duration::ZERO);
+    let mut bucket = TokenBucket::full(allowance(u64::MAX, u64::MAX), Duration::ZERO);
     assert_eq!(ask(&mut bucket, u64::MAX, Duration::ZERO), Ok(()));
     assert_eq!(ask(&mut bucket, u64::MAX, Duration::MAX), Ok(()));
-    let mut slow = Bucket::full(allowance(1, 0), Duration::ZERO);
+    let mut slow = TokenBucket::full(allowance(1, 0), Duration::ZERO);
     assert_eq!(ask(&mut slow, u64::MAX, Duration::ZERO), Ok(()));
     assert_eq!(ask(&mut slow, 1, Duration::ZERO), Err(Duration::from_nanos(u64::MAX)), "as long as can be said");
 }
@@ -132,7 +132,6 @@ fn requests() -> impl Strategy<Value = Vec<(Pause, u64, bool)>> {
 }
 
 proptest! {
-    #![proptest_config(testkit::random_cases::cases(256))]
 
     #[test]
     fn a_bucket_says_what_a_naive_one_says(
@@ -141,7 +140,7 @@ proptest! {
         requests in vec((0..200u32, 0..3_000u32), 1..60),
     ) {
         let mut naive = NaiveBucket { tokens: burst.into(), burst: burst.into(), per_ms: per_ms.into() };
-        let mut bucket = Bucket::full(allowance(u64::from(per_ms) * 1_000, burst.into()), Duration::ZERO);
+        let mut bucket = TokenBucket::full(allowance(u64::from(per_ms) * 1_000, burst.into()), Duration::ZERO);
         let mut now = Duration::ZERO;
         for (pause_ms, cost) in requests {
             now += MS * pause_ms;
@@ -160,7 +159,7 @@ proptest! {
         burst in 0..2_000u64,
         requests in requests(),
     ) {
-        let mut bucket = Bucket::full(allowance(per_second, burst), Duration::ZERO);
+        let mut bucket = TokenBucket::full(allowance(per_second, burst), Duration::ZERO);
         let mut now = Duration::ZERO;
         let mut told = Duration::ZERO;
         let mut passed: Vec<(Duration, u64)> = Vec::new();
@@ -177,7 +176,7 @@ proptest! {
                 Err(wait) => {
                     told = wait;
                     // The wait is exact: a nanosecond before, the same request would be refused.
-                    let mut later = Bucket { ..bucket };
+                    let mut later = TokenBucket { ..bucket };
                     later.refill(now + wait - Duration::from_nanos(1));
                     prop_assert!(later.wait_for(cost) > Duration::ZERO);
                     later.refill(now + wait);
