@@ -1,4 +1,4 @@
-//! The metrics that the collector exposes at `/metrics`. docs/operations/metrics.md is generated from this list.
+//! The metrics that the collector exposes at `/metrics`. docs/reference/metrics.md is generated from this list.
 //!
 //! Ledger, log, head and parts keep their own counters, which are read at each scrape. Metrics of requests, connections
 //! and memory come from `service::request_metrics`.

@@ -14,8 +14,10 @@ use http::header::{CACHE_CONTROL, CONTENT_TYPE, RETRY_AFTER};
 use http::{HeaderValue, Response, StatusCode};
 use pipeline::{LogView, ReplayProgress, TelemetryLog};
 use replication::Publisher;
-use serde_json::{Map, Value, json};
+use serde_json::json;
+use service::health::{ReadinessBody, ReplayStatus};
 use service::{Environment, Health, ResponseBody, full};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 use wal::limits::RESERVE_BYTES;
@@ -87,8 +89,8 @@ pub(crate) fn wal_reason(log: &LogView) -> Option<&'static str> {
 }
 
 /// Problems that do not stop requests from being accepted, by component.
-fn degraded(facts: &ReadinessFacts) -> Map<String, Value> {
-    let mut degraded = Map::new();
+fn degraded(facts: &ReadinessFacts) -> BTreeMap<String, String> {
+    let mut degraded = BTreeMap::new();
     if facts.is_replaying {
         let reason = "the write-ahead log is still being replayed; until that is done searches are cut short";
         degraded.insert("replay".to_owned(), reason.into());
@@ -103,34 +105,26 @@ fn degraded(facts: &ReadinessFacts) -> Map<String, Value> {
         let free_mib = free_bytes / MIB;
         let reason =
             format!("{free_mib} MiB are free; requests are refused when the write-ahead log needs its next file");
-        degraded.insert("disk".to_owned(), reason.into());
+        degraded.insert("disk".to_owned(), reason);
     }
     degraded
 }
 
 fn answer(facts: &ReadinessFacts) -> Response<ResponseBody> {
-    let replay = json!({
-        "is_replaying": facts.is_replaying,
-        "replayed_entries": facts.replayed_entries,
-        "entries": facts.replay_entries,
-    });
+    let replay = ReplayStatus {
+        is_replaying: facts.is_replaying,
+        replayed_entries: facts.replayed_entries,
+        entries: facts.replay_entries,
+    };
     let (is_ready, degraded) = (facts.waiting.is_empty(), degraded(facts));
     let status = match (is_ready, degraded.is_empty()) {
         (false, _) => "waiting",
         (true, false) => "degraded",
         (true, true) => "ready",
     };
-    let mut body = Map::new();
-    body.insert("status".to_owned(), status.into());
-    if !degraded.is_empty() {
-        body.insert("degraded".to_owned(), degraded.into());
-    }
-    if !is_ready {
-        let reasons = facts.waiting.iter().map(|(part, reason)| (part.clone(), Value::from(reason.as_str())));
-        body.insert("waiting_for".to_owned(), reasons.collect::<Map<_, _>>().into());
-    }
-    body.insert("replay".to_owned(), replay);
-    let mut response = Response::new(full(Value::from(body).to_string()));
+    let waiting_for = facts.waiting.iter().cloned().collect();
+    let body = ReadinessBody { degraded, replay: Some(replay), status: status.to_owned(), waiting_for };
+    let mut response = Response::new(full(json!(body).to_string()));
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));

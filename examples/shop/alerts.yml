@@ -16,10 +16,10 @@ groups:
         for: 20s
         labels: { severity: page }
         annotations:
-          summary: '{{ $labels.service }} fails {{ printf "%.2f" $value }} requests a second, and nothing that it calls fails'
+          summary: '{{ $labels.service }} is failing {{ printf "%.2f" $value }} req/s, and none of its dependencies is failing'
       # Envoy ejects a server that failed too often in a row: the circuit breaker of a sidecar is open.
       - alert: BreakerOpen
         expr: sum by (job, envoy_cluster_name) (max_over_time(envoy_cluster_outlier_detection_ejections_active[1m])) > 0
         labels: { severity: page }
         annotations:
-          summary: "{{ $labels.job }} no longer calls {{ $labels.envoy_cluster_name }}"
+          summary: "{{ $labels.job }} has stopped calling {{ $labels.envoy_cluster_name }}"

@@ -1,8 +1,9 @@
 //! The section `collector.quotas`: how much each tenant may send.
 
+use basics::Allowance;
 use basics::TenantName;
 use pipeline::limits::QUOTA_BURST_SECONDS;
-use pipeline::{Allowance, Quota, QuotaSettings};
+use pipeline::{Quota, QuotaSettings};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigSize};

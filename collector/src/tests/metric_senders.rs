@@ -1,4 +1,4 @@
-//! Metrics as real senders wrote them, and what a scraper then sees. What it means for users stands in docs/senders.md.
+//! Metrics as real senders wrote them, and what a scraper then sees. What it means for users stands in docs/reference/senders.md.
 //!
 //! `metric_senders/` holds one request a file: Python SDK 1.45 with a limit of three series, JavaScript SDK 3.1 over JSON,
 //! Micrometer 1.18 and Envoy 1.40. Only their times are made anew, since a point of last year is rejected.

@@ -1,4 +1,4 @@
-//! The OTLP specification, point by point, as far as it touches logs. Numbers are those of the checklist in docs/operations/otlp.md. Those
+//! The OTLP specification, point by point, as far as it touches logs. Numbers are those of the checklist in docs/reference/otlp.md. Those
 //! that need a connection (21, 24) are in the lifecycle tests.
 
 use super::harness::{EXPORT, Harness, JSON, PROTOBUF, attribute, encoded_request, gzip, post, record, request, text};

@@ -1,14 +1,15 @@
-//! What each sender must hear: the columns of OTLP over gRPC and HTTP in docs/operations/otlp.md, cell by cell.
+//! What each sender must hear: the columns of OTLP over gRPC and HTTP in docs/reference/otlp.md, cell by cell.
 
 use super::harness::{
     Answer, EXPORT, Harness, JSON, PROTOBUF, Setup, caller, encoded_request, grpc_frame, gzip, post, record,
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
+use basics::Allowance;
 use basics::{MIB, TenantName};
 use codecs::otlp::response::{Detail, Status};
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
-use pipeline::{Allowance, IngestSettings, Quota, QuotaSettings};
+use pipeline::{IngestSettings, Quota, QuotaSettings};
 use service::{Caller, Proof, Scope, Scopes};
 use std::num::NonZeroU64;
 use std::time::Duration;

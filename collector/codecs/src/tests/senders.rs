@@ -1,5 +1,5 @@
 //! Requests as real senders wrote them, and the records that they become. What it means for users stands in
-//! docs/senders.md.
+//! docs/reference/senders.md.
 //!
 //! `senders/` holds one request a file: Go SDK 1.48 with `otelslog` and `otelzap` 0.21; JavaScript SDK 3.1 with winston
 //! transport 0.35 and pino instrumentation 0.70, over JSON; Python SDK 1.45 with structlog instrumentation 0.66 and `logging`.

@@ -43,7 +43,7 @@ pub struct RecordSet {
     pub range: TimeRange,
 }
 
-/// What is asked.
+/// The parameters of a comparison.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CompareRequest {
     /// The two sides. They should not overlap.
@@ -201,9 +201,9 @@ pub fn compare(snapshot: &Snapshot, request: &CompareRequest, guard: &QueryGuard
     let mut table = Table::new(snapshot.signal())?;
     for side in SIDES {
         let RecordSet { filter, range } = request.sides.of(side);
-        let asked = SampleRequest { filter, range: *range, records_max: COMPARED_RECORDS };
+        let sampling = SampleRequest { filter, range: *range, records_max: COMPARED_RECORDS };
         let read =
-            executor::sample(snapshot, asked, guard, &mut |record, guard| table.add_record(side, record, guard))?;
+            executor::sample(snapshot, sampling, guard, &mut |record, guard| table.add_record(side, record, guard))?;
         *result.matched.of_mut(side) = read.matched;
         result.note(read.scanned, read.cut_short, read.work);
     }

@@ -47,7 +47,7 @@ const COMPARED_MIN: Duration = Duration::from_secs(3_600);
 /// Up to this many sealed records may be read one by one, which allows cells of seconds in a store's first hour.
 const READ_RECORDS_MAX: u64 = 300_000;
 
-/// What is asked.
+/// The parameters of a search for findings.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FindingsRequest {
     /// The range to examine. It must have an end.
@@ -67,7 +67,7 @@ pub struct FindingsResult {
     pub patterns: Vec<NewPattern>,
     /// Versions that came in the range, the earliest first.
     pub releases: Vec<Release>,
-    /// There may be more than were asked for: the less clear ones were not followed.
+    /// There may be more findings than the limit: weaker candidates were not examined.
     pub has_more: bool,
     /// How many records and spans were looked at.
     pub scanned: u64,

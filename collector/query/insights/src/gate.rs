@@ -248,7 +248,7 @@ pub fn gate(sources: Sources<'_>, request: &GateRequest) -> Result<GateResult, Q
     let mut beside = None;
     if still_runs {
         let old = profile::read(sources, &Side { range: judged, ..old_side.clone() }, &mut effort)?;
-        // A last instance that only answers health checks is no comparison.
+        // A last instance that only serves health checks is no comparison.
         beside = Some(old).filter(|old| old.observations() * 20 >= new.observations());
     }
     let is_beside = beside.is_some();
@@ -311,10 +311,10 @@ fn arrival(
         // The old version may go on without stating one while the new one never starts, so times cannot stand in for it.
         return Ok(Err(Doubt::NoVersion));
     }
-    let asked = seen
+    let requested = seen
         .into_iter()
         .filter(|(version, _)| version.is_some() && request.version.iter().all(|it| Some(it) == version.as_ref()));
-    let newest = asked.max_by_key(|(_, first)| *first).ok_or(Doubt::NotSeen);
+    let newest = requested.max_by_key(|(_, first)| *first).ok_or(Doubt::NotSeen);
     Ok(newest.map(|(version, first)| (version, request.since.map_or(first, |since| since.max(first)))))
 }
 
@@ -376,7 +376,7 @@ fn blamed([new, old]: [&Profile; 2], surroundings: &Surroundings<'_>, is_beside:
             change.effect = effect.max(change.effect);
         } else if is_beside && change.kind == ChangeKind::Callers && old_share * 2.0 >= change.new {
             change.effect = Effect::Elsewhere;
-            change.text += "; the old version fails too";
+            change.text += "; the old version also fails";
         }
         true
     });

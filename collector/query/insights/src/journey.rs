@@ -85,7 +85,7 @@ pub enum StepKind {
 }
 
 impl StepKind {
-    /// As in answers.
+    /// The name in API responses.
     pub fn name(self) -> &'static str {
         match self {
             StepKind::Service => "service",
@@ -196,9 +196,9 @@ impl<'a> Way<'a> {
         if !is_call {
             return None;
         }
-        let (proxies, is_answered) = self.way_out(place);
+        let (proxies, is_served) = self.way_out(place);
         // The callee's span describes the call better.
-        if is_answered {
+        if is_served {
             return None;
         }
         let upstream = proxies.iter().find_map(|proxy| proxy_facts_of(self.spans[*proxy].record).upstream);
@@ -218,7 +218,7 @@ impl<'a> Way<'a> {
         Some((kind, peer.name))
     }
 
-    /// The spans of the caller's proxy that a call went through, and whether another service answered it.
+    /// The spans of the caller's proxy that a call went through, and whether another service served it.
     fn way_out(&self, call: usize) -> (Vec<usize>, bool) {
         let service = &self.spans[call].service;
         let mut way = vec![call];
@@ -226,8 +226,8 @@ impl<'a> Way<'a> {
         let mut level = 0..1;
         for _ in 0..3 {
             let below: Vec<usize> = way[level].iter().flat_map(|place| self.below(*place)).copied().collect();
-            let is_answer = |child: &Seen<'_>| child.service != *service || child.proxy == Some(ProxyRole::Inbound);
-            if below.iter().any(|child| is_answer(&self.spans[*child])) {
+            let is_callee = |child: &Seen<'_>| child.service != *service || child.proxy == Some(ProxyRole::Inbound);
+            if below.iter().any(|child| is_callee(&self.spans[*child])) {
                 return (Vec::new(), true);
             }
             let first = way.len();

@@ -14,7 +14,7 @@ pub(crate) const NEAR_SAMPLE_RECORDS: usize = 10_000;
 pub(crate) const NEAR_PER_CONDITION_MAX: usize = 3;
 
 /// Most names of a kind in one tenant's index. Beyond it the names that only the oldest data has are dropped, and
-/// answers say so.
+/// responses say so.
 pub(crate) const fn names_max(kind: crate::NameKind) -> usize {
     use crate::NameKind::{Field, Metric, Namespace, Operation, Service, Topic, Value};
     match kind {

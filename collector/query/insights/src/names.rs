@@ -6,7 +6,7 @@
 //!
 //! Always true:
 //! - a name is found only while a source has it: expired and deleted records contribute nothing to the next search;
-//! - a search that is still catching up answers with what is indexed and says so; the next one continues;
+//! - a search that is still catching up returns what is indexed and says so; the next one continues;
 //! - work whose cost grows with the number of names is repeated only after a pause several times as long as it took.
 //!
 //! Start at [`TenantNames::search`].
@@ -48,9 +48,9 @@ pub struct TenantNames {
 /// The names of the catalog at some moment.
 struct BuiltIndex {
     index: NameIndex,
-    /// Those that answers show as one follow each other.
+    /// Those that responses show as one follow each other.
     names: Vec<Arc<Name>>,
-    /// By number in the index: a name as answers show it, and the range of `names` that it stands for.
+    /// By number in the index: a name as responses show it, and the range of `names` that it stands for.
     shown: Vec<(Arc<Name>, Range<usize>)>,
 }
 

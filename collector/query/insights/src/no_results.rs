@@ -64,7 +64,7 @@ pub struct CountedFilter {
 pub struct Near {
     /// Which of the conditions.
     pub condition: usize,
-    /// What the condition asks for: a word, a value or the name of a field.
+    /// What the condition searches for: a word, a value or the name of a field.
     pub asked: Box<str>,
     /// The existing alternative.
     pub found: Box<str>,
@@ -212,9 +212,9 @@ impl SnapshotReader<'_> {
         Ok(None)
     }
 
-    fn sample<'a>(&mut self, range: TimeRange, asked: &'a [(usize, Asked)]) -> Result<Sample<'a>, Interrupted> {
-        let mut sample = Sample { asked, words: vec![HashMap::new(); asked.len()], records: 0 };
-        if !asked.is_empty() {
+    fn sample<'a>(&mut self, range: TimeRange, searched: &'a [(usize, SearchTerm)]) -> Result<Sample<'a>, Interrupted> {
+        let mut sample = Sample { searched, words: vec![HashMap::new(); searched.len()], records: 0 };
+        if !searched.is_empty() {
             let scan = Scan::unfiltered(self.snapshot, range, self.guard);
             let progress = scan.newest_first(&mut sample, self.guard);
             self.check(&scan, progress.stop)?;
@@ -240,22 +240,22 @@ impl SnapshotReader<'_> {
     }
 }
 
-/// What a condition asks for, if it can have alternatives.
+/// What a condition searches for, if it can have alternatives.
 #[derive(Debug, Clone, PartialEq)]
-struct Asked {
+struct SearchTerm {
     target: TextTarget,
     text: Box<str>,
-    /// The whole value is asked for, not a word of it.
+    /// The condition matches the whole value, not one word.
     is_whole: bool,
 }
 
-fn asked(filter: &Filter) -> Option<Asked> {
+fn searched(filter: &Filter) -> Option<SearchTerm> {
     match filter {
         Filter::Text { target, term } | Filter::Exact { target, term } => {
-            Some(Asked { target: target.clone(), text: term.text.clone(), is_whole: false })
+            Some(SearchTerm { target: target.clone(), text: term.text.clone(), is_whole: false })
         }
         Filter::Equals { field, value } => {
-            Some(Asked { target: TextTarget::Field(field.clone()), text: value.clone(), is_whole: true })
+            Some(SearchTerm { target: TextTarget::Field(field.clone()), text: value.clone(), is_whole: true })
         }
         _ => None,
     }
@@ -305,14 +305,14 @@ fn near(
     for place in &unmet {
         result.near.extend(rewritten::all(parts, *place));
     }
-    let of_values: Vec<(usize, Asked)> =
-        unmet.iter().filter_map(|place| Some((*place, asked(&parts[*place])?))).collect();
+    let of_values: Vec<(usize, SearchTerm)> =
+        unmet.iter().filter_map(|place| Some((*place, searched(&parts[*place])?))).collect();
     let sample = reader.sample(request.range, &of_values)?;
-    for ((place, asked), words) in of_values.iter().zip(&sample.words) {
-        for (wanted, found) in nearest_words(asked, words) {
-            let text: Box<str> = match asked.is_whole {
+    for ((place, searched), words) in of_values.iter().zip(&sample.words) {
+        for (wanted, found) in nearest_words(searched, words) {
+            let text: Box<str> = match searched.is_whole {
                 true => found.clone(),
-                false => replaced(&asked.text, &wanted, &found).into(),
+                false => replaced(&searched.text, &wanted, &found).into(),
             };
             let filter = with(parts, *place, Some(saying(&parts[*place], &text)));
             result.near.push(Near { condition: *place, asked: wanted, found, filter });
@@ -353,7 +353,7 @@ fn near(
     Ok(())
 }
 
-/// A field is often asked for without the names before it: `user` for `request.user`, or for `body.user`.
+/// A field is often written without the names before it: `user` for `request.user`, or for `body.user`.
 fn last_name(name: &str) -> String {
     text_index::fold(name.rsplit('.').next().unwrap_or(name)).into_owned()
 }
@@ -386,9 +386,9 @@ fn replaced(text: &str, word: &str, other: &str) -> String {
     out
 }
 
-/// The words in the newest records, for each condition that asks for a text.
+/// The words in the newest records, for each condition that searches for a text.
 struct Sample<'a> {
-    asked: &'a [(usize, Asked)],
+    searched: &'a [(usize, SearchTerm)],
     /// Folded words, or whole values, and how often they were seen.
     words: Vec<HashMap<Box<str>, u64>>,
     records: usize,
@@ -404,8 +404,8 @@ impl Accumulator for Sample<'_> {
             if matches.is_damaged() {
                 break;
             }
-            for ((_, asked), words) in self.asked.iter().zip(&mut self.words) {
-                held.take(note_words(&record, asked, words, guard)?)?;
+            for ((_, searched), words) in self.searched.iter().zip(&mut self.words) {
+                held.take(note_words(&record, searched, words, guard)?)?;
             }
             self.records += 1;
         }
@@ -420,12 +420,12 @@ impl Accumulator for Sample<'_> {
 /// Counts the words of the texts that a condition looks at. Says how many bytes that took.
 fn note_words(
     record: &Record,
-    asked: &Asked,
+    searched: &SearchTerm,
     words: &mut HashMap<Box<str>, u64>,
     guard: &QueryGuard,
 ) -> Result<u64, Stop> {
     let mut texts = Vec::new();
-    match &asked.target {
+    match &searched.target {
         TextTarget::Anywhere => {
             strings_of(&record.body, &mut texts);
             record.attributes.iter().for_each(|(_, value)| strings_of(value, &mut texts));
@@ -447,7 +447,7 @@ fn note_words(
     };
     for text in texts {
         guard.spend(text.len())?;
-        if asked.is_whole {
+        if searched.is_whole {
             note(&text);
         } else {
             text_index::words(&text_index::fold(&text)).for_each(&mut note);
@@ -466,10 +466,10 @@ fn strings_of(value: &Value, out: &mut Vec<String>) {
 }
 
 /// Pairs of a requested word and an existing one, the nearest first.
-fn nearest_words(asked: &Asked, words: &HashMap<Box<str>, u64>) -> Vec<(Box<str>, Box<str>)> {
-    let wanted: Vec<Box<str>> = match asked.is_whole {
-        true => vec![asked.text.clone()],
-        false => text_index::words(&text_index::fold(&asked.text)).map(Into::into).collect(),
+fn nearest_words(searched: &SearchTerm, words: &HashMap<Box<str>, u64>) -> Vec<(Box<str>, Box<str>)> {
+    let wanted: Vec<Box<str>> = match searched.is_whole {
+        true => vec![searched.text.clone()],
+        false => text_index::words(&text_index::fold(&searched.text)).map(Into::into).collect(),
     };
     let mut found = Vec::new();
     for wanted in wanted.iter().filter(|wanted| !words.contains_key(&***wanted)) {

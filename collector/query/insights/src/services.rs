@@ -1,6 +1,6 @@
 //! The requests of services: how many, how many failed, how long they took, and which service calls which.
 //!
-//! A *request* is a span that answers others (server, consumer), or one without a parent. Work within a service and its
+//! A *request* is a span that serves a caller (server, consumer), or one without a parent. Work within a service and its
 //! calls to others are not requests. A sidecar's span is one only if the service itself reports none for it. Quantiles
 //! are within half a per cent of the exact ones. A sampled span counts for as many as its trace state says.
 //!
@@ -24,7 +24,7 @@ use record_store::Snapshot;
 use record_store::traffic::{AdjustedCount, Durations, Weight, WeightedDurations};
 use std::collections::BTreeMap;
 
-/// What is asked.
+/// The parameters of a service query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ServicesRequest {
     /// Which spans count.
@@ -61,9 +61,9 @@ pub struct ProxyFigures {
     pub requests: u64,
     /// Repeated attempts.
     pub retries: u64,
-    /// Requests that it answered itself, by reason.
+    /// Requests that the proxy refused, by reason.
     pub refused: Vec<(ProxyRefusal, u64)>,
-    /// The median of the time in the proxy: its span less the span that answers it. `None` without such a pair.
+    /// The median of the time in the proxy: its span less the span that serves it. `None` without such a pair.
     pub p50_nanos: Option<i64>,
     /// The 95th percentile of that time.
     pub p95_nanos: Option<i64>,
@@ -76,7 +76,7 @@ pub struct ProxyFigures {
 pub struct GroupFigures {
     /// The service.
     pub service: Box<str>,
-    /// The operation, where these were asked for.
+    /// The operation, where these were requested.
     pub operation: Option<Operation>,
     /// How its requests went.
     pub figures: Figures,

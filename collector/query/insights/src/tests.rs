@@ -1,4 +1,4 @@
-//! Tests that ask every query, those of `executor` included.
+//! Tests that run every query, those of `executor` included.
 
 mod deleted;
 #[path = "../../executor/src/tests/fixture.rs"]

@@ -1,4 +1,4 @@
-//! Counts the spans of a range by class: from the summaries of parts where these can answer, else by reading.
+//! Counts the spans of a range by class: from the summaries of parts where possible, else by reading.
 //!
 //! Always true:
 //! - a summary that cannot be used is replaced by reading its spans, so it never changes a count;
@@ -67,7 +67,7 @@ const SHARES: [u64; 4] = [1, 4, 16, 64];
 /// A table passed its checksum but cannot be decoded, or cannot be read after others of its piece were counted.
 const UNUSABLE_SUMMARY: Stop = Stop::CutShort(CutShort::Damaged);
 
-/// Counts spans. Summaries answer when the selection has no filter.
+/// Counts spans. Summaries are used when the selection has no filter.
 pub(crate) fn count(selection: Selection<'_>, wanted: Wanted<'_>, guard: &QueryGuard) -> Result<Traffic, QueryError> {
     let mut counter = Counter { selection, wanted, guard, uses_summaries: *selection.filter == Filter::All };
     let mut shares = SHARES.into_iter().take(if wanted == Wanted::Calls { SHARES.len() } else { 1 }).peekable();

@@ -6,7 +6,7 @@
 //! - nothing is looked up: an unknown field name is an attribute's key, and whether any record has it is not known
 //!   here.
 //!
-//! docs/search.md explains the operators, and [`model::Filter`] the meaning of a filter.
+//! docs/reference/query-language.md explains the operators, and [`model::Filter`] the meaning of a filter.
 //!
 //! Pipes may follow a filter; they are parsed here and run elsewhere. [`traceql`] compiles the selectors of Tempo's
 //! language to the same filters.

@@ -1,4 +1,4 @@
-//! The problems that senders commonly have, and the remedy for each. docs/senders.md describes their causes.
+//! The problems that senders commonly have, and the remedy for each. docs/reference/senders.md describes their causes.
 
 use crate::limits::ADVICE_SERVICES_MAX;
 use api_types::ingestion::{Advice, Problem};

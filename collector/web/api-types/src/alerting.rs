@@ -7,20 +7,20 @@ use crate::silences::ShownSilence;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use service::json::Labels;
 use service::json::Time;
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Alerting<'a, D = Value, M = Value, H = Value> {
     pub counts: AlertingCounts,
-    /// Firing, then pending, then silenced; each the oldest first.
+    /// Firing, then pending, then silenced alerts; oldest first within each state.
     pub alerts: Vec<ShownAlert<'a, D>>,
     /// Alerting rules, and recording rules that fail.
     pub rules: Vec<ShownRule<'a>>,
     pub silences: Vec<ShownSilence<M>>,
     pub receivers: Vec<H>,
-    /// Files of silences or saved rules that cannot be read, rule files that differ between collectors, and what to do.
+    /// Unreadable files of silences or saved rules, and rule files that differ between collectors, each with a remedy.
     pub problems: Vec<String>,
     /// The name under which the caller's silences are saved; `null` if it has no credentials.
     pub caller: Option<Cow<'a, str>>,
@@ -38,14 +38,14 @@ pub struct AlertingCounts {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ShownAlert<'a, D = Value> {
-    /// Its fingerprint at its receivers.
+    /// The fingerprint that receivers see.
     pub id: String,
     pub name: Cow<'a, str>,
     /// The `id` of its rule.
     pub rule: usize,
     #[schemars(extend("enum" = ["firing", "pending", "silenced"]))]
     pub state: Cow<'static, str>,
-    /// As they are sent.
+    /// The labels that are sent to receivers.
     pub labels: Labels<'a>,
     pub annotations: Labels<'a>,
     /// `null` if it is not finite.
@@ -54,18 +54,18 @@ pub struct ShownAlert<'a, D = Value> {
     pub since: Time,
     /// While it is pending: the earliest time at which it fires.
     pub fires_at: Option<Time>,
-    /// The id of the silence that keeps it quiet longest.
+    /// The ID of the matching silence that expires last.
     pub silence: Option<Cow<'a, str>>,
-    /// The path of the page that shows its chart or its records. Only for the open alert, like `deliveries`.
+    /// The web UI path of the alert's chart or records. Set only for the open alert, like `deliveries`.
     pub link: Option<String>,
     pub deliveries: Option<Vec<D>>,
-    /// In place of `deliveries`: the other collector that sends this alert, and shows them.
+    /// Set instead of `deliveries` when another collector sends this alert: that collector's name.
     pub sent_by: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ShownRule<'a> {
-    /// Valid within this answer.
+    /// Valid within this response.
     pub id: usize,
     pub name: Cow<'a, str>,
     pub file: Cow<'a, str>,
@@ -74,12 +74,12 @@ pub struct ShownRule<'a> {
     pub query: Cow<'a, str>,
     #[schemars(extend("enum" = ["metrics", "logs", "spans"]))]
     pub signal: Cow<'static, str>,
-    /// Of a search.
+    /// The window of a search rule.
     pub window_seconds: Option<f64>,
     pub interval_seconds: f64,
     pub for_seconds: f64,
     pub keep_firing_seconds: f64,
-    /// Not expanded, like `annotations`.
+    /// Templates are not expanded, here or in `annotations`.
     pub labels: Labels<'a>,
     pub annotations: Labels<'a>,
     /// Its pending, firing and silenced alerts, whether they match or not.
@@ -99,16 +99,16 @@ pub struct RuleOrigin<'a> {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SearchCurves<'a> {
-    /// Seconds since 1970.
+    /// Unix timestamps in seconds.
     pub times: Vec<i64>,
-    /// The first 20.
+    /// The first 20 series.
     pub lines: Vec<SearchCurve<'a>>,
 }
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SearchCurve<'a> {
     pub labels: Labels<'a>,
-    /// One for each time.
+    /// One value per timestamp.
     pub values: Cow<'a, [Option<f64>]>,
 }
 
@@ -120,12 +120,4 @@ pub struct AlertReceiverList<R> {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RetriedAlerts {
     pub retried: usize,
-}
-
-/// Labels or annotations, in the order of their names.
-pub type Labels<'a> = BTreeMap<Cow<'a, str>, Cow<'a, str>>;
-
-/// Sorts pairs of a name and a value.
-pub fn labels_of<'a, S: AsRef<str> + 'a>(pairs: impl Iterator<Item = &'a (S, S)>) -> Labels<'a> {
-    pairs.map(|(name, value)| (name.as_ref().into(), value.as_ref().into())).collect()
 }

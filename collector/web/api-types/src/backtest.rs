@@ -1,15 +1,15 @@
 //! When the alerts of rule files would have fired. `R` is a [`CheckedRule`].
 
-use crate::alerting::Labels;
 use crate::range::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use service::json::Labels;
 use service::json::Time;
 use std::borrow::Cow;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RulesCheck<R> {
-    /// Mistakes and warnings in the files. A rule with a mistake is not run.
+    /// Errors and warnings in the rule files. A rule with an error is not evaluated.
     pub problems: Vec<String>,
     pub range: Range,
     /// The caller's tenant, whose data was read.
@@ -26,7 +26,7 @@ pub struct CheckedRule<'a> {
     pub group: Cow<'a, str>,
     pub name: Cow<'a, str>,
     pub interval_seconds: f64,
-    /// More than the interval if evaluations were left out.
+    /// Greater than the interval if evaluations were skipped.
     pub step_seconds: f64,
     pub evaluations: u64,
     /// How many alerts fired. The first 500 are listed.
@@ -47,7 +47,7 @@ pub struct CheckedAlert<'a> {
     pub fired_at: Option<Time>,
     /// `null` if it lasts to the end of the range.
     pub ended_at: Option<Time>,
-    /// When it fired, or else when it became pending; like `summary`.
+    /// The value when the alert fired, or else when it became pending. The same applies to `summary`.
     pub value: String,
     pub summary: Cow<'a, str>,
 }

@@ -14,28 +14,28 @@ pub struct Collectors {
     pub collectors: Vec<Collector>,
 }
 
-/// The figures are those of all tenants with scope admin, otherwise of the caller's logs and spans.
+/// With the admin scope, the totals cover all tenants; otherwise only the caller's logs and spans.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Collector {
     pub name: String,
     pub is_self: bool,
-    /// `stopped`: it has stopped cleanly. `silent`: it has ceased to write without that. `behind`: this process has not caught up
-    /// with it, or cannot read the bucket. `incomplete`: some of its earlier data is not in the bucket, or cannot be read.
+    /// `stopped`: shut down cleanly. `silent`: stopped writing without a clean shutdown. `behind`: this process has not caught
+    /// up with it, or cannot read the bucket. `incomplete`: some of its earlier data is missing from the bucket, or unreadable.
     #[schemars(extend("enum" = ["live", "stopped", "silent", "behind", "incomplete"]))]
     pub state: String,
-    /// Answers lack some of its data.
+    /// Query results are missing some of its data.
     pub is_missing: bool,
-    /// Why it is behind or incomplete. Only with scope admin.
+    /// Why it is behind or incomplete. Requires the admin scope.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
     /// When it last wrote to the bucket, by its own clock. Null for this collector, and when nothing of it was read.
     pub last_heard: Option<Time>,
     pub parts: u64,
-    /// Of the files of its parts.
+    /// The total size of its parts.
     pub bytes: u64,
     /// Log records and spans, including those that are not in parts yet.
     pub records: u64,
-    /// Those of `logs`, `spans` and `metrics` of which it has data for the caller's tenant.
+    /// The signals (`logs`, `spans`, `metrics`) for which it has data in the caller's tenant.
     pub signals: Vec<String>,
 }
 
@@ -44,7 +44,7 @@ pub struct Adoption {
     pub parts: u64,
     /// Requests that were not in parts yet.
     pub requests: u64,
-    /// What the collector acknowledged from this time on may be lost. Null when nothing is.
+    /// Data that the collector acknowledged from this time on may be lost. Null if nothing was lost.
     pub lost_since: Option<Time>,
     /// Log objects that could not be read. Only with `force`.
     pub lost_objects: u64,

@@ -10,21 +10,21 @@ use std::borrow::Cow;
 pub struct Compared {
     /// The size of each side.
     pub matched: SideCounts,
-    /// The records that the other counts refer to: all of a small side, else a sample that is even over time.
+    /// The records that the other counts refer to. A large side is sampled evenly over time.
     pub compared: SideCounts,
     /// How many traces those records belong to; a record without a trace counts as one.
     pub independent: SideCounts,
-    /// A side has too few independent records for any difference to count.
+    /// One side has too few independent records for a significant difference.
     pub is_too_few: bool,
     /// The records have more fields than the 2,000 that were compared.
     pub has_more_fields: bool,
     /// With `is_too_few`, instead of the other lists: the values that the whole selection has, the rarest first.
     pub untested: Vec<FieldCondition>,
-    /// The clearest first; those with `explained_by` last.
+    /// Most significant first; entries with `explained_by` come last.
     pub differences: Vec<FieldCondition>,
     /// Fields without a difference, each with its most frequent value.
     pub alike: Vec<FieldCondition>,
-    /// Fields whose values hardly repeat, such as ids.
+    /// High-cardinality fields, such as IDs.
     pub unique: Vec<String>,
     /// The lengths of these three lists before `limit`.
     pub totals: FieldTotals,
@@ -61,7 +61,7 @@ pub struct FieldTotals {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct FieldCondition {
-    /// As a query names it.
+    /// The field name in query syntax.
     pub field: String,
     #[schemars(extend("enum" = ["equals", "pattern", "at_least", "below", "present", "absent"]))]
     pub relation: String,
@@ -102,7 +102,7 @@ pub struct SlowSpans {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct TraceComparison {
-    /// Of the compared spans.
+    /// The median duration of the compared spans.
     pub median_nano: SideDurations,
     /// The slowest, a typical and the newest of the compared spans of the selection.
     pub examples: Vec<SelectedSpan>,
@@ -110,7 +110,7 @@ pub struct TraceComparison {
     pub compared: SideCounts,
     /// What other spans of the selected traces have in common. Counts are of traces.
     pub differences: Vec<FieldCondition>,
-    /// Where the time of the traces goes.
+    /// The time breakdown of the traces.
     pub steps: Vec<StepComparison>,
 }
 
@@ -130,7 +130,7 @@ pub struct StepComparison {
     pub depth: u32,
     /// The traces that have this step.
     pub traces: SideCounts,
-    /// The median of the time in which it did not wait for another step.
+    /// The median self time, which excludes waiting for other steps.
     pub own_nano: SideDurations,
     /// A selected trace in which it takes that long.
     pub trace_id: String,
@@ -138,7 +138,8 @@ pub struct StepComparison {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct SpanDurations<'a> {
-    /// The shortest duration of each class, from the fastest class with spans to the slowest, and then the end of that one.
+    /// The lower bound of each duration class, from the fastest non-empty class to the slowest, followed by the last upper
+    /// bound.
     pub bounds_nano: Vec<i64>,
     /// In time order, without the empty ones.
     pub buckets: Vec<DurationBucket<'a>>,
@@ -150,6 +151,6 @@ pub struct SpanDurations<'a> {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct DurationBucket<'a> {
     pub start: Time,
-    /// The spans of each class.
+    /// The span count of each duration class.
     pub counts: Cow<'a, [u64]>,
 }

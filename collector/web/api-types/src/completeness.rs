@@ -7,7 +7,7 @@ use service::json::Time;
 /// The value of `cut_short` when nothing else is wrong with the response.
 pub const MISSING: &str = "missing";
 
-/// The fields that say whether an answer is complete.
+/// The fields that say whether a response is complete.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(description = "")]
 pub struct Completeness {
@@ -20,13 +20,13 @@ pub struct Completeness {
 /// Data of another collector that has not reached this one.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct MissingCollector {
-    /// Its name; null when the bucket has not said which collectors there are.
+    /// The collector's name; null if the list of collectors could not be read from the bucket.
     pub collector: Option<String>,
-    /// What it received from this time on may be missing; null when all of its data may be.
+    /// Data received from this time on may be missing; null if any of its data may be.
     pub since: Option<Time>,
 }
 
-/// Why the answer is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
+/// Why the result is incomplete; null when it is complete. With `memory` and `deadline` it covers the newest records without
 /// gaps. With `replaying`, `damaged` and `unreachable` (a part could not be fetched from the bucket) records may be missing
 /// anywhere. With `missing` it lacks only the data of the collectors that the field `missing` lists.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]

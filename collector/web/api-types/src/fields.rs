@@ -21,7 +21,7 @@ pub struct Fields {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct FieldUsage {
-    /// As a query names it: an attribute by its key, a part of a structured body as `body.name`.
+    /// The name in query syntax: an attribute's key, or `body.name` for a field of a structured body.
     pub name: String,
     /// Records that have the field.
     pub records: u64,

@@ -14,13 +14,13 @@ use service::json::Time;
 pub struct Findings<R = Value> {
     pub range: Range,
     pub compared_with: Range,
-    /// Work that fails or is slow, at the place where the problem starts.
+    /// Failures and slowdowns, each attributed to the service where it originates.
     pub faults: Vec<Fault>,
     /// Messages of level warn or above that are new, or were far rarer before.
     pub patterns: Vec<NewPattern<R>>,
     /// Each `service.version` that appeared in the range after another version of its service.
     pub releases: Vec<Release>,
-    /// Some kind may have more findings than `limit`.
+    /// There may be more than `limit` findings of some kind.
     pub has_more: bool,
     #[serde(flatten)]
     pub effort: Effort,
@@ -28,15 +28,14 @@ pub struct Findings<R = Value> {
 
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct Fault {
-    /// Names the fault by its kind and place, so that it can be recognised in the answer for another range. Faults of one
-    /// place at different times have the same id.
+    /// Identifies the fault by kind and location. The ID is stable across time ranges, and a recurrence has the same ID.
     pub id: String,
     #[schemars(extend("enum" = ["failure", "delay"]))]
     pub kind: String,
     pub service: String,
-    /// What the service calls there, if the callee has no span that tells more.
+    /// The dependency that the service calls, if that dependency has no span with more detail.
     pub calls: Option<Callee>,
-    /// The caller, if the fault is about calls that no span of the service answers. `operations`, `during`, `before` and `q`
+    /// The caller, if the fault is about calls for which the service has no span. `operations`, `during`, `before` and `q`
     /// then refer to the caller's spans.
     pub caller: Option<FaultCaller>,
     /// Why a proxy refused the requests; null if none did.
@@ -56,9 +55,9 @@ pub struct Fault {
     pub during: FaultFigures,
     /// All such spans before it, from the start of `compared_with`: the baseline.
     pub before: FaultFigures,
-    /// The duration from which a span counts as slow; null for a fault of failures alone.
+    /// The threshold for slow spans; null if the fault has only errors.
     pub slow_from_nano: Option<i64>,
-    /// Services that failed or waited because of it, nearest first.
+    /// Other services that failed or slowed down as a result, nearest first.
     pub passed_on_by: Vec<Box<str>>,
     /// A version of the service that appeared at most 15 minutes earlier.
     pub release: Option<Release>,

@@ -15,17 +15,17 @@ pub struct Gate {
     pub reason: Option<String>,
     /// The verdict as a sentence.
     pub summary: String,
-    /// It is clearly worse, or the time of `for` has passed.
+    /// True once the version is clearly worse, or the `for` period has elapsed.
     pub is_final: bool,
-    /// The moment of the judgement.
+    /// The evaluation time.
     pub at: Time,
-    /// The parameter `since` as an absolute time, for asking again.
+    /// The `since` parameter as an absolute time, for polling.
     pub since: Option<Time>,
     /// Null if there was nothing to compare.
     pub compared: Option<Compared>,
-    /// The worst first.
+    /// Worst first.
     pub changes: Vec<Change>,
-    /// Further changes were left out.
+    /// More changes exist than are listed.
     pub has_more: bool,
     #[serde(flatten)]
     pub effort: Effort,
@@ -34,7 +34,7 @@ pub struct Gate {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "GateSides")]
 pub struct Compared {
-    /// When the new version came.
+    /// When the new version first appeared.
     pub since: Time,
     /// Both versions ran at the same time. Otherwise the old side is the time before.
     pub is_beside: bool,
@@ -58,7 +58,7 @@ pub struct Side {
 pub struct Change {
     #[schemars(extend("enum" = ["failures", "callers", "calls_per_request", "duration", "message", "new_call", "vanished_call"]))]
     pub kind: String,
-    /// `unclear`: the evidence is weak, or a callee may be the cause. `elsewhere`: the trouble hits others too.
+    /// `unclear`: the evidence is weak, or a callee may be the cause. `elsewhere`: others have the same problem.
     #[schemars(extend("enum" = ["worse", "unclear", "elsewhere", "neutral", "better"]))]
     pub effect: String,
     pub operation: Option<String>,
@@ -118,7 +118,7 @@ pub struct SideStep {
     pub calls: Vec<(i64, Counted)>,
 }
 
-/// The `figures` of two answers of `GET /api/v1/diff/side`.
+/// The `figures` of two responses of `GET /api/v1/diff/side`.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DiffSides {
@@ -128,9 +128,9 @@ pub struct DiffSides {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Diff {
-    /// The worst first.
+    /// Worst first.
     pub changes: Vec<Change>,
-    /// Further changes were left out.
+    /// More changes exist than are listed.
     pub has_more: bool,
 }
 

@@ -51,7 +51,7 @@ pub struct AdviceList {
     pub cut_short: Completeness,
 }
 
-/// What came in and where it is: received = stored + rejected + dropped + in_flight in every account.
+/// Ingestion totals. In every account, received = stored + rejected + dropped + in_flight.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Ingest")]
 pub struct IngestPage {
@@ -59,16 +59,16 @@ pub struct IngestPage {
     #[serde(flatten)]
     pub logs: SignalStorage,
     pub spans: SignalStorage,
-    /// Only with scope admin.
+    /// Requires the admin scope.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wal: Option<WalState>,
     pub replay: Replay,
-    /// For `logs`, `spans` and `metrics`: the rules in their order, and the default last. Without scope admin, those of the
+    /// For `logs`, `spans` and `metrics`: the rules in order, then the default. Without the admin scope, only the rules for the
     /// caller's tenant.
     pub retention: BTreeMap<String, Vec<Retention>>,
 }
 
-/// How long the records are kept that meet all conditions. An empty list is no condition.
+/// The retention period of records that meet all conditions. An empty list matches everything.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Retention {
     pub tenants: Vec<String>,
@@ -96,9 +96,9 @@ pub struct Account {
     /// Acknowledged and not stored, by reason. Any reason but `rule` is a fault.
     pub dropped: BTreeMap<String, u64>,
     pub in_flight: u64,
-    /// Requests that were refused whole, by reason. Their senders still have them.
+    /// Refused requests, by reason. The senders still have the data.
     pub refused: BTreeMap<String, RefusedCount>,
-    /// Requests that came again and were stored once.
+    /// Duplicate requests, which were stored only once.
     pub retries: u64,
     /// Secrets that were masked since the process started, by preset or rule of `collector.mask`.
     pub masked: BTreeMap<String, u64>,
@@ -125,7 +125,7 @@ pub struct WalState {
     pub quarantined_bytes: u64,
 }
 
-/// The parts on disk: of all tenants with scope admin, otherwise of the caller's.
+/// The parts on disk: for all tenants with the admin scope, otherwise for the caller's tenant.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct PartsState {
     pub parts: u64,
@@ -146,10 +146,10 @@ pub struct PartsState {
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Replay {
     pub is_replaying: bool,
-    /// Entries of the write-ahead log that were read since the start. Only with scope admin.
+    /// Entries of the write-ahead log that were read since the start. Requires the admin scope.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replayed_entries: Option<u64>,
-    /// Entries to read in all. Only with scope admin.
+    /// The total number of entries to replay. Requires the admin scope.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub entries: Option<u64>,
 }
@@ -162,12 +162,12 @@ pub struct RefusedRequests<'a> {
 /// Refused requests that differ only in their time.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RefusedRequest<'a> {
-    /// The address that they came from.
+    /// The sender's address.
     pub address: Cow<'a, str>,
     /// The sender's user agent.
     pub agent: Cow<'a, str>,
     pub first_time: Time,
-    /// What the sender was told.
+    /// The error message that the sender received.
     pub message: Cow<'a, str>,
     /// Without the query string.
     pub path: Cow<'a, str>,

@@ -54,9 +54,9 @@ pub struct JourneyStep {
     pub logs: u32,
     /// The service, or what was called: `valkey/0`, `outrigger/orders`.
     pub name: Box<str>,
-    /// The part of its duration in which it waited for no other step.
+    /// Self time: the duration, excluding time spent waiting for other steps.
     pub own_nano: i64,
-    /// What its sidecar did, or the gateway that it is.
+    /// Figures from the step's sidecar, or from the step itself if it is a gateway.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proxy: Option<JourneyProxy>,
     /// `own_nano` as a share of the trace's duration.
@@ -71,12 +71,12 @@ pub struct JourneyStep {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct JourneyProxy {
-    /// The part of the step's own time that passed in the proxy and on the network behind it.
+    /// The part of the step's self time spent in the proxy and the network behind it.
     pub own_nano: i64,
     /// Why the proxy refused a request.
     #[schemars(extend("enum" = ["circuit_breaker", "rate_limit", "unauthorised", "no_healthy_host", "no_route"]))]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub refused: Option<String>,
-    /// Attempts that it repeated.
+    /// The number of retries.
     pub retries: u32,
 }

@@ -8,7 +8,7 @@
 //! Conversions from the engines' types are in the server crates, and errors are [`service::api_error::ErrorBody`].
 //! Start at [`search`].
 
-#![expect(missing_docs, reason = "doc comments would change the OpenAPI document")]
+#![expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
 
 pub mod alerting;
 pub mod backtest;
@@ -17,6 +17,7 @@ pub mod collectors;
 pub mod compare;
 pub mod completeness;
 pub mod delete;
+pub mod endpoints;
 pub mod fields;
 pub mod findings;
 pub mod gate;

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The names that match, the best first.
+/// Matching names, best match first.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Names {
     pub names: Vec<NameHit>,
@@ -16,11 +16,11 @@ pub struct Names {
     pub took_ms: f64,
 }
 
-/// Something that has a name.
+/// A matching name.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct NameHit {
     pub kind: NameHitKind,
-    /// The name. That of a field is written as a query needs it.
+    /// The name. Field names are in query syntax.
     pub name: String,
     /// The service of an operation, the field of a value, or the bridge of a topic or namespace.
     pub parent: Option<String>,
@@ -30,7 +30,7 @@ pub struct NameHit {
     pub help: Option<String>,
     /// How many stored records have the name: an estimate for fields and values, 0 for what is not in records.
     pub records: u64,
-    /// True when the name matches only if `q` has a typing error.
+    /// True for a fuzzy match, which assumes a typo in `q`.
     pub has_typo: bool,
     /// For each signal that has the name, a query that shows its data.
     pub queries: Vec<NameQuery>,
@@ -72,7 +72,7 @@ pub enum NamesCutShort {
     Memory,
     /// Older data has not been indexed yet. Each request continues the work.
     Indexing,
-    /// A bridge has not answered; see `missing_bridges`.
+    /// A bridge did not respond; see `missing_bridges`.
     Bridge,
     /// There are more names of a kind than the index holds.
     Limit,

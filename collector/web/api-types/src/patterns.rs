@@ -7,7 +7,7 @@ use serde_json::Value;
 use service::json::Time;
 use std::borrow::Cow;
 
-/// Patterns with their counts. Trends and records may be missing when the answer is cut short.
+/// Patterns with their counts. Trends and records may be missing when the response is cut short.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct Patterns<'a, R = Value> {
     /// When each bucket starts, empty ones included.

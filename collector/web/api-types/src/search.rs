@@ -24,7 +24,7 @@ pub struct SearchSummary {
     pub cut_short: Completeness,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub explain: Option<Explanation>,
-    /// Matches among the scanned records. The search stops when the answer is full, so there may be more.
+    /// Matches among the scanned records. The search stops when the response is full, so there may be more.
     pub matched: u64,
     /// The highest sequence in the store when the search ran; pass it as `after` to follow. With a bucket it has one for each
     /// collector; treat it as text. Null when nothing is stored, and during the replay after a restart.

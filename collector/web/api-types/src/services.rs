@@ -26,7 +26,7 @@ pub struct ServiceBucket {
     pub requests: u64,
     pub errors: u64,
     /// Requests that did not fail and took about three times as long as the 99th percentile of their operation in the
-    /// calmest stretch of the range, and at least 10 ms.
+    /// fastest period of the range, and at least 10 ms.
     pub slow: u64,
     /// Percentiles are estimates, usually within ten per cent.
     pub p50_nano: i64,
@@ -109,17 +109,17 @@ pub struct RequestFigures {
     pub proxy: Option<ProxyLayer>,
 }
 
-/// What the proxy of a service did, or the proxies between two services.
+/// Figures from a service's proxy, or from the proxies between two services.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ProxyLayer {
-    /// Requests that it handled: to its service, and from it.
+    /// Inbound and outbound requests that the proxy handled.
     pub requests: u64,
-    /// Repeated attempts.
+    /// The number of retries.
     pub retries: u64,
-    /// Requests that it answered itself.
+    /// Requests that the proxy refused.
     pub refused: Vec<ProxyRefusals>,
-    /// The time in the proxy: its span less the span that answers it, so between two services including the network.
-    /// Null without such a pair.
+    /// The time in the proxy: its span's duration minus that of the upstream span. Between two services this includes the
+    /// network. Null without such a pair.
     pub p50_nano: Option<i64>,
     pub p95_nano: Option<i64>,
     /// The service sends no spans itself, so all its figures come from its sidecar.

@@ -34,8 +34,8 @@ pub struct ShownSilence<M> {
     pub reason: String,
     /// How many pending and firing alerts it matches.
     pub alerts: usize,
-    /// The Alertmanager in which it was made, and in which it can be ended; `null` if it was made here.
+    /// The Alertmanager that created the silence and can expire it; `null` if it was created here.
     pub made_in: Option<String>,
-    /// The Alertmanagers that are not known to have it yet. They are tried again every ten seconds.
+    /// The Alertmanagers that have not confirmed the silence yet. They are retried every ten seconds.
     pub missing_in: Vec<String>,
 }

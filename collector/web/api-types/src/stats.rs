@@ -4,7 +4,7 @@ use crate::completeness::Completeness;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The fields that most answers end with.
+/// The fields that most responses end with.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[schemars(description = "")]
 pub struct Effort {
@@ -27,7 +27,7 @@ pub struct Explanation {
     pub row_groups: RowGroupCounts,
 }
 
-/// Bytes read from files for this answer. Cached data is not read again.
+/// Bytes read from files for this response. Cached data is not read again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BytesRead {
     pub index: u64,
@@ -46,9 +46,9 @@ pub struct PartCounts {
 pub struct RowGroupCounts {
     /// Row groups of the parts that were not skipped.
     pub all: u64,
-    /// Answered from counts made when they were written, without reading a record.
+    /// Served from precomputed counts, without reading records.
     pub counted_in_advance: u64,
-    /// Not read because the answer was already full, or was cut short.
+    /// Not read because the response was already full, or was cut short.
     pub not_reached: u64,
     /// Row groups of which columns were read.
     pub read: u64,

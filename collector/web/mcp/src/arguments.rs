@@ -49,7 +49,7 @@ impl Call {
         for (name, value) in arguments.into_iter().filter(|(_, value)| !value.is_null() && value != "") {
             let Some(parameter) = parameters.iter().find(|parameter| parameter.name == name) else {
                 let names: Vec<&str> = parameters.iter().map(|parameter| parameter.name).collect();
-                let message = format!("unknown argument {name:?}; allowed: {}", names.join(", "));
+                let message = format!("unknown argument {name:?}: expected one of {}", names.join(", "));
                 return Err(ApiError::new(ErrorClass::Invalid, message));
             };
             given.insert(parameter.name, checked(parameter, value)?);
@@ -109,7 +109,7 @@ impl Call {
         address(&format!("{}/ui/{page}", self.origin), &[parameters, &[("tenant", &self.tenant)]].concat())
     }
 
-    /// The arguments for asking the same again, with one changed.
+    /// The arguments that repeat the call, with one changed.
     pub(crate) fn again_with(&self, name: &str, value: &Value) -> Value {
         let mut arguments: Map<String, Value> = Map::new();
         for parameter in &self.parameters {
@@ -127,13 +127,13 @@ fn checked(parameter: &Parameter, value: Value) -> Result<String, ApiError> {
     let is_scalar = !value.is_array() && !value.is_object();
     let text = if let Value::String(text) = value { text } else { value.to_string() };
     let allowed = match parameter.kind {
-        Kind::Text if !is_scalar => "a text".to_owned(),
+        Kind::Text if !is_scalar => "a string".to_owned(),
         Kind::Flag if text != "true" && text != "false" => "true or false".to_owned(),
         Kind::Count(most) if !text.parse().is_ok_and(|count| (1..=most).contains(&count)) => format!("1 to {most}"),
         Kind::OneOf(words) if !words.contains(&text.as_str()) => words.join(", "),
         Kind::Text | Kind::Flag | Kind::Count(_) | Kind::OneOf(_) => return Ok(text),
     };
-    Err(ApiError::parameter(parameter.name, format!("{} cannot be {text}; allowed: {allowed}", parameter.name)))
+    Err(ApiError::parameter(parameter.name, format!("invalid {} {text:?}: expected {allowed}", parameter.name)))
 }
 
 /// Adds a time range to the arguments of a suggested call.

@@ -10,13 +10,13 @@ pub(crate) const TOPICS: [&str; 4] = ["search", "spans", "promql", "metrics"];
 
 /// The page of each topic, and the section that gives an overview.
 const PAGES: [(&str, &str); 4] = [
-    (include_str!("../../../../docs/search.md"), "In short"),
-    (include_str!("../../../../docs/traces.md"), "Find a trace"),
-    (include_str!("../../../../docs/promql.md"), "PromQL"),
-    (include_str!("../../../../docs/metrics.md"), "Ask for them"),
+    (include_str!("../../../../docs/reference/query-language.md"), "Syntax overview"),
+    (include_str!("../../../../docs/reference/traces.md"), "Span fields"),
+    (include_str!("../../../../docs/reference/promql.md"), "PromQL"),
+    (include_str!("../../../../docs/reference/metric-ingestion.md"), "Querying"),
 ];
 
-/// Asks no route, but checks the section.
+/// Calls no route, but checks the section.
 pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
     let (sections, wanted) = sections(call);
     if sections.iter().any(|(heading, _)| heading.eq_ignore_ascii_case(wanted)) {

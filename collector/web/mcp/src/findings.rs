@@ -24,7 +24,7 @@ pub(crate) fn targets(call: &Call) -> Result<Vec<String>, ApiError> {
 pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let response: Findings = from_slice(&bodies[0])?;
     let service = call.text("service");
-    let mut report = Report::new(call.link("services", &[]), "name a service, or narrow the time");
+    let mut report = Report::new(call.link("services", &[]), "set `service`, or narrow the time range");
     report.has_more = response.has_more;
     report.note_completeness(&response.effort.cut_short);
     let Findings { mut faults, patterns: mut messages, mut releases, .. } = response;
@@ -41,18 +41,18 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     }
     if let Some(message) = messages.first().filter(|_| faults.is_empty()) {
         let arguments = within(time_of(call, message.since, message.until), json!({ "q": message.q, "limit": 3 }));
-        report.suggest("new_messages[0]: its records", "search", arguments);
+        report.suggest("new_messages[0]: matching logs", "search", arguments);
     }
     if faults.is_empty() && messages.is_empty() {
         let calm = if service.is_empty() {
             "Nothing got worse in this range, or there is no earlier data to compare with."
         } else {
             report.suggest("Services with a similar name", "names", json!({ "q": service, "kind": "service" }));
-            "No finding involves a service of exactly this name; call without it for those of all services."
+            "No findings for a service with this exact name; omit `service` to see all findings."
         };
-        report.put("summary", if response.effort.scanned == 0 { "No telemetry arrived in this range." } else { calm });
-        report.suggest("Errors and latency that were there all along", "services", within(call.range, json!({})));
-        report.suggest("Alerts that fire now", "alerts", json!({}));
+        report.put("summary", if response.effort.scanned == 0 { "Not enough telemetry in this range." } else { calm });
+        report.suggest("Errors and latency that began before this range", "services", within(call.range, json!({})));
+        report.suggest("Alerts that are firing now", "alerts", json!({}));
     }
     let faults: Vec<Value> = faults.iter().map(|fault| shown_fault(&mut report, call, fault)).collect();
     let messages = messages.into_iter().map(|message| {
@@ -98,14 +98,14 @@ fn shown_fault(report: &mut Report, call: &Call, fault: &Fault) -> Value {
 
 fn suggest_for(report: &mut Report, call: &Call, index: usize, fault: &Fault) {
     let range = time_of(call, fault.since, fault.until);
-    // Calls that no span answers mean that the service was down; its traces cannot say why.
+    // Calls without a server span mean that the service was down; its traces cannot say why.
     if fault.caller.is_some() {
         let job = Value::from(format!("(.+/)?{}", regex::escape(&fault.service)));
         let query = format!(
             "{{__name__=~\".*(restarts|memory_(usage|limit|working_set|used)|resident_memory).*\", job=~{job}}}"
         );
         let before = TimeRange { start: range.start.saturating_sub(LEAD), ..range };
-        let why = format!("faults[{index}]: the service did not answer; see its restarts and memory");
+        let why = format!("faults[{index}]: the service did not respond; check its restarts and memory");
         report.suggest(why, "metrics", within(before, json!({ "query": query })));
     }
     let order = if fault.kind == "delay" { "slowest" } else { "newest" };

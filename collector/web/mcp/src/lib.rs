@@ -3,7 +3,7 @@
 //! A tool calls the routes of the HTTP API on behalf of its caller, and shortens their responses on a query thread.
 //!
 //! Always true:
-//! - nothing is kept between requests, so any replica or restart can answer the next one;
+//! - nothing is kept between requests, so any replica or restart can serve the next one;
 //! - a tool sees what its caller's token sees, and changes nothing;
 //! - text from telemetry appears only in the fields that the response marks as data.
 //!

@@ -12,7 +12,7 @@ pub(crate) const TOOL_LIST_ENTRIES_MAX: usize = 20;
 pub(crate) const TOOL_HINT_BYTES_MAX: usize = 4_000;
 /// Faults for which `findings` suggests calls.
 pub(crate) const TOOL_FINDINGS_SUGGESTED: usize = 5;
-/// The largest answer of a route that a tool shortens; a larger one is refused.
+/// The largest response of a route that a tool shortens; a larger one is refused.
 pub(crate) const TOOL_INPUT_BYTES_MAX: usize = 32 << 20;
 /// Parsed JSON takes about this many times the memory of its text.
 pub(crate) const TOOL_PARSED_TIMES: usize = 8;

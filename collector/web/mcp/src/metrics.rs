@@ -120,7 +120,7 @@ pub(crate) fn alerts_targets(call: &Call) -> Result<Vec<String>, ApiError> {
 pub(crate) fn alerts(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let response: Alerting<'_> = from_slice(&bodies[0])?;
     let link = call.timeless_link("alerts", &[("service", call.text("service"))]);
-    let mut report = Report::new(link, "name a service, or words to find");
+    let mut report = Report::new(link, "filter by service or keyword");
     let (all, rules) = (&response.alerts, &response.rules);
     let rule_of = |alert: &ShownAlert<'_>| rules.iter().find(|rule| rule.id == alert.rule);
     if let Some(rule) = all.first().and_then(rule_of) {
@@ -135,12 +135,12 @@ pub(crate) fn alerts(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     }
     if all.is_empty() {
         // An incident file has no rules; its alerts are in this metric only.
-        report.leave_out("Alerts that have ended, and those of an incident file, are only in the metric ALERTS.");
+        report.leave_out("Resolved alerts, and alerts in an incident file, appear only in the ALERTS metric.");
         report.suggest("Alerts that fired earlier", "metrics", json!({ "query": "ALERTS{alertstate=\"firing\"}" }));
     }
     let AlertingCounts { firing, pending, silenced } = response.counts;
     if firing + pending + silenced > all.len() {
-        report.leave_out("Only the oldest alerts of each state are listed; name a service, or words to find.");
+        report.leave_out("Only the oldest alerts in each state are listed; filter by service or keyword.");
     }
     let alerts = all.iter().map(|alert| {
         json!({

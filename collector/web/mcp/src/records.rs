@@ -23,7 +23,7 @@ pub(crate) fn search_targets(call: &Call) -> Result<Vec<String>, ApiError> {
 pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let response = parse_query_response(&bodies[0])?;
     let for_the_rest = if matches!(response, QueryResponse::Table(_)) {
-        "narrow the filter or the time, use fewer groups, or put the rows that matter first with `| sort by`"
+        "narrow the filter or the time range, use fewer groups, or put the rows that matter first with `| sort by`"
     } else {
         "raise the limit, narrow the filter, or summarise with `| stats`"
     };
@@ -36,7 +36,7 @@ pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
         let rows: Value = table.rows.iter().map(|row| cells(&mut report, row)).collect();
         // A field that no record has gives no group, or a single one without a value.
         if table.rows.len() <= 1 && table.rows.iter().flatten().next().is_none_or(Value::is_null) {
-            report.suggest("Nothing matched, or no match has that field; the fields that exist", "fields", all_fields);
+            report.suggest("No matching record has that field; list the available fields", "fields", all_fields);
         }
         let columns: Value = table.columns.iter().map(|name| report.shortener.foreign(&json!(name))).collect();
         report.put("columns", columns);
@@ -74,14 +74,14 @@ pub(crate) fn search(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     }
     if let Some(record) = all.iter().take(shown.len()).find(|record| record["trace_id"].is_string()) {
         report.suggest(
-            "The request of the first record that has one",
+            "The trace of the first record with a trace ID",
             "trace",
             json!({ "trace_id": record["trace_id"] }),
         );
     }
     if all.is_empty() {
         report.add("why_nothing_matched", response.nothing());
-        report.suggest("The fields that exist", "fields", all_fields);
+        report.suggest("Available fields", "fields", all_fields);
     }
     report.put("records", shown);
     Ok(report)
@@ -136,7 +136,7 @@ pub(crate) fn fields(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     });
     report.add("fields", fields.collect::<Value>());
     if response.is_sample {
-        report.leave_out("The fields are those of a sample; narrow the filter to find rare ones.");
+        report.leave_out("The fields come from a sample; narrow the filter to find rare ones.");
     }
     Ok(report)
 }
@@ -162,14 +162,14 @@ pub(crate) fn patterns(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repo
     report.add("patterns", patterns.collect::<Value>());
     let mut traces = response.patterns.iter().filter_map(|pattern| pattern.record.as_ref()?.get("trace_id"));
     if let Some(trace_id) = traces.find(|id| id.is_string()) {
-        report.suggest("The request of the first example that has one", "trace", json!({ "trace_id": trace_id }));
+        report.suggest("The trace of the first example with a trace ID", "trace", json!({ "trace_id": trace_id }));
     }
     Ok(report)
 }
 
 pub(crate) fn compare_targets(call: &Call) -> Result<Vec<String>, ApiError> {
     if call.text("signal") == "logs" && call.text("selected").is_empty() {
-        return Err(ApiError::parameter("selected", "log records need `selected`, such as level>=error"));
+        return Err(ApiError::parameter("selected", "`selected` is required for logs, such as level>=error"));
     }
     let slowest = if call.text("selected").is_empty() { "true" } else { "" };
     let parameters = [("q", call.text("q")), ("selected", call.text("selected")), ("slowest", slowest)];
@@ -181,17 +181,19 @@ pub(crate) fn compare(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repor
     let page = if call.text("signal") == "logs" { "compare-logs" } else { "compare-traces" };
     let slowest = if call.text("selected").is_empty() { "1" } else { "" };
     let link = call.link(page, &[("q", call.text("q")), ("selected", call.text("selected")), ("slowest", slowest)]);
-    let mut report = Report::new(link, "the link shows all");
+    let mut report = Report::new(link, "open the link for the full list");
     report.note_completeness(&response.effort.cut_short);
     let all = &response.differences;
     let own = all.iter().filter(|one| one.explained_by.is_none());
     let own: Vec<Value> = own.map(|one| json!({ "filter": one.q, "counts": one.counts })).collect();
     if own.len() < all.len() {
         let count = all.len() - own.len();
-        report.leave_out(format!("{count} differences only follow from those shown; the link shows all."));
+        report.leave_out(format!(
+            "Differences explained by those shown are omitted ({count}); open the link for the full list."
+        ));
     }
     if response.is_too_few {
-        report.leave_out("There are too few records to compare; widen the time or the selection.");
+        report.leave_out("Not enough records to compare; widen the time range or the selection.");
     }
     if response.has_more_fields {
         report.leave_out("Not all fields were compared; narrow the filter.");
@@ -208,7 +210,7 @@ pub(crate) fn compare(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Repor
     report.add("compared", &response.compared);
     report.add("slow_operations", &response.slow_operations);
     if let Some(example) = response.traces.as_ref().and_then(|traces| traces.examples.first()) {
-        report.suggest("One request of the selection", "trace", json!({ "trace_id": example.trace_id }));
+        report.suggest("An example trace from the selection", "trace", json!({ "trace_id": example.trace_id }));
     }
     Ok(report)
 }

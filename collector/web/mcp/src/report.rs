@@ -62,7 +62,7 @@ impl Report {
         self.data.insert(name.to_owned(), value.into());
     }
 
-    /// Adds these fields of a route's answer, shortened. Fields that are missing are skipped.
+    /// Adds these fields of a route's response, shortened. Fields that are missing are skipped.
     pub(crate) fn copy(&mut self, response: &Value, names: &[&str]) {
         names.iter().for_each(|name| self.add(name, &response[*name]));
     }
@@ -105,14 +105,17 @@ impl Report {
             self.leave_out(format!("There are more results; {}.", self.for_the_rest));
         }
         if self.shortener.has_cut() {
-            let how =
-                if call.flag("full") { "`| fields NAME` shows one alone" } else { "`search` with full shows more" };
-            self.leave_out(format!("Long values are cut at …; {how}."));
+            let how = if call.flag("full") {
+                "`| fields NAME` shows a single field"
+            } else {
+                "`search` with `full` shows more"
+            };
+            self.leave_out(format!("Long values are truncated at …; {how}."));
         }
         self.left_out.extend(self.cut_short.as_deref().map(incomplete));
         self.left_out.extend(self.missing.iter().map(|missing| {
             let since = missing.since.map(|since| format!(" since {since}")).unwrap_or_default();
-            format!("Data of {}{since} may be missing.", missing.collector.as_deref().unwrap_or("other collectors"))
+            format!("Data from {}{since} may be missing.", missing.collector.as_deref().unwrap_or("other collectors"))
         }));
         let Report { data, left_out, next, link, is_manual, .. } = self;
         let link = link.filter(|link| link.len() <= TOOL_HINT_BYTES_MAX);
@@ -141,28 +144,28 @@ impl Report {
 
 pub(crate) fn incomplete(reason: &str) -> String {
     let why = match reason {
-        "replaying" => "the collector is still reading its log after a restart; ask again in a moment",
+        "replaying" => "the collector is replaying its write-ahead log after a restart; retry shortly",
         "damaged" => "some data cannot be read from disk; tell the operator",
-        "unreachable" => "some data could not be fetched from the bucket; ask again",
-        "missing" => "another collector is away or behind; asking differently does not help",
-        "indexing" => "older data is still being indexed; ask again",
-        "bridge" => "a cache-proxy or queue-bridge has not answered, so its names are missing",
-        "limit" => "there are more names than the index holds; `fields` lists those of matching records",
-        _ => "the query ran out of time or memory; narrow the time or the filter",
+        "unreachable" => "some data could not be fetched from the bucket; retry",
+        "missing" => "another collector is unreachable or lagging; changing the query will not help",
+        "indexing" => "older data is still being indexed; retry",
+        "bridge" => "a cache-proxy or queue-bridge did not respond, so its names are missing",
+        "limit" => "the name index is full; `fields` lists the fields of matching records",
+        _ => "the query ran out of time or memory; narrow the time range or the filter",
     };
     format!("The result is incomplete: {why}.")
 }
 
 /// The text of a failed call. `body` is an error of the native API or of Prometheus' API.
-pub(crate) fn mistake(tool: &str, body: &Value) -> String {
+pub(crate) fn error_text(tool: &str, body: &Value) -> String {
     let mut report = Report::default();
     report.shortener.is_full = true;
     report.copy(body, &["error"]);
     if body["errorType"] == "bad_data" {
-        report.suggest("How PromQL works here", "docs", json!({ "topic": "promql" }));
+        report.suggest("PromQL reference", "docs", json!({ "topic": "promql" }));
     } else if ErrorBody::deserialize(body).is_ok_and(|body| body.error.span.is_some()) {
         let topic = if tool == "traces" { "spans" } else { "search" };
-        report.suggest("The search language", "docs", json!({ "topic": topic }));
+        report.suggest("Search language reference", "docs", json!({ "topic": topic }));
     }
     let Report { data, next, .. } = report;
     let shown = Shown { notice: Some(UNTRUSTED), data, left_out: Vec::new(), next, link: None };

@@ -23,16 +23,18 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     let service = call.text("service");
     let Some(graph) = bodies.get(1) else {
         let response: Services<'_> = from_slice(&bodies[0])?;
-        let mut report = Report::new(call.link("services", &[]), "those with most errors come first; name a service");
+        let mut report = Report::new(call.link("services", &[]), "sorted by errors; set `service` to see one service");
         report.note_completeness(&response.effort.cut_short);
         match response.services.iter().min_by_key(|one| rank(&one.requests)) {
             Some(first) => {
                 let arguments = within(call.range, json!({ "service": first.service }));
                 report.suggest("The first service in detail", "services", arguments);
             }
-            None => {
-                report.suggest("Services that only log", "fields", within(call.range, json!({ "field": "service" })))
-            }
+            None => report.suggest(
+                "Services that send only logs",
+                "fields",
+                within(call.range, json!({ "field": "service" })),
+            ),
         }
         let services = response.services.iter().map(|one| (json!({ "service": one.service }), &one.requests));
         report.add("services", by_errors(services));
@@ -41,25 +43,25 @@ pub(crate) fn report(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report
     let response: Operations<'_> = from_slice(&bodies[0])?;
     let graph: ServiceGraph<'_> = from_slice(graph)?;
     let link = call.link(&format!("service/{}", encoded(service)), &[]);
-    let mut report = Report::new(link, "those with most errors come first; `search` with `| stats` counts the others");
+    let mut report = Report::new(link, "sorted by errors; `search` with `| stats` counts the rest");
     report.note_completeness(&response.effort.cut_short);
     report.note_completeness(&graph.effort.cut_short);
     let operations = &response.operations;
     let q = search_lang::render(&insights::of_service(service), model::Signal::Spans).unwrap_or_default();
     if operations.is_empty() {
         report.suggest(
-            "It sent no spans; services with a similar name",
+            "No spans from this service; find similar names",
             "names",
             json!({ "q": service, "kind": "service" }),
         );
     } else if operations.iter().any(|operation| operation.figures.requests.errors != 0) {
         let arguments = within(call.range, json!({ "q": q, "selected": "status:error" }));
-        report.suggest("What its failed spans have in common", "compare", arguments);
+        report.suggest("Common attributes of failed spans", "compare", arguments);
     } else {
-        report.suggest("What its slowest spans have in common", "compare", within(call.range, json!({ "q": q })));
+        report.suggest("Common attributes of slow spans", "compare", within(call.range, json!({ "q": q })));
     }
     report.suggest(
-        "Its warnings and errors",
+        "Warning and error logs",
         "patterns",
         within(call.range, json!({ "q": format!("{q} level>=warn") })),
     );
@@ -110,7 +112,7 @@ pub(crate) fn names(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report>
             "metrics" => ("metrics", json!({ "query": query.q })),
             signal => ("search", json!({ "signal": signal, "q": query.q })),
         };
-        report.suggest("The data of the first name", tool, arguments);
+        report.suggest("Data for the first match", tool, arguments);
     }
     let names = all.iter().map(|hit| {
         json!({

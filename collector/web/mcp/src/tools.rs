@@ -13,7 +13,7 @@ pub(crate) struct Tool {
     pub(crate) description: &'static str,
     parameters: &'static [Parameter],
     has_range: bool,
-    /// The routes to ask, with their query strings.
+    /// The routes to call, with their query strings.
     pub(crate) targets: fn(&Call) -> Result<Vec<String>, ApiError>,
     /// Gets one response body for each target.
     pub(crate) report: fn(&Call, &[Bytes]) -> serde_json::Result<Report>,
@@ -26,7 +26,7 @@ static RANGE: [Parameter; 3] = [
 ];
 const SIGNAL: Parameter = optional("signal", Kind::OneOf(&["logs", "spans"]), "Default logs.");
 const FILTER: Parameter = optional("q", Kind::Text, "A filter as for `search`, without pipes. Default all.");
-const LIMIT: Parameter = optional("limit", Kind::Count(100), "How many to list.");
+const LIMIT: Parameter = optional("limit", Kind::Count(100), "Maximum results.");
 const TRACE_ID: Parameter = required("trace_id", "32 hexadecimal digits.");
 
 pub(crate) static TOOLS: [Tool; 13] = [
@@ -50,7 +50,7 @@ pub(crate) static TOOLS: [Tool; 13] = [
             optional("q", Kind::Text, "A filter, then pipes. Default all."),
             SIGNAL,
             LIMIT,
-            optional("cursor", Kind::Text, "From `next` of the previous answer."),
+            optional("cursor", Kind::Text, "From `next` of the previous result."),
             optional("full", Kind::Flag, "Long texts and all resource attributes; use it with a small limit."),
         ],
         has_range: true,
@@ -67,8 +67,8 @@ pub(crate) static TOOLS: [Tool; 13] = [
     },
     Tool {
         name: "patterns",
-        description: "Groups matching log records by their wording, most frequent first. Shorter than `search` for \
-                      learning what a service logs.",
+        description: "Groups matching log records by pattern, most frequent first. More compact than `search` for \
+        learning what a service logs.",
         parameters: &[FILTER, LIMIT],
         has_range: true,
         targets: records::patterns_targets,
@@ -76,8 +76,8 @@ pub(crate) static TOOLS: [Tool; 13] = [
     },
     Tool {
         name: "compare",
-        description: "What do the failed or slow ones have in common? Finds the attribute values (version, host, \
-                      tenant) that set a selection apart from the other matches of `q`.",
+        description: "Finds what failed or slow requests have in common: the attribute values (version, host, tenant) \
+        that distinguish a selection from the other matches of `q`.",
         parameters: &[
             FILTER,
             optional(
@@ -93,7 +93,7 @@ pub(crate) static TOOLS: [Tool; 13] = [
     },
     Tool {
         name: "traces",
-        description: "Lists traces that have a span that matches a filter, such as `service=cart status:error`.",
+        description: "Lists traces with a span that matches a filter, such as `service=cart status:error`.",
         parameters: &[FILTER, optional("order", Kind::OneOf(&["newest", "slowest"]), "Default newest."), LIMIT],
         has_range: true,
         targets: traces::list_targets,
@@ -101,8 +101,8 @@ pub(crate) static TOOLS: [Tool; 13] = [
     },
     Tool {
         name: "trace",
-        description: "Shows the spans of one trace as a tree, with its log records. Of a long trace it keeps the spans \
-                      that failed or took the time.",
+        description: "Shows the spans of one trace as a tree, with its log records. A large trace is reduced to its \
+        failed and slowest spans.",
         parameters: &[TRACE_ID],
         has_range: false,
         targets: traces::trace_targets,
@@ -137,8 +137,8 @@ pub(crate) static TOOLS: [Tool; 13] = [
     },
     Tool {
         name: "names",
-        description: "Finds services, operations, metrics, fields and values by a part of their name, also with a typo, \
-                      and gives a query for each.",
+        description: "Finds services, operations, metrics, fields and values by partial name, tolerating typos, and \
+        returns a query for each.",
         parameters: &[
             required("q", "Words of the name."),
             optional("kind", Kind::OneOf(&["service", "operation", "metric", "field", "value"]), "Default all."),
@@ -161,7 +161,7 @@ pub(crate) static TOOLS: [Tool; 13] = [
     },
     Tool {
         name: "docs",
-        description: "The manual of the search language, of spans' fields, of PromQL here, and of metrics' names.",
+        description: "Reference for the search language, span fields, PromQL support and metric names.",
         parameters: &[
             optional("topic", Kind::OneOf(&docs::TOPICS), "Default search."),
             optional("section", Kind::Text, "A heading from `sections`. Default: an overview."),

@@ -27,7 +27,7 @@ pub(crate) fn list_targets(call: &Call) -> Result<Vec<String>, ApiError> {
 
 pub(crate) fn list(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report> {
     let link = call.link("traces", &[("q", call.text("q")), ("order", call.text("order"))]);
-    let mut report = Report::new(link, "narrow the filter or the time");
+    let mut report = Report::new(link, "narrow the filter or the time range");
     let response: Traces<'_> = from_slice(&bodies[0])?;
     report.note_completeness(&response.effort.cut_short);
     let all = &response.traces;
@@ -113,12 +113,12 @@ pub(crate) fn trace(call: &Call, bodies: &[Bytes]) -> serde_json::Result<Report>
     }
     if shown_logs.len() < logs.len() || response.end.has_more_logs {
         report.leave_out(format!("logs: {} of {} are shown, the most severe.", shown_logs.len(), logs.len()));
-        report.suggest("All log records, by their wording", "patterns", within(around, json!({ "q": q })));
+        report.suggest("All logs, grouped by pattern", "patterns", within(around, json!({ "q": q })));
     }
     if spans.is_empty() {
         report.leave_out("No span of this trace is stored, only log records; it may not have been sampled.");
     } else {
-        report.suggest("Its steps, also beyond queues", "journey", json!({ "trace_id": trace_id }));
+        report.suggest("The request's steps, including across queues", "journey", json!({ "trace_id": trace_id }));
     }
     let mut summary = trace.map_or(json!({}), summary_of);
     summary["time"] = start.to_string().into();

@@ -1,1 +1,1 @@
-import{$n as e,Cn as t,Ot as n,_t as r,mt as i,on as a,st as o}from"./shared.js";i(),t(),n(),r(),e(a(o,{}),document.body);
+import{Ot as e,_t as t,er as n,mt as r,on as i,st as a,wn as o}from"./shared.js";r(),o(),e(),t(),n(i(a,{}),document.body);

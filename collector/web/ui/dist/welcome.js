@@ -1,35 +1,35 @@
-import{Dn as e,Ln as t,Qn as n,Tn as r,Zn as i,ct as a,dt as o,en as s,ft as c,gt as l,jn as u,kn as d,ln as f,lt as p,on as m,pt as h,qn as g,rt as _,ut as v,wn as y,yn as b}from"./shared.js";import{t as x}from"./copy-text.js";import{n as S,r as C,t as w}from"./refused2.js";async function T(e){return t(`/ui/endpoints.json`,{},e)}var E=(e,t)=>e.has_credentials?t:``,D=(e,t=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${t}»
+import{$n as e,An as t,Bn as n,En as r,Jn as i,Mn as a,On as o,Qn as s,Tn as c,bn as l,ct as u,dt as d,en as f,ft as p,gt as m,lt as h,on as g,pt as _,rt as v,un as y,ut as b,yn as x}from"./shared.js";import{t as S}from"./copy-text.js";import{n as C,r as w,t as T}from"./refused2.js";async function E(e){return n(`/ui/endpoints.json`,{},e)}var D=(e,t)=>e.has_credentials?t:``,O=(e,t=e.otlp_http)=>`export OTEL_EXPORTER_OTLP_ENDPOINT=«${t}»
 export OTEL_SERVICE_NAME=«checkout»
-${E(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
-`)}`,O=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),k=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),A=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${E(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
+${D(e,`export OTEL_EXPORTER_OTLP_HEADERS="authorization=Bearer%20«TOKEN»"
+`)}`,k=e=>new URL(e).hostname.replace(/^\[|\]$/g,``),A=e=>new URL(e).port||(e.startsWith(`https`)?`443`:`80`),j=[{name:`curl`,text:e=>`curl «${e.otlp_http}»/v1/logs -H 'content-type: application/json' ${D(e,`-H 'authorization: Bearer «TOKEN»' `)}-d '{
   "resourceLogs": [{
     "resource": {"attributes": [{"key": "service.name", "value": {"stringValue": "«checkout»"}}]},
     "scopeLogs": [{"logRecords": [{"severityText": "ERROR", "body": {"stringValue": "payment timeout after 30s"}}]}]
   }]
-}'`},{name:`Go`,text:e=>`${D(e)}
+}'`},{name:`Go`,text:e=>`${O(e)}
 go get go.opentelemetry.io/contrib/exporters/autoexport go.opentelemetry.io/contrib/bridges/otelslog go.opentelemetry.io/otel/sdk/log
 
 exporter, err := autoexport.NewLogExporter(ctx)
 provider := log.NewLoggerProvider(log.WithProcessor(log.NewBatchProcessor(exporter)))
-slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))`},{name:`Java`,text:e=>`${D(e)}
+slog.SetDefault(otelslog.NewLogger("«checkout»", otelslog.WithLoggerProvider(provider)))`},{name:`Java`,text:e=>`${O(e)}
 curl -LO https://github.com/open-telemetry/opentelemetry-java-instrumentation/releases/latest/download/opentelemetry-javaagent.jar
-java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`},{name:`.NET`,text:e=>`${D(e,e.otlp_grpc)}
+java -javaagent:opentelemetry-javaagent.jar -jar «server.jar»`},{name:`.NET`,text:e=>`${O(e,e.otlp_grpc)}
 dotnet add package OpenTelemetry.Extensions.Hosting
 dotnet add package OpenTelemetry.Exporter.OpenTelemetryProtocol
 
-builder.Services.AddOpenTelemetry().UseOtlpExporter();`},{name:`Node.js`,text:e=>`${D(e)}export OTEL_LOGS_EXPORTER=otlp
+builder.Services.AddOpenTelemetry().UseOtlpExporter();`},{name:`Node.js`,text:e=>`${O(e)}export OTEL_LOGS_EXPORTER=otlp
 
 npm install @opentelemetry/api @opentelemetry/auto-instrumentations-node
 node --require @opentelemetry/auto-instrumentations-node/register «server.js»
 
 # An ES module (import) also needs the loader hook, or its spans have no routes:
 node --experimental-loader=@opentelemetry/instrumentation/hook.mjs \\
-  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${D(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
+  --require @opentelemetry/auto-instrumentations-node/register «server.mjs»`},{name:`Python`,text:e=>`${O(e)}export OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf
 export OTEL_PYTHON_LOGGING_AUTO_INSTRUMENTATION_ENABLED=true
 
 pip install opentelemetry-distro opentelemetry-exporter-otlp
 opentelemetry-bootstrap --action=install
-opentelemetry-instrument python «server.py»`},{name:`Rust`,text:e=>`${D(e)}
+opentelemetry-instrument python «server.py»`},{name:`Rust`,text:e=>`${O(e)}
 cargo add opentelemetry_sdk opentelemetry-otlp opentelemetry-appender-tracing tracing-subscriber
 
 let exporter = opentelemetry_otlp::LogExporter::builder().with_http().build()?;
@@ -46,7 +46,7 @@ tracing_subscriber::registry().with(OpenTelemetryTracingBridge::new(&provider)).
 clusters:
 - name: outrigger
   type: STRICT_DNS
-  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${O(e.otlp_grpc)}», port_value: «${k(e.otlp_grpc)}» } } } } ] } ] }
+  load_assignment: { cluster_name: outrigger, endpoints: [ { lb_endpoints: [ { endpoint: { address: { socket_address: { address: «${k(e.otlp_grpc)}», port_value: «${A(e.otlp_grpc)}» } } } } ] } ] }
   typed_extension_protocol_options:
     envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
       "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
@@ -54,8 +54,8 @@ clusters:
   outputs:
     - name: opentelemetry
       match: '*'
-      host: «${O(e.otlp_http)}»
-      port: «${k(e.otlp_http)}»
+      host: «${k(e.otlp_http)}»
+      port: «${A(e.otlp_http)}»
       logs_uri: /v1/logs${e.has_credentials?`
       header: Authorization Bearer «TOKEN»`:``}${e.otlp_http.startsWith(`https`)?`
       tls: on`:``}`},{name:`OTel Collector`,collects:!0,text:e=>`exporters:
@@ -66,4 +66,4 @@ clusters:
 service:
   pipelines:
     logs: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }
-    traces: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }`}],j=1e3,M=b({en:{title:`Nothing has arrived yet`,then:`Send one record, and it appears here.`,demo:`No service at hand? Run`,another:`Send from another service`,already:`Already collecting`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${e} ${e===1?`request`:`requests`} refused`,mend:`and how to fix them`,credential:`Senders need a token with the scope ingest:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`레코드를 하나 보내면 여기에 바로 나타납니다.`,demo:`보낼 서비스가 없다면 실행하세요:`,another:`다른 서비스에서 보내기`,already:`이미 수집 중이라면`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`해결 방법`,credential:`보내는 쪽에는 ingest 권한이 있는 토큰이 필요합니다:`}}),N=Date.now();function P(){l(M().title);let t=u(`endpoints`,T),b=u(`received`,async e=>{let[t,n,r]=await Promise.all([p(e),C(e),c(e)]);return{ledger:t,refused:n,bucket:r,at:Date.now()}}),x=b.value?v(b.value.ledger):new Map,E=b.value?h(x,b.value.bucket):x,D=[...E.values()].reduce((e,t)=>e+t,0),O=g(null);b.value&&(O.current??=D===0),i(()=>{if(b.value?.bucket.is_read_only){y(r(`/ingest`),`replace`);return}if(D>0&&O.current){y(r(a(E),{since:`15m`}),`replace`);return}let e=setTimeout(b.again,j);return()=>clearTimeout(e)},[b.value,b.error]);let k=A.find(e=>e.name===d(`from`))??A.find(e=>e.name===`curl`),P=b.value?S(o(b.value.ledger.accounts),b.value.refused):[],I=e=>new URL(e).port,L=t=>m(`li`,{children:m(`a`,{href:e({from:t.name}),"aria-current":t===k?`true`:void 0,children:t.name})},t.name);return m(n,{children:[m(`div`,{class:`finding`,children:[m(`h1`,{children:D>0?M().another:M().title}),D===0&&m(`p`,{children:[M().then,` `,M().demo,` `,m(`code`,{children:`outrigger demo`})]})]}),m(`div`,{class:`send`,children:[m(`ul`,{class:`from`,children:[A.filter(e=>!e.collects).map(L),m(`li`,{children:m(`small`,{children:M().already})}),A.filter(e=>e.collects).map(L)]}),m(`section`,{children:[t.error&&m(s,{error:t.error,again:t.again}),t.value&&k&&m(F,{marked:k.text(t.value)}),t.value?.has_credentials&&m(`p`,{class:`said`,children:[M().credential,` `,m(`code`,{children:`outrigger token new NAME --scope ingest`})]}),m(`div`,{class:`calm`,children:[m(`p`,{children:[m(`span`,{children:[m(`b`,{children:_(x.get(`logs`)??0)}),` `,M().records]}),m(`span`,{children:[m(`b`,{children:_(x.get(`spans`)??x.get(`traces`)??0)}),` `,M().spans]}),t.value&&m(`span`,{children:M().listening(I(t.value.otlp_grpc),I(t.value.otlp_http))})]}),m(`div`,{}),m(`ol`,{children:[m(`li`,{children:[f(N),`, `,M().since]}),m(`li`,{children:f(b.value?.at??N)})]})]}),P.length>0&&m(`div`,{class:`refused`,children:[m(`h2`,{children:[M().refused(P.reduce((e,t)=>e+t.requests,0)),` `,m(`span`,{children:M().mend})]}),m(w,{causes:P})]})]})]})]})}function F({marked:e}){return m(`div`,{class:`ask`,children:[m(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,t)=>t%2?m(`var`,{children:e},t):e)}),m(x,{value:e.replace(/[«»]/g,``)})]})}export{P as default};
+    traces: { receivers: [«otlp»], exporters: [otlphttp/outrigger] }`}],M=1e3,N=l({en:{title:`No data received yet`,then:`Send a log record and it will appear here.`,demo:`For sample data, run`,another:`Add a service`,already:`Existing agents`,records:`log records`,spans:`spans`,listening:(e,t)=>`listening on ${e} (gRPC) and ${t} (HTTP)`,since:`page opened`,refused:e=>`${x(e,`request`)} refused`,mend:`causes and fixes`,credential:`Senders need a token with the ingest scope:`},ko:{title:`아직 수신한 데이터가 없습니다`,then:`로그를 전송하면 여기에 바로 표시됩니다.`,demo:`샘플 데이터로 시작하려면 실행하세요:`,another:`서비스 추가`,already:`기존 에이전트 연동`,records:`로그 레코드`,spans:`스팬`,listening:(e,t)=>`${e} (gRPC), ${t} (HTTP)에서 수신 대기 중`,since:`페이지를 연 시각`,refused:e=>`거부된 요청 ${e}건`,mend:`원인과 해결 방법`,credential:`클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:`}}),P=Date.now();function F(){m(N().title);let n=a(`endpoints`,E),l=a(`received`,async e=>{let[t,n,r]=await Promise.all([h(e),w(e),p(e)]);return{ledger:t,refused:n,bucket:r,at:Date.now()}}),x=l.value?b(l.value.ledger):new Map,S=l.value?_(x,l.value.bucket):x,D=[...S.values()].reduce((e,t)=>e+t,0),O=i(null);l.value&&(O.current??=D===0),s(()=>{if(l.value?.bucket.is_read_only){c(r(`/ingest`),`replace`);return}if(D>0&&O.current){c(r(u(S),{since:`15m`}),`replace`);return}let e=setTimeout(l.again,M);return()=>clearTimeout(e)},[l.value,l.error]);let k=j.find(e=>e.name===t(`from`))??j.find(e=>e.name===`curl`),A=l.value?C(d(l.value.ledger.accounts),l.value.refused):[],F=e=>new URL(e).port,L=e=>g(`li`,{children:g(`a`,{href:o({from:e.name}),"aria-current":e===k?`true`:void 0,children:e.name})},e.name);return g(e,{children:[g(`div`,{class:`finding`,children:[g(`h1`,{children:D>0?N().another:N().title}),D===0&&g(`p`,{children:[N().then,` `,N().demo,` `,g(`code`,{children:`outrigger demo`})]})]}),g(`div`,{class:`send`,children:[g(`ul`,{class:`from`,children:[j.filter(e=>!e.collects).map(L),g(`li`,{children:g(`small`,{children:N().already})}),j.filter(e=>e.collects).map(L)]}),g(`section`,{children:[n.error&&g(f,{error:n.error,again:n.again}),n.value&&k&&g(I,{marked:k.text(n.value)}),n.value?.has_credentials&&g(`p`,{class:`remark`,children:[N().credential,` `,g(`code`,{children:`outrigger token new NAME --scope ingest`})]}),g(`div`,{class:`calm`,children:[g(`p`,{children:[g(`span`,{children:[g(`b`,{children:v(x.get(`logs`)??0)}),` `,N().records]}),g(`span`,{children:[g(`b`,{children:v(x.get(`spans`)??x.get(`traces`)??0)}),` `,N().spans]}),n.value&&g(`span`,{children:N().listening(F(n.value.otlp_grpc),F(n.value.otlp_http))})]}),g(`div`,{}),g(`ol`,{children:[g(`li`,{children:[y(P),`, `,N().since]}),g(`li`,{children:y(l.value?.at??P)})]})]}),A.length>0&&g(`div`,{class:`refused`,children:[g(`h2`,{children:[N().refused(A.reduce((e,t)=>e+t.requests,0)),` `,g(`span`,{children:N().mend})]}),g(T,{causes:A})]})]})]})]})}function I({marked:e}){return g(`div`,{class:`query-bar`,children:[g(`pre`,{tabIndex:0,children:e.split(/«([^»]*)»/).map((e,t)=>t%2?g(`var`,{children:e},t):e)}),g(S,{value:e.replace(/[«»]/g,``)})]})}export{F as default};

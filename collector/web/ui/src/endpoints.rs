@@ -1,6 +1,6 @@
 //! The collector's addresses, which the page shows to users who set up a sender.
 
-use serde_json::{Value, json};
+use api_types::endpoints::EndpointUrls;
 use std::net::SocketAddr;
 
 /// Where the collector listens; ports are known once they are bound.
@@ -21,7 +21,7 @@ pub struct Endpoints {
 impl Endpoints {
     /// The URLs to copy. A listener on all interfaces gets the host name by which the user reached it, from the
     /// request's `Host` header.
-    pub(crate) fn shown(&self, authority: Option<&str>) -> Value {
+    pub(crate) fn shown(&self, authority: Option<&str>) -> EndpointUrls {
         let host = authority.and_then(plain_host);
         let url = |address: SocketAddr| {
             let scheme = if self.has_tls { "https" } else { "http" };
@@ -30,12 +30,12 @@ impl Endpoints {
                 Some(_) | None => format!("{scheme}://{address}"),
             }
         };
-        json!({
-            "otlp_grpc": url(self.otlp_grpc),
-            "otlp_http": url(self.otlp_http),
-            "web": url(self.web),
-            "has_credentials": self.has_credentials,
-        })
+        EndpointUrls {
+            otlp_grpc: url(self.otlp_grpc),
+            otlp_http: url(self.otlp_http),
+            web: url(self.web),
+            has_credentials: self.has_credentials,
+        }
     }
 }
 

@@ -44,7 +44,7 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
     }
     if name == "endpoints.json" {
         let host = request.headers.get(HOST).and_then(|host| host.to_str().ok());
-        return Some(json(&endpoints.shown(host)));
+        return Some(json(&serde_json::json!(endpoints.shown(host))));
     }
     Some(match files::find(name) {
         Some(file) => send(file, &request.headers),

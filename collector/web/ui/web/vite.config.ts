@@ -21,7 +21,7 @@ export default defineConfig({
         entryFileNames: '[name].js',
         chunkFileNames: '[name].js',
         assetFileNames: '[name][extname]',
-        // A file for each page, one for the frame and what most pages share, one for the editor that comes after the first answer. What only
+        // A file for each page, one for the frame and what most pages share, one for the editor that comes after the first response. What only
         // some pages share gets files of its own, so that the first page loads little.
         codeSplitting: {
           groups: [

@@ -43,8 +43,8 @@ pub(super) fn for_webhook(alerts: &[Alert], external_url: &str) -> Value {
     };
     let is_firing = alerts.iter().any(|alert| alert.state == AlertState::Firing);
     let (tenant, name) = alerts.first().map(|alert| group_of(&alert.labels)).unwrap_or_default();
-    let group: Labels<'_> =
-        [("alertname", name)].into_iter().chain((!tenant.is_empty()).then_some((TENANT_LABEL, tenant))).collect();
+    let mut group = Labels::from([("alertname".into(), name.into())]);
+    group.extend((!tenant.is_empty()).then(|| (TENANT_LABEL.into(), tenant.into())));
     let key: Vec<String> = group.iter().map(|(label, value)| format!("{label}={value:?}")).collect();
     let common = |pairs_of: fn(&Alert) -> Labels<'_>| {
         let shared = alerts.iter().map(pairs_of).reduce(|mut shared, pairs| {

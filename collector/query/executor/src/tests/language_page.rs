@@ -1,4 +1,4 @@
-//! docs/search.md: each of its examples means what the page says, to the product and to the reference.
+//! docs/reference/query-language.md: each of its examples means what the page says, to the product and to the reference.
 //!
 //! In its blocks named `search` a line is a query; behind it, `+` is a record that it finds and `-` one that it does not:
 //! attributes where it begins with a brace, else a body; words `@name=value` before that are fields of the record. In blocks named `search errors` each line is refused.
@@ -8,7 +8,7 @@ use crate::search;
 use model::{Level, Record, Severity, Value};
 use std::sync::Arc;
 
-const PAGE: &str = include_str!("../../../../../docs/search.md");
+const PAGE: &str = include_str!("../../../../../docs/reference/query-language.md");
 
 fn blocks(name: &str) -> impl Iterator<Item = &'static str> {
     let start = format!("```{name}\n");
@@ -87,7 +87,7 @@ fn every_example_of_the_page_holds() {
 
 #[test]
 fn every_error_of_the_page_is_one() {
-    let lines: Vec<&str> = blocks("search mistakes").flat_map(str::lines).collect();
+    let lines: Vec<&str> = blocks("search errors").flat_map(str::lines).collect();
     assert!(lines.len() > 5);
     for line in lines {
         assert!(search_lang::parse(line, NOW).is_err(), "{line}");

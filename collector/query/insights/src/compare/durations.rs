@@ -37,7 +37,7 @@ fn class_of(nanos: i64) -> usize {
     BOUNDS.partition_point(|bound| *bound <= nanos).saturating_sub(1)
 }
 
-/// What is asked.
+/// The parameters of a duration heatmap.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DurationsRequest {
     /// What the spans match.

@@ -20,7 +20,7 @@ fn request(snapshot: &Snapshot, among: &str, selected: &str) -> CompareRequest {
     CompareRequest::of_selection(&among, filter_of(snapshot, selected))
 }
 
-fn ask(snapshot: &Snapshot, among: &str, selected: &str) -> CompareResult {
+fn run_query(snapshot: &Snapshot, among: &str, selected: &str) -> CompareResult {
     let result = compare(snapshot, &request(snapshot, among, selected), &standing_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     result
@@ -53,7 +53,7 @@ fn records(selected: i64, all: i64, attributes: impl Fn(i64, bool) -> Vec<(&'sta
 
 #[track_caller]
 fn check(records: &[Record], want: &[&str]) -> Comparison {
-    let result = ask(&snapshot_of(records), "", "in=yes");
+    let result = run_query(&snapshot_of(records), "", "in=yes");
     assert_eq!(lines(&result.records.differences), want);
     result.records
 }
@@ -141,10 +141,10 @@ fn a_message_is_compared_by_its_pattern_unless_words_select() {
         record.severity = Severity(if number < 30 { 17 } else { 9 });
     }
     let snapshot = snapshot_of(&all);
-    let first = ask(&snapshot, "", "level:error").records.differences.remove(0);
+    let first = run_query(&snapshot, "", "level:error").records.differences.remove(0);
     assert_eq!((first.relation, &*first.value), (Relation::Pattern, "pool <_> is empty"));
     assert_eq!(count(&snapshot, &first.query), 30);
-    assert_eq!(lines(&ask(&snapshot, "", "pool").records.differences), ["in=yes 30/0", "level=error 30/0"]);
+    assert_eq!(lines(&run_query(&snapshot, "", "pool").records.differences), ["in=yes 30/0", "level=error 30/0"]);
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn one_record_in_a_hundred_sets_a_selection_apart_by_its_level_but_not_by_its_us
 #[test]
 fn a_large_side_is_counted_exactly_and_sampled_evenly_over_time() {
     let all = records(20, 20_020, |number, is_in| vec![("early", Value::Bool(!is_in && number < 12_020))]);
-    let result = ask(&snapshot_of(&all), "", "in=yes");
+    let result = run_query(&snapshot_of(&all), "", "in=yes");
     assert_eq!((result.matched.others, result.records.compared.others), (20_000, COMPARED_RECORDS as u64));
     let late = result.records.differences[0].counts.others as f64 / COMPARED_RECORDS as f64;
     assert!((0.38..0.42).contains(&late), "{late}");
@@ -167,9 +167,9 @@ fn a_large_side_is_counted_exactly_and_sampled_evenly_over_time() {
 #[test]
 fn a_comparison_without_time_or_memory_says_so() {
     let snapshot = snapshot_of(&records(100, 2_000, |number, _| vec![("session", text(&format!("s{number}")))]));
-    let ask = |guard| compare(&snapshot, &request(&snapshot, "", "in=yes"), &guard).unwrap().cut_short;
-    assert_eq!(ask(guard_of(1, 1 << 40)), Some(CutShort::Deadline));
-    assert_eq!(ask(guard_of(1 << 30, 400_000)), Some(CutShort::Memory));
+    let run_query = |guard| compare(&snapshot, &request(&snapshot, "", "in=yes"), &guard).unwrap().cut_short;
+    assert_eq!(run_query(guard_of(1, 1 << 40)), Some(CutShort::Deadline));
+    assert_eq!(run_query(guard_of(1 << 30, 400_000)), Some(CutShort::Memory));
 }
 
 fn count(snapshot: &Snapshot, query: &str) -> u64 {
@@ -198,7 +198,7 @@ proptest! {
         }
         prop_assume!(key != "n" && key != "in");
         let snapshot = snapshot_of(&all);
-        let found = ask(&snapshot, "", "in=yes").records;
+        let found = run_query(&snapshot, "", "in=yes").records;
         prop_assert_eq!(found.differences.len(), 1);
         prop_assert_eq!(found.differences[0].counts, Sides { selected: 35, others: 8 });
         for one in found.differences.iter().chain(&found.alike) {
@@ -259,7 +259,7 @@ fn spans_are_counted_by_time_and_duration() {
 
 #[test]
 fn the_traces_of_a_selection_show_their_other_spans_and_where_the_time_goes() {
-    let result = ask(&shop(), r#"name="GET /orders""#, "duration>=1s");
+    let result = run_query(&shop(), r#"name="GET /orders""#, "duration>=1s");
     assert_eq!(lines(&result.records.differences), ["tenant.id=coral 30/0"]);
     assert_eq!(result.main_operation, None);
     let traces = result.traces.unwrap();
@@ -272,7 +272,7 @@ fn the_traces_of_a_selection_show_their_other_spans_and_where_the_time_goes() {
 
 #[test]
 fn what_only_comes_with_an_operation_or_a_failure_is_marked() {
-    let result = ask(&shop(), "kind=server", "status:error");
+    let result = run_query(&shop(), "kind=server", "status:error");
     let want = [
         "name=export 60/240",
         "service=reports 60/240",
@@ -294,7 +294,7 @@ fn a_comparison_says_when_there_are_more_fields_than_it_holds() {
         for number in 0..count {
             all[number % 100].attributes.push((format!("key{number}").into(), text("x")));
         }
-        ask(&snapshot_of(&all), "", "in=yes").records.has_more_fields
+        run_query(&snapshot_of(&all), "", "in=yes").records.has_more_fields
     };
     assert_eq!((with_keys(1_900), with_keys(2_100)), (false, true));
 }

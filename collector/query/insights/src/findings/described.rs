@@ -39,10 +39,10 @@ pub(super) fn described(
     let Some((since, last)) = times else { return Ok(None) };
     let (window, during) = (inquiry.window(), inquiry.times_of(draft.episode));
     let (bad, good) = draft.bad_and_good(query_text);
-    let mut ask = |query_text: &str, range| sample(inquiry, evidence, query_text, range, SAMPLE_RECORDS);
-    let those = ask(&bad, TimeRange { end: Timestamp(last.0.saturating_add(1)), ..during })?;
-    let mut others = ask(&good, during)?;
-    others.extend(ask(&good, TimeRange { start: window.start, end: during.start })?);
+    let mut fetch = |query_text: &str, range| sample(inquiry, evidence, query_text, range, SAMPLE_RECORDS);
+    let those = fetch(&bad, TimeRange { end: Timestamp(last.0.saturating_add(1)), ..during })?;
+    let mut others = fetch(&good, during)?;
+    others.extend(fetch(&good, TimeRange { start: window.start, end: during.start })?);
     let bursts = draft.bursts.or(Bursts::among(those.iter().map(|record| record.position.time)));
     let goes_on = inquiry.goes_on(draft.episode, (since, last), measured.within.bad, bursts);
     let near = since.saturating_sub(AFTER_RELEASE)..=since;

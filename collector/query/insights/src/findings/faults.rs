@@ -36,8 +36,8 @@ pub struct Fault {
     pub service: Box<str>,
     /// What the service calls there, where the work is a call that no other span explains.
     pub called: Option<Called>,
-    /// The caller, if the work is calls to the service that none of its spans answers. Operations, figures and the
-    /// query are then those of the caller.
+    /// The caller, if the fault is about calls for which the service has no span. Operations, figures and the query are then
+    /// those of the caller.
     pub caller: Option<Caller>,
     /// Why a proxy refused the work, if it did.
     pub refusal: Option<ProxyRefusal>,
@@ -109,7 +109,7 @@ pub enum FaultKind {
 }
 
 impl FaultKind {
-    /// As in answers.
+    /// The name in API responses.
     pub fn name(self) -> &'static str {
         match self {
             FaultKind::Failure => "failure",
@@ -127,7 +127,7 @@ pub struct Called {
     pub kind: NodeKind,
 }
 
-/// A service whose calls to another one go unanswered.
+/// A service whose calls to another one get no response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Caller {
     /// Its name.
@@ -460,7 +460,7 @@ fn followed(
         let called = step.peer.as_ref().map(|(peer, _)| Called { name: peer.name.clone(), kind: peer.kind.into() });
         let by = step.peer.iter().flat_map(|(_, by)| by);
         let mut passed_on_by = found.passed_on_by;
-        // Blame the service that sends spans but does not answer, not its caller.
+        // Blame the service that sends spans but does not respond, not its caller.
         let unanswered = steps.unanswered(found.step).filter(|_| candidate.trouble == Trouble::Failure);
         let refusal = steps.refusal(found.step).filter(|_| candidate.trouble == Trouble::Failure);
         let addressed = unanswered.and_then(|(peer, _)| names.at_address(&peer.name, &step.service));

@@ -182,31 +182,31 @@ fn sample(
 ) -> Result<Sample, QueryError> {
     let (of_service, of_shape) = (of_service(service), of_shape(shape));
     let before = TimeRange { start: inquiry.window().start, end: during.start };
-    let mut ask = |query_text: &str, range, limit, is_wanted: bool| -> Result<Vec<Record>, QueryError> {
+    let mut fetch = |query_text: &str, range, limit, is_wanted: bool| -> Result<Vec<Record>, QueryError> {
         let filter = inquiry.parse(query_text, Signal::Logs).unwrap_or(Filter::Or(Vec::new()));
         let mut records = inquiry.newest(logs.snapshot, filter, range, limit)?.records;
         let mut splitter = Splitter::new();
         records.retain(|record| is_of_shape(&mut splitter, record, shape) == is_wanted);
         Ok(records)
     };
-    let mut ask_over_time = |query_text: &str| -> Result<Vec<Record>, QueryError> {
+    let mut fetch_over_time = |query_text: &str| -> Result<Vec<Record>, QueryError> {
         let mut records = Vec::new();
         for stretch in stretches {
-            records.extend(ask(query_text, *stretch, DURING_RECORDS / stretches.len(), true)?);
+            records.extend(fetch(query_text, *stretch, DURING_RECORDS / stretches.len(), true)?);
         }
         Ok(records)
     };
     let mut query = format!("{of_service} {TROUBLE} {of_shape}");
-    let mut those = ask_over_time(&query)?;
+    let mut those = fetch_over_time(&query)?;
     if those.is_empty() {
         // A search in a map or list does not see its text form. The query for all trouble of the service includes these
         // records.
         query = format!("{of_service} {TROUBLE}");
-        those = ask_over_time(&query)?;
+        those = fetch_over_time(&query)?;
     }
     let [before, during] = [before, during].map(|range| end_of(range, logs.searched.saturating_mul(2)));
-    let mut others = ask(&of_service, before, SAMPLE_RECORDS, false)?;
-    others.extend(ask(&format!("{of_service} NOT ({of_shape})"), during, DURING_RECORDS, false)?);
+    let mut others = fetch(&of_service, before, SAMPLE_RECORDS, false)?;
+    others.extend(fetch(&format!("{of_service} NOT ({of_shape})"), during, DURING_RECORDS, false)?);
     Ok(Sample { those, others, query })
 }
 

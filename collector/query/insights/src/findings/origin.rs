@@ -27,7 +27,7 @@ pub(super) struct TraceSpan {
     is_failed: bool,
     /// What it calls, and the attributes that say so.
     pub(super) peer: Option<(Peer, NamedBy)>,
-    /// A gateway or a service mesh refused the call itself, or had no host to answer it.
+    /// A gateway or a service mesh refused the call itself, or had no host to serve it.
     pub(super) is_refused: bool,
     /// Why its proxy refused it, as far as the span says so.
     refusal: Option<ProxyRefusal>,
@@ -62,12 +62,12 @@ impl TraceSpans {
     /// The target of a failed call that has no child span: it failed on its way, or took too long.
     pub(super) fn unanswered(&self, at: usize) -> Option<&(Peer, NamedBy)> {
         let step = &self.all[at];
-        let is_answered = self.answers(at).next().is_some();
-        step.peer.as_ref().filter(|_| step.is_failed && !step.is_callers_fault && !is_answered)
+        let is_served = self.callee_spans(at).next().is_some();
+        step.peer.as_ref().filter(|_| step.is_failed && !step.is_callers_fault && !is_served)
     }
 
-    /// The spans of other services that answer a call, directly or behind the spans of the caller's proxy.
-    fn answers(&self, at: usize) -> impl Iterator<Item = usize> {
+    /// The spans of other services that serve a call, directly or behind the spans of the caller's proxy.
+    fn callee_spans(&self, at: usize) -> impl Iterator<Item = usize> {
         let service = &self.all[at].operation.service;
         let is_elsewhere = move |place: &usize| self.all[*place].operation.service != *service;
         let through_proxy = move |place: usize| {
@@ -84,7 +84,7 @@ impl TraceSpans {
             self.all[child].refusal.filter(|_| self.all[child].operation.proxy == Some(ProxyRole::Outbound))
         };
         let own = self.all[at].refusal.or_else(|| self.children(at).find_map(of_sidecar));
-        own.map(|refusal| (refusal, None)).or_else(|| self.answers(at).find_map(of_callee))
+        own.map(|refusal| (refusal, None)).or_else(|| self.callee_spans(at).find_map(of_callee))
     }
 
     /// The proxy's span for the whole request, if this is one of its attempts.

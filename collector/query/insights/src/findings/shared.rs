@@ -1,4 +1,4 @@
-//! What records have in common that others of their service do not: a version, a machine, a server that they ask.
+//! What records have in common that others of their service do not: a version, a machine, a server that they call.
 
 use model::{Record, Value};
 
@@ -51,7 +51,7 @@ pub(super) fn shared(those: &[Record], others: &[Record], said: &str) -> Vec<Sha
     found
 }
 
-/// A value as it is shown and asked for; `None` if it is unfit for that.
+/// A value as it is shown and queried; `None` if it is unfit for that.
 pub(super) fn text_of(value: &Value) -> Option<Box<str>> {
     match value {
         Value::Str(text) if (1..=VALUE_BYTES_MAX).contains(&text.len()) => Some(text.clone()),

@@ -24,7 +24,7 @@ fn of_version(version: &str, mut record: Record) -> Record {
     record
 }
 
-/// Five times a minute a gateway asks `pay`, which asks a database. `outcome` says of a minute whether `pay` fails, and how many
+/// Five times a minute a gateway calls `pay`, which calls a database. `outcome` says of a minute whether `pay` fails, and how many
 /// milliseconds the database takes.
 fn spans(outcome: impl Fn(i64) -> (bool, i64)) -> Snapshot {
     spans_from(0, outcome)
@@ -85,7 +85,7 @@ fn last_hour() -> FindingsRequest {
     FindingsRequest { range: TimeRange { start: NOW.saturating_sub(Duration::from_secs(3_600)), end: NOW }, limit: 10 }
 }
 
-fn ask(logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
+fn run_query(logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
     let result = findings(logs, spans, &last_hour(), &patient_guard()).unwrap();
     assert_eq!(result.cut_short, None);
     result
@@ -93,7 +93,7 @@ fn ask(logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
 
 #[test]
 fn a_failure_is_found_where_it_began_with_what_is_usual_and_the_version_that_came() {
-    let result = ask(&logs(|_| None), &spans(|minute| (minute >= 91, 5)));
+    let result = run_query(&logs(|_| None), &spans(|minute| (minute >= 91, 5)));
     let [fault] = result.faults.as_slice() else { panic!("{:#?}", result.faults) };
     assert_eq!((fault.kind, &*fault.service, fault.called.as_ref()), (FaultKind::Failure, "pay", None));
     assert_eq!((fault.since, fault.until), (Timestamp(minute(91) + 2), None));
@@ -110,7 +110,7 @@ fn a_failure_is_found_where_it_began_with_what_is_usual_and_the_version_that_cam
 #[test]
 fn a_delay_is_found_at_what_takes_the_time() {
     let slow = |minute: i64| (false, if (80..90).contains(&minute) { 900 } else { 5 });
-    let result = ask(&logs(|_| None), &spans(slow));
+    let result = run_query(&logs(|_| None), &spans(slow));
     let [fault] = result.faults.as_slice() else { panic!("{:#?}", result.faults) };
     assert_eq!((fault.kind, &*fault.service), (FaultKind::Delay, "pay"));
     assert_eq!(fault.called.as_ref().map(|called| &*called.name), Some("postgresql"));
@@ -123,7 +123,7 @@ fn a_delay_is_found_at_what_takes_the_time() {
 #[test]
 fn a_message_that_was_not_there_before_is_found_with_what_its_records_share() {
     let bad = |number: i64| (number >= 95).then(|| format!("charge {number} failed: error 500"));
-    let result = ask(&logs(bad), &spans(|_| (false, 5)));
+    let result = run_query(&logs(bad), &spans(|_| (false, 5)));
     assert!(result.faults.is_empty(), "{:#?}", result.faults);
     let [pattern] = result.patterns.as_slice() else { panic!("{:#?}", result.patterns) };
     assert_eq!((&*pattern.service, &*pattern.pattern), ("pay", "charge <_> failed: error <_>"));
@@ -150,7 +150,7 @@ fn a_number_that_only_the_newest_records_say_is_not_said_of_all() {
     let bad = (95..120).flat_map(|number| (1..41).map(move |nanos| (number, nanos)));
     let bad = bad.map(|(number, nanos)| say(number, nanos, 17, format!("host {} lost after 30 s", host(number))));
     store.append(vec![new_logs(1, &calm.chain(bad).collect::<Vec<Record>>(), None)]);
-    let result = ask(&store.snapshot(TENANT), &spans(|_| (false, 5)));
+    let result = run_query(&store.snapshot(TENANT), &spans(|_| (false, 5)));
     let [pattern] = result.patterns.as_slice() else { panic!("{:#?}", result.patterns) };
     assert_eq!((&*pattern.message, pattern.records), ("host … lost after 30 s", 1_000));
 }
@@ -166,14 +166,14 @@ fn a_new_message_that_is_a_map_is_found_by_the_trouble_of_its_service() {
     let calm = (0..120).map(|number| say(number, 9, Value::Str("fine".into())));
     let all: Vec<Record> = calm.chain((95..120).map(|number| say(number, 17, failed(number)))).collect();
     store.append(vec![new_logs(1, &all, None)]);
-    let result = ask(&store.snapshot(TENANT), &spans(|_| (false, 5)));
+    let result = run_query(&store.snapshot(TENANT), &spans(|_| (false, 5)));
     let [pattern] = result.patterns.as_slice() else { panic!("{:#?}", result.patterns) };
     assert_eq!((&*pattern.query, pattern.records), ("service=pay level>=warn", 25));
     assert!(pattern.record.is_some() && pattern.message.contains("charge … failed"), "{pattern:#?}");
 }
 
 /// What a query about the last hour finds at a moment.
-fn ask_at(now: i64, logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
+fn run_query_at(now: i64, logs: &Snapshot, spans: &Snapshot) -> FindingsResult {
     let range = TimeRange { start: Timestamp(now - 60 * MINUTE), end: Timestamp(now + 1) };
     findings(logs, spans, &FindingsRequest { range, limit: 10 }, &patient_guard()).unwrap()
 }
@@ -186,7 +186,10 @@ fn a_fault_of_young_data_stays_named_from_look_to_look() {
         let looks = (0..15 * 60).step_by(7).map(|seconds| minute(105) + seconds * 1_000_000_000);
         let named: Vec<bool> = looks
             .map(|now| {
-                ask_at(now, &logs, &spans).faults.iter().any(|fault| &*fault.service == "pay" && fault.until.is_none())
+                run_query_at(now, &logs, &spans)
+                    .faults
+                    .iter()
+                    .any(|fault| &*fault.service == "pay" && fault.until.is_none())
             })
             .collect();
         let first = named.iter().position(|is_named| *is_named).expect("it is named some time");
@@ -208,7 +211,7 @@ fn what_ended_before_the_range_is_left_out() {
     assert_eq!(found_from(minute(90) - 5_000_000_000), (0, 0));
 }
 
-/// `checkout` asks `stock` ten times a minute. From minute 90 on that fails, and from minute 92 on a circuit breaker refuses most calls.
+/// `checkout` calls `stock` ten times a minute. From minute 90 on that fails, and from minute 92 on a circuit breaker refuses most calls.
 fn with_breaker() -> Snapshot {
     let mut all = Vec::new();
     for number in 0..1_200i64 {
@@ -240,7 +243,7 @@ fn with_breaker() -> Snapshot {
 
 #[test]
 fn calls_that_a_breaker_refuses_are_named_at_the_service_they_were_meant_for() {
-    let result = ask(&logs(|_| None), &with_breaker());
+    let result = run_query(&logs(|_| None), &with_breaker());
     let services: Vec<&str> = result.faults.iter().map(|fault| &*fault.service).collect();
     assert!(!services.is_empty() && services.iter().all(|service| *service == "stock"), "{:#?}", result.faults);
     let refused = result.faults.iter().find(|fault| fault.caller.is_some()).expect("the calls in vain are told");
@@ -259,13 +262,13 @@ fn a_fault_that_hits_many_operations_does_not_hide_a_smaller_one_elsewhere() {
             model::TraceId::new((u128::from(operation) << 64 | u128::from((number + 1).cast_unsigned())).to_be_bytes());
         all.push(Record { trace_id, ..if number >= fails_from { failed(record) } else { record } });
     }
-    let found = ask(&logs(|_| None), &stored(&all));
+    let found = run_query(&logs(|_| None), &stored(&all));
     assert_eq!(found.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["shop", "mail"]);
 }
 
 #[test]
 fn what_was_wrong_all_along_is_no_finding() {
-    let result = ask(&logs(|number| Some(format!("retry {number}"))), &spans(|minute| (minute % 3 == 0, 700)));
+    let result = run_query(&logs(|number| Some(format!("retry {number}"))), &spans(|minute| (minute % 3 == 0, 700)));
     assert!(result.faults.is_empty() && result.patterns.is_empty(), "{result:#?}");
 }
 
@@ -280,7 +283,7 @@ fn nothing_is_called_new_because_the_time_was_too_short_to_read_what_is_old() {
     }
     let empty = RecordStore::new(Signal::Logs).snapshot(TENANT);
     let nothing = RecordStore::new(Signal::Spans).snapshot(TENANT);
-    let result = ask(&empty, &nothing);
+    let result = run_query(&empty, &nothing);
     assert!(result.faults.is_empty() && result.patterns.is_empty() && result.releases.is_empty());
 }
 
@@ -295,6 +298,6 @@ fn a_caller_is_not_blamed_because_the_failing_service_has_exported_fewer_spans()
         let exported = [call, result].into_iter().take(if number > 80 { 1 } else { 2 });
         all.extend(exported.map(|record| if number > 13 { failed(record) } else { record }));
     }
-    let result = ask(&logs(|_| None), &stored(&all));
+    let result = run_query(&logs(|_| None), &stored(&all));
     assert_eq!(result.faults.iter().map(|fault| &*fault.service).collect::<Vec<_>>(), ["pay"]);
 }

@@ -108,7 +108,7 @@ pub(super) fn between(new: &Profile, old: &Profile) -> Vec<Change> {
     for (mut change, evidence) in regressions([new, old], false) {
         if evidence < clear && change.effect == Effect::Worse {
             change.effect = Effect::Unclear;
-            change.text += "; too few cases to be sure";
+            change.text += "; not enough data to be sure";
         }
         changes.extend((evidence >= clear * SUSPECT).then_some(change));
     }
@@ -146,12 +146,15 @@ pub(super) fn missing_work([new, old]: [&Profile; 2], seconds: Option<[f64; 2]>)
     if gone.is_above(2.0, MISSED_SHARE) && gone.evidence >= threshold(new) {
         let missing = old.of_role(StepRole::Request).filter(|(step, _)| !new.steps.contains_key(step));
         let (step, _) = missing.max_by_key(|(_, tally)| tally.all.seen)?;
-        let text =
-            format!("operations with {} of the requests are gone, such as {}", percent(gone.new), title_of(step));
+        let text = format!(
+            "operations that served {} of requests have disappeared, such as {}",
+            percent(gone.new),
+            title_of(step)
+        );
         return Some(doubt(&step.operation, [0.0, gone.new], text));
     }
     let rates = seconds.map(|seconds| [0, 1].map(|side| requests[side].weight / seconds[side]))?;
-    let text = format!("{:.1} requests a minute, against {:.1}", rates[0] * 60.0, rates[1] * 60.0);
+    let text = format!("{:.1} req/min, was {:.1}", rates[0] * 60.0, rates[1] * 60.0);
     (rates[0] < rates[1] * RATE_PART_MIN).then(|| doubt("", rates, text))
 }
 
@@ -174,12 +177,12 @@ fn of_new_operations([new, old]: [&Profile; 2], step: Step) -> Vec<Found> {
         failed: Count::sum(old.of_role(step.role).map(|(_, tally)| tally.failed)),
         ..unmatched(old, new, step.role)
     };
-    let title = if step.role == StepRole::Own { "new operations, without their calls" } else { "new operations" };
+    let title = if step.role == StepRole::Own { "new operations (excluding calls)" } else { "new operations" };
     let added = unmatched(new, old, step.role);
     let mut found = Subject { step, title: title.to_owned(), tallies: vec![[&added, &usual]] }.tested(false);
     for (change, _) in found.iter_mut().filter(|(change, _)| change.kind == ChangeKind::Duration) {
         change.effect = Effect::Unclear;
-        change.text += " for those that are gone";
+        change.text += " for the removed operations";
     }
     found
 }
@@ -236,7 +239,7 @@ fn title_of(step: &Step) -> String {
     let operation = if step.operation.is_empty() { "other operations" } else { &step.operation };
     match step.role {
         StepRole::Call => format!("{operation} → {}", format!("{} {}", step.callee, step.name).trim()),
-        StepRole::Own => format!("{operation}, without its calls"),
+        StepRole::Own => format!("{operation} (excluding calls)"),
         StepRole::Request | StepRole::Warning | StepRole::Error => operation.to_owned(),
     }
 }
@@ -270,8 +273,8 @@ fn only_on([first, second]: [&Profile; 2], step: &Step, is_reversed: bool) -> Op
     if is_reversed || !(fails || calls >= NEW_CALLS_MAX) {
         change.effect = Effect::Neutral;
     }
-    let what = if is_reversed { "no longer called; it was" } else { "a new call," };
-    let failing = if fails { ", and mostly failing" } else { "" };
+    let what = if is_reversed { "no longer called, was" } else { "new call," };
+    let failing = if fails { ", mostly failing" } else { "" };
     change.text =
         format!("{}: {what} {calls} per request in {} of requests{failing}", title_of(step), percent(made.new));
     Some((change, made.evidence))
@@ -283,7 +286,7 @@ impl Subject<'_> {
         let failures = Some(Contrast::of(failures)).filter(|it| it.is_above(FAILURE_MARGIN.0, FAILURE_MARGIN.1));
         let failures = failures.map(|contrast| {
             let mut change = change_of(&self.step, ChangeKind::Failures, is_reversed, [contrast.new, contrast.old]);
-            change.text = format!("{}: {} fail, against {}", self.title, percent(change.new), percent(change.old));
+            change.text = format!("{}: {} errors, was {}", self.title, percent(change.new), percent(change.old));
             change.query += " status:error";
             (change, contrast.evidence)
         });
@@ -291,7 +294,7 @@ impl Subject<'_> {
             self.grown(|tally| &tally.nanos, &SLOWER_MARGINS, SLOWER_NANOS_MIN).map(|(share, values, evidence)| {
                 let mut change = change_of(&self.step, ChangeKind::Duration, is_reversed, values);
                 let [new, old] = [change.new, change.old].map(|nanos| Duration::from_nanos(whole(nanos)));
-                change.text = format!("{}: p{:.0} is {new:?}, against {old:?}", self.title, share * 100.0);
+                change.text = format!("{}: p{:.0} is {new:?}, was {old:?}", self.title, share * 100.0);
                 if !is_reversed {
                     change.query += &format!(" duration>={}ms", new.as_millis());
                 }
@@ -300,7 +303,7 @@ impl Subject<'_> {
         let more = self.grown(|tally| &tally.calls, &[(0.5, 2.0), (0.9, 3.0)], 2).map(|(share, values, evidence)| {
             let mut change = change_of(&self.step, ChangeKind::CallsPerRequest, is_reversed, values);
             let (title, share) = (&self.title, share * 100.0);
-            change.text = format!("{title}: {} calls per request at p{share:.0}, against {}", change.new, change.old);
+            change.text = format!("{title}: {} calls per request at p{share:.0}, was {}", change.new, change.old);
             (change, evidence)
         });
         [failures, slower, more].into_iter().flatten().collect()
@@ -368,7 +371,8 @@ fn messages(sides: [&Profile; 2], role: StepRole, is_reversed: bool) -> Vec<Foun
             change.effect = Effect::Neutral;
         }
         let [new, old] = if is_reversed { [counts[1], counts[0]] } else { counts }.map(|count| count.weight);
-        change.text = format!("{noun} logged {new} times, against {old}: {}", step.name.replace(PLACEHOLDER, "…"));
+        let times = if new < 1.5 && new > 0.5 { "once".to_owned() } else { format!("{new} times") };
+        change.text = format!("{noun} logged {times}, was {old}: {}", step.name.replace(PLACEHOLDER, "…"));
         change.query = format!("{levels} {}", of_shape(&step.name));
         Some((change, rates.evidence))
     });
@@ -376,5 +380,5 @@ fn messages(sides: [&Profile; 2], role: StepRole, is_reversed: bool) -> Vec<Foun
 }
 
 pub(super) fn percent(share: f64) -> String {
-    format!("{:.1} %", share * 100.0)
+    format!("{:.1}%", share * 100.0)
 }

@@ -27,7 +27,7 @@ struct Calls {
     failed_for_caller: Count,
     /// The callee reports that they failed.
     failed_at_callee: Count,
-    is_answered: bool,
+    is_served: bool,
     durations: Durations,
 }
 
@@ -53,8 +53,8 @@ impl Neighbours {
         let mut all = Neighbours::default();
         for (link, durations) in traffic.counts.calls.links() {
             let (call, result) = (&classes[link.parent], &classes[link.child]);
-            let is_answered = link.relation == Relation::Call;
-            let callee = match is_answered {
+            let is_served = link.relation == Relation::Call;
+            let callee = match is_served {
                 true => Some(names.label(&result.service)),
                 false => {
                     target_of(&names, call).map(|(_, name)| name).filter(|_| link.relation == Relation::Unanswered)
@@ -64,14 +64,14 @@ impl Neighbours {
             let calls = all.0.entry((named(callee), named(names.label(&call.service)))).or_default();
             let count = Count { seen: durations.count(), weight: durations.count() as f64 * weight_of(call) };
             let is_failed = call.is_error && !call.is_not_found;
-            // A sidecar answers for a service that is down, so its span alone does not show that the call arrived.
-            let is_refused = is_answered && result.proxy == Some(ProxyRole::Inbound) && result.facts.refusal.is_some();
+            // A sidecar responds for a service that is down, so its span alone does not show that the call arrived.
+            let is_refused = is_served && result.proxy == Some(ProxyRole::Inbound) && result.facts.refusal.is_some();
             calls.all.add(count);
-            calls.is_answered |= is_answered;
+            calls.is_served |= is_served;
             calls.durations.absorb(durations);
             if is_failed || is_refused {
                 calls.failed.add(count);
-                match (is_answered && !is_refused, result.is_error) {
+                match (is_served && !is_refused, result.is_error) {
                     (false, _) => calls.unanswered.add(count),
                     (true, false) => calls.failed_for_caller.add(count),
                     (true, true) => calls.failed_at_callee.add(count),
@@ -96,7 +96,7 @@ impl Surroundings<'_> {
         calls.filter_map(|(key, calls)| Some((&*key.1, [calls, before.0.get(key)?])))
     }
 
-    /// Failures that only callers see. While two versions run, an answered call cannot be assigned to one of them.
+    /// Failures that only callers see. While two versions run, a served call cannot be assigned to one of them.
     pub(super) fn callers(&self, is_beside: bool, clear: f64) -> Vec<Change> {
         let lost = |calls: &Calls| match is_beside {
             true => calls.unanswered,
@@ -113,7 +113,7 @@ impl Surroundings<'_> {
                 new,
                 old,
                 text: format!(
-                    "calls from {caller}: {} go unanswered, are refused, or fail only for the caller, against {}",
+                    "calls from {caller}: {} got no response, were refused or failed only at the caller, was {}",
                     percent(new),
                     percent(old)
                 ),
@@ -144,15 +144,15 @@ impl Surroundings<'_> {
         let others = self.callers_of(callee).filter(|(caller, pair)| *caller != self.service && suffers(*pair));
         if let Some((other, pair)) = others.max_by(|left, right| failing(left.1).total_cmp(&failing(right.1))) {
             return Some(match is_failure && failing(pair) < own.map_or(change.new, failing) * WITNESS_PART_MIN {
-                true => (Effect::Unclear, format!("only {} of the calls from {other} fail", percent(failing(pair)))),
-                false => (Effect::Elsewhere, format!("{callee} has the same trouble with calls from {other}")),
+                true => (Effect::Unclear, format!("only {} of calls from {other} failed", percent(failing(pair)))),
+                false => (Effect::Elsewhere, format!("{callee} has the same problem with calls from {other}")),
             });
         }
         let own = own?;
         let is_inside =
-            if is_failure { risen(own, |calls| calls.failed_at_callee, clear).is_some() } else { own[0].is_answered };
+            if is_failure { risen(own, |calls| calls.failed_at_callee, clear).is_some() } else { own[0].is_served };
         is_inside.then(|| {
-            (Effect::Unclear, format!("the trouble is in {callee}, and no other caller shows whose fault it is"))
+            (Effect::Unclear, format!("the problem is in {callee}, and there is no other caller to compare with"))
         })
     }
 }

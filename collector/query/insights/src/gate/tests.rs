@@ -15,7 +15,7 @@ fn time(second: i64) -> Timestamp {
     Timestamp(NOW.0 + (second - WATCHED - 60) * SECOND)
 }
 
-/// One request from `web` to `pay`, which asks a database.
+/// One request from `web` to `pay`, which calls a database.
 #[derive(Clone, Copy)]
 struct Visit {
     second: i64,
@@ -26,11 +26,11 @@ struct Visit {
     own_ms: i64,
     queries: u8,
     query_ms: i64,
-    /// `report` asks the same database, and waits as long.
+    /// `report` calls the same database, and waits as long.
     has_witness: bool,
     /// Whether the query of `pay` fails, and that of `report`.
     queries_fail: [bool; 2],
-    is_answered: bool,
+    is_served: bool,
     has_spans: bool,
     is_of_sidecar: bool,
     message: Option<&'static str>,
@@ -52,7 +52,7 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
             query_ms: 5,
             has_witness: false,
             queries_fail: [false; 2],
-            is_answered: true,
+            is_served: true,
             has_spans: true,
             is_of_sidecar: false,
             message: None,
@@ -71,13 +71,13 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
             if visit.queries_fail[usize::from(service == "report")] { failed(call) } else { call }
         };
         let took = (visit.own_ms + i64::from(visit.queries) * visit.query_ms) * MILLISECOND;
-        let ended = |record| if visit.fails || !visit.is_answered { failed(record) } else { record };
+        let ended = |record| if visit.fails || !visit.is_served { failed(record) } else { record };
         let call = of_kind(SpanKind::Client, span("web", "GET", (1, 1, 0), at, took));
         let mut made = vec![ended(with(call, "server.address", "pay"))];
         let result = ended(of_kind(SpanKind::Server, span("pay", visit.name, (1, 2, 1), at, took)));
         if visit.is_of_sidecar {
             made.push(of_proxy(ProxyRole::Inbound, result));
-        } else if visit.is_answered {
+        } else if visit.is_served {
             made.push(of_pay(result));
             made.extend((0..visit.queries).map(|index| of_pay(query("pay", (1, 10 + index, 2)))));
         }
@@ -85,7 +85,7 @@ fn fleet(change: impl Fn(&mut Visit)) -> [Snapshot; 2] {
         spans.extend(made.into_iter().filter(|_| visit.has_spans).map(|record| Record { trace_id, ..record }));
         let (severity, text) = visit.message.map_or((9, "paid"), |text| (17, text));
         let record = Record { severity: Severity(severity), span: None, ..of_pay(span("pay", text, (1, 2, 0), at, 0)) };
-        logs.extend((visit.is_answered && !visit.is_of_sidecar).then_some(record));
+        logs.extend((visit.is_served && !visit.is_of_sidecar).then_some(record));
     }
     let stores = [Signal::Logs, Signal::Spans].map(RecordStore::new);
     stores[0].append(vec![new_logs(1, &logs, None)]);
@@ -114,14 +114,14 @@ fn request() -> GateRequest {
     }
 }
 
-fn ask([logs, spans]: &[Snapshot; 2], request: &GateRequest) -> GateResult {
+fn run_query([logs, spans]: &[Snapshot; 2], request: &GateRequest) -> GateResult {
     gate(Sources { logs, spans, guard: &patient_guard() }, request).unwrap()
 }
 
 /// Checks the verdict, and that some change begins with each text.
 #[track_caller]
 fn check(change: impl Fn(&mut Visit), verdict: Verdict, texts: &[&str]) -> GateResult {
-    let result = ask(&fleet(change), &request());
+    let result = run_query(&fleet(change), &request());
     assert_eq!(result.verdict, verdict, "{result:#?}");
     for text in texts {
         assert!(result.changes.iter().any(|change| change.text.starts_with(text)), "{text}: {result:#?}");
@@ -132,20 +132,20 @@ fn check(change: impl Fn(&mut Visit), verdict: Verdict, texts: &[&str]) -> GateR
 
 #[test]
 fn failures_delays_queries_and_messages_of_a_new_version_are_told() {
-    check(|it| it.fails = it.second >= 0 && it.number % 20 == 0, Verdict::Worse, &["GET /: 5.0 % fail, against 0.0 %"]);
-    check(|it| it.own_ms = if it.second < 0 { 20 } else { 60 }, Verdict::Worse, &["GET /: p50 is 65ms, against 25ms"]);
+    check(|it| it.fails = it.second >= 0 && it.number % 20 == 0, Verdict::Worse, &["GET /: 5.0% errors, was 0.0%"]);
+    check(|it| it.own_ms = if it.second < 0 { 20 } else { 60 }, Verdict::Worse, &["GET /: p50 is 65ms, was 25ms"]);
     let one_by_one = |it: &mut Visit| (it.queries, it.query_ms) = (if it.second < 0 { 1 } else { 8 }, 1);
-    check(one_by_one, Verdict::Worse, &["GET / → postgresql SELECT: 8 calls per request at p50, against 1"]);
+    check(one_by_one, Verdict::Worse, &["GET / → postgresql SELECT: 8 calls per request at p50, was 1"]);
     let logs = |it: &mut Visit| it.message = (it.second >= 0 && it.number % 20 == 0).then_some("no rule for KRW");
-    check(logs, Verdict::Worse, &["error logged 54 times, against 0: no rule for KRW"]);
+    check(logs, Verdict::Worse, &["error logged 54 times, was 0: no rule for KRW"]);
 }
 
 #[test]
 fn calls_that_a_crashing_version_never_sees_are_told() {
     check(
-        |it| it.is_answered = !(300..330).contains(&it.second),
+        |it| it.is_served = !(300..330).contains(&it.second),
         Verdict::Worse,
-        &["calls from web: 5.6 % go unanswered"],
+        &["calls from web: 5.6% got no response"],
     );
 }
 
@@ -159,7 +159,7 @@ fn failures_that_are_spread_over_small_or_renamed_operations_are_told() {
     check(spread, Verdict::Worse, &["all operations: 7."]);
     let renamed =
         |it: &mut Visit| (it.name, it.fails) = if it.second < 0 { ("a", false) } else { ("b", it.number % 5 == 0) };
-    check(renamed, Verdict::Worse, &["new operations: 20.0 % fail"]);
+    check(renamed, Verdict::Worse, &["new operations: 20.0% errors"]);
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn a_changed_mix_a_warm_up_a_small_difference_and_a_reworded_message_are_no_regr
     let reworded = |it: &mut Visit| {
         it.message = (it.number % 20 == 0).then_some(if it.second < 0 { "declined" } else { "refused" })
     };
-    check(reworded, Verdict::NoWorse, &["error logged 54 times, against 0: refused"]);
+    check(reworded, Verdict::NoWorse, &["error logged 54 times, was 0: refused"]);
 }
 
 fn canary(visit: &mut Visit) {
@@ -202,11 +202,11 @@ fn a_canary_is_compared_with_the_old_version_at_the_same_time() {
 #[test]
 fn without_a_version_only_a_running_canary_is_judged() {
     let unnamed = |at| GateRequest { version: None, length: Some(Duration::from_secs(400)), at: time(at), ..request() };
-    assert_eq!(ask(&fleet(canary), &unnamed(600)).verdict, Verdict::NoWorse);
-    assert_eq!(ask(&fleet(|_| {}), &unnamed(600)).verdict, Verdict::Inconclusive(Doubt::NoCanary));
+    assert_eq!(run_query(&fleet(canary), &unnamed(600)).verdict, Verdict::NoWorse);
+    assert_eq!(run_query(&fleet(|_| {}), &unnamed(600)).verdict, Verdict::Inconclusive(Doubt::NoCanary));
     // The verdict on an earlier canary must not be taken for that on the next one, which has sent nothing yet.
     let withdrawn = fleet(|it| if it.second < 420 { canary(it) } else { it.version = "1" });
-    assert_eq!(ask(&withdrawn, &unnamed(600)).verdict, Verdict::Inconclusive(Doubt::NoCanary));
+    assert_eq!(run_query(&withdrawn, &unnamed(600)).verdict, Verdict::Inconclusive(Doubt::NoCanary));
 }
 
 #[test]
@@ -217,20 +217,17 @@ fn a_database_that_is_slow_for_others_too_is_not_blamed_on_the_version_but_its_o
             (it.query_ms, it.own_ms) = if it.second > 100 { (700, own_ms) } else { (5, 20) };
         }
     };
-    let excused = check(
-        slow(true, 20),
-        Verdict::NoWorse,
-        &["GET / → postgresql SELECT: p50 is 700ms, against 5ms; postgresql has"],
-    );
+    let excused =
+        check(slow(true, 20), Verdict::NoWorse, &["GET / → postgresql SELECT: p50 is 700ms, was 5ms; postgresql has"]);
     assert!(excused.changes.iter().all(|change| change.effect == Effect::Elsewhere));
     check(slow(false, 20), Verdict::Worse, &["GET / → postgresql SELECT"]);
-    check(slow(true, 200), Verdict::Worse, &["GET /, without its calls: p50 is 200ms"]);
+    check(slow(true, 200), Verdict::Worse, &["GET / (excluding calls): p50 is 200ms"]);
 }
 
 #[test]
 fn a_service_named_with_its_namespace_is_not_its_own_witness() {
     let slow = fleet(|it| it.query_ms = if it.second < 0 { 5 } else { 700 });
-    assert_eq!(ask(&slow, &GateRequest { service: "pay.prod".into(), ..request() }).verdict, Verdict::Worse);
+    assert_eq!(run_query(&slow, &GateRequest { service: "pay.prod".into(), ..request() }).verdict, Verdict::Worse);
 }
 
 #[test]
@@ -240,7 +237,7 @@ fn a_few_failures_of_another_caller_do_not_excuse_many() {
             (it.has_witness, it.fails) = (true, it.second >= 0);
             it.queries_fail = [it.fails, it.fails && it.number % one_in == 0];
         };
-        check(broken, verdict, &["GET /: 100.0 % fail"]);
+        check(broken, verdict, &["GET /: 100.0% errors"]);
     }
 }
 
@@ -252,7 +249,7 @@ fn trouble_elsewhere_does_not_excuse_a_new_operation_that_fails_by_itself() {
             (it.name, it.fails) = ("POST /refunds", true);
         }
     };
-    check(broken, Verdict::Worse, &["new operations, without their calls: 100.0 % fail"]);
+    check(broken, Verdict::Worse, &["new operations (excluding calls): 100.0% errors"]);
 }
 
 #[test]
@@ -260,7 +257,7 @@ fn renamed_operations_pass_unless_they_are_slower() {
     let renamed =
         |own_ms| move |it: &mut Visit| (it.name, it.own_ms) = if it.second < 0 { ("a", 20) } else { ("b", own_ms) };
     check(renamed(20), Verdict::NoWorse, &[]);
-    check(renamed(1_995), Verdict::Inconclusive(Doubt::Unclear), &["new operations: p50 is 2s, against 25ms"]);
+    check(renamed(1_995), Verdict::Inconclusive(Doubt::Unclear), &["new operations: p50 is 2s, was 25ms"]);
 }
 
 #[test]
@@ -271,8 +268,12 @@ fn a_version_that_stops_working_without_failing_never_passes() {
         0 => it.name = "GET /healthz",
         _ => it.has_spans = it.second < 0,
     };
-    check(only_probes, doubt(Doubt::Unclear), &["operations with 50.0 % of the requests are gone, such as GET /"]);
-    check(|it| it.has_spans = it.second < 0 || it.number % 6 == 0, doubt(Doubt::Unclear), &["20.0 requests a minute"]);
+    check(
+        only_probes,
+        doubt(Doubt::Unclear),
+        &["operations that served 50.0% of requests have disappeared, such as GET /"],
+    );
+    check(|it| it.has_spans = it.second < 0 || it.number % 6 == 0, doubt(Doubt::Unclear), &["20.0 req/min"]);
 }
 
 #[test]
@@ -282,7 +283,7 @@ fn a_version_that_ran_before_warms_up_from_its_return() {
         it.own_ms = if (200..250).contains(&it.second) { 900 } else { 20 };
     });
     let again = GateRequest { since: Some(time(0)), length: Some(Duration::from_secs(360)), ..request() };
-    let result = ask(&stored, &again);
+    let result = run_query(&stored, &again);
     assert_eq!((result.verdict, result.compared.unwrap().since), (Verdict::NoWorse, time(200)));
 }
 
@@ -299,10 +300,10 @@ fn a_service_that_only_logs_is_judged_by_its_messages() {
 fn a_service_that_only_its_sidecar_reports_is_judged_by_time() {
     for (fails, verdict) in [(false, Verdict::NoWorse), (true, Verdict::Worse)] {
         let stored = fleet(|it| (it.is_of_sidecar, it.fails) = (true, fails && it.second >= 0 && it.number % 10 == 0));
-        assert_eq!(ask(&stored, &request()).verdict, Verdict::Inconclusive(Doubt::NoVersion));
+        assert_eq!(run_query(&stored, &request()).verdict, Verdict::Inconclusive(Doubt::NoVersion));
         let named = GateRequest { since: Some(time(0)), ..request() };
-        assert_eq!(ask(&stored, &named).verdict, Verdict::Inconclusive(Doubt::NoVersion));
-        assert_eq!(ask(&stored, &GateRequest { version: None, ..named }).verdict, verdict);
+        assert_eq!(run_query(&stored, &named).verdict, Verdict::Inconclusive(Doubt::NoVersion));
+        assert_eq!(run_query(&stored, &GateRequest { version: None, ..named }).verdict, verdict);
     }
 }
 
@@ -312,9 +313,12 @@ fn little_traffic_silence_an_early_look_and_an_incomplete_result_never_pass() {
     check(|it| it.has_spans = it.second < 0 || it.number % 30 == 0, doubt(Doubt::TooLittleTraffic), &[]);
     check(|it| it.version = if (0..400).contains(&it.second) { "2" } else { "1" }, doubt(Doubt::Silent), &[]);
     let healthy = fleet(|_| {});
-    let early = ask(&healthy, &GateRequest { at: time(500), ..request() });
+    let early = run_query(&healthy, &GateRequest { at: time(500), ..request() });
     assert_eq!((early.verdict, early.is_final), (doubt(Doubt::TooEarly), false));
-    assert_eq!(ask(&healthy, &GateRequest { version: Some("3".into()), ..request() }).verdict, doubt(Doubt::NotSeen));
+    assert_eq!(
+        run_query(&healthy, &GateRequest { version: Some("3".into()), ..request() }).verdict,
+        doubt(Doubt::NotSeen)
+    );
     let [logs, spans] = &healthy;
     let mut cut = 0;
     for guard in (0..12).flat_map(|power| [guard_of(1 << power, 1 << 30), guard_of(u64::MAX, 1_024 << power)]) {

@@ -1,7 +1,7 @@
 //! The names of metrics, of their labels and of their jobs.
 //!
 //! The table of newest values knows a new metric at once, with its type and help text. The history also knows metrics
-//! that are no longer sent, but listing it visits every series, so it is asked less often when it is large.
+//! that are no longer sent, but listing it visits every series, so it is queried less often when it is large.
 
 use super::catalog::{Catalog, Source, SourceId};
 use super::throttle::Throttle;

@@ -58,7 +58,7 @@ pub struct Name {
     pub metric_type: &'static str,
     /// The help text of a metric.
     pub help: Box<str>,
-    /// The service that this is, or is an operation of, if it states a namespace. In answers, it is part of the label.
+    /// The service that this is, or is an operation of, if it states a namespace. In responses, it is part of the label.
     pub service: Option<Box<ServiceId>>,
 }
 

@@ -5,7 +5,7 @@ use crate::tests::fixture::{
 use proptest::prelude::*;
 use testkit::{generate, naive};
 
-fn ask(query: &str, records: &[Record]) -> NoResultsReport {
+fn run_query(query: &str, records: &[Record]) -> NoResultsReport {
     let filter = search_lang::parse(query, NOW).unwrap();
     nothing(&snapshot_of(records), &NoResultsRequest { filter, range: TimeRange::ALL }, &standing_guard()).unwrap()
 }
@@ -17,7 +17,7 @@ fn shown(filter: &Filter) -> String {
 /// What is near, as `asked -> found: query`.
 #[track_caller]
 fn check_near(query: &str, records: &[Record], want: &[&str]) {
-    let result = ask(query, records);
+    let result = run_query(query, records);
     let near: Vec<String> =
         result.near.iter().map(|near| format!("{} -> {}: {}", near.asked, near.found, shown(&near.filter))).collect();
     assert_eq!(near, want, "{query}");
@@ -25,7 +25,7 @@ fn check_near(query: &str, records: &[Record], want: &[&str]) {
     for near in &result.near {
         let request = crate::tests::fixture::request_of(near.filter.clone());
         let alone = executor::search(&snapshot_of(records), &request, &patient_guard()).unwrap();
-        let is_alone = ask(query, records).conditions.len() == 1;
+        let is_alone = run_query(query, records).conditions.len() == 1;
         assert!(alone.matched > 0 || !is_alone, "{query}: {near:?}");
     }
 }
@@ -60,7 +60,7 @@ fn a_part_of_a_word_and_another_name_of_a_field_are_offered_when_they_find_somet
     check_near("msg:disk", &records, &["msg -> body: body:disk"]);
     check_near("msg:memory", &records, &[]);
     // `message` is a field itself, so it finds the record without a suggestion.
-    assert_eq!(ask("message:disk", &records).conditions[0].records, 1);
+    assert_eq!(run_query("message:disk", &records).conditions[0].records, 1);
     check_near("message:disk", &records, &[]);
     check_near("message:memory", &records, &[]);
 }
@@ -84,7 +84,7 @@ fn what_was_copied_or_is_a_level_is_offered_as_such() {
 #[test]
 fn conditions_that_exclude_each_other_are_told_by_leaving_each_out() {
     let records = [record("a b"), record("b c"), record("c")];
-    let result = ask("a b c", &records);
+    let result = run_query("a b c", &records);
     let told = |counted: &[CountedFilter]| -> Vec<(String, u64)> {
         counted.iter().map(|counted| (shown(&counted.filter), counted.records)).collect()
     };
@@ -99,7 +99,7 @@ fn conditions_that_exclude_each_other_are_told_by_leaving_each_out() {
 #[test]
 fn counting_stops_at_a_number_and_says_so() {
     let records: Vec<Record> = (0..3_000).map(|_| record("a")).collect();
-    let result = ask("a missing", &records);
+    let result = run_query("a missing", &records);
     assert_eq!((result.conditions[0].records, result.conditions[0].is_more), (1_000, true));
     assert_eq!((result.conditions[1].records, result.conditions[1].is_more), (0, false));
 }
@@ -107,7 +107,7 @@ fn counting_stops_at_a_number_and_says_so() {
 #[test]
 fn many_conditions_are_looked_at_together_from_a_number_on() {
     let query = (0..40).map(|number| format!("w{number}")).collect::<Vec<_>>().join(" ");
-    let result = ask(&query, &[record("x")]);
+    let result = run_query(&query, &[record("x")]);
     assert_eq!(result.conditions.len(), NOTHING_CONDITIONS_MAX);
 }
 

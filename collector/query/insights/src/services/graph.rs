@@ -1,7 +1,7 @@
 //! Which service calls which, and what their proxies did.
 //!
-//! A call is the caller's span (client, producer); the span that answers it names it as its parent. A call that no span
-//! answers goes to the service at its address, or else to a database, a cache, a queue or an external server, according
+//! A call is the caller's span (client, producer); the span that serves it names it as its parent. A call that no span
+//! serves goes to the service at its address, or else to a database, a cache, a queue or an external server, according
 //! to the caller's attributes. Messages go through their queue if either side names one, whether the consumer has its
 //! producer as its parent or as a link. Calls within a service are not edges, so a service and
 //! its sidecar are one node.
@@ -32,7 +32,7 @@ pub enum NodeKind {
 }
 
 impl NodeKind {
-    /// As in answers.
+    /// The name in API responses.
     pub fn name(self) -> &'static str {
         match self {
             NodeKind::Service => "service",

@@ -16,7 +16,7 @@ use std::time::Duration;
 /// How requests are divided.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SeriesShape<'a> {
-    /// The width of a bucket. Multiples of a minute are answered from summaries.
+    /// The width of a bucket. Multiples of a minute are computed from summaries.
     pub width: Duration,
     /// Only this service, and each of its operations too.
     pub service: Option<&'a str>,
@@ -52,7 +52,7 @@ pub struct ServiceBucket {
 pub struct SeriesResult {
     /// For each service the buckets that have requests, oldest first.
     pub services: BTreeMap<Box<str>, Vec<ServiceBucket>>,
-    /// The same for each operation that serves requests, when one service was asked for.
+    /// The same for each operation that serves requests, when one service was requested.
     pub operations: BTreeMap<Box<str>, Vec<ServiceBucket>>,
     /// How many spans were looked at.
     pub scanned: u64,

@@ -17,7 +17,7 @@ fn snapshot_of(requests: &[Vec<Record>]) -> Snapshot {
     store.snapshot(TENANT)
 }
 
-/// A gateway calls `pay`, which asks a database and a cache, publishes an order that `mail` takes, and calls a bank that sends
+/// A gateway calls `pay`, which calls a database and a cache, publishes an order that `mail` takes, and calls a bank that sends
 /// no spans.
 fn dataset() -> Snapshot {
     let call = |record| of_kind(SpanKind::Client, record);
@@ -40,7 +40,7 @@ fn everything() -> ServicesRequest {
 }
 
 #[test]
-fn requests_are_what_others_ask_for_and_not_the_work_within() {
+fn requests_exclude_internal_spans() {
     let result = services(&dataset(), &everything(), &patient_guard()).unwrap();
     let shown: Vec<(&str, u64, u64, u64)> = result
         .groups

@@ -87,19 +87,19 @@ fn store_of(records: &[Record], sealed: usize, is_kept: impl Fn(i64) -> bool) ->
     store
 }
 
-/// Everything that can be asked, and what is answered.
-fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
+/// Every kind of query, with its result.
+fn all_results(snapshot: &Snapshot) -> Vec<(String, String)> {
     let range = TimeRange { start: NOW, end: Timestamp(NOW.0 + 100) };
     let (bucket, guard) = (Duration::from_nanos(10), standing_guard());
     let mut results = Vec::new();
-    let mut note = |asked: &str, result: String| results.push((asked.to_owned(), result));
+    let mut note = |request: &str, result: String| results.push((request.to_owned(), result));
 
-    let asked =
+    let request =
         PatternsRequest { filter: Filter::All, range, count: 50, bucket: model::TimeStep::utc(bucket), now: NOW };
-    let result = patterns(snapshot, &asked, &guard).unwrap();
+    let result = patterns(snapshot, &request, &guard).unwrap();
     note("patterns", exact(&(&result.patterns, result.matched, result.scanned, result.cut_short)));
-    let asked = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 1_000 };
-    let result = fields(snapshot, &asked, &guard).unwrap();
+    let request = FieldsRequest { filter: Filter::All, range: TimeRange::ALL, records_max: 1_000 };
+    let result = fields(snapshot, &request, &guard).unwrap();
     note("fields", exact(&(&result.fields, result.records, result.scanned)));
     for query in [
         "| patterns",
@@ -121,8 +121,8 @@ fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
         "| parse regex /(?P<first>[a-z]+)/ | top 50 by first",
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-        let asked = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 1_000, now: NOW };
-        let result = pipeline(snapshot, &asked, &guard).unwrap();
+        let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 1_000, now: NOW };
+        let result = pipeline(snapshot, &request, &guard).unwrap();
         note(query, exact(&(&result.rows, result.matched, result.scanned, result.cut_short)));
     }
     let bars = histogram(
@@ -132,23 +132,24 @@ fn all_answers(snapshot: &Snapshot) -> Vec<(String, String)> {
     )
     .unwrap();
     note("histogram", exact(&(&bars.buckets, bars.matched)));
-    let asked = CompareRequest::of_selection(&RecordSet { filter: Filter::All, range }, filter_of("service=shop"));
-    let result = compare(snapshot, &asked, &guard).unwrap();
+    let request = CompareRequest::of_selection(&RecordSet { filter: Filter::All, range }, filter_of("service=shop"));
+    let result = compare(snapshot, &request, &guard).unwrap();
     note("compare", exact(&(result.matched, result.records)));
     let found = search(snapshot, &request_of(Filter::All), &guard).unwrap();
     note("search", exact(&(&found.records, found.matched, found.scanned)));
     let mut rows = Vec::new();
-    let asked = ExportRequest { filter: Filter::All, range: TimeRange::ALL, before: None, columns: None };
-    let exported = export(snapshot, &asked, &guard, &mut |row| {
+    let request = ExportRequest { filter: Filter::All, range: TimeRange::ALL, before: None, columns: None };
+    let exported = export(snapshot, &request, &guard, &mut |row| {
         rows.push(exact(&row));
         ControlFlow::Continue(())
     });
     note("export", exact(&(exported.unwrap().records, rows)));
-    let asked = TailRequest { filter: Filter::All, after: Default::default(), records_max: 1_000, backlog_max: 1_000 };
-    note("tail", exact(&tail(snapshot, &asked, &guard).unwrap().records));
+    let request =
+        TailRequest { filter: Filter::All, after: Default::default(), records_max: 1_000, backlog_max: 1_000 };
+    note("tail", exact(&tail(snapshot, &request, &guard).unwrap().records));
     for query in ["del:yes", "user:gone", "secret"] {
-        let asked = NoResultsRequest { filter: filter_of(query), range: TimeRange::ALL };
-        let result = nothing(snapshot, &asked, &guard).unwrap();
+        let request = NoResultsRequest { filter: filter_of(query), range: TimeRange::ALL };
+        let result = nothing(snapshot, &request, &guard).unwrap();
         note(query, exact(&(&result.conditions, &result.near)));
     }
     results
@@ -162,7 +163,7 @@ mod suite_proofs {
         let records = records_of_all_kinds();
         for sealed in 0..=3 {
             let store = store_of(&records, sealed, |_| true);
-            let before = all_answers(&store.snapshot(TENANT));
+            let before = all_results(&store.snapshot(TENANT));
             let deleted =
                 matching(&store.snapshot(TENANT), &request("del:yes", Some(1_000)), &patient_guard()).unwrap();
             assert_eq!(deleted.sequences_of(model::CollectorId(0)).len(), REQUEST_RECORDS);
@@ -170,16 +171,16 @@ mod suite_proofs {
             store.hide(TENANT, deleted.sequences_of(model::CollectorId(0)), deleted.times.unwrap(), NOW).unwrap();
             let snapshot = store.snapshot(TENANT);
             let never_came = store_of(&records, sealed, |number| !is_deleted(number)).snapshot(TENANT);
-            let results = all_answers(&snapshot).into_iter().zip(all_answers(&never_came)).zip(before);
-            for (((asked, got), (_, want)), (_, before)) in results {
-                assert_eq!(got, want, "{asked}, with {sealed} parts");
-                assert_ne!(before, want, "{asked} would not tell, with {sealed} parts");
+            let results = all_results(&snapshot).into_iter().zip(all_results(&never_came)).zip(before);
+            for (((request, got), (_, want)), (_, before)) in results {
+                assert_eq!(got, want, "{request}, with {sealed} parts");
+                assert_ne!(before, want, "{request} would not tell, with {sealed} parts");
             }
             for record in search(&snapshot, &request_of(Filter::All), &patient_guard()).unwrap().records {
                 for is_of_stream in [false, true] {
-                    let asked = ContextRequest { position: record.position, before: 3, after: 3, is_of_stream };
+                    let request = ContextRequest { position: record.position, before: 3, after: 3, is_of_stream };
                     let around = |snapshot| {
-                        let result = context(snapshot, &asked, &patient_guard()).unwrap();
+                        let result = context(snapshot, &request, &patient_guard()).unwrap();
                         exact(&(result.record, result.before, result.after))
                     };
                     assert_eq!(around(&snapshot), around(&never_came));
@@ -190,8 +191,8 @@ mod suite_proofs {
                 let number = place((sequence >> 20) - 1) * REQUEST_RECORDS + place(sequence & 0xf_ffff);
                 let position =
                     RecordPosition { time: records[number].position.time, sequence, collector: model::CollectorId(0) };
-                let asked = ContextRequest { position, before: 1, after: 1, is_of_stream: false };
-                assert_eq!(context(&snapshot, &asked, &patient_guard()).unwrap().record, None);
+                let request = ContextRequest { position, before: 1, after: 1, is_of_stream: false };
+                assert_eq!(context(&snapshot, &request, &patient_guard()).unwrap().record, None);
             }
         }
     }

@@ -82,7 +82,7 @@ fn run_pipes(query: &str, snapshot: &Snapshot, guard: &QueryGuard) -> PipelineRe
 }
 
 /// Returns the result as text, and why it is incomplete.
-fn ask(compiled: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, Option<CutShort>) {
+fn run_query(compiled: &str, disk: &FaultyDisk, guard: &QueryGuard) -> (String, Option<CutShort>) {
     let store = open(disk.copy());
     let snapshot = &store.snapshot(TENANT);
     let (filter, range, bucket) = (filter_of("took>3"), RANGE, TimeStep::utc(Duration::from_nanos(10)));
@@ -147,7 +147,7 @@ fn every_query_without_an_order_uses_free_workers_and_gives_the_same_result() {
     let disk = disk_with_part();
     for compiled in IN_ANY_ORDER {
         let (guard, workers) = guard_with(3);
-        assert_eq!(ask(compiled, &disk, &guard), ask(compiled, &disk, &guard_with(1).0), "{compiled}");
+        assert_eq!(run_query(compiled, &disk, &guard), run_query(compiled, &disk, &guard_with(1).0), "{compiled}");
         assert!(workers.scans.load(Ordering::Relaxed) >= 1, "{compiled}");
     }
 }
@@ -177,17 +177,17 @@ mod suite_proofs {
     use super::*;
 
     #[test]
-    fn every_query_gives_the_right_answer_or_reports_damage() {
+    fn every_query_gives_the_right_result_or_reports_damage() {
         let whole = disk_with_part();
         let file = whole.paths().into_iter().find(|path| path.ends_with("records.parquet")).unwrap();
         let length = whole.bytes_of(&file).len();
         for compiled in IN_ANY_ORDER.into_iter().chain(NEWEST_FIRST) {
-            let want = ask(compiled, &whole, &standing_guard());
+            let want = run_query(compiled, &whole, &standing_guard());
             assert_eq!(want.1, None, "{compiled}");
             for offset in (0..length as u64).step_by(length / 150) {
                 let disk = whole.copy();
                 disk.flip(&file, offset, 3);
-                let got = ask(compiled, &disk, &standing_guard());
+                let got = run_query(compiled, &disk, &standing_guard());
                 assert!(got == want || got.1 == Some(CutShort::Damaged), "{compiled}, byte {offset}: {got:?}");
             }
         }

@@ -1,4 +1,4 @@
-//! Answers from the summaries of parts equal those from reading the same records in memory.
+//! Results from the summaries of parts equal those from reading the same records in memory.
 
 use crate::tests::fixture::{NOW, TENANT, exact, guard_of, new_logs, patient_guard, record, text};
 use crate::{FindingsRequest, findings};
@@ -186,10 +186,10 @@ fn no_row_group_is_read_for_counts_after_a_seal_or_a_merge() {
     let (store, in_memory) = hour(&FaultyDisk::new(1));
     for state in ["sealed", "merged"] {
         for query in &FILTERS[..6] {
-            let ask = |snapshot| patterns_of(snapshot, query, seconds(0, 3_600), 60, &patient_guard());
+            let run_query = |snapshot| patterns_of(snapshot, query, seconds(0, 3_600), 60, &patient_guard());
             let snapshot = store.snapshot(TENANT);
-            let result = ask(&snapshot);
-            assert_eq!(shown(&result), shown(&ask(&in_memory)), "{state}: {query}");
+            let result = run_query(&snapshot);
+            assert_eq!(shown(&result), shown(&run_query(&in_memory)), "{state}: {query}");
             assert_eq!((result.work.groups_opened, result.work.groups_counted), (0, 160), "{state}: {query}");
             assert_eq!(result.scanned, 10_240);
         }
@@ -218,14 +218,14 @@ fn a_damaged_summary_is_reported_and_rebuilt_and_no_result_is_wrong() {
     let whole = FaultyDisk::new(1);
     let sent = Sent { records: 1_024, seconds: 120, overlap: 0, is_broken: true, is_sealed: true, has_deleted: false };
     let (_, in_memory) = stores(&whole, &[sent], 1);
-    let ask = |snapshot: &Snapshot| patterns_of(snapshot, "*", seconds(0, 120), 60, &patient_guard());
-    let (want, file) = (shown(&ask(&in_memory)), index_files(&whole).remove(0));
+    let run_query = |snapshot: &Snapshot| patterns_of(snapshot, "*", seconds(0, 120), 60, &patient_guard());
+    let (want, file) = (shown(&run_query(&in_memory)), index_files(&whole).remove(0));
     let mut read_instead = 0;
     for offset in (0..whole.bytes_of(&file).len() as u64).step_by(97) {
         let disk = whole.copy();
         disk.flip(&file, offset, 3);
         let store = open(&disk);
-        let result = ask(&store.snapshot(TENANT));
+        let result = run_query(&store.snapshot(TENANT));
         assert!(shown(&result) == want || result.cut_short == Some(CutShort::Damaged), "byte {offset}");
         if result.cut_short.is_none() && result.work.groups_opened > 0 {
             read_instead += 1;
@@ -235,7 +235,7 @@ fn a_damaged_summary_is_reported_and_rebuilt_and_no_result_is_wrong() {
             let check = RecordStore::check(Signal::Logs, &shared, Path::new(DIR)).unwrap().unwrap();
             assert_eq!(check.damaged.len(), 1, "byte {offset}");
             RecordStore::rebuild_indexes(Signal::Logs, &shared, Path::new(DIR)).unwrap();
-            let result = ask(&open(&disk).snapshot(TENANT));
+            let result = run_query(&open(&disk).snapshot(TENANT));
             assert_eq!((shown(&result), result.work.groups_opened), (want.clone(), 0), "byte {offset}");
         }
     }

@@ -89,10 +89,10 @@ fn a_bar_within_a_word_or_quotes_is_text_and_one_at_its_beginning_is_a_pipe() {
     assert!(crate::parse("a | b", NOW).is_ok(), "where no pipe can follow, a bar is a word");
 }
 
-/// docs/search.md, where `executor` holds that they mean what the page says.
+/// docs/reference/query-language.md, where `executor` holds that they mean what the page says.
 #[test]
 fn the_examples_of_the_page_are_parsed() {
-    let page = include_str!("../../../../../docs/search.md");
+    let page = include_str!("../../../../../docs/reference/query-language.md");
     let blocks = page.split("```pipes\n").skip(1).filter_map(|behind| behind.split_once("```"));
     let lines: Vec<&str> = blocks.flat_map(|(block, _)| block.lines()).filter(|line| !line.starts_with(' ')).collect();
     assert!(lines.len() > 10, "{lines:?}");

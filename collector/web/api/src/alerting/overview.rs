@@ -13,9 +13,7 @@ use api_core::params::{Params, given, parse_range};
 use api_core::query::{QueryContext, add_query};
 use api_core::response::BufferedResponse;
 use api_core::state::{QueryState, Routes};
-use api_types::alerting::{
-    Alerting, AlertingCounts, Labels, RuleOrigin, SearchCurve, SearchCurves, ShownAlert, ShownRule, labels_of,
-};
+use api_types::alerting::{Alerting, AlertingCounts, RuleOrigin, SearchCurve, SearchCurves, ShownAlert, ShownRule};
 use axum::extract::FromRef;
 use axum::extract::State;
 use basics::{ErrorClass, TenantName};
@@ -26,6 +24,7 @@ use serde::Deserialize;
 use service::ApiError;
 use service::Scope;
 use service::json::Time;
+use service::json::{Labels, labels_of};
 use service::openapi::Operation;
 use std::borrow::Cow;
 use std::collections::BTreeMap;

@@ -103,7 +103,7 @@ fn volumes(
     let mut volumes: BTreeMap<Labels<'_>, BTreeMap<u32, u64>> = BTreeMap::new();
     for (labels, values) in &found.series {
         let metrics = match is_by_name {
-            true => labels.iter().map(|(name, _)| Labels::from([(&**name, "")])).collect(),
+            true => labels.iter().map(|(name, _)| Labels::from([((&**name).into(), "".into())])).collect(),
             false if labels.is_empty() || targets.iter().any(|name| labels.value(name).is_none()) => Vec::new(),
             false => vec![service::json::labels_of(labels.iter())],
         };

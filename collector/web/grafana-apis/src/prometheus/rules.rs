@@ -195,7 +195,7 @@ fn shown<'a>(view: &'a RuleView, evaluated_ms: i64, alerts: &'a [Alert]) -> Rule
 }
 
 fn template_texts(templates: &[(String, Template)]) -> Labels<'_> {
-    templates.iter().map(|(name, template)| (&**name, template.text())).collect()
+    templates.iter().map(|(name, template)| (name.into(), template.text().into())).collect()
 }
 
 fn alert(alert: &Alert) -> ActiveAlert<'_> {

@@ -7,7 +7,7 @@ fn endpoints(ip: &str, has_tls: bool) -> Endpoints {
 
 #[track_caller]
 fn check(endpoints: Endpoints, host: Option<&str>, want: &str) {
-    assert_eq!(endpoints.shown(host)["otlp_http"], want);
+    assert_eq!(endpoints.shown(host).otlp_http, want);
 }
 
 #[test]

@@ -11,9 +11,9 @@ export const pages: Page[] = [
   { path: '/compare-traces', under: '/traces', load: () => import('./pages/compare') },
   { path: '/compare-logs', under: '/logs', load: () => import('./pages/compare') },
   { path: '/metrics', name: { en: 'Metrics', ko: '메트릭' }, key: 'm', load: () => import('./pages/metrics') },
-  { path: '/alerts', name: { en: 'Alerts', ko: '경보' }, key: 'a', load: () => import('./pages/alerts') },
+  { path: '/alerts', name: { en: 'Alerts', ko: '알림' }, key: 'a', load: () => import('./pages/alerts') },
   { path: '/caches', name: { en: 'Caches', ko: '캐시' }, key: 'c', load: () => import('./pages/caches') },
   { path: '/queues', name: { en: 'Queues', ko: '큐' }, key: 'q', load: () => import('./pages/queues') },
-  { path: '/ingest', name: { en: 'Ingest', ko: '수집' }, key: 'i', load: () => import('./pages/ingest') },
+  { path: '/ingest', name: { en: 'Ingestion', ko: '수집' }, key: 'i', load: () => import('./pages/ingest') },
   { path: '/welcome', load: () => import('./pages/welcome') },
 ];

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { accessibility, keepPictures, launch, open, OTLP, WEB } from './browser';
 
 let browser: Browser;
-const PATIENCE = { timeout: 30_000 };
+const TIMEOUT = { timeout: 30_000 };
 
 const post = async (url: string, body: object) =>
   expect(
@@ -74,28 +74,28 @@ beforeAll(async () => {
     by: 'oncall',
     reason: 'bigger disk tomorrow',
   });
-  await vi.waitFor(async () => expect(await counts()).toEqual({ firing: 2, pending: 1, silenced: 1 }), PATIENCE);
+  await vi.waitFor(async () => expect(await counts()).toEqual({ firing: 2, pending: 1, silenced: 1 }), TIMEOUT);
 }, 60_000);
 afterAll(() => browser.close());
 
 test('an open alert has its chart, its limit, its runbook, its delivery and other limits, and leads to its incident', async () => {
   const { page, context, troubles } = await open(browser, '/ui/alerts?rule=PaymentErrors');
   await page.locator('.would .now i').waitFor();
-  expect(await page.locator('.chart .limit').innerText()).toBe('limit 5 %');
+  expect(await page.locator('.chart .limit').innerText()).toBe('threshold 5%');
   expect(await page.locator('.would li').allInnerTexts()).toEqual(
-    [/^more than 2.5 %\s+2 times/, /^more than 5 %, as now\s+once/, /^more than 10 %\s+once/].map((said) =>
-      expect.stringMatching(said),
+    [/^more than 2.5%\s+2 times/, /^more than 5% \(current\)\s+once/, /^more than 10%\s+once/].map((label) =>
+      expect.stringMatching(label),
     ),
   );
   expect(await page.getByRole('link', { name: /^Runbook/ }).getAttribute('href')).toBe(
     'https://wiki.example/runbooks/card-payments',
   );
   await page.getByText('Sending to webhooks[0] http://127.0.0.1:1 failed').waitFor();
-  expect(await row(page, 'OrdersWaiting').innerText()).toMatch(/104, limit 100\s+fires at /);
+  expect(await row(page, 'OrdersWaiting').innerText()).toMatch(/104, threshold 100\s+fires at /);
   expect(await row(page, 'StockDisk').innerText()).toMatch(/until .*\s+by oncall at .*“bigger disk tomorrow”/);
   expect(await row(page, 'Misspelled').innerText()).toContain('alerts.yml:');
-  expect(await page.getByText(/^From /).innerText()).toBe('From alerts.yml, group shop.');
-  await page.getByRole('link', { name: 'Open the incident' }).click();
+  expect(await page.getByText(/^Defined in /).innerText()).toBe('Defined in alerts.yml, group shop.');
+  await page.getByRole('link', { name: 'View incident' }).click();
   await page.waitForURL(/\/ui\/incident\/payment\?/);
   await page.getByRole('heading', { level: 1, name: /payment/ }).waitFor();
   expect(troubles).toEqual([]);
@@ -108,16 +108,16 @@ test('an open alert is accessible in every look', () =>
 test('an alert of a search is charted, silenced with a reason, and released', async () => {
   const { page, context, troubles } = await open(browser, '/ui/alerts?service=checkout');
   await page.getByRole('link', { name: 'OrdersFail' }).click();
-  await page.locator('.chart .limit', { hasText: 'limit 10' }).waitFor();
+  await page.locator('.chart .limit', { hasText: 'threshold 10' }).waitFor();
   expect(await page.locator('.alert-row').count()).toBe(1);
   expect(await page.getByRole('link', { name: /^Runbook/ }).count()).toBe(0);
   expect(page.url()).toMatch(/open=[0-9a-f]{16}/);
   await page.getByLabel('Reason').fill('the bank is down');
   await page.getByLabel('Your name').fill('mina');
-  await page.getByRole('button', { name: 'Silence it' }).click();
+  await page.getByRole('button', { name: 'Create silence' }).click();
   await page.getByText(/by mina at .*the bank is down/).waitFor();
   expect(await counts()).toEqual({ firing: 1, pending: 1, silenced: 2 });
-  await page.getByRole('button', { name: 'End it now' }).click();
+  await page.getByRole('button', { name: 'Unsilence' }).click();
   await page.locator('li.firing').waitFor();
 
   await page.goto(`${WEB}/ui/alerts?open=0000000000000000&rule=ShardDown&in=metrics&q=shard_up&since=3h`);
@@ -130,22 +130,22 @@ test('an alert of a search is charted, silenced with a reason, and released', as
 
 test('a search in Logs becomes an alert, which is exported and removed', async () => {
   const { page, context, troubles } = await open(browser, '/ui/logs?q=declined');
-  await page.getByRole('button', { name: 'Tell me when this comes back' }).click();
-  await page.getByText('It will be sent to webhooks[0]').waitFor();
-  await page.getByLabel('Name of the alert').fill('PaymentErrors');
-  await page.getByRole('button', { name: 'Save the alert' }).click();
+  await page.getByRole('button', { name: 'Create alert' }).click();
+  await page.getByText('Notifications go to webhooks[0]').waitFor();
+  await page.getByLabel('Alert name').fill('PaymentErrors');
+  await page.getByRole('button', { name: 'Save alert' }).click();
   await page.getByText('choose another name').waitFor();
-  await page.getByLabel('Name of the alert').fill('카드 거절');
-  await page.getByLabel('More matches than').fill('20');
+  await page.getByLabel('Alert name').fill('카드 거절');
+  await page.getByLabel('Threshold').fill('20');
   expect(await accessibility(page)).toEqual([]);
-  await page.getByRole('button', { name: 'Save the alert' }).click();
-  await expect.poll(counts, PATIENCE).toMatchObject({ firing: 3 });
-  await page.getByRole('link', { name: 'Show it in Alerts' }).click();
-  await page.locator('li.firing.open', { hasText: '40, limit 20' }).waitFor();
+  await page.getByRole('button', { name: 'Save alert' }).click();
+  await expect.poll(counts, TIMEOUT).toMatchObject({ firing: 3 });
+  await page.getByRole('link', { name: 'View alert' }).click();
+  await page.locator('li.firing.open', { hasText: '40, threshold 20' }).waitFor();
   await page.getByRole('button', { name: 'Saved rules' }).click();
   await page.locator('.aside pre', { hasText: 'alert: "카드 거절"' }).waitFor();
-  await page.getByRole('button', { name: 'Remove this rule' }).click();
-  await page.getByRole('button', { name: 'Remove it for everyone' }).click();
+  await page.getByRole('button', { name: 'Delete rule' }).click();
+  await page.getByRole('button', { name: 'Delete for everyone' }).click();
   await row(page, '카드 거절').waitFor({ state: 'detached' });
   expect(troubles).toEqual([]);
   await context.close();
@@ -159,20 +159,20 @@ test('of 2,000 alerts all are counted, some are listed, and any is found', async
       asDouble: 0,
     })),
   });
-  await expect.poll(counts, PATIENCE).toMatchObject({ firing: 2002 });
+  await expect.poll(counts, TIMEOUT).toMatchObject({ firing: 2002 });
   const { page, context, troubles } = await open(browser, '/ui/alerts');
   await page.getByText('2,002 firing', { exact: true }).waitFor();
   expect(await page.locator('li.firing').count()).toBe(50);
   await page.getByRole('button', { name: /^Show more/ }).click();
-  await expect.poll(() => page.locator('li.firing').count(), PATIENCE).toBe(200);
+  await expect.poll(() => page.locator('li.firing').count(), TIMEOUT).toBe(200);
   await page.goto(`${WEB}/ui/alerts?find=s1999x&rule=ShardDown`);
   await page.locator('.chart canvas').waitFor();
   expect(await page.locator('li.firing').count()).toBe(1);
-  await page.getByLabel('all 2,000 alerts of this rule').check();
+  await page.getByLabel('all 2,000 alerts from this rule').check();
   await page.getByLabel('Reason').fill('moving');
   await page.getByLabel('Your name').fill('mina');
-  await page.getByRole('button', { name: 'Silence it' }).click();
-  await expect.poll(counts, PATIENCE).toMatchObject({ firing: 2, silenced: 2001 });
+  await page.getByRole('button', { name: 'Create silence' }).click();
+  await expect.poll(counts, TIMEOUT).toMatchObject({ firing: 2, silenced: 2001 });
   expect(troubles).toEqual([]);
   await context.close();
 });

@@ -21,7 +21,7 @@ async function post(url: string, body: unknown, headers: Record<string, string> 
     headers: { 'content-type': 'application/json', ...headers },
     body: JSON.stringify(body),
   });
-  if (!response.ok) throw new Error(`${url} answered ${response.status}: ${await response.text()}`);
+  if (!response.ok) throw new Error(`${url} returned ${response.status}: ${await response.text()}`);
   return response.json();
 }
 
@@ -61,20 +61,20 @@ test('the page of caches shows rates, hits, namespaces, the keys that are used m
     await fetch(`${CACHE}/v1/cache/user/${number}?ttl=10m`, { method: 'PUT', body: `name ${number}` });
   const { page, context, troubles } = await open(browser, '/ui/caches');
   const use = setInterval(() => void fetch(`${CACHE}/v1/cache/user/7`).then((response) => response.text()), 20);
-  await page.locator('.finding h1', { hasText: 'requests per second' }).waitFor();
-  await page.getByText('of reads are hits').waitFor();
+  await page.locator('.finding h1', { hasText: 'req/s' }).waitFor();
+  await page.getByText(/% hit rate/).waitFor();
   clearInterval(use);
   await page.locator('.hot tbody a', { hasText: 'user:7' }).first().click();
   await page.locator('.look pre', { hasText: 'name 7' }).waitFor();
-  expect(await page.locator('.look .bar').innerText()).toMatch(/^user:7 string, 6 B, for 9 min/);
+  expect(await page.locator('.look .bar').innerText()).toMatch(/^user:7 string, 6 B, expires in 9 min/);
   await page.getByRole('textbox', { name: 'Look up a key' }).fill('user:absent');
   await page.keyboard.press('Enter');
-  await page.getByText('there is no such key').waitFor();
+  await page.getByText('key not found').waitFor();
   expect(troubles).toEqual([]);
   await context.close();
 });
 
-test('dead letters are grouped, lead to their trace, are sent back one by one or together, and deleted after a question', async () => {
+test('dead letters are grouped, link to their trace, are redriven singly or together, and are deleted after confirmation', async () => {
   await reject([1, 2, 3], (order) => `order ${order} has no address`);
   await reject([4], () => 'the card is closed');
   const { page, context, troubles } = await open(browser, '/ui/queues');
@@ -85,12 +85,12 @@ test('dead letters are grouped, lead to their trace, are sent back one by one or
   expect(await page.locator('.group li').first().getByRole('link', { name: 'Trace' }).getAttribute('href')).toBe(
     `/ui/trace/${TRACE}`,
   );
-  await page.locator('.group li').first().getByRole('button', { name: 'Content' }).click();
+  await page.locator('.group li').first().getByRole('button', { name: 'Payload' }).click();
   await page.locator('.group pre', { hasText: '"order": 1' }).waitFor();
 
   // One is sent back, and its consumer can take it again.
-  await page.locator('.group li').first().getByRole('button', { name: 'Send back' }).click();
-  await page.getByText('1 message sent back').waitFor();
+  await page.locator('.group li').first().getByRole('button', { name: 'Redrive' }).click();
+  await page.getByText('1 message redriven').waitFor();
   const again = (await post(`${BILLING}/pull`, {})) as { messages: { receipt: string; data: unknown }[] };
   expect(again.messages.map(({ data }) => data)).toEqual([{ order: 1 }]);
   await post(
@@ -101,14 +101,14 @@ test('dead letters are grouped, lead to their trace, are sent back one by one or
   // Two are selected and deleted; cancelling keeps them.
   await page.locator('.group').first().getByRole('checkbox', { name: 'Select all in this group' }).check();
   await page.getByRole('button', { name: 'Delete 2' }).click();
-  await page.getByRole('button', { name: 'Keep' }).click();
+  await page.getByRole('button', { name: 'Cancel' }).click();
   expect(await page.locator('.group').count()).toBe(2);
   await page.getByRole('button', { name: 'Delete 2' }).click();
   await page.getByRole('button', { name: 'Delete permanently' }).click();
   await page.getByText('2 dead letters deleted').waitFor();
 
-  await page.getByRole('button', { name: 'Send all back' }).click();
-  await page.getByText('1 message sent back').waitFor();
+  await page.getByRole('button', { name: 'Redrive all' }).click();
+  await page.getByText('1 message redriven').waitFor();
   const { messages } = (await post(`${BILLING}/pull`, {})) as { messages: { data: unknown }[] };
   expect(messages.map(({ data }) => data)).toEqual([{ order: 4 }]);
   expect(troubles).toEqual([]);
@@ -161,7 +161,7 @@ test('nothing that a key, a message or a consumer says does anything', { timeout
   const { page, context, troubles } = await open(browser, '/ui/queues?topic=hostile&of=taker');
   await page.locator('.group li').first().waitFor();
   expect(await page.locator('.group').count()).toBeGreaterThan(100);
-  for (const button of (await page.getByRole('button', { name: 'Content' }).all()).filter(
+  for (const button of (await page.getByRole('button', { name: 'Payload' }).all()).filter(
     (_, index) => index % 10 === 0,
   ))
     await button.click();

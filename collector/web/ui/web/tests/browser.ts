@@ -53,7 +53,7 @@ export async function open(
   const page = await context.newPage();
   const troubles: string[] = [];
   page.on('console', (message) => {
-    // A refused question is an answer; browsers tell every status of 400 and above.
+    // A refused query is expected here, but browsers log every status of 400 and above.
     if (message.type() === 'error' && !/status of 4\d\d/.test(message.text())) troubles.push(message.text());
   });
   page.on('pageerror', (error) => troubles.push(error.message));
@@ -97,7 +97,7 @@ export async function accessibility(page: Page): Promise<string[]> {
 
 /**
  * Checks a page for accessibility in both languages, both themes and on a narrow screen. With `PICTURES` naming a folder, it keeps the
- * pictures that docs/page.md shows: `NAME-en.webp` and `NAME-ko.webp`. `there` is the last thing that the page loads.
+ * pictures that docs/findings.md shows: `NAME-en.webp` and `NAME-ko.webp`. `there` is the last thing that the page loads.
  */
 export async function keepPictures(browser: Browser, name: string, url: string, there: string): Promise<void> {
   const { origin, pathname, search } = new URL(url);

@@ -11,7 +11,7 @@ const RANGE = `start=${new Date(START).toISOString()}&end=${new Date(END).toISOS
 /** A value that needs quotes in a query and must stay text on the page. */
 const ODD = 'a "b" <i>c</i> OR d\\';
 
-/** 600 requests in half an hour. Those of coral, 3 %, take 3 s. Exports always take 8 s. From minute 20 on, a tenth of the records are errors. */
+/** 600 requests in half an hour. Those of coral, 3%, take 3 s. Exports always take 8 s. From minute 20 on, a tenth of the records are errors. */
 beforeAll(async () => {
   browser = await launch();
   const [spans, logRecords]: [object[], object[]] = [[], []];
@@ -55,7 +55,7 @@ beforeAll(async () => {
 });
 afterAll(() => browser?.close());
 
-const says = (page: Page, selector: string) =>
+const expectText = (page: Page, selector: string) =>
   expect.poll(async () => (await page.locator(selector).allInnerTexts()).join('\n'), { timeout: 20_000 });
 
 /** Drags over the chart; places are from 0 to 1, from the left and from the top. */
@@ -70,19 +70,21 @@ async function drag(page: Page, from: [number, number], to: [number, number]) {
 
 test('one slow tenant is found from Traces with one click, and its traces with a second', async () => {
   const { page, context, troubles } = await open(browser, '/ui/traces?since=1h');
-  await page.getByRole('link', { name: 'What do the slowest have in common?' }).click();
-  await says(page, '.finding h1').toBe('All 19 selected spans have tenant.id coral, none of the other 581');
+  await page.getByRole('link', { name: 'Analyse slow spans' }).click();
+  await expectText(page, '.finding h1').toBe(
+    'tenant.id=coral: 100% of the selection (19 spans), 0% of the rest (581 spans)',
+  );
   expect(page.url()).toMatch(/start=.*end=/);
   expect(page.url()).not.toContain('since');
-  await says(page, '.diff').toMatch(/Elsewhere in their traces[^]*db\.rows\s+10,000 or more/);
-  await says(page, '.steps-of .chosen').toMatch(/postgresql SELECT orders\s+> 99\.9 %\s+3\.10 s\s+1\d ms/);
-  await says(page, '.aside').toContain('1 rarely repeats a value');
+  await expectText(page, '.diff').toMatch(/Other spans in these traces[^]*db\.rows\s+10,000 or more/);
+  await expectText(page, '.steps-of .chosen').toMatch(/postgresql SELECT orders\s+> 99\.9%\s+3\.10 s\s+1\d ms/);
+  await expectText(page, '.aside').toContain('1 high-cardinality');
   await page.keyboard.press('y');
   await expect
     .poll(() => page.evaluate(() => navigator.clipboard.readText()))
-    .toContain('- tenant.id coral: selected 100 %, others 0 %');
-  await page.getByRole('link', { name: 'Only tenant.id coral' }).click();
-  await says(page, '.bar b').toBe('19 traces');
+    .toContain('- tenant.id=coral: selection 100%, rest 0%');
+  await page.getByRole('link', { name: 'Filter by tenant.id=coral' }).click();
+  await expectText(page, '.bar b').toBe('19 traces');
   expect(troubles).toEqual([]);
   await context.close();
 });
@@ -92,66 +94,70 @@ test('cells of the heat map are selected, and a mix of operations leads to the c
   await page.locator('.durations path').first().waitFor();
   const before = await page.locator('.water').boundingBox();
   await drag(page, [0.001, 0.02], [0.999, 0.4]);
-  await says(page, '.held h1').toMatch(/^79 spans selected, \d+ ms or more/);
+  await expectText(page, '.held h1').toMatch(/^79 spans selected, \d+ ms or more/);
   expect(await page.locator('.water').boundingBox()).toEqual(before);
   await page.keyboard.press('Escape');
-  await says(page, '.held h1').toBe('');
+  await expectText(page, '.held h1').toBe('');
   await drag(page, [0.001, 0.02], [0.999, 0.4]);
   await page.locator('.held').waitFor();
   expect(await accessibility(page)).toEqual([]);
   await page.keyboard.press('c');
-  await says(page, '.finding h1').toBe('60 of 79 selected spans have name export, none of the other 581');
+  await expectText(page, '.finding h1').toBe(
+    'name=export: 76% of the selection (79 spans), 0% of the rest (581 spans)',
+  );
   await page.goto(`${WEB}/ui/compare-traces?${RANGE}&selected=${encodeURIComponent('tenant.id=coral')}`);
   await page.getByRole('link', { name: 'Compare within gateway GET /orders' }).click();
-  await says(page, '.finding h1').toMatch(/^All 19 selected spans have duration 3s or more, none of the other 581/);
+  await expectText(page, '.finding h1').toMatch(
+    /^duration 3s or more: 100% of the selection \(19 spans\), 0% of the rest \(581 spans\)/,
+  );
   expect(troubles).toEqual([]);
   await context.close();
 });
 
 test('bars of Logs are selected, compared or kept, and an odd value leads to exactly its records', async () => {
   const { page, context, troubles } = await open(browser, `/ui/logs?${RANGE}`);
-  await says(page, '.bar b').toBe('600 records');
+  await expectText(page, '.bar b').toBe('600 records');
   await drag(page, [0.67, 0.5], [0.999, 0.5]);
-  await says(page, '.held h1').toMatch(/^200 records selected/);
-  await page.getByRole('link', { name: 'What do they have in common?' }).click();
-  await says(page, '.finding h1').toBe(`All 200 selected records have "my key" ${ODD}, none of the other 400`);
-  await says(page, '.diff').toMatch(/level\s+error\s+20\s+0/);
-  await says(page, '.diff').toMatch(/message\s+order … failed\s+20\s+0/);
-  await page.locator('.chosen').getByRole('link', { name: 'not this' }).click();
-  await says(page, '.bar b').toBe('400 records');
+  await expectText(page, '.held h1').toMatch(/^200 records selected/);
+  await page.getByRole('link', { name: 'Find common attributes' }).click();
+  await expectText(page, '.finding h1').toBe(
+    `"my key"=${ODD}: 100% of the selection (200 records), 0% of the rest (400 records)`,
+  );
+  await expectText(page, '.diff').toMatch(/level\s+error\s+20\s+0/);
+  await expectText(page, '.diff').toMatch(/message\s+order … failed\s+20\s+0/);
+  await page.locator('.chosen').getByRole('link', { name: 'Exclude' }).click();
+  await expectText(page, '.bar b').toBe('400 records');
   await page.goBack();
   await page.locator('.diff .chosen').waitFor();
   await page.keyboard.press('Enter');
-  await says(page, '.bar b').toBe('200 records');
+  await expectText(page, '.bar b').toBe('200 records');
   await drag(page, [0.67, 0.5], [0.83, 0.5]);
-  await page.getByRole('link', { name: 'Only these' }).click();
-  await says(page, '.bar b').toBe('100 records');
-  await page.locator('.facet li', { hasText: 'info' }).getByRole('link', { name: 'not this' }).click();
-  await says(page, '.bar b').toBe('10 records');
+  await page.getByRole('link', { name: 'Filter to selection' }).click();
+  await expectText(page, '.bar b').toBe('100 records');
+  await page.locator('.facet li', { hasText: 'info' }).getByRole('link', { name: 'Exclude' }).click();
+  await expectText(page, '.bar b').toBe('10 records');
   await page.goto(`${WEB}/ui/compare-logs?${RANGE}&selected=${encodeURIComponent('400 OR 410 OR 420')}`);
-  await says(page, '.finding h1').toBe(
-    '3 selected records and 597 others are too few to tell a difference from chance',
-  );
+  await expectText(page, '.finding h1').toBe('Not enough data to compare: 3 records selected, 597 others');
   expect(troubles).toEqual([]);
   await context.close();
 });
 
 test('Traces has facets, exclusion, columns and pipes', async () => {
   const { page, context, troubles } = await open(browser, `/ui/traces?${RANGE}&order=slowest`);
-  await page.locator('.facet li', { hasText: 'export' }).getByRole('link', { name: 'not this' }).click();
-  await says(page, '.found li:first-child a').toBe('gateway GET /orders');
+  await page.locator('.facet li', { hasText: 'export' }).getByRole('link', { name: 'Exclude' }).click();
+  await expectText(page, '.found li:first-child a').toBe('gateway GET /orders');
   await page.getByRole('button', { name: 'Columns' }).click();
   await page.getByRole('checkbox', { name: 'tenant.id' }).check();
-  await says(page, '.found li:first-child .cell').toBe('coral');
+  await expectText(page, '.found li:first-child .cell').toBe('coral');
   await page.locator('.fields').getByRole('button', { name: 'tenant.id' }).click();
   await page.locator('.facet').getByRole('link', { name: 'coral', exact: true }).click();
-  await says(page, '.bar b').toBe('19 traces');
+  await expectText(page, '.bar b').toBe('19 traces');
   await page.goto(
     `${WEB}/ui/traces?${RANGE}&q=${encodeURIComponent('kind:server | stats count() by name | sort by name')}`,
   );
-  await says(page, '.table tbody').toMatch(/GET \/orders\s+600\s+export\s+60/);
+  await expectText(page, '.table tbody').toMatch(/GET \/orders\s+600\s+export\s+60/);
   await page.goto(`${WEB}/ui/traces?${RANGE}&q=${encodeURIComponent('| sort by duration desc | limit 2')}`);
-  await says(page, '.found a').toBe('gateway export\ngateway export');
+  await expectText(page, '.found a').toBe('gateway export\ngateway export');
   expect(troubles).toEqual([]);
   await context.close();
 });

@@ -28,18 +28,18 @@ async function linkTo(file: string): Promise<URL> {
 
 test('a saved incident shows the same finding, also years later', async () => {
   const { page } = await open(browser, '/ui/services');
-  await page.getByRole('link', { name: 'Open the incident' }).first().click();
-  await page.getByRole('button', { name: 'Save as a file' }).click();
+  await page.getByRole('link', { name: 'View incident' }).first().click();
+  await page.getByRole('button', { name: 'Save as file' }).click();
   const finding = await page.locator('.incident .finding').first().innerText();
-  await page.getByLabel('About').fill('orders fail');
+  await page.getByLabel('Description').fill('orders fail');
   await page.getByLabel('Fields to mask').fill('*');
-  await page.getByRole('button', { name: 'Save the file' }).click();
+  await page.getByRole('button', { name: 'Save file' }).click();
   await page.getByText('would match every key').waitFor();
   expect(await accessibility(page)).toEqual([]);
   await page.getByLabel('Fields to mask').fill('client.address');
   const [download] = await Promise.all([
     page.waitForEvent('download'),
-    page.getByRole('button', { name: 'Save the file' }).click(),
+    page.getByRole('button', { name: 'Save file' }).click(),
   ]);
 
   const link = await linkTo(await download.path());
@@ -47,7 +47,7 @@ test('a saved incident shows the same finding, also years later', async () => {
   await page.getByText('Incident file: orders fail').waitFor();
   await page.locator('.facts').waitFor();
   expect(await page.locator('.incident .finding').first().innerText()).toBe(finding);
-  expect(await page.getByRole('button', { name: 'Tell me when this comes back' }).count()).toBe(0);
+  expect(await page.getByRole('button', { name: 'Create alert' }).count()).toBe(0);
   expect(await accessibility(page)).toEqual([]);
 
   // The browser's fake clock would also hide the header that says that this is a file.

@@ -68,8 +68,8 @@ beforeAll(async () => {
 });
 afterAll(() => browser?.close());
 
-const asking = (query: string) => `/ui/metrics?since=30m&q=${encodeURIComponent(query)}`;
-const said = (page: Page) =>
+const toQuery = (query: string) => `/ui/metrics?since=30m&q=${encodeURIComponent(query)}`;
+const statusText = (page: Page) =>
   page
     .getByRole('status')
     .filter({ has: page.locator('b') })
@@ -93,13 +93,13 @@ test('a click on the outlier of a native histogram says what it is, and opens it
   const outlier = await page.locator('.heat .h1').boundingBox();
   await page.mouse.click((outlier?.x ?? 0) + (outlier?.width ?? 0) / 2, (outlier?.y ?? 0) + 5);
   const clock = (time: number) => new Date(time).toLocaleTimeString('en-GB', { timeZone: 'Asia/Seoul' });
-  expect(await said(page)).toContain(
+  expect(await statusText(page)).toContain(
     `${clock(END - 6 * MINUTE)} to ${clock(END - 5 * MINUTE)}, 2.83 s to 4.00 s: 3 observations`,
   );
   // The address has the cell.
   await page.reload();
-  await page.getByRole('link', { name: 'Search spans of payment that took as long' }).waitFor();
-  await page.getByRole('link', { name: /^Trace of 3.00 s at/ }).click();
+  await page.getByRole('link', { name: 'Find payment spans with this duration' }).waitFor();
+  await page.getByRole('link', { name: /^Trace at .* \(3.00 s\)/ }).click();
   await page.waitForURL(`**/ui/trace/${TRACE}`);
   expect(troubles).toEqual([]);
   await context.close();
@@ -110,9 +110,9 @@ test('a classic histogram is walked by keys, and one series is looked at alone',
   await page.getByRole('link', { name: '{job="checkout"}' }).click();
   await page.locator('.heat .cells').press('ArrowUp');
   await page.keyboard.press('ArrowLeft');
-  await expect.poll(() => said(page)).toContain('above 250 ms: 3 observations');
+  await expect.poll(() => statusText(page)).toContain('above 250 ms: 3 observations');
   await page.keyboard.press('ArrowDown');
-  await expect.poll(() => said(page)).toContain('100 ms to 250 ms: 15 observations');
+  await expect.poll(() => statusText(page)).toContain('100 ms to 250 ms: 15 observations');
   await context.close();
 });
 
@@ -122,7 +122,7 @@ test('a duration that was counted from spans leads to the search for exactly tho
   await expect.poll(counted, { timeout: 40_000, interval: 500 }).toBe(true);
   const { page, context } = await fromList('traces_spanmetrics_latency');
   await page.locator('.heat .cells').press('ArrowUp');
-  await page.getByRole('link', { name: 'Search these traces of payment' }).click();
+  await page.getByRole('link', { name: 'Find matching traces in payment' }).click();
   await page.locator('.found li').first().waitFor();
   expect(await page.locator('.found li').allInnerTexts()).toEqual([expect.stringContaining('slow charge')]);
   await context.close();
@@ -135,7 +135,7 @@ test('typed queries are drawn in both themes and languages and on a narrow scree
     ['rate(http_server_request_duration_seconds_bucket[2m])', {}, '∞'],
   ];
   for (const [index, [query, look, edge]] of cases.entries()) {
-    const { page, context, troubles } = await open(browser, asking(query), look);
+    const { page, context, troubles } = await open(browser, toQuery(query), look);
     await page.locator('.heat .cells').press('ArrowUp');
     await page.waitForLoadState('networkidle');
     if (process.env.SCREENSHOTS)
@@ -148,15 +148,15 @@ test('typed queries are drawn in both themes and languages and on a narrow scree
     expect(troubles, query).toEqual([]);
     await context.close();
   }
-  const { page, context } = await open(browser, asking('charge_duration_seconds * 0'));
-  await page.getByText('Nothing was observed in this range.').waitFor();
+  const { page, context } = await open(browser, toQuery('charge_duration_seconds * 0'));
+  await page.getByText('No observations in this range.').waitFor();
   await context.close();
 });
 
-test('an empty answer comes with the warning that explains it', async () => {
+test('an empty response comes with the warning that explains it', async () => {
   const { page, context } = await open(
     browser,
-    asking('histogram_quantile(0.95, sum by (job) (rate(charge_duration_seconds_bucket[5m])))'),
+    toQuery('histogram_quantile(0.95, sum by (job) (rate(charge_duration_seconds_bucket[5m])))'),
   );
   await page.getByText('bucket label "le" is missing').waitFor();
   await context.close();

@@ -100,14 +100,14 @@ test('none of them does anything on any page', { timeout: 300_000 }, async () =>
     }
   };
   await look('/ui/logs?since=5m&wrap=1', '.log .time');
-  const answer = (await (await fetch(`${WEB}/api/v1/logs/search?since=5m&limit=5000&q=level:error`)).json()) as {
+  const response = (await (await fetch(`${WEB}/api/v1/logs/search?since=5m&limit=5000&q=level:error`)).json()) as {
     records: { id: string; trace_id?: string }[];
   };
-  const hostile = answer.records.filter((record) => record.trace_id?.startsWith('aaaa'));
+  const hostile = response.records.filter((record) => record.trace_id?.startsWith('aaaa'));
   expect(hostile.length).toBe(PAYLOADS.length);
   // Each is opened once, with all its fields.
   await look('/ui/logs?since=5m&q=level:error', '.log .time');
-  for (const [index, record] of answer.records.entries()) {
+  for (const [index, record] of response.records.entries()) {
     await page.evaluate(
       ({ position, top }) => {
         history.replaceState(null, '', `/ui/logs?since=5m&q=level:error&open=${position}`);

@@ -38,7 +38,7 @@ export class IdentityProvider {
   hasQuirks = false;
   issuer = '';
   readonly server: Server;
-  private answer: RequestListener | undefined;
+  private response: RequestListener | undefined;
 
   constructor(
     tls: { key: Buffer; cert: Buffer },
@@ -46,7 +46,7 @@ export class IdentityProvider {
   ) {
     this.server = createServer(tls, (request: IncomingMessage, response: ServerResponse) => {
       if (this.isAway) request.socket.destroy();
-      else this.answer?.(request, response);
+      else this.response?.(request, response);
     });
   }
 
@@ -105,6 +105,6 @@ export class IdentityProvider {
         };
       },
     );
-    this.answer = provider.callback();
+    this.response = provider.callback();
   }
 }

@@ -17,16 +17,16 @@ const ROLES = [
   { groups: ['audit'], scopes: ['query'], tenants: ['bank'] },
 ];
 const SEARCH = '/api/v1/logs/search';
-const PATIENCE = { timeout: 60_000, interval: 100 };
+const TIMEOUT = { timeout: 60_000, interval: 100 };
 
 const dir = mkdtempSync(`${tmpdir()}/oidc-`);
 const tls = certify(dir);
 const proxy = createServer(tls, (request, response) => {
   const target = request.url?.startsWith('/ui/') ? WEB : web;
   const headers = target === WEB ? {} : request.headers;
-  const onward = httpRequest(target + request.url, { method: request.method, headers }, (answer) => {
-    response.writeHead(answer.statusCode ?? 502, answer.headers).flushHeaders();
-    answer.on('error', () => response.destroy()).pipe(response);
+  const onward = httpRequest(target + request.url, { method: request.method, headers }, (result) => {
+    response.writeHead(result.statusCode ?? 502, result.headers).flushHeaders();
+    result.on('error', () => response.destroy()).pipe(response);
   });
   response.on('close', () => onward.destroy());
   request.pipe(onward.on('error', () => response.destroy()));
@@ -73,8 +73,8 @@ async function startCollector(oidc: object = {}): Promise<void> {
     stream?.on('data', (chunk) => {
       printed += chunk;
     });
-  await vi.waitFor(() => expect(printed).toContain('sign in with Fleet'), PATIENCE);
-  web = `http://127.0.0.1:${/page, API +http:\/\/0\.0\.0\.0:(\d+)/.exec(printed)?.[1]}`;
+  await vi.waitFor(() => expect(printed).toContain('sign in with Fleet'), TIMEOUT);
+  web = `http://127.0.0.1:${/web UI, API +http:\/\/0\.0\.0\.0:(\d+)/.exec(printed)?.[1]}`;
 }
 
 async function newPage(): Promise<Page> {
@@ -106,7 +106,7 @@ function status(page: Page, path = SEARCH): Promise<number> {
 }
 
 async function expectEnd(page: Page, words: string): Promise<void> {
-  await expect.poll(() => status(page), PATIENCE).toBe(401);
+  await expect.poll(() => status(page), TIMEOUT).toBe(401);
   await page.reload();
   await page.getByText(words).waitFor();
 }
@@ -165,14 +165,14 @@ test('a link from a chat survives the sign-in, and the session survives a restar
     .poll(async () => {
       expect(await Promise.all([1, 2, 3, 4].map(() => status(page)))).toEqual([200, 200, 200, 200]);
       return provider.refreshTokens.length;
-    }, PATIENCE)
+    }, TIMEOUT)
     .toBeGreaterThan(issued + 1);
   const readable = readFileSync(`${dir}/data/sessions`, 'latin1') + printed;
   expect([CLIENT_SECRET, ...provider.refreshTokens].filter((secret) => readable.includes(secret))).toEqual([]);
 
   await startCollector();
   await followLink();
-  await Promise.all([page.waitForResponse(/logs\/tail/), page.getByRole('button', { name: 'Follow' }).click()]);
+  await Promise.all([page.waitForResponse(/logs\/tail/), page.getByRole('button', { name: 'Live tail' }).click()]);
   provider.groups.set('kim', ['alumni']);
   await page.getByText('Your groups no longer give you access.').waitFor();
 });
@@ -184,7 +184,7 @@ test('the sign-in is accessible in every look', async () => {
 test('a person without a role is told which groups were seen, and can use another account', async () => {
   const page = await signIn('lee', ['design', '<b>결제</b>']);
   expect(await page.getByRole('alert').innerText()).toMatch(
-    /lee@example.com has no role here\.\s+Your groups: design, <b>결제<\/b>/,
+    /lee@example.com has no role assigned\.\s+Your groups: design, <b>결제<\/b>/,
   );
   expect(await accessibility(page)).toEqual([]);
   expect(await status(page)).toBe(401);
@@ -210,16 +210,16 @@ test('pages on other ports, subdomains and sites cannot use the session, or sign
     expect(read.status(), host).toBe(401);
   }
 
-  // The attacker signs in without the cookie that would finish it, and makes the victim open the provider's answer.
+  // The attacker signs in without the cookie that would finish it, and makes the victim open the provider's response.
   provider.groups.set('mallory', ['on-call']);
   const attacker = await newPage();
   await attacker.goto(`${site}/ui/ingest`);
   await attacker.getByRole('button', { name: 'Sign in with Fleet' }).click();
   await attacker.getByPlaceholder('Enter any login').waitFor();
   await attacker.context().clearCookies({ name: /-login-/ });
-  const [answer] = await Promise.all([attacker.waitForRequest(/session\/callback\?/), logIn(attacker, 'mallory')]);
+  const [result] = await Promise.all([attacker.waitForRequest(/session\/callback\?/), logIn(attacker, 'mallory')]);
   await attacker.getByText('started in another browser').waitFor();
-  await page.goto(answer.url());
+  await page.goto(result.url());
   await page.getByRole('navigation').getByText('park@example.com').waitFor();
 });
 
@@ -228,14 +228,14 @@ test('a session outlasts a provider that is away for the grace, waits for it aft
   const [staying, leaving] = [await signIn('choi', ['on-call']), await signIn('jung', ['on-call'])];
   provider.isAway = true;
   await expect
-    .poll(async () => [await status(staying), printed.includes('a session was not confirmed')], PATIENCE)
+    .poll(async () => [await status(staying), printed.includes('a session was not confirmed')], TIMEOUT)
     .toEqual([200, true]);
   expect(await status(staying)).toBe(200);
   await startCollector({ grace: '1s' });
-  await expect.poll(() => status(staying), PATIENCE).toBe(503);
+  await expect.poll(() => status(staying), TIMEOUT).toBe(503);
   provider.groups.delete('jung');
   provider.isAway = false;
-  await expect.poll(() => status(staying), PATIENCE).toBe(200);
+  await expect.poll(() => status(staying), TIMEOUT).toBe(200);
   await expectEnd(leaving, 'Your identity provider has ended this session.');
   await startCollector({ recheck: '1h', roles: ROLES.slice(1) });
   expect(await status(staying)).toBe(401);

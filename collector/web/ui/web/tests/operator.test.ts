@@ -1,4 +1,4 @@
-// What an operator does beside looking at pages: keeps a view, meets a mistake, pastes an id, wonders why nothing arrives.
+// What an operator does beside looking at pages: keeps a view, meets an error, pastes an id, wonders why nothing arrives.
 import { readFileSync } from 'node:fs';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ beforeAll(async () => {
   browser = await launch();
   // Nothing has arrived, since what was sent was refused: the page says by whom, why, and what mends it.
   const { page, context, troubles } = await open(browser, '/ui/welcome');
-  await page.getByText('Nothing has arrived yet').waitFor();
+  await page.getByText('No data received yet').waitFor();
   for (let time = 0; time < 2; time += 1)
     await fetch(`${OTLP}/v1/logs`, {
       method: 'POST',
@@ -23,13 +23,13 @@ beforeAll(async () => {
   await fetch(`${OTLP}/logs`, { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' });
   await page.getByText('3 requests refused').waitFor();
   const causes = await page.locator('.causes').innerText();
-  for (const told of [
+  for (const shown of [
     'Unsupported content type or compression',
     'Send application/x-protobuf',
     'my-exporter/1.2 from 127.0.0.1, 2 times',
     'Exporters add /v1/logs',
   ])
-    expect(causes).toContain(told);
+    expect(causes).toContain(shown);
   expect(await accessibility(page)).toEqual([]);
   expect(troubles).toEqual([]);
   await context.close();
@@ -41,11 +41,11 @@ beforeAll(async () => {
 });
 afterAll(() => browser?.close());
 
-async function ask(page: Page, question: string): Promise<void> {
+async function runQuery(page: Page, query: string): Promise<void> {
   await page.keyboard.press('/');
   await page.locator('.cm-focused').waitFor();
   await page.keyboard.press('ControlOrMeta+A');
-  await page.keyboard.type(question);
+  await page.keyboard.type(query);
   await page.keyboard.press('Enter');
 }
 
@@ -53,7 +53,7 @@ test('a view is saved, found again from another page, renamed and deleted, by ke
   const { page, context, troubles } = await open(browser, '/ui/logs?q=level%3Aerror&since=15m');
   await page.locator('.log .time').first().waitFor();
   await page.keyboard.press('v');
-  await page.getByLabel('Save this page as').waitFor();
+  await page.getByLabel('Save current view as').waitFor();
   await page.keyboard.type('Errors of the shop');
   await page.keyboard.press('Enter');
   const link = page.getByRole('dialog').getByRole('link', { name: 'Errors of the shop' });
@@ -89,12 +89,12 @@ test('a view is saved, found again from another page, renamed and deleted, by ke
 test('the id of a trace leads to the trace, wherever it is pasted', async () => {
   const { page, context } = await open(browser, '/ui/logs?since=15m');
   await page.locator('.log .time').first().waitFor();
-  await ask(page, trace.toUpperCase());
-  await page.getByRole('link', { name: 'Open the trace' }).click();
+  await runQuery(page, trace.toUpperCase());
+  await page.getByRole('link', { name: 'View trace' }).click();
   await page.waitForURL(`${WEB}/ui/trace/${trace}`);
   await page.goto(`${WEB}/ui/traces`);
   await page.locator('.found li').first().waitFor();
-  await ask(page, `00-${trace}-00f067aa0ba902b7-01`);
+  await runQuery(page, `00-${trace}-00f067aa0ba902b7-01`);
   await page.waitForURL(`${WEB}/ui/trace/${trace}`);
   await page.goto(`${WEB}/ui/traces/${trace}`);
   await page.waitForURL(`${WEB}/ui/trace/${trace}`);
@@ -102,7 +102,7 @@ test('the id of a trace leads to the trace, wherever it is pasted', async () => 
   await context.close();
 });
 
-test('a slip in a question about traces is answered with what was meant', async () => {
+test('a typo in a trace query gets a suggestion', async () => {
   const { page, context } = await open(browser, '/ui/traces?since=15m&q=service%3Achekout');
   await page.getByRole('link', { name: 'service:checkout' }).click();
   await page.locator('.found li').first().waitFor();
@@ -152,7 +152,7 @@ test('whoever sends spans only is seen on the ingest page', async () => {
   await context.close();
 });
 
-test('every mistake in a question is told in Korean on the Korean page', async () => {
+test('every query error is translated in the Korean UI', async () => {
   // The queries with which the language's own tests prove its messages.
   const sources = ['errors', 'pipes'].map((name) =>
     readFileSync(new URL(`../../../../query/search-lang/src/tests/${name}.rs`, import.meta.url), 'utf8'),
@@ -162,19 +162,19 @@ test('every mistake in a question is told in Korean on the Korean page', async (
       (raw ? text : text.replace(/\\(["\\])/g, '$1')).replace(/[«»]/g, ''),
     ),
   );
-  const told = new Set<string>();
+  const shown = new Set<string>();
   const tell = async (path: string, q: string) => {
-    const answer = (await (await fetch(`${WEB}${path}?${new URLSearchParams({ q, limit: '1' })}`)).json()) as {
+    const response = (await (await fetch(`${WEB}${path}?${new URLSearchParams({ q, limit: '1' })}`)).json()) as {
       error?: { message: string; parameter?: string };
     };
-    if (answer.error?.parameter === 'q') told.add(answer.error.message);
+    if (response.error?.parameter === 'q') shown.add(response.error.message);
   };
   for (const q of queries)
     await Promise.all(
       ['/api/v1/logs/search', '/api/v1/logs/query', '/api/v1/spans/search'].map((path) => tell(path, q)),
     );
-  expect(told.size).toBeGreaterThan(50);
-  expect([...told].filter((message) => korean(message) === null)).toEqual([]);
+  expect(shown.size).toBeGreaterThan(50);
+  expect([...shown].filter((message) => korean(message) === null)).toEqual([]);
   const { page, context } = await open(browser, '/ui/logs?q=a%20OR', { language: 'ko' });
   await page.getByText('OR 뒤에 조건이 없습니다').waitFor();
   await context.close();
@@ -208,7 +208,7 @@ test('a link to a record or to an incident works when its range has moved on', a
   const [record] = await warn('yesterday', [[Date.now() - 26 * HOUR, 'the linked record']]);
   const { page, context, troubles } = await open(browser, `/ui/logs?q=service%3Ayesterday&open=${record?.id}`);
   await page.locator('.around .log .open', { hasText: 'the linked record' }).waitFor();
-  await page.getByRole('link', { name: 'Back to the search' }).click();
+  await page.getByRole('link', { name: 'Back to search' }).click();
   await page.locator('.book .log .open', { hasText: 'the linked record' }).waitFor();
   await page.goto(`${WEB}/ui/services?since=15m`);
   const link = new URL((await page.locator('.finding h1 a').getAttribute('href')) ?? '', WEB).searchParams;
@@ -232,26 +232,26 @@ test('a message is new only if it did not come before the range either', async (
   ]);
   const { page, context } = await open(browser, `/ui/logs?${moments(start, start + 600_000)}`);
   await page.locator('.patterns li.new', { hasText: 'the scanner is jammed' }).waitFor();
-  expect(await page.locator('.patterns li', { hasText: 'sold out' }).innerText()).toContain('as before');
+  expect(await page.locator('.patterns li', { hasText: 'sold out' }).innerText()).toContain('seen before');
   await page.getByText('No new warnings or errors').waitFor({ state: 'detached' });
   await context.close();
 });
 
-test('the count is that of the list below it, an old answer is pale, and a server that returns is asked again', async () => {
+test('the count matches the list, a stale result is dimmed, and requests are retried when the server returns', async () => {
   const { page, context } = await open(browser, '/ui/logs?since=15m');
-  const told = page.locator('.book [role=status] b');
-  await told.filter({ hasText: /^[\d,]{3,} records$/ }).waitFor();
+  const shown = page.locator('.book [role=status] b');
+  await shown.filter({ hasText: /^[\d,]{3,} records$/ }).waitFor();
   // The chart, which brings the count, never comes.
   await page.route('**/logs/histogram*', () => undefined);
-  await ask(page, 'absentword');
+  await runQuery(page, 'absentword');
   await page.locator('.nothing').waitFor();
-  expect(await told.innerText()).toBe('0 records');
-  await ask(page, 'level:info');
-  await told.filter({ hasText: '200+ records' }).waitFor();
+  expect(await shown.innerText()).toBe('0 records');
+  await runQuery(page, 'level:info');
+  await shown.filter({ hasText: '200+ records' }).waitFor();
   await page.unroute('**/logs/histogram*');
 
   await page.route('**/api/**', (route) => route.abort());
-  await ask(page, 'level:error');
+  await runQuery(page, 'level:error');
   await page.getByText('The server is not responding').waitFor();
   for (const part of ['.log.late', '.notes.late', '.book [role=status].late'])
     await page.locator(part).waitFor({ state: 'attached' });

@@ -11,7 +11,7 @@ beforeAll(async () => {
   browser = await launch();
   const { page, context } = await open(browser, '/ui/');
   // Nothing was sent yet: the page says how, and shows the first record by itself.
-  await page.getByText('Nothing has arrived yet').waitFor();
+  await page.getByText('No data received yet').waitFor();
   expect(await page.locator('pre').innerText()).toContain(OTLP.replace('localhost', '127.0.0.1'));
   await send(OTLP, '/v1/logs', logs([{ body: { stringValue: 'the first record' } }]));
   await page.waitForURL(/\/ui\/logs/);
@@ -83,7 +83,7 @@ test('a metric is found by a word, drawn as people mostly want it, and an exampl
   await context.close();
 });
 
-test('PromQL is completed while it is written, and a mistake in it is marked', async () => {
+test('PromQL is completed while it is written, and an error in it is marked', async () => {
   const { page, context } = await open(browser, '/ui/metrics?since=15m');
   await page.locator('.metrics tbody tr').first().waitFor();
   await page.keyboard.press('/');
@@ -95,7 +95,7 @@ test('PromQL is completed while it is written, and a mistake in it is marked', a
   await page.keyboard.press('Escape');
   await page.locator('.cm-content').focus();
   await page.keyboard.press('Enter');
-  await page.locator('.mistake').waitFor();
+  await page.locator('.error-text').waitFor();
   await context.close();
 });
 
@@ -103,8 +103,8 @@ test('the finding says what is wrong, where and since when, and leads to its rec
   const { page, context } = await open(browser, '/ui/logs?since=15m');
   const finding = page.locator('.finding h1');
   await finding.waitFor();
-  expect(await finding.innerText()).toMatch(/^payment: .* (?:since|between) \d\d:\d\d:\d\d/);
-  expect(await page.locator('.finding p').innerText()).toContain('service.version 2.14.0');
+  expect(await finding.innerText()).toMatch(/^payment: .* (?:since|from) \d\d:\d\d:\d\d/);
+  expect(await page.locator('.finding p').innerText()).toContain('service.version=2.14.0');
   await finding.locator('a').click();
   await page.waitForFunction(
     () =>
@@ -114,20 +114,20 @@ test('the finding says what is wrong, where and since when, and leads to its rec
   await context.close();
 });
 
-test('a question is typed, a mistake is marked at its place, and the last good answer stays', async () => {
+test('a query is typed, an error is marked at its place, and the last good response stays', async () => {
   const { page, context } = await open(browser, '/ui/logs?since=15m');
   await page.locator('.log .time').first().waitFor();
   await page.keyboard.press('/');
   await page.locator('.cm-focused').waitFor();
   await page.keyboard.type('level>=wran');
   await page.keyboard.press('Enter');
-  await page.locator('.mistake').waitFor();
-  expect(await page.locator('.ask .bad').innerText()).toBe('wran');
+  await page.locator('.error-text').waitFor();
+  expect(await page.locator('.query-bar .bad').innerText()).toBe('wran');
   expect(await page.locator('.log .time').count()).toBeGreaterThan(0);
   await page.keyboard.press('Control+a');
   await page.keyboard.type('level:error');
   await page.keyboard.press('Enter');
-  await page.locator('.mistake').waitFor({ state: 'detached' });
+  await page.locator('.error-text').waitFor({ state: 'detached' });
   await page.waitForFunction(() =>
     [...document.querySelectorAll('.log li')].every((row) => row.classList.contains('e')),
   );
@@ -138,7 +138,7 @@ test('a question is typed, a mistake is marked at its place, and the last good a
   await context.close();
 });
 
-test('fields and their values are completed while a question is written', async () => {
+test('fields and their values are completed while a query is written', async () => {
   const { page, context } = await open(browser, '/ui/logs?since=15m');
   await page.locator('.log .time').first().waitFor();
   await page.keyboard.press('/');
@@ -153,7 +153,7 @@ test('fields and their values are completed while a question is written', async 
   await context.close();
 });
 
-test('a record opens in place, and its attributes narrow the question', async () => {
+test('a record opens in place, and its attributes narrow the query', async () => {
   const { page, context } = await open(browser, '/ui/logs?since=15m&q=service:payment');
   const first = page.locator('.log li').first();
   await first.locator('.time').click();
@@ -162,7 +162,7 @@ test('a record opens in place, and its attributes narrow the question', async ()
   for (let attempt = 0; ; attempt += 1) {
     await attribute.hover();
     try {
-      await attribute.getByText('only this').click({ timeout: 1_000 });
+      await attribute.getByText('Filter').click({ timeout: 1_000 });
       break;
     } catch (error) {
       if (attempt === 10) throw error;
@@ -177,7 +177,7 @@ test('records are followed as they arrive, wait while the reader is elsewhere, a
   const { page, context } = await open(browser, '/ui/logs?since=15m&q=followed');
   await page.locator('.bar').waitFor();
   await page.keyboard.press('f');
-  await page.getByText('following').waitFor();
+  await page.getByText('streaming').waitFor();
   const arrive = (from: number, to: number) =>
     send(
       OTLP,
@@ -216,7 +216,7 @@ test('a trace shows where it failed; only errors and a search find the way', asy
   await page.locator('.spans li').first().waitFor();
   expect(await page.locator('.finding h1').innerText()).toContain('payment: POST cards.acme.internal');
   const all = await page.locator('.spans li').count();
-  await page.getByRole('button', { name: 'Only errors' }).click();
+  await page.getByRole('button', { name: 'Errors only' }).click();
   await page.waitForFunction((before) => document.querySelectorAll('.spans li').length < before, all);
   await page.keyboard.press('/');
   await page.locator('.cm-focused').waitFor();
@@ -230,13 +230,13 @@ test('the services page names the fault, the deployment before it and who passes
   const { page, context } = await open(browser, '/ui/services?since=15m');
   await page.locator('.finding h1').waitFor();
   expect(await page.locator('.finding h1').innerText()).toMatch(
-    /^payment: \d\d % of calls to cards\.acme\.internal fail (?:since|between)/,
+    /^payment: \d\d(?:\.\d)?% errors in calls to cards\.acme\.internal (?:since|from)/,
   );
   expect(await page.locator('.finding p').innerText()).toMatch(
-    /^2[0-9.]+ s after version 2\.14\.0 was deployed, passed on by /,
+    /^2[0-9.]+ s after version 2\.14\.0 was deployed, also affects /,
   );
   await page.locator('.finding h1 a').click();
-  await page.getByRole('link', { name: 'All its traces' }).click();
+  await page.getByRole('link', { name: 'All traces' }).click();
   await page.locator('.found li.e').first().waitFor();
   await context.close();
 });

@@ -36,24 +36,24 @@ async function incidentOn(server: string, finding: RegExp, row = /./) {
   );
   await shown(opened.page, '.finding h1').toMatch(finding);
   await shown(opened.page, '.services tbody tr:first-child').toMatch(row);
-  await opened.page.getByRole('link', { name: 'Open the incident' }).click();
+  await opened.page.getByRole('link', { name: 'View incident' }).click();
   return opened;
 }
 
 test('one tenant is slow: the finding names it, and one click shows the slow query beside its span', async () => {
   const { page, context, troubles } = await incidentOn(
     SLOW_TENANT,
-    /^checkout: GET \/invoices with tenant\.id coral took [23]\.\d+ s, up from \d+ ms since/,
+    /^checkout: GET \/invoices for tenant\.id=coral slow \(p95 [23]\.\d+ s, was \d+ ms\) since/,
   );
-  await shown(page, '.facts').toMatch(/only tenant\.id coral, \d+ traces; the others take \d+ ms[^]*slow query took/);
+  await shown(page, '.facts').toMatch(/only tenant\.id=coral, \d+ traces; p95 \d+ ms for the rest[^]*slow query took/);
   await shown(page, '.pair .slow').toContain('SELECT invoices');
   await shown(page, '.pair .lines .w').toContain('SELECT * FROM invoices');
-  await page.getByRole('link', { name: 'What they have in common' }).click();
-  await shown(page, '.finding h1').toContain('selected spans have tenant.id coral');
+  await page.getByRole('link', { name: 'Find common attributes' }).click();
+  await shown(page, '.finding h1').toMatch(/^tenant\.id=coral: .* of the selection \([^)]* spans\)/);
   // Without the finding, Traces leads to the same tenant.
   await page.goto(`${SLOW_TENANT}/ui/traces`);
-  await page.getByRole('link', { name: 'What do the slowest have in common?' }).click();
-  await shown(page, '.finding h1').toContain('tenant.id coral');
+  await page.getByRole('link', { name: 'Analyse slow spans' }).click();
+  await shown(page, '.finding h1').toContain('tenant.id=coral');
   await keepPictures(browser, 'compare', page.url(), '.diff');
   expect(troubles).toEqual([]);
   await context.close();
@@ -62,34 +62,34 @@ test('one tenant is slow: the finding names it, and one click shows the slow que
 test('a release leaks memory: one click says so, and a second shows the instances', async () => {
   const { page, context, troubles } = await incidentOn(
     MEMORY_LEAK,
-    /^thumbs: .* fail since/,
-    /thumbs[^]*\d+ unanswered/,
+    /^thumbs: .*% errors in .* since/,
+    /thumbs[^]*\d+ with no response/,
   );
   await shown(page, '.facts').toMatch(
-    /after version 3\.3\.0 was deployed[^]*restarted \d+ times: out of memory; memory reached \d+ % of its limit of 512 MiB/,
+    /after version 3\.3\.0 was deployed[^]*restarted \d+ times: out of memory; memory reached [\d.]+% of the 512 MiB limit/,
   );
   await page.locator('.pair li').first().waitFor();
   await keepPictures(browser, 'incident', page.url(), '.pair li');
-  await page.getByRole('link', { name: 'Its instances' }).click();
+  await page.getByRole('link', { name: 'View instances' }).click();
   await shown(page, '.instances tbody tr:first-child').toMatch(/3\.3\.0[^]*of 512 MiB[^]*\d, out of memory/);
-  await shown(page, '.neighbours').toMatch(/Called by\s+gateway[^]*% fail/);
+  await shown(page, '.neighbours').toMatch(/Callers\s+gateway[^]*% errors/);
   await keepPictures(browser, 'service', `${MEMORY_LEAK}/ui/service/thumbs`, '.instances');
   expect(troubles).toEqual([]);
   await context.close();
 });
 
 test('one order fails for ever: the finding names it, one click says why, and the copied link works tomorrow', async () => {
-  const { page, context, troubles } = await incidentOn(POISON_MESSAGE, /^mail: .* of process orders fail since/);
-  await shown(page, '.facts').toMatch(/order\.id 88421[^]*the address has no postal code[^]*not found in stored data/);
+  const { page, context, troubles } = await incidentOn(POISON_MESSAGE, /^mail: .*% errors in process orders since/);
+  await shown(page, '.facts').toMatch(/order\.id=88421[^]*the address has no postal code[^]*none in stored data/);
   await page.keyboard.press('y');
   const lines = (await page.evaluate(() => navigator.clipboard.readText())).split('\n');
   expect(lines.map((line) => line.split(':')[0])).toEqual([
     'mail',
-    'What',
-    'Since',
-    'For whom',
-    'Why',
-    'Before',
+    'Symptom',
+    'Started',
+    'Impact',
+    'Evidence',
+    'Last occurrence',
     'http',
   ]);
   const head = await page.locator('.finding h1').innerText();
@@ -206,7 +206,7 @@ test('an earlier occurrence is found also where it lies within the range', async
     .poll(async () => (await fetch(`${WEB}/api/v1/spans/search?q=service:labels&limit=1`)).text(), { timeout: 20_000 })
     .toContain('GET /');
   const { page, context } = await open(browser, '/ui/incident/labels?since=4h');
-  await shown(page, '.facts').toMatch(new RegExp(`: ${failures} of \\d+ failed[^]*last seen around`));
+  await shown(page, '.facts').toMatch(new RegExp(`: ${failures} of \\d+ failed[^]*Last occurrence\\s+around`));
   await context.close();
 });
 
@@ -259,9 +259,9 @@ test('a body of JSON is a tree whose fields filter and become columns', async ()
   const city = page.locator('.json .leaf', { hasText: '서울' });
   await city.hover();
   expect(await accessibility(page)).toEqual([]);
-  await city.getByRole('button', { name: 'as a column' }).click();
+  await city.getByRole('button', { name: 'Add column' }).click();
   await shown(page, '.log .cell').toBe('Busan\n서울');
-  await city.getByRole('button', { name: 'not this' }).click();
+  await city.getByRole('button', { name: 'Exclude' }).click();
   await shown(page, '.log .cell').toBe('Busan');
   await context.close();
 });
@@ -301,7 +301,7 @@ test('a metric is compared with yesterday, and a second query gets a scale of it
   await page.getByRole('link', { name: 'parcels_waiting' }).click();
   await page.getByRole('button', { name: 'Yesterday' }).click();
   await shown(page, '.series tbody td').toBe('42\n42\n42\n42\n7');
-  await page.getByRole('button', { name: 'Add a query' }).click();
+  await page.getByRole('button', { name: 'Add query' }).click();
   await page.locator('.second .cm-focused').waitFor();
   await page.keyboard.insertText('sum(process_memory_usage_bytes) ');
   await page.keyboard.press('Enter');

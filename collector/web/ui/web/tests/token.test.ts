@@ -63,7 +63,7 @@ test('a token is typed once, for reloads, tabs, tenants and downloads, until sig
 
   await page.getByRole('button', { name: 'Sign out' }).click();
   await page.getByLabel('Token').waitFor();
-  await tab.getByRole('link', { name: 'Ingest' }).click();
+  await tab.getByRole('link', { name: 'Ingestion' }).click();
   await tab.getByLabel('Token').waitFor();
   expect(
     (await fetch(`${WEB}/api/v1/ingest`, { headers: { cookie: `${cookie?.name}=${cookie?.value}` } })).status,
@@ -76,7 +76,7 @@ test('the live tail runs by the cookie, and a revoked token is named as the reas
   const { page, context } = await open(browser, '/ui/logs');
   await type(page, token);
   await page.getByText('basket').first().waitFor();
-  await Promise.all([page.waitForResponse(/logs\/tail/), page.getByRole('button', { name: 'Follow' }).click()]);
+  await Promise.all([page.waitForResponse(/logs\/tail/), page.getByRole('button', { name: 'Live tail' }).click()]);
   await send('shop', 'a parcel has left');
   await page.getByText('parcel').first().waitFor();
   await writeFile(tokenFile, 'tokens: []\n');

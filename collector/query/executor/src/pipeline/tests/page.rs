@@ -1,4 +1,4 @@
-//! docs/search.md: each of its pipelines does what the page says.
+//! docs/reference/query-language.md: each of its pipelines does what the page says.
 //!
 //! In its blocks named `pipes` a line is a query; behind it, `<` are records, newest first: a body, and attributes in
 //! braces (`service.name` is the resource's); `>` are the lines that come out. In blocks named `pipes errors` each line is
@@ -11,7 +11,7 @@ use basics::Timestamp;
 use model::{Record, Stream, Value};
 use std::sync::Arc;
 
-const PAGE: &str = include_str!("../../../../../../docs/search.md");
+const PAGE: &str = include_str!("../../../../../../docs/reference/query-language.md");
 
 fn blocks(name: &str) -> impl Iterator<Item = &'static str> {
     let start = format!("```{name}\n");
@@ -86,7 +86,7 @@ fn every_pipeline_of_the_page_does_what_it_says() {
 
 #[test]
 fn every_mistaken_pipeline_of_the_page_is_refused() {
-    let lines: Vec<&str> = blocks("pipes mistakes").flat_map(str::lines).collect();
+    let lines: Vec<&str> = blocks("pipes errors").flat_map(str::lines).collect();
     assert!(lines.len() > 5);
     for line in lines {
         let Ok((filter, pipes)) = search_lang::parse_pipeline(line, NOW) else { continue };

@@ -20,8 +20,8 @@ fn operation(service: &str, kind: SpanKind, name: &str) -> Operation {
     Operation { service: service.into(), proxy: None, kind, name: name.into() }
 }
 
-/// A gateway asks `pay`, which asks a bank twice: the first time in vain, or both times.
-fn asked_twice(second_fails: bool) -> TraceSpans {
+/// A gateway calls `pay`, which calls a bank twice: the first time in vain, or both times.
+fn called_twice(second_fails: bool) -> TraceSpans {
     let call = |record| of_kind(SpanKind::Client, record);
     let outcome = |record| if second_fails { failed(record) } else { record };
     steps(&[
@@ -35,7 +35,7 @@ fn asked_twice(second_fails: bool) -> TraceSpans {
 
 #[test]
 fn a_failure_is_followed_to_the_deepest_span_that_failed() {
-    let steps = asked_twice(true);
+    let steps = called_twice(true);
     let found = traced(&steps, &operation("gateway", SpanKind::Server, "GET /"), Trouble::Failure).unwrap();
     assert_eq!(found, Origin { step: 4, passed_on_by: vec!["gateway".into()] });
     let (peer, by) = steps[4].peer.as_ref().unwrap();
@@ -44,7 +44,7 @@ fn a_failure_is_followed_to_the_deepest_span_that_failed() {
 
 #[test]
 fn who_tried_again_with_success_has_not_failed() {
-    let steps = asked_twice(false);
+    let steps = called_twice(false);
     assert_eq!(traced(&steps, &operation("gateway", SpanKind::Server, "GET /"), Trouble::Failure), None);
     let found = traced(&steps, &operation("pay", SpanKind::Client, "charge"), Trouble::Failure).unwrap();
     assert_eq!(found, Origin { step: 3, passed_on_by: Vec::new() });
@@ -52,7 +52,7 @@ fn who_tried_again_with_success_has_not_failed() {
 
 #[test]
 fn a_delay_is_followed_to_the_span_that_took_the_time_itself() {
-    let steps = asked_twice(false);
+    let steps = called_twice(false);
     let found = traced(&steps, &operation("gateway", SpanKind::Server, "GET /"), Trouble::Delay).unwrap();
     assert_eq!(found, Origin { step: 4, passed_on_by: vec!["gateway".into()] });
 }
@@ -66,7 +66,7 @@ fn spans_that_are_each_others_parents_come_to_an_end() {
 
 #[test]
 fn a_call_that_always_fails_is_no_reason() {
-    let steps = asked_twice(true);
+    let steps = called_twice(true);
     let gateway = operation("gateway", SpanKind::Server, "GET /");
     let found = origin(&steps, &gateway, Trouble::Failure, |operation| &*operation.name != "charge").unwrap();
     assert_eq!(found, Origin { step: 2, passed_on_by: vec!["gateway".into()] });
@@ -81,9 +81,9 @@ fn a_call_that_is_refused_on_its_way_was_meant_for_somebody() {
     let meant = |steps: &TraceSpans| steps.unanswered(0).map(|(peer, _)| peer.name.clone());
     let refused = steps(&[call("503")]);
     assert_eq!((meant(&refused).as_deref(), refused[0].is_refused), (Some("bank"), true));
-    assert_eq!(meant(&steps(&[call("422")])), None, "the caller has made a mistake");
-    let answered = [call("503"), failed(of_kind(SpanKind::Server, span("bank", "POST /", (1, 3, 2), 1, 3)))];
-    assert_eq!(meant(&steps(&answered)), None, "the bank tells more itself");
+    assert_eq!(meant(&steps(&[call("422")])), None, "a client error");
+    let served = [call("503"), failed(of_kind(SpanKind::Server, span("bank", "POST /", (1, 3, 2), 1, 3)))];
+    assert_eq!(meant(&steps(&served)), None, "the bank tells more itself");
     // Envoy as a gateway, which makes no call in this case.
     let gateway = failed(of_kind(SpanKind::Server, span("gateway", "ingress", (1, 2, 1), 0, 5)));
     let gateway = steps(&[with(with(gateway, "response_flags", "UH"), "upstream_cluster", "bank")]);

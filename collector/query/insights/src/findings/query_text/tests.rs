@@ -22,7 +22,7 @@ fn values_are_quoted_where_the_language_would_read_them_otherwise() {
 }
 
 #[test]
-fn a_message_is_asked_for_by_what_never_varies_in_it() {
+fn a_message_is_queried_by_its_fixed_words() {
     check(
         &of_shape("charge of \u{1a},\u{1a} KRW failed: \u{1a} (x)"),
         r#"body:"charge of" body:"KRW failed:" body:"(x)""#,
@@ -32,7 +32,7 @@ fn a_message_is_asked_for_by_what_never_varies_in_it() {
 }
 
 #[test]
-fn a_long_message_is_asked_for_by_its_beginning() {
+fn a_long_message_is_queried_by_its_prefix() {
     let query_text = of_shape(&"word ".repeat(1_000));
     assert!(query_text.len() < 200 && query_text.ends_with("word\""), "{query_text}");
     assert_eq!(of_shape(&"x".repeat(1_000)), "body:*");

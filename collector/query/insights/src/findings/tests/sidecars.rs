@@ -75,7 +75,7 @@ fn check(incident: Incident, kind: FaultKind, refusal: Option<ProxyRefusal>) {
             let spans = request(minute(0) + number * MINUTE / 5, setup, Some(incident).filter(|_| number >= 450));
             spans.into_iter().map(move |record| Record { trace_id, ..record })
         });
-        let faults = ask(&logs(|_| None), &stored(&requests.collect::<Vec<_>>())).faults;
+        let faults = run_query(&logs(|_| None), &stored(&requests.collect::<Vec<_>>())).faults;
         let [fault] = &faults[..] else { panic!("{setup:?}: {faults:#?}") };
         let caller = fault.caller.as_ref().map(|caller| &*caller.name);
         assert_eq!(

@@ -19,7 +19,7 @@ struct Request {
     /// How long its query takes.
     took: i64,
     fails: bool,
-    /// No instance answers it.
+    /// No instance serves it.
     is_lost: bool,
     /// A random number below 100.
     lot: i64,

@@ -387,11 +387,14 @@ mod suite_proofs {
         let logs = RecordStore::new(Signal::Logs).snapshot(TENANT);
         // Two hours before this end hold the data in cells of a minute.
         let range = TimeRange { start: Timestamp(START + 1_800 * SECOND), end: Timestamp(START + 5_400 * SECOND) };
-        let ask =
+        let run_query =
             |spans: &Snapshot| findings(&logs, spans, &FindingsRequest { range, limit: 5 }, &patient_guard()).unwrap();
-        let read = ask(&in_memory(&fleet.spans));
+        let read = run_query(&in_memory(&fleet.spans));
         let [fault] = &read.faults[..] else { panic!("{:?}", read.faults) };
         assert_eq!((&*fault.service, &*fault.called.as_ref().unwrap().name), ("users", "postgresql"));
-        assert_eq!(ask(&in_parts(&FaultyDisk::new(1), &fleet.spans, 2_000, 20).snapshot(TENANT)).faults, read.faults);
+        assert_eq!(
+            run_query(&in_parts(&FaultyDisk::new(1), &fleet.spans, 2_000, 20).snapshot(TENANT)).faults,
+            read.faults
+        );
     }
 }

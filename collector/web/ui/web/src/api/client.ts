@@ -12,17 +12,17 @@ export const tenant = signal(new URLSearchParams(globalThis.location?.search).ge
 /** Set once the server refuses a request for want of a session; the frame then shows the sign-in. */
 export const wantsSignIn = signal(false);
 
-/** What a server answers instead of data, with the place of a mistake in a question. */
+/** An error response, with the position of the error in the query. */
 export class ApiError extends Error {
   constructor(
     readonly status: number,
     message: string,
-    readonly mistake: { parameter?: string; start?: number; end?: number; suggestion?: string } = {},
+    readonly details: { parameter?: string; start?: number; end?: number; suggestion?: string } = {},
   ) {
     super(message);
   }
 
-  /** The server, or a proxy in front of it, did not answer at all. */
+  /** The server, or a proxy in front of it, did not respond. */
   get isSilence(): boolean {
     return (this.status === 0 && this.message === '') || this.status === 502 || this.status === 504;
   }
@@ -31,12 +31,12 @@ export class ApiError extends Error {
 type GetPath = {
   [P in keyof paths]: paths[P] extends { get: { responses: { 200: unknown } } } ? P : never;
 }[keyof paths];
-type Answer<P extends GetPath> = paths[P] extends {
+type ResponseOf<P extends GetPath> = paths[P] extends {
   get: { responses: { 200: { content: { 'application/json': infer Body } } } };
 }
   ? Body
   : never;
-/** The routes of logs and spans share their answers; what asks for logs gets no spans. */
+/** The routes for logs and spans share their response types, but a log query never returns spans. */
 type OfLogs<T> = T extends Schemas['Span']
   ? never
   : T extends (infer One)[]
@@ -44,15 +44,15 @@ type OfLogs<T> = T extends Schemas['Span']
     : T extends object
       ? { [K in keyof T]: OfLogs<T[K]> }
       : T;
-type Given<P extends GetPath> = P extends `/api/v1/logs/${string}` ? OfLogs<Answer<P>> : Answer<P>;
+type Given<P extends GetPath> = P extends `/api/v1/logs/${string}` ? OfLogs<ResponseOf<P>> : ResponseOf<P>;
 export type Params = Record<string, string | number | boolean | null | undefined>;
 
 /** What a search of logs gives. */
 export type Found = Given<'/api/v1/logs/search'>;
 
-/** Asks a page of the API that the description lists. */
+/** Sends a GET request to a route of the OpenAPI document. */
 export function get<P extends GetPath>(path: P, params: Params, signal?: AbortSignal): Promise<Given<P>> {
-  return ask(path, params, signal) as Promise<Given<P>>;
+  return getJson(path, params, signal) as Promise<Given<P>>;
 }
 
 export function address(path: string, params: Params = {}): string {
@@ -65,11 +65,11 @@ export function address(path: string, params: Params = {}): string {
 }
 
 /** Sends a request and reads JSON. Throws an {@link ApiError} for a refusal or when there is no response. */
-export async function ask(path: string, params: Params = {}, signal?: AbortSignal): Promise<unknown> {
+export async function getJson(path: string, params: Params = {}, signal?: AbortSignal): Promise<unknown> {
   const response = await open(address(path, params), signal ? { signal } : {});
-  const answer: unknown = await response.json();
-  noteMissing(answer);
-  return answer;
+  const result: unknown = await response.json();
+  noteMissing(result);
+  return result;
 }
 
 /** `fetch` with the session's cookie, for the tenant of this tab. */

@@ -1,4 +1,4 @@
-// The collectors whose data the latest incomplete answer lacks. That is a state of the server, not of one question, so it is kept
+// The collectors whose data the latest incomplete response lacks. That is a state of the server, not of one query, so it is kept
 // once for all notices.
 import { signal } from '@preact/signals';
 
@@ -9,11 +9,11 @@ export interface Missing {
 
 export const missing = signal<Missing[]>([]);
 
-/** True when an answer ends early or has gaps of its own; false when it is whole, or lacks only what another collector has. */
+/** True when a response ends early or has gaps of its own; false when it is whole, or lacks only what another collector has. */
 export const isCut = (reason: string | null | undefined): boolean => Boolean(reason) && reason !== 'missing';
 
-export function noteMissing(answer: unknown): void {
-  const { missing: own, traces } = (answer ?? {}) as { missing?: unknown; traces?: unknown };
+export function noteMissing(response: unknown): void {
+  const { missing: own, traces } = (response ?? {}) as { missing?: unknown; traces?: unknown };
   // A journey has the list in each of its traces.
   const named =
     own ??

@@ -13,11 +13,11 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
   ],
   no_level: (number) => [
     `로그 레코드 ${number}건 모두 레벨이 없습니다`,
-    'severityNumber 또는 severityText를 보내세요. 오류는 레벨로 찾습니다.',
+    'severityNumber 또는 severityText를 보내세요. 오류 탐지에 레벨이 필요합니다.',
   ],
   no_trace_id: (number) => [
     `로그 레코드 ${number}건 모두 트레이스 ID가 없습니다`,
-    '스팬은 보내고 있습니다. 로그도 OpenTelemetry로 보내면 레코드가 요청과 연결됩니다.',
+    '로그를 트레이스와 연결하려면 스팬처럼 로그도 OpenTelemetry로 보내세요.',
   ],
   not_instrumented: (number) => [
     `로그 레코드 ${number}건 모두 트레이스 ID가 없고, 스팬도 보내지 않습니다`,
@@ -25,7 +25,7 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
   ],
   not_sampled: (number) => [
     `로그 레코드 ${number}건에 트레이스 ID가 있지만 스팬은 보내지 않습니다`,
-    '호출하는 쪽이 요청을 샘플링하지 않음으로 표시할 수 있습니다(OpenTelemetry 없는 ASP.NET Core 등). 그 뒤의 첫 서비스에 OTEL_TRACES_SAMPLER=always_on을 설정하거나 트레이스 익스포터를 확인하세요.',
+    '호출자가 요청을 샘플링 제외로 표시했을 수 있습니다(OpenTelemetry 없는 ASP.NET Core 등). 그 뒤의 첫 서비스에 OTEL_TRACES_SAMPLER=always_on을 설정하거나 트레이스 익스포터를 확인하세요.',
   ],
   no_route: (number) => [
     `서버 스팬 ${number}개 모두 라우트가 없어 오퍼레이션 이름이 GET, POST뿐입니다`,
@@ -36,8 +36,8 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
     '레벨 대신 DownstreamStatus>=500으로 찾으세요.',
   ],
   status_before_failure: (number) => [
-    `Caddy가 스팬 ${number}개를 보냈으며, 백엔드가 내려가도 상태 200으로 보고합니다`,
-    '실패는 액세스 로그에서 status>=500으로 세세요.',
+    `Caddy가 스팬 ${number}개를 보냈으며, 백엔드가 다운되어도 상태 200으로 보고합니다`,
+    '실패는 액세스 로그에서 status>=500으로 집계하세요.',
   ],
   failed_counts_all: (_, name) => [
     `k6의 ${name}에는 실패한 요청만이 아니라 모든 요청이 집계됩니다`,
@@ -52,8 +52,8 @@ const korean: Record<Advice['problem'], (number: string, name: string) => [what:
     '스팬, 피어, 서비스 이름에 ID를 넣지 마세요. GET /user/{id}처럼 라우트를 쓰세요.',
   ],
   series_limit: (number, name) => [
-    `한도에 도달해 새 시계열가 제외됩니다. ${name}의 값이 ${number}개입니다`,
-    '보내는 쪽에서 그 레이블을 빼거나 collector.metrics.series를 높이세요.',
+    `한도에 도달해 새 시계열이 제외됩니다. ${name}의 값이 ${number}개입니다`,
+    '클라이언트에서 해당 레이블을 제거하거나 collector.metrics.series를 높이세요.',
   ],
 };
 

@@ -6,14 +6,14 @@ import { useLoad } from '../frame/load';
 import { carried, now } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
-import { told } from '../frame/time';
+import { dateTime } from '../frame/time';
 
 const text = texts({
   en: {
     since: (time: string) => `firing since ${time}`,
     more: (count: number) => `${count} more ${count === 1 ? 'alert is' : 'alerts are'} firing`,
   },
-  ko: { since: (time: string) => `${time}부터 발생 중`, more: (count: number) => `발생 중인 경보 ${count}건 더 보기` },
+  ko: { since: (time: string) => `${time}부터 발생 중`, more: (count: number) => `발생 중인 알림 ${count}건 더 보기` },
 });
 
 const SHOWN = 5;
@@ -57,12 +57,12 @@ export function Alerts({ service }: { service?: string }) {
               <a href={href('/alerts', { ...carried(), open: id, rule: name })}>
                 <b>{name}</b>
               </a>{' '}
-              {annotations.summary ?? ''} · {text().since(told(Date.parse(since)))}
+              {annotations.summary ?? ''} · {text().since(dateTime(Date.parse(since)))}
             </p>
           </div>
         ))}
       {more > 0 && (
-        <p class="said">
+        <p class="remark">
           <a href={href('/alerts', { ...carried(), service })}>{text().more(more)}</a>
         </p>
       )}

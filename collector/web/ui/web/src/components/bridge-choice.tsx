@@ -12,13 +12,13 @@ const SETTINGS = {
 
 const text = texts({
   en: {
-    none: { caches: 'No cache-proxy is configured here', queues: 'No queue-bridge is configured here' },
+    none: { caches: 'No cache-proxy is configured', queues: 'No queue-bridge is configured' },
     start:
-      'Plain “outrigger” starts one beside the collector. To show one that runs elsewhere, add it to outrigger.yaml:',
+      'Running “outrigger” with no arguments starts one with the collector. To connect a remote one, add it to outrigger.yaml:',
   },
   ko: {
     none: { caches: '설정된 cache-proxy가 없습니다', queues: '설정된 queue-bridge가 없습니다' },
-    start: '“outrigger”로 시작하면 함께 실행됩니다. 다른 곳에서 실행 중이면 outrigger.yaml에 적으세요:',
+    start: '“outrigger”를 인자 없이 실행하면 컬렉터와 함께 시작됩니다. 원격 인스턴스는 outrigger.yaml에 추가하세요:',
   },
 });
 
@@ -46,7 +46,7 @@ export function BridgeChoice({
         <div class="finding">
           <h1>{text().none[kind]}</h1>
         </div>
-        <p class="said">{text().start}</p>
+        <p class="remark">{text().start}</p>
         <pre class="settings" tabIndex={0}>
           {SETTINGS[kind]}
         </pre>

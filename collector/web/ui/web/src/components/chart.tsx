@@ -14,8 +14,8 @@ import './chart.css';
 
 const text = texts({
   en: {
-    chart: (count: string) => `Chart of ${count} series; the table below has their figures`,
-    example: (value: string) => `Trace of a measured value of ${value}`,
+    chart: (count: string) => `Chart of ${count} series; the values are in the table below`,
+    example: (value: string) => `Exemplar: trace with value ${value}`,
   },
   ko: {
     chart: (count: string) => `시계열 ${count}개의 차트, 수치는 아래 표에 있습니다`,
@@ -216,9 +216,9 @@ export function Chart({
           <span>{limit.text}</span>
         </small>
       )}
-      {flags.map(({ time, text: said, left, isLate }) => (
-        <small key={`${time} ${said}`} class={isLate ? 'flag late-flag' : 'flag'} style={{ left: `${left}px` }}>
-          <span>{said}</span>
+      {flags.map(({ time, text: label, left, isLate }) => (
+        <small key={`${time} ${label}`} class={isLate ? 'flag late-flag' : 'flag'} style={{ left: `${left}px` }}>
+          <span>{label}</span>
         </small>
       ))}
       {rings.map(({ time, value, trace, left, top }) => (
@@ -245,16 +245,16 @@ function scaleOf(figure: (value: number) => string): uPlot.Axis {
   };
 }
 
-/** Room for the longest label, at some 6.5 pixels a character. uPlot first asks without any. */
+/** Room for the longest label, at about 6.5 pixels per character. uPlot's first call has no labels. */
 function axisWidth(labels: string[] | null): number {
   return Math.max(56, 16 + 6.5 * Math.max(0, ...(labels ?? []).map((label) => label.length)));
 }
 
 /** A moment on the axis, as finely as the steps between two of them. */
 function moment(time: number, stepSeconds: number, zoned: string): string {
-  const said = minute(time, zoned);
-  if (stepSeconds >= 86_400 || (stepSeconds >= 3_600 && said === '00:00')) return day(time, zoned);
-  return stepSeconds < 60 ? clock(time, zoned) : said;
+  const label = minute(time, zoned);
+  if (stepSeconds >= 86_400 || (stepSeconds >= 3_600 && label === '00:00')) return day(time, zoned);
+  return stepSeconds < 60 ? clock(time, zoned) : label;
 }
 
 /** From 0 where that is near, so that a small change of a large value is not hidden and a quiet line is not a mountain range. */

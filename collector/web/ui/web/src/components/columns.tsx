@@ -2,7 +2,7 @@
 import { useLoad } from '../frame/load';
 import { change } from '../frame/router';
 import type { Signal } from './compare-link';
-import { fields, type Question } from './counts';
+import { fields, type Query } from './counts';
 import './notes.css';
 
 const SHOWN_ALWAYS = {
@@ -10,8 +10,8 @@ const SHOWN_ALWAYS = {
   spans: new Set(['time', 'service', 'service.name', 'duration', 'span_id', 'parent_span_id', 'trace_id']),
 };
 
-export function Columns({ source, chosen, question }: { source: Signal; chosen: string[]; question: Question }) {
-  const { value } = useLoad(JSON.stringify(question), (signal) => fields(source, question, signal));
+export function Columns({ source, chosen, query }: { source: Signal; chosen: string[]; query: Query }) {
+  const { value } = useLoad(JSON.stringify(query), (signal) => fields(source, query, signal));
   const names = [...new Set([...chosen, ...(value?.fields ?? []).map((field) => field.name)])].filter(
     (name) => !SHOWN_ALWAYS[source].has(name),
   );

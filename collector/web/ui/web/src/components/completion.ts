@@ -1,7 +1,7 @@
 // Completes fields and values in searches of logs and spans, from the index of names.
-import { ask, type Schemas } from '../api/client';
+import { getJson, type Schemas } from '../api/client';
 import { short } from '../frame/figures';
-import { asked, range } from '../frame/range';
+import { rangeParams, range } from '../frame/range';
 import type { Complete, Suggestion } from './query-editor';
 import { closest, findNames, type Name, type NamesQuery } from './names';
 import { fieldName, pipes, valueText } from './query-syntax';
@@ -35,12 +35,12 @@ const FIXED = new Map([
 ]);
 
 export function completion(signal: Signal): Complete {
-  return async (place, question) => {
+  return async (place, query) => {
     const typed = place.typed.replace(/^"|"$/g, '');
     if (place.of === 'value') return values(signal, place.field, typed);
     const fields = closest(await names({ q: typed, kind: 'field', signal, limit: SHOWN }));
     const own = OWN[signal].filter((name) => typed !== '' && name.startsWith(typed.toLowerCase()));
-    const words = /\S/.test(pipes(question).query.slice(0, place.from)) ? ['AND', 'OR', 'NOT'] : ['NOT'];
+    const words = /\S/.test(pipes(query).query.slice(0, place.from)) ? ['AND', 'OR', 'NOT'] : ['NOT'];
     const records = new Map(fields.map((field) => [field.name, field.records]));
     return [
       ...[...new Set([...own, ...records.keys()])].map((name) => ({
@@ -77,10 +77,13 @@ async function values(signal: Signal, written: string, typed: string): Promise<S
 /** The index holds frequent values only. Others, such as ids, are looked up in the records of the range. */
 async function rareValues(signal: Signal, field: string, typed: string): Promise<Suggestion[]> {
   const q = /^[\p{L}\p{N}_.-]+$/u.test(typed) ? `${field}:${valueText(typed)}*` : '';
-  const answer = (await ask(`/api/v1/${signal}/field-values`, { field, q, ...asked(range()), limit: SHOWN }).catch(
-    () => undefined,
-  )) as Schemas['FieldValues'] | undefined;
-  return (answer?.values ?? [])
+  const response = (await getJson(`/api/v1/${signal}/field-values`, {
+    field,
+    q,
+    ...rangeParams(range()),
+    limit: SHOWN,
+  }).catch(() => undefined)) as Schemas['FieldValues'] | undefined;
+  return (response?.values ?? [])
     .filter(({ value }) => value !== null && String(value).toLowerCase().includes(typed.toLowerCase()))
     .map(({ value, count }) => suggestion(value, Number(count)));
 }

@@ -10,7 +10,7 @@ export interface Copied {
   value: string;
   /** The key that does the same, printed beside it. */
   hint?: string;
-  /** Whether this button answers to that key; else the view around it does. */
+  /** Whether this button handles the key; otherwise the surrounding view does. */
   hasKey?: boolean;
   /** What the button says, if not just “Copy”. */
   label?: string;

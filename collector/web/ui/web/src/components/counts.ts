@@ -5,12 +5,12 @@ import type { Signal } from './compare-link';
 import { within } from './request-series';
 import { width, type Bar } from './scale';
 
-export interface Question {
+export interface Query {
   q: string;
   range: Range;
 }
 
-export function params({ q, range }: Question): Params {
+export function params({ q, range }: Query): Params {
   return { q, ...within(range) };
 }
 
@@ -21,20 +21,20 @@ export interface Counts {
   cutShort: string | null;
 }
 
-export async function histogram(question: Question, signal: AbortSignal): Promise<Counts> {
-  const answer = await get('/api/v1/logs/histogram', { ...params(question), interval: width(question.range) }, signal);
-  const bars = answer.buckets.map(({ start, count, levels }) => ({
+export async function histogram(query: Query, signal: AbortSignal): Promise<Counts> {
+  const response = await get('/api/v1/logs/histogram', { ...params(query), interval: width(query.range) }, signal);
+  const bars = response.buckets.map(({ start, count, levels }) => ({
     start: Date.parse(start),
     all: count,
     errors: (levels.error ?? 0) + (levels.fatal ?? 0),
     warnings: levels.warn ?? 0,
   }));
-  return { bars, interval: answer.interval_ms, matched: answer.matched, cutShort: answer.cut_short };
+  return { bars, interval: response.interval_ms, matched: response.matched, cutShort: response.cut_short };
 }
 
 /** A table made by pipes, or records that came through them. */
-export function table(source: Signal, question: Question, signal: AbortSignal, limit = 1000) {
-  return get(`/api/v1/${source}/query`, { ...params(question), limit }, signal);
+export function table(source: Signal, query: Query, signal: AbortSignal, limit = 1000) {
+  return get(`/api/v1/${source}/query`, { ...params(query), limit }, signal);
 }
 
 const LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'null'];
@@ -46,16 +46,11 @@ export interface FacetValue {
 }
 
 /** The values of a field with the share of errors in each, the most frequent first. */
-export async function facet(
-  source: Signal,
-  question: Question,
-  field: string,
-  signal: AbortSignal,
-): Promise<FacetValue[]> {
-  const q = `${question.q} | stats count() as n by ${field} as "value", level as "of level"`;
-  const answer = await table(source, { ...question, q }, signal, 5000);
+export async function facet(source: Signal, query: Query, field: string, signal: AbortSignal): Promise<FacetValue[]> {
+  const q = `${query.q} | stats count() as n by ${field} as "value", level as "of level"`;
+  const response = await table(source, { ...query, q }, signal, 5000);
   const values = new Map<string, FacetValue>();
-  for (const [value, level, n] of 'rows' in answer ? (answer.rows as [unknown, unknown, number][]) : []) {
+  for (const [value, level, n] of 'rows' in response ? (response.rows as [unknown, unknown, number][]) : []) {
     const key = JSON.stringify(value);
     const found = values.get(key) ?? { value, count: 0, errors: 0 };
     found.count += n;
@@ -68,6 +63,6 @@ export async function facet(
     : found;
 }
 
-export function fields(source: Signal, question: Question, signal?: AbortSignal) {
-  return get(`/api/v1/${source}/fields`, { ...params(question), limit: 200 }, signal);
+export function fields(source: Signal, query: Query, signal?: AbortSignal) {
+  return get(`/api/v1/${source}/fields`, { ...params(query), limit: 200 }, signal);
 }

@@ -11,46 +11,46 @@ import './create-alert.css';
 
 const text = texts({
   en: {
-    open: 'Tell me when this comes back',
-    name: 'Name of the alert',
-    above: 'More matches than',
-    within: 'Within',
+    open: 'Create alert',
+    name: 'Alert name',
+    above: 'Threshold (fires above)',
+    within: 'Window',
     minutes: (count: number) => `${count} min`,
     all: { logs: 'all log records', spans: 'all spans' },
-    of: { logs: 'Log records that match', spans: 'Spans that match' },
+    of: { logs: 'Log records matching', spans: 'Spans matching' },
     rates: (during: string, before: string) =>
-      `A window of this length had about ${during} during the incident and ${before} before it.`,
-    sentTo: 'It will be sent to',
-    nowhere: 'No chat, webhook or Alertmanager is configured for it, so it will appear only on the Alerts page.',
-    save: 'Save the alert',
+      `Matches per window: about ${during} during the incident, ${before} before.`,
+    sentTo: 'Notifications go to',
+    nowhere:
+      'No receiver (chat, webhook or Alertmanager) is configured, so this alert will appear only on the Alerts page.',
+    save: 'Save alert',
     close: 'Close',
-    saved: 'The alert is saved.',
-    show: 'Show it in Alerts',
+    saved: 'Alert saved.',
+    show: 'View alert',
     silent: 'The server is not responding. Try again.',
   },
   ko: {
-    open: '다시 발생하면 알림 받기',
-    name: '경보 이름',
-    above: '기준 건수(초과 시 경보)',
+    open: '알림 만들기',
+    name: '알림 이름',
+    above: '임계값(초과 시 발생)',
     within: '집계 구간',
     minutes: (count: number) => `${count}분`,
     all: { logs: '모든 로그 레코드', spans: '모든 스팬' },
     of: { logs: '대상 로그 레코드:', spans: '대상 스팬:' },
-    rates: (during: string, before: string) =>
-      `같은 길이의 구간에 장애 중에는 약 ${during}건, 그 전에는 약 ${before}건이었습니다.`,
-    sentTo: '알림을 보낼 곳:',
-    nowhere: '알림을 보낼 채팅, 웹훅, Alertmanager가 설정되어 있지 않아 경보 페이지에만 표시됩니다.',
-    save: '경보 저장',
+    rates: (during: string, before: string) => `구간당 건수: 인시던트 중 약 ${during}건, 이전 약 ${before}건.`,
+    sentTo: '알림 수신처:',
+    nowhere: '알림을 보낼 채팅, 웹훅, Alertmanager가 설정되어 있지 않아 알림 페이지에만 표시됩니다.',
+    save: '알림 저장',
     close: '닫기',
-    saved: '경보를 저장했습니다.',
-    show: '경보 페이지에서 보기',
+    saved: '알림을 저장했습니다.',
+    show: '알림 보기',
     silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
   },
 });
 
 const WINDOWS = [1, 5, 15, 60];
 
-export interface Told {
+export interface CreateAlertProps {
   signal: 'spans' | 'logs';
   /** A search. Its pipes are left out. */
   q: string;
@@ -71,7 +71,7 @@ export function suggested(minutes: number, perMinute = 0, beforePerMinute = 0): 
   return Math.max(0, Math.min(Math.max(Math.floor(between), Math.ceil(before)), Math.ceil(during) - 1));
 }
 
-export function CreateAlert(told: Told) {
+export function CreateAlert(props: CreateAlertProps) {
   const [isOpen, setOpen] = useState(false);
   if (isFile) return null;
   return (
@@ -79,12 +79,20 @@ export function CreateAlert(told: Told) {
       <button type="button" class="act tell-me" aria-haspopup="dialog" onClick={() => setOpen(true)}>
         {text().open}
       </button>
-      {isOpen && <Form {...told} close={() => setOpen(false)} />}
+      {isOpen && <Form {...props} close={() => setOpen(false)} />}
     </>
   );
 }
 
-function Form({ signal, q, name: given, service, perMinute, beforePerMinute, close }: Told & { close: () => void }) {
+function Form({
+  signal,
+  q,
+  name: given,
+  service,
+  perMinute,
+  beforePerMinute,
+  close,
+}: CreateAlertProps & { close: () => void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   const search = pipes(q).query.trim();
@@ -157,7 +165,7 @@ function Form({ signal, q, name: given, service, perMinute, beforePerMinute, clo
             {receivers && (receivers.length > 0 ? `${text().sentTo} ${receivers.join(', ')}` : text().nowhere)}
           </p>
           {state instanceof ApiError && (
-            <p class="whole mistake" role="alert">
+            <p class="whole error-text" role="alert">
               <b>{state.isSilence ? text().silent : said(state.message)}</b>
             </p>
           )}

@@ -1,5 +1,5 @@
 // Where this server takes telemetry, as the page's own server tells it: listeners may have other ports than the usual ones.
-import { ask } from '../api/client';
+import { getJson } from '../api/client';
 
 export interface Endpoints {
   otlp_grpc: string;
@@ -10,5 +10,5 @@ export interface Endpoints {
 }
 
 export async function endpoints(signal: AbortSignal): Promise<Endpoints> {
-  return ask('/ui/endpoints.json', {}, signal) as Promise<Endpoints>;
+  return getJson('/ui/endpoints.json', {}, signal) as Promise<Endpoints>;
 }

@@ -5,7 +5,7 @@ import { useLoad } from '../frame/load';
 import { change, hrefWith, param } from '../frame/router';
 import { texts } from '../frame/texts';
 import type { Signal } from './compare-link';
-import { facet, fields, type Question } from './counts';
+import { facet, fields, type Query } from './counts';
 import { bodyText } from './message';
 import { and, condition, named } from './query-syntax';
 import './notes.css';
@@ -13,12 +13,12 @@ import './notes.css';
 const text = texts({
   en: {
     fields: 'More fields',
-    hide: 'hide',
-    ofService: (service: string) => `of ${service}`,
+    hide: 'Hide',
+    ofService: (service: string) => `in ${service}`,
     none: 'none',
     more: (count: string) => `${count} more`,
-    fewer: 'fewer',
-    not: 'not this',
+    fewer: 'Show less',
+    not: 'Exclude',
     errors: (part: string) => `${part} errors`,
     spans: 'spans',
   },
@@ -29,7 +29,7 @@ const text = texts({
     none: '없음',
     more: (count: string) => `${count}개 더 보기`,
     fewer: '접기',
-    not: '이것 제외',
+    not: '제외',
     errors: (part: string) => `오류 ${part}`,
     spans: '스팬 수',
   },
@@ -55,7 +55,7 @@ const UNFIT = new Set([
 
 interface Counted {
   source: Signal;
-  question: Question;
+  query: Query;
   /** What is counted; undefined while something else comes first. */
   of: string | undefined;
 }
@@ -63,10 +63,10 @@ interface Counted {
 export interface Faceted extends Counted {
   always: string[];
   /** A field that a finding names; only its service is counted. */
-  telling?: { field: string; service: string } | undefined;
+  significant?: { field: string; service: string } | undefined;
 }
 
-export function Facets({ always, telling, ...counted }: Faceted) {
+export function Facets({ always, significant, ...counted }: Faceted) {
   const chosen = named(param('facets')).filter((field) => !always.includes(field));
   const shown = [...always, ...chosen];
   return (
@@ -74,8 +74,8 @@ export function Facets({ always, telling, ...counted }: Faceted) {
       {shown.map((field) => (
         <Facet key={field} field={field} isChosen={chosen.includes(field)} {...counted} />
       ))}
-      {telling && !shown.includes(telling.field) && (
-        <Facet key={telling.field} {...telling} isChosen={false} {...counted} />
+      {significant && !shown.includes(significant.field) && (
+        <Facet key={significant.field} {...significant} isChosen={false} {...counted} />
       )}
       <MoreFields shown={shown} chosen={chosen} {...counted} />
     </>
@@ -86,7 +86,7 @@ function Facet({
   source,
   field,
   service,
-  question,
+  query,
   of,
   isChosen,
 }: Counted & { field: string; service?: string; isChosen: boolean }) {
@@ -97,7 +97,7 @@ function Facet({
     error,
     isLate,
   } = useLoad(of && `facet ${field} ${service} ${of}`, (signal) =>
-    facet(source, { ...question, q: within(question.q) }, field, signal),
+    facet(source, { ...query, q: within(query.q) }, field, signal),
   );
   if ((error && !values) || (!isChosen && !values?.length)) return null;
   const all = (values ?? []).slice(0, SHOWN_MAX);
@@ -156,8 +156,8 @@ function Facet({
   );
 }
 
-function MoreFields({ source, question, of, shown, chosen }: Counted & { shown: string[]; chosen: string[] }) {
-  const { value } = useLoad(of && `fields ${of}`, (signal) => fields(source, question, signal));
+function MoreFields({ source, query, of, shown, chosen }: Counted & { shown: string[]; chosen: string[] }) {
+  const { value } = useLoad(of && `fields ${of}`, (signal) => fields(source, query, signal));
   const names = (value?.fields ?? [])
     .map((field) => field.name)
     .filter((name) => !UNFIT.has(name) && !shown.includes(name));

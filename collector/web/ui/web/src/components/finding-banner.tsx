@@ -1,27 +1,27 @@
 // The banner at the top of a page. It shows the most urgent finding, and links to the others.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { texts } from '../frame/texts';
-import { clock, day, told } from '../frame/time';
+import { language, texts } from '../frame/texts';
+import { clock, day, dateTime } from '../frame/time';
 
 const text = texts({
   en: {
     since: (time: string) => `since ${time}`,
-    between: (from: string, to: string) => `between ${from} and ${to}`,
+    between: (from: string, to: string) => `from ${from} to ${to}`,
     more: (count: number, who: string) => `${count} more${who && `: ${who}`}`,
-    fewer: 'fewer',
-    looking: 'Looking for new problems',
+    fewer: 'Show less',
+    looking: 'Checking for new problems…',
   },
   ko: {
     since: (time: string) => `${time}부터`,
     between: (from: string, to: string) => `${from} ~ ${to}`,
     more: (count: number, who: string) => `${count}건 더${who && `: ${who}`}`,
     fewer: '접기',
-    looking: '새로 생긴 문제를 찾는 중',
+    looking: '새로운 문제 확인 중…',
   },
 });
 
-export interface Told {
+export interface FindingSummary {
   /** Where it leads: its incident or its records. Empty on the page of that incident. */
   href: string;
   /** Says in words where it leads. */
@@ -35,23 +35,33 @@ export interface Told {
   facts: string[];
 }
 
-function when({ since, until }: Told): string {
+function when({ since, until }: FindingSummary): string {
   const [from, to] = [Date.parse(since), until === null ? null : Date.parse(until)];
-  if (to === null) return text().since(told(from));
-  // The day is said once.
-  return text().between(told(from), day(from) === day(to) ? clock(to) : told(to));
+  if (to === null) return text().since(dateTime(from));
+  // The day is shown once.
+  return text().between(dateTime(from), day(from) === day(to) ? clock(to) : dateTime(to));
+}
+
+/** Korean puts the time first. */
+function Headline({ what, time }: { what: ComponentChildren; time: ComponentChildren }) {
+  const [first, second] = language.value === 'ko' ? [time, what] : [what, time];
+  return (
+    <>
+      {first} {second}
+    </>
+  );
 }
 
 /** The services that the others are about, when there are few. */
-function whoOf(first: Told, others: Told[]): string {
+function whoOf(first: FindingSummary, others: FindingSummary[]): string {
   const names = [...new Set(others.map((other) => other.service))].filter((name) => name && name !== first.service);
   return names.length <= 4 ? names.join(', ') : '';
 }
 
 export interface Findings {
   /** Undefined while loading: their space is reserved, so that nothing below moves when they arrive. Null when they never will. */
-  all: Told[] | undefined | null;
-  /** What is said when there are none. */
+  all: FindingSummary[] | undefined | null;
+  /** The text to show when there are no findings. */
   none: string;
 }
 
@@ -84,7 +94,7 @@ export function FindingBanner({ all, none }: Findings) {
     <>
       <b>{first.service}</b>
       {first.service && ': '}
-      {first.what} <b>{when(first)}</b>
+      <Headline what={first.what} time={<b>{when(first)}</b>} />
     </>
   );
   return (
@@ -118,7 +128,7 @@ export function FindingBanner({ all, none }: Findings) {
               <a href={other.href}>
                 <b class={other.isWarning ? 'warn' : undefined}>{other.service}</b>
                 {other.service && ': '}
-                {other.what} {when(other)}
+                <Headline what={other.what} time={when(other)} />
               </a>
               {other.facts.length > 0 && <span> · {other.facts.join(', ')}</span>}
             </li>

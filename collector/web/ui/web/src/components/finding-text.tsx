@@ -2,9 +2,9 @@
 import { count, duration, share } from '../frame/figures';
 import { carried, toIncident, type Range } from '../frame/range';
 import { href, hrefOf } from '../frame/router';
-import { texts } from '../frame/texts';
+import { plural, texts } from '../frame/texts';
 import { byUrgency, sharedByAll, type Fault, type Findings, type NewPattern } from './findings';
-import type { Told } from './finding-banner';
+import type { FindingSummary } from './finding-banner';
 import { plain } from './message';
 import { refusalOf } from './proxies';
 import { condition, servicesIn } from './query-syntax';
@@ -12,42 +12,42 @@ import { traceIdIn } from './trace-id';
 
 const text = texts({
   en: {
-    fails: (work: string, part: string) => `${part} of ${work} fail`,
-    slow: (work: string, now: string, before: string) => `${work} took ${now}, up from ${before}`,
+    fails: (work: string, part: string) => `${part} errors in ${work}`,
+    slow: (work: string, now: string, before: string) => `${work} slow (p95 ${now}, was ${before})`,
     callsTo: (name: string) => `calls to ${name}`,
     callsFrom: (name: string) => `calls from ${name}`,
-    only: (work: string, field: string, value: string) => `${work} with ${field} ${value}`,
-    takes: (work: string, took: string) => `${work} took ${took}`,
-    othersTake: (took: string) => `the others take ${took}`,
-    othersFail: (part: string) => `${part} of the others fail`,
-    othersWork: 'the others do not fail',
+    only: (work: string, field: string, value: string) => `${work} for ${field}=${value}`,
+    takes: (work: string, took: string) => `${work} slow (p95 ${took})`,
+    othersTake: (took: string) => `p95 ${took} for the rest`,
+    othersFail: (part: string) => `${part} errors in the rest`,
+    othersWork: 'no errors in the rest',
     refused: 'refused by a proxy: a circuit breaker is open, or no instance is available',
     bursts: (times: number) => `in ${times} bursts`,
     after: (took: string, version: string) => `${took} after version ${version} was deployed`,
-    pass: (names: string) => `passed on by ${names}`,
-    all: (field: string, value: string) => `all with ${field} ${value}`,
-    open: 'Open the incident',
-    times: (count: string) => `${count} times`,
-    records: 'Show its records',
+    pass: (names: string) => `also affects ${names}`,
+    all: (field: string, value: string) => `all with ${field}=${value}`,
+    open: 'View incident',
+    times: (count: string) => plural(count, 'occurrence'),
+    records: 'View logs',
   },
   ko: {
-    fails: (work: string, part: string) => `${work} ${part} 실패`,
-    slow: (work: string, now: string, before: string) => `${work} ${now} 걸림(이전 ${before})`,
+    fails: (work: string, part: string) => `${work}의 ${part} 실패`,
+    slow: (work: string, now: string, before: string) => `${work} 지연(p95 ${now}, 이전 ${before})`,
     callsTo: (name: string) => `${name} 호출`,
-    callsFrom: (name: string) => `${name}의 호출`,
-    only: (work: string, field: string, value: string) => `${field} ${value}의 ${work}`,
-    takes: (work: string, took: string) => `${work} ${took} 걸림`,
-    othersTake: (took: string) => `나머지는 ${took}`,
+    callsFrom: (name: string) => `${name}에서 온 호출`,
+    only: (work: string, field: string, value: string) => `${field}=${value}인 ${work}`,
+    takes: (work: string, took: string) => `${work} 지연(p95 ${took})`,
+    othersTake: (took: string) => `나머지는 p95 ${took}`,
     othersFail: (part: string) => `나머지는 ${part} 실패`,
     othersWork: '나머지는 정상',
-    refused: '프록시가 거부: 서킷 브레이커가 열렸거나 응답할 인스턴스가 없음',
+    refused: '프록시에서 거부됨: 서킷 브레이커 열림 또는 가용 인스턴스 없음',
     bursts: (times: number) => `${times}차례 반복`,
-    after: (took: string, version: string) => `버전 ${version} 배포 ${took} 뒤`,
-    pass: (names: string) => `영향: ${names}`,
-    all: (field: string, value: string) => `모두 ${field} ${value}`,
-    open: '인시던트 열기',
+    after: (took: string, version: string) => `버전 ${version} 배포 ${took} 후`,
+    pass: (names: string) => `${names}에도 영향`,
+    all: (field: string, value: string) => `모두 ${field}=${value}`,
+    open: '인시던트 보기',
     times: (count: string) => `${count}회`,
-    records: '레코드 보기',
+    records: '로그 보기',
   },
 });
 
@@ -71,7 +71,7 @@ export function toFault(fault: Fault, within: Range): string {
   return hrefOf('/incident', fault.service, { id: fault.id, at: fault.since, ...carried(), ...minutes });
 }
 
-/** The spans that a fault is about: `calls to redis`, `GET /cart with tenant.id coral`. */
+/** The spans that a fault is about: `calls to redis`, `GET /cart for tenant.id=coral`. */
 export function workOf({ calls, caller, operations, only }: Fault): string {
   const work = caller
     ? text().callsFrom(caller.name)
@@ -106,7 +106,7 @@ export function afterRelease({ since, release }: Fault): string {
     : '';
 }
 
-export function toldFault(fault: Fault, within: Range): Told {
+export function summariseFault(fault: Fault, within: Range): FindingSummary {
   const shared = sharedByAll(fault.shared).filter(
     ({ field }) => field !== fault.only?.field && !(fault.release && field === 'service.version'),
   );
@@ -132,15 +132,15 @@ export function toldFault(fault: Fault, within: Range): Told {
 }
 
 /** The faults of a range as findings, the most urgent first. */
-export function toldFaults({ faults }: Pick<Findings, 'faults'>, within: Range): Told[] {
-  return byUrgency(faults).map((fault) => toldFault(fault, within));
+export function summariseFaults({ faults }: Pick<Findings, 'faults'>, within: Range): FindingSummary[] {
+  return byUrgency(faults).map((fault) => summariseFault(fault, within));
 }
 
 /** The first line of a new message. */
 export const messageOf = (pattern: NewPattern) => plain(pattern.message).split('\n')[0]?.slice(0, 140) ?? '';
 
 /** New messages in logs as findings, the most urgent first. */
-export function toldPatterns(patterns: NewPattern[], within: Range): Told[] {
+export function summarisePatterns(patterns: NewPattern[], within: Range): FindingSummary[] {
   return byUrgency(patterns).map((pattern) => ({
     href: href('/logs', { ...carried(), ...toIncident(pattern, within), q: pattern.q }),
     onward: text().records,
@@ -159,13 +159,13 @@ export function toldPatterns(patterns: NewPattern[], within: Range): Told[] {
 }
 
 /** Where a text leads that was typed on a page without a list: to a trace, to a service, or to a search of the logs. */
-export function destination(asked: string, services: string[] = []): string {
-  const id = traceIdIn(asked);
+export function destination(requested: string, services: string[] = []): string {
+  const id = traceIdIn(requested);
   if (id) return href(`/trace/${id}`);
-  const [service] = services.includes(asked)
-    ? [asked]
-    : servicesIn(asked).filter(
-        (name) => asked.replace(/^service\s*[:=]\s*/, 'service=') === condition('service', name),
+  const [service] = services.includes(requested)
+    ? [requested]
+    : servicesIn(requested).filter(
+        (name) => requested.replace(/^service\s*[:=]\s*/, 'service=') === condition('service', name),
       );
-  return service ? toService(service) : href('/logs', { ...carried(), q: asked });
+  return service ? toService(service) : href('/logs', { ...carried(), q: requested });
 }

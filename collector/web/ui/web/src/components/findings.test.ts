@@ -9,18 +9,18 @@ const found = {
   releases: [{ service: 'payment' }, { service: 'greeter' }],
 } as unknown as Findings;
 
-test('a question is answered with findings that concern it alone', () => {
-  const told = (question: string) => {
-    const { patterns, releases } = concerning(found, question);
+test('a query shows only the findings that concern it', () => {
+  const summarise = (query: string) => {
+    const { patterns, releases } = concerning(found, query);
     return [patterns, releases].map((all) => all.map((one) => one.service).join(' '));
   };
-  expect(told('')).toEqual(['payment greeter', 'payment greeter']);
-  expect(told('* | stats count()')).toEqual(['payment greeter', 'payment greeter']);
-  expect(told('service:greeter')).toEqual(['greeter', 'greeter']);
-  expect(told('service:Greeter level:info')).toEqual(['greeter', 'greeter']);
-  expect(told('service:nobody')).toEqual(['', '']);
-  expect(told('timeout')).toEqual(['', '']);
-  // The question of a finding itself, as its headline leads to it.
-  expect(told('service=payment level>=warn body:"charge"')).toEqual(['payment', 'payment']);
-  expect(told('level>=warn')).toEqual(['payment', '']);
+  expect(summarise('')).toEqual(['payment greeter', 'payment greeter']);
+  expect(summarise('* | stats count()')).toEqual(['payment greeter', 'payment greeter']);
+  expect(summarise('service:greeter')).toEqual(['greeter', 'greeter']);
+  expect(summarise('service:Greeter level:info')).toEqual(['greeter', 'greeter']);
+  expect(summarise('service:nobody')).toEqual(['', '']);
+  expect(summarise('timeout')).toEqual(['', '']);
+  // The query that a finding's headline links to.
+  expect(summarise('service=payment level>=warn body:"charge"')).toEqual(['payment', 'payment']);
+  expect(summarise('level>=warn')).toEqual(['payment', '']);
 });

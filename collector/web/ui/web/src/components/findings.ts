@@ -1,9 +1,9 @@
-// What the server found wrong in a range before anybody asked: faults in spans, new messages in logs, and deployments.
+// The server's findings for a range: faults in spans, new messages in logs, and deployments.
 import { isCut } from '../api/missing';
 import { signal as stated } from '@preact/signals';
 import { get, type Schemas } from '../api/client';
 import { present } from '../frame/file';
-import { asked, type Range } from '../frame/range';
+import { rangeParams, type Range } from '../frame/range';
 import { zone } from '../frame/time';
 import { pipes, servicesIn } from './query-syntax';
 import type { Mark } from './scale';
@@ -17,21 +17,21 @@ type Shared = NonNullable<NewPattern['shared']>[number];
 export const goingOn = stated<{ faults: number; time: number } | null>(null);
 
 export async function findings(range: Range, signal: AbortSignal): Promise<Findings> {
-  const found = await get('/api/v1/findings', { ...asked(range), tz: zone() }, signal);
+  const found = await get('/api/v1/findings', { ...rangeParams(range), tz: zone() }, signal);
   if (Math.abs(present() - range.end) < 60_000 && !isCut(found.cut_short))
     goingOn.value = { faults: found.faults.filter(({ until }) => until === null).length, time: present() };
   return found;
 }
 
-/** The fault that goes on, if there is one: figures are then told since it began. */
+/** The ongoing fault, if any. Figures are then counted from its start. */
 export const lasting = (faults: Fault[] | undefined) => faults?.find((fault) => fault.until === null);
 
 /**
- * What concerns a question: new messages and deployments of the services it names, and messages whose own condition lies
- * within it. Without a question, everything does.
+ * What concerns a query: new messages and deployments of the services it names, and messages whose own condition lies
+ * within it. Without a query, everything does.
  */
-export function concerning(found: Findings, question: string): Findings {
-  const { query } = pipes(question);
+export function concerning(found: Findings, input: string): Findings {
+  const { query } = pipes(input);
   if (query === '' || query === '*') return found;
   const named = servicesIn(query).map((name) => name.toLowerCase());
   const isNamed = ({ service }: { service: string }) =>

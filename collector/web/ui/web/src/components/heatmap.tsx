@@ -3,9 +3,9 @@ import { useState } from 'preact/hooks';
 import { get, type Schemas } from '../api/client';
 import { count, duration } from '../frame/figures';
 import type { Range } from '../frame/range';
-import { texts } from '../frame/texts';
+import { plural, texts } from '../frame/texts';
 import { clock, zone } from '../frame/time';
-import { params, type Question } from './counts';
+import { params, type Query } from './counts';
 import { PartialNotice } from './error-notice';
 import { at, countIn, ticks, toBuckets, width } from './scale';
 import type { Picked } from './selection';
@@ -22,7 +22,7 @@ const text = texts({
   en: {
     drag: 'Drag to select spans',
     summary: (spans: string, from: string, to: string) =>
-      `Durations of ${spans} spans over time, from ${from} to ${to}`,
+      `Duration heatmap of ${plural(spans, 'span')}, from ${from} to ${to}`,
     none: 'No spans',
   },
   ko: {
@@ -32,8 +32,8 @@ const text = texts({
   },
 });
 
-export function durationsOverTime(question: Question, signal: AbortSignal): Promise<Durations> {
-  return get('/api/v1/spans/durations', { ...params(question), interval: width(question.range) }, signal);
+export function durationsOverTime(query: Query, signal: AbortSignal): Promise<Durations> {
+  return get('/api/v1/spans/durations', { ...params(query), interval: width(query.range) }, signal);
 }
 
 const sum = (counts: number[]) => counts.reduce((total, one) => total + one, 0);

@@ -120,13 +120,13 @@ test('a process that is killed and starts again with a random id is one instance
 });
 
 test('a new replica, a new version or another host is no restart, and what ended does not count as running', () => {
-  const told = (rows: object[], last: number) =>
+  const summarise = (rows: object[], last: number) =>
     fleet(rows, sender('a', 0, last, 500), sender('b', 3, 5, 100))
       .map((one) => `${one.name} ${one.restarts.length} ${isGone(one, { start: 0, end: 300_000 }) ? 'ended' : 'runs'}`)
       .sort();
-  expect(told([seen({ id: 'a' }, 0, 100), seen({ id: 'b' }, 130)], 5)).toEqual(['a 0 runs', 'b 0 runs']);
+  expect(summarise([seen({ id: 'a' }, 0, 100), seen({ id: 'b' }, 130)], 5)).toEqual(['a 0 runs', 'b 0 runs']);
   for (const key of ['version', 'host'])
-    expect(told([seen({ id: 'a', [key]: '1' }, 0, 100), seen({ id: 'b', [key]: '2' }, 130)], 1)).toEqual([
+    expect(summarise([seen({ id: 'a', [key]: '1' }, 0, 100), seen({ id: 'b', [key]: '2' }, 130)], 1)).toEqual([
       'a 0 ended',
       'b 0 runs',
     ]);

@@ -1,6 +1,6 @@
 // The instances of a service. Its spans or log records say which there are; metrics of their processes, containers and pods say how
-// they are doing. docs/page.md lists the metrics.
-import { ask, get } from '../api/client';
+// they are doing. docs/findings.md lists the metrics.
+import { getJson, get } from '../api/client';
 import type { Range } from '../frame/range';
 import { texts } from '../frame/texts';
 import { rowsOf, within } from './request-series';
@@ -129,7 +129,7 @@ export async function fleetOf(service: string, range: Range, signal: AbortSignal
   ).reverse();
   const measure = async (query: string) =>
     (
-      (await ask('/api/v1/query_range', { query, start: times[0], end: times.at(-1), step }, signal)) as {
+      (await getJson('/api/v1/query_range', { query, start: times[0], end: times.at(-1), step }, signal)) as {
         data: { result: Measured[] };
       }
     ).data.result;
@@ -137,8 +137,8 @@ export async function fleetOf(service: string, range: Range, signal: AbortSignal
     const by =
       'service.instance.id as id, k8s.pod.name as pod, k8s.container.name as container, host.name as host, process.pid as pid, service.version as version, service.namespace as space, k8s.namespace.name as k8s';
     const q = `${condition('service', service)} NOT outrigger.proxy in (inbound, outbound) | stats min(time) as first, max(time) as last by ${by} | sort by last desc`;
-    const answer = await get(`/api/v1/${of}/query`, { q, ...within(range), limit: 10_000 }, signal);
-    return { sighted: 'rows' in answer ? rowsOf(answer) : [], cutShort: answer.cut_short };
+    const response = await get(`/api/v1/${of}/query`, { q, ...within(range), limit: 10_000 }, signal);
+    return { sighted: 'rows' in response ? rowsOf(response) : [], cutShort: response.cut_short };
   };
   const { sighted, cutShort } = await sight('spans').then((found) =>
     found.sighted.length > 0 ? found : sight('logs'),
@@ -188,7 +188,7 @@ export async function fleetOf(service: string, range: Range, signal: AbortSignal
   if (unexplained.length > 0) {
     // `target_info` is recorded when it arrives, which may be after the range.
     const query = `max by (instance, k8s_pod_name, ${ENDED_BY}) (last_over_time(target_info{${ofJob(service)}, ${ENDED_BY}!=""}[${LATE_S}s]))`;
-    const { data } = (await ask('/api/v1/query', { query, time: range.end / 1000 + LATE_S }, signal)) as {
+    const { data } = (await getJson('/api/v1/query', { query, time: range.end / 1000 + LATE_S }, signal)) as {
       data: { result: Pick<Measured, 'metric'>[] };
     };
     for (const { name, restarts } of unexplained) {
@@ -434,15 +434,15 @@ function health(
   ].reduce((best, other) => (other.length > best.length ? other : best));
   const reasons = series.flatMap(({ metric, values }) => {
     const reason = metric.reason ?? metric[ENDED_BY];
-    const said = values.filter(([, value]) => Number(value) > 0).map(([time]) => time);
-    return reason && said.length > 0 ? [{ reason, said }] : [];
+    const reported = values.filter(([, value]) => Number(value) > 0).map(([time]) => time);
+    return reason && reported.length > 0 ? [{ reason, reported }] : [];
   });
   // Kubernetes names the reason a little after the restart.
   const reasonOf = (start: number) =>
     reasons
-      .map(({ reason, said }) => ({
+      .map(({ reason, reported }) => ({
         reason,
-        at: said.find((time) => time >= start + 60) ?? said.findLast((time) => time >= start) ?? Infinity,
+        at: reported.find((time) => time >= start + 60) ?? reported.findLast((time) => time >= start) ?? Infinity,
       }))
       .filter(({ at }) => at < Infinity)
       .sort((a, b) => Number(a.at < start + 60) - Number(b.at < start + 60) || a.at - b.at)[0]?.reason ?? '';

@@ -2,16 +2,16 @@
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { count } from '../frame/figures';
-import { texts } from '../frame/texts';
+import { plural, texts } from '../frame/texts';
 import { plain } from './message';
 import './json-tree.css';
 
 const text = texts({
   en: {
-    fields: (count: string) => `${count} ${count === '1' ? 'field' : 'fields'}`,
-    items: (count: string) => `${count} ${count === '1' ? 'item' : 'items'}`,
+    fields: (count: string) => plural(count, 'field'),
+    items: (count: string) => plural(count, 'item'),
     more: (count: string) => `${count} more`,
-    whole: 'show all',
+    whole: 'Show all',
   },
   ko: {
     fields: (count: string) => `필드 ${count}개`,

@@ -6,7 +6,7 @@ const dark = (text: string) =>
     .filter((piece) => piece.varies)
     .map((piece) => piece.text);
 
-test('what varies in a message is told from its fixed words', () => {
+test('the variables of a message are separated from its fixed words', () => {
   expect(dark('POST /checkout answered 502 after 2,204 ms to 203.0.113.24')).toEqual(['502', '2,204', '203.0.113.24']);
   expect(dark('주문 88421: 상품 3개 예약됨')).toEqual(['88421', '3']);
   expect(dark('job 3f2a-77 done')).toEqual(['3f2a-77']);

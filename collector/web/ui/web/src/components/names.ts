@@ -16,7 +16,7 @@ export type NamesQuery = {
 
 /** The server takes 256 bytes, and a Korean syllable has three. */
 const TYPED_BYTES_MAX = 256;
-/** Pause before asking again while the server is still indexing. */
+/** The delay between polls while the server is indexing. */
 const INDEXING_MS = 100;
 
 export function findNames(query: NamesQuery, signal?: AbortSignal): Promise<Names> {
@@ -24,7 +24,7 @@ export function findNames(query: NamesQuery, signal?: AbortSignal): Promise<Name
   return get('/api/v1/names', { ...query, q: query.q.slice(0, read) }, signal);
 }
 
-/** Loads the names that match, and keeps asking while the server is indexing older data. Null loads nothing. */
+/** Loads the matching names, and polls while the server is indexing older data. Null loads nothing. */
 export function useNames(query: NamesQuery | null): Loaded<Names> {
   const loaded = useLoad(query && JSON.stringify(query), (signal) => findNames(query ?? { q: '', limit: 1 }, signal));
   useEffect(() => {

@@ -1,6 +1,6 @@
 // When messages are new, and when the records of a range begin.
 import { get } from '../api/client';
-import { asked, type Range } from '../frame/range';
+import { rangeParams, type Range } from '../frame/range';
 import { width } from './scale';
 
 /**
@@ -16,10 +16,10 @@ export function newSince(trend: number[], starts: number[], begun: number): numb
     : null;
 }
 
-/** When the first record of a range came, whatever the question; the width of a bucket is near enough. */
+/** When the first record of a range came, whatever the query; the width of a bucket is near enough. */
 export async function firstOf(range: Range, signal: AbortSignal): Promise<number> {
-  const answer = await get('/api/v1/logs/histogram', { ...asked(range), interval: width(range, 60) }, signal);
-  return Date.parse(answer.buckets.find((bucket) => bucket.count > 0)?.start ?? new Date(range.end).toISOString());
+  const response = await get('/api/v1/logs/histogram', { ...rangeParams(range), interval: width(range, 60) }, signal);
+  return Date.parse(response.buckets.find((bucket) => bucket.count > 0)?.start ?? new Date(range.end).toISOString());
 }
 
 /** How long a message must have been absent to be called new. */
@@ -27,10 +27,10 @@ const ABSENT_MS = 7 * 86_400_000;
 
 /** Whether a query certainly has no match in the week before a range. */
 export async function wasAbsent(q: string, { start }: Range, signal: AbortSignal): Promise<boolean> {
-  const answer = await get(
+  const response = await get(
     '/api/v1/logs/search',
-    { q, ...asked({ start: start - ABSENT_MS, end: start }), limit: 1 },
+    { q, ...rangeParams({ start: start - ABSENT_MS, end: start }), limit: 1 },
     signal,
   );
-  return answer.records.length === 0 && !answer.cut_short;
+  return response.records.length === 0 && !response.cut_short;
 }

@@ -3,27 +3,27 @@ import type { Schemas } from '../api/client';
 import { count } from '../frame/figures';
 import { toMoments, toSince } from '../frame/range';
 import { hrefWith } from '../frame/router';
-import { texts } from '../frame/texts';
-import { told } from '../frame/time';
+import { plural, texts } from '../frame/texts';
+import { dateTime } from '../frame/time';
 import { AdviceList } from './advice';
 import { withField } from './query-syntax';
 import { PartialNotice } from './error-notice';
 
 const text = texts({
   en: {
-    nothing: 'Nothing matches.',
-    noneHere: 'There is nothing in this range.',
+    nothing: 'No results.',
+    noneHere: 'No data in this time range.',
     without: (condition: string) => `With only “${condition}”:`,
     less: 'With one condition removed:',
-    records: (count: string) => `${count} ${count === '1' ? 'record' : 'records'}`,
-    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`,
+    records: (count: string) => plural(count, 'record'),
+    spans: (count: string) => plural(count, 'span'),
     unknown: (field: string) => `No record has the field ${field}.`,
     near: 'Did you mean',
     nearest: 'Nearest match:',
     before: 'before the range',
     after: 'after the range',
-    wider: 'Show the last 24 hours',
-    always: 'Show the last 7 days',
+    wider: 'Show last 24 hours',
+    always: 'Show last 7 days',
   },
   ko: {
     nothing: '일치하는 결과가 없습니다.',
@@ -33,7 +33,7 @@ const text = texts({
     records: (count: string) => `레코드 ${count}건`,
     spans: (count: string) => `스팬 ${count}개`,
     unknown: (field: string) => `${field} 필드가 있는 데이터가 없습니다.`,
-    near: '이것을 찾으셨나요?',
+    near: '추천 검색어:',
     nearest: '가장 가까운 결과:',
     before: '범위 이전',
     after: '범위 이후',
@@ -55,13 +55,13 @@ export function NoResults({ why, q, of }: NoResultsProps) {
   const number = (one: Schemas['Counted']) => text()[of](count(one.matched) + (one.is_more ? '+' : ''));
   const near = (time: string, where: string) => (
     <a href={hrefWith(toMoments(Date.parse(time) - 9e5, Date.parse(time) + 9e5))}>
-      {told(Date.parse(time))}, {where}
+      {dateTime(Date.parse(time))}, {where}
     </a>
   );
   const without = why ? counted(why.without) : [];
   const alone = why && without.length === 0 && why.conditions.length > 1 ? counted(why.conditions) : [];
   return (
-    <div class="said nothing">
+    <div class="remark nothing">
       <p>
         <b>{q ? text().nothing : text().noneHere}</b>
       </p>

@@ -17,16 +17,16 @@ import { Line } from './sparkline';
 const text = texts({
   en: {
     patterns: 'Patterns',
-    newAt: (time: string) => `new at ${time}`,
-    asBefore: 'as before',
+    newAt: (time: string) => `first seen ${time}`,
+    asBefore: 'seen before',
     rare: 'rare',
     more: (more: string, fresh: number) => `${more} more, ${fresh || 'none'} new`,
-    fewer: 'fewer',
+    fewer: 'Show less',
   },
   ko: {
     patterns: '패턴',
     newAt: (time: string) => `${time} 첫 발생`,
-    asBefore: '이전과 같음',
+    asBefore: '기존 패턴',
     rare: '드묾',
     more: (more: string, fresh: number) => `${more}개 더, 새 패턴 ${fresh}개`,
     fewer: '접기',
@@ -34,7 +34,7 @@ const text = texts({
 });
 
 const SHOWN = 5;
-/** Most patterns of one answer that are looked up in the time before its range. */
+/** Most patterns of one response that are looked up in the time before its range. */
 const CHECKED = 8;
 
 interface Listed {
@@ -47,7 +47,7 @@ interface Listed {
   /** The address of the records that match a query. */
   to: (q: string) => string;
   /** Hears whether a warning or an error is new. */
-  tellNews?: (hasNews: boolean) => void;
+  onNewPatterns?: (hasNews: boolean) => void;
 }
 
 /** Patterns on a page that lists no records; each leads to Logs. */
@@ -64,12 +64,12 @@ export function PatternsOf({ q, range, of }: Pick<Listed, 'q' | 'range' | 'of'>)
   );
 }
 
-export function Patterns({ q, range, of, begun, to, tellNews }: Listed) {
+export function Patterns({ q, range, of, begun, to, onNewPatterns }: Listed) {
   const [isWhole, setWhole] = useState(false);
   const {
     value,
     isLate,
-    of: answered,
+    of: loaded,
   } = useLoad(of && `patterns ${of}`, (signal) =>
     get('/api/v1/logs/patterns', { q, ...within(range), limit: 100, interval: width(range, 60) }, signal),
   );
@@ -83,7 +83,7 @@ export function Patterns({ q, range, of, begun, to, tellNews }: Listed) {
     .filter(({ since }) => since !== null)
     .map(({ pattern }) => pattern)
     .slice(0, CHECKED);
-  const key = beginners.length > 0 && answered === `patterns ${of}` ? JSON.stringify([answered, beginners]) : null;
+  const key = beginners.length > 0 && loaded === `patterns ${of}` ? JSON.stringify([loaded, beginners]) : null;
   const checked = useLoad(key, async (signal) => {
     const absent = new Set<string>();
     for (const pattern of beginners)
@@ -99,7 +99,7 @@ export function Patterns({ q, range, of, begun, to, tellNews }: Listed) {
   const hasNews = all.some(
     ({ since, record }) => since !== null && ['warn', 'error', 'fatal'].includes(record?.level ?? ''),
   );
-  useEffect(() => tellNews?.(hasNews), [hasNews]);
+  useEffect(() => onNewPatterns?.(hasNews), [hasNews]);
   if (!value?.patterns.length) return null;
   all.sort((a, b) => Number(b.since !== null) - Number(a.since !== null) || b.count - a.count);
   const rest = all.slice(SHOWN);

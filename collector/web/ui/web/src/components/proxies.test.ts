@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { refusalOf, refusedCalls, roleOf, troubleOf } from './proxies';
 import type { Graph, Span } from './spans';
 
-test('a refusal is told in words, and what a sender made up is not', () => {
+test('a known refusal is described, and an unknown one is not', () => {
   expect(refusalOf('no_healthy_host')).toBe('refused by the proxy: no healthy host');
   for (const other of ['constructor', '<b>', null, 7]) expect(refusalOf(other)).toBe('');
   expect(roleOf({ resource: { 'outrigger.proxy': 'inbound' } } as unknown as Span)).toBe('sidecar in');

@@ -1,6 +1,6 @@
 // Sidecars and gateways in plain words: what they are in a request, and why they refused it.
 import { count } from '../frame/figures';
-import { texts } from '../frame/texts';
+import { plural, texts } from '../frame/texts';
 import type { Graph, ProxyFigures, Span } from './spans';
 
 export const proxyText = texts({
@@ -17,10 +17,10 @@ export const proxyText = texts({
     refused: (count: string) => `${count} refused`,
     retries: (count: string) => `${count} ${count === '1' ? 'retry' : 'retries'}`,
     within: (took: string) => `${took} in the proxy`,
-    callsRefused: (count: string) => `${count} ${count === '1' ? 'call' : 'calls'} to it refused`,
+    callsRefused: (count: string) => `${plural(count, 'inbound call')} refused`,
   },
   ko: {
-    roles: { inbound: '사이드카 수신', outbound: '사이드카 송신', gateway: '게이트웨이' },
+    roles: { inbound: '인바운드 사이드카', outbound: '아웃바운드 사이드카', gateway: '게이트웨이' },
     reasons: {
       circuit_breaker: '서킷 브레이커 열림',
       rate_limit: '요청 한도 초과',
@@ -28,11 +28,11 @@ export const proxyText = texts({
       no_healthy_host: '정상 호스트 없음',
       no_route: '라우트 없음',
     },
-    refusedFor: (reason: string) => `프록시가 거부: ${reason}`,
+    refusedFor: (reason: string) => `프록시에서 거부됨: ${reason}`,
     refused: (count: string) => `거부 ${count}건`,
     retries: (count: string) => `재시도 ${count}회`,
     within: (took: string) => `프록시에서 ${took}`,
-    callsRefused: (count: string) => `이 서비스로 가는 호출 ${count}건 거부`,
+    callsRefused: (count: string) => `인바운드 호출 ${count}건 거부`,
   },
 });
 

@@ -8,11 +8,11 @@ import type { Complete, Editor } from './query-editor';
 import { said } from './error-messages';
 
 const text = texts({
-  en: { instead: 'Instead:' },
-  ko: { instead: '대신:' },
+  en: { instead: 'Try:' },
+  ko: { instead: '추천:' },
 });
 
-/** The editor is larger than all the rest of a page. On a slow line it would hold up the first answers, so it waits for them. */
+/** The editor is the largest bundle. It loads after the first responses, so that it does not delay them on a slow network. */
 const EDITOR_WAIT_MS = 1500;
 let wantEditor = () => {};
 const editorWanted = new Promise<void>((resolve) => {
@@ -21,14 +21,14 @@ const editorWanted = new Promise<void>((resolve) => {
   setTimeout(resolve, performance.now() > 800 ? EDITOR_WAIT_MS : 0);
 });
 
-export interface Asked {
-  question: string;
+export interface QueryBoxProps {
+  query: string;
   /** For screen readers, and what an empty box says. */
   label: string;
   hint: string;
-  run: (question: string) => void;
+  run: (query: string) => void;
   complete?: Complete;
-  /** What the question is written in; the search language unless it says so. */
+  /** The query language; the search language by default. */
   language?: 'promql';
   /** What the server did not understand of it. */
   error?: ApiError | undefined;
@@ -40,7 +40,7 @@ export interface Asked {
 }
 
 export function QueryBox({
-  question,
+  query,
   label,
   hint,
   run,
@@ -50,14 +50,14 @@ export function QueryBox({
   isSecond,
   takesFocus = false,
   children,
-}: Asked) {
+}: QueryBoxProps) {
   const box = useRef<HTMLDivElement>(null);
   const editor = useRef<Editor | null>(null);
   const [isThere, setThere] = useState(false);
   const early = useRef<HTMLInputElement>(null);
-  const latest = useRef({ run, complete, question });
-  latest.current = { run, complete, question };
-  const mistake = error?.mistake.parameter === 'q' ? error : undefined;
+  const latest = useRef({ run, complete, query });
+  latest.current = { run, complete, query };
+  const queryError = error?.details.parameter === 'q' ? error : undefined;
 
   useEffect(() => {
     let isGone = false;
@@ -71,12 +71,12 @@ export function QueryBox({
       const hasFocus = takesFocus || document.activeElement === early.current;
       editor.current = edit({
         parent: box.current,
-        text: early.current?.value ?? latest.current.question,
+        text: early.current?.value ?? latest.current.query,
         label,
         hint,
         ...(extensions ? { language: extensions } : {}),
-        run: (asked) => latest.current.run(asked.trim()),
-        complete: (place, asked) => latest.current.complete?.(place, asked) ?? Promise.resolve([]),
+        run: (requested) => latest.current.run(requested.trim()),
+        complete: (place, requested) => latest.current.complete?.(place, requested) ?? Promise.resolve([]),
       });
       setThere(true);
       if (hasFocus) editor.current.focus();
@@ -86,42 +86,42 @@ export function QueryBox({
       editor.current?.destroy();
     };
   }, []);
-  useEffect(() => editor.current?.setText(question), [question]);
+  useEffect(() => editor.current?.setText(query), [query]);
   useEffect(() => editor.current?.setLabel(label, hint), [label, hint, isThere]);
   useEffect(() => {
-    const { start, end } = mistake?.mistake ?? {};
+    const { start, end } = queryError?.details ?? {};
     const isPlaced = start !== undefined && end !== undefined;
     editor.current?.mark(
       isPlaced
         ? {
-            from: placeOfByte(question, start),
-            to: Math.max(placeOfByte(question, end), placeOfByte(question, start) + 1),
+            from: placeOfByte(query, start),
+            to: Math.max(placeOfByte(query, end), placeOfByte(query, start) + 1),
           }
         : null,
     );
-  }, [mistake, isThere]);
+  }, [queryError, isThere]);
   const focus = () => {
     wantEditor();
     (editor.current ?? early.current)?.focus();
   };
   useKeys(isSecond ? {} : { '/': focus });
 
-  const suggestion = mistake?.mistake.suggestion;
+  const suggestion = queryError?.details.suggestion;
   const mend = () => {
-    const { start = 0, end = 0 } = mistake?.mistake ?? {};
-    run(question.slice(0, placeOfByte(question, start)) + suggestion + question.slice(placeOfByte(question, end)));
+    const { start = 0, end = 0 } = queryError?.details ?? {};
+    run(query.slice(0, placeOfByte(query, start)) + suggestion + query.slice(placeOfByte(query, end)));
   };
   return (
     <>
-      <div class={isSecond ? 'ask second' : 'ask'} role="search" aria-label={label}>
+      <div class={isSecond ? 'query-bar second' : 'query-bar'} role="search" aria-label={label}>
         <div class="q" ref={box}>
           {!isThere && (
             <input
-              key={question}
+              key={query}
               ref={early}
               aria-label={label}
               placeholder={hint}
-              defaultValue={question}
+              defaultValue={query}
               onFocus={wantEditor}
               onKeyDown={(event) =>
                 event.key === 'Enter' && !event.isComposing && run(event.currentTarget.value.trim())
@@ -132,9 +132,9 @@ export function QueryBox({
         {!isSecond && <kbd>/</kbd>}
         {children}
       </div>
-      {mistake && (
-        <p class="mistake" role="alert">
-          <b>{said(mistake.message)}</b>
+      {queryError && (
+        <p class="error-text" role="alert">
+          <b>{said(queryError.message)}</b>
           {suggestion && (
             <>
               {' '}

@@ -27,7 +27,7 @@ export interface Suggestion {
   label?: string;
   detail?: string;
 }
-export type Complete = (place: Place, question: string) => Promise<Suggestion[]>;
+export type Complete = (place: Place, query: string) => Promise<Suggestion[]>;
 
 export interface Wanted {
   parent: HTMLElement;
@@ -74,7 +74,7 @@ function paint(state: EditorState): DecorationSet {
 
 const setMark = StateEffect.define<{ from: number; to: number } | null>();
 const BAD = Decoration.mark({ class: 'bad' });
-const mistake = StateField.define<DecorationSet>({
+const queryError = StateField.define<DecorationSet>({
   create: () => Decoration.none,
   update(marks, transaction) {
     // Editing the query clears the mark of the previous error.
@@ -92,7 +92,7 @@ const mistake = StateField.define<DecorationSet>({
 });
 
 const look = EditorView.theme({
-  '&': { font: 'var(--t-ask)/24px var(--code)', color: 'var(--ink)', backgroundColor: 'transparent' },
+  '&': { font: 'var(--t-query)/24px var(--code)', color: 'var(--ink)', backgroundColor: 'transparent' },
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { fontFamily: 'inherit', lineHeight: 'inherit', overflow: 'visible' },
   '.cm-content': { padding: '0', caretColor: 'var(--accent)' },
@@ -140,10 +140,10 @@ export function edit({ parent, text, label, hint, run, complete, language }: Wan
     placeholder(shown),
   ];
   const source = async (context: CompletionContext): Promise<CompletionResult | null> => {
-    const question = context.state.doc.toString();
-    const place = placeAt(question, context.pos);
+    const query = context.state.doc.toString();
+    const place = placeAt(query, context.pos);
     if (place.of === 'name' && place.typed === '' && !context.explicit) return null;
-    const suggestions = await complete(place, question);
+    const suggestions = await complete(place, query);
     if (context.aborted || suggestions.length === 0) return null;
     return {
       from: place.from,
@@ -201,7 +201,7 @@ export function edit({ parent, text, label, hint, run, complete, language }: Wan
         ),
         keymap.of([...defaultKeymap, ...historyKeymap]),
         EditorView.lineWrapping,
-        // A question is one line; a pasted one may come in several.
+        // A query is one line; a pasted one may come in several.
         EditorState.transactionFilter.of((transaction) => {
           if (!transaction.docChanged || transaction.newDoc.lines === 1) return transaction;
           const whole = transaction.newDoc.toString().replace(/\s*\n\s*/g, ' ');
@@ -215,7 +215,7 @@ export function edit({ parent, text, label, hint, run, complete, language }: Wan
         EditorView.contentAttributes.of({ spellcheck: 'false', autocapitalize: 'off', enterkeyhint: 'search' }),
         labels.of(labelled(label, hint)),
         language ?? colours,
-        mistake,
+        queryError,
         look,
       ],
     }),

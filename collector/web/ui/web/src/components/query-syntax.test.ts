@@ -19,7 +19,7 @@ const coloured = (text: string) =>
     .map(({ start, end, kind }) => `${kind[0]}:${text.slice(start, end)}`)
     .join(' ');
 
-test('fields, operators and texts of a question are told apart', () => {
+test('fields, operators and texts of a query are distinguished', () => {
   expect(coloured('service in (gateway, checkout) NOT /healthz')).toBe(
     'f:service o:in o:( t:gateway, t:checkout o:) o:NOT t:/healthz',
   );
@@ -61,7 +61,7 @@ test('what is being written is a name or a value of its field', () => {
   expect(placeAt('NOT (lev', 8)).toEqual({ of: 'name', from: 5, typed: 'lev' });
 });
 
-test('a condition is added so that it holds for all of the question', () => {
+test('a condition is added so that it holds for all of the query', () => {
   expect(and('', 'a=1')).toBe('a=1');
   expect(and('x', 'a=1')).toBe('x a=1');
   expect(and('x OR y', 'a=1')).toBe('(x OR y) a=1');
@@ -84,7 +84,7 @@ test('names and values are quoted where they would be read as something else', (
   expect(named('a "b c" d')).toEqual(['a', '"b c"', 'd']);
 });
 
-test('a pattern becomes a question for its fixed words', () => {
+test('a pattern becomes a query for its fixed words', () => {
   expect(ofPattern('no answer from <_>:<_> in <_> ms, attempt <_> of <_>')).toBe(
     'body:"no answer from" body:"in" body:"ms, attempt" body:"of"',
   );
@@ -102,7 +102,7 @@ test('a field that was written wrongly is exchanged wherever it stands as a fiel
   expect(withField('serivce:a serivce OR (serivce=b)', 'serivce', 'service')).toBe('service:a serivce OR (service=b)');
 });
 
-test('the services that a question asks for are known when it finds no records of others', () => {
+test('the services of a query are known when it matches no others', () => {
   const want: [string, string[]][] = [
     ['service:greeter', ['greeter']],
     ['timeout service="my shop" | stats count()', ['my shop']],
@@ -117,5 +117,5 @@ test('the services that a question asks for are known when it finds no records o
     ['"service:a"', []],
     ['', []],
   ];
-  for (const [question, services] of want) expect(servicesIn(question), question).toEqual(services);
+  for (const [query, services] of want) expect(servicesIn(query), query).toEqual(services);
 });

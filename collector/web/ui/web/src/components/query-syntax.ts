@@ -1,5 +1,5 @@
 // Highlights and completes the text of a query, and adds conditions to it. This file knows only the surface of the search
-// language (docs/search.md); the server validates queries.
+// language (docs/reference/query-language.md); the server validates queries.
 
 export type Kind = 'field' | 'operator' | 'text';
 export interface Token {
@@ -19,7 +19,7 @@ function match(pattern: RegExp, text: string, at: number): string | null {
   return pattern.exec(text)?.[0] ?? null;
 }
 
-/** Cuts a question into coloured pieces; white space stands between them. */
+/** Cuts a query into coloured pieces; white space stands between them. */
 export function tokens(text: string): Token[] {
   const found: Token[] = [];
   const push = (start: number, length: number, kind: Kind) => found.push({ start, end: start + length, kind });
@@ -124,7 +124,7 @@ const FIELDS = new Set([
   'parent_span_id',
 ]);
 
-/** An attribute's key as a question names it: in quotes where it would be read as something else. */
+/** An attribute's key as a query names it: in quotes where it would be read as something else. */
 export function fieldName(key: string): string {
   const isPlain =
     /^[\p{L}_@$](?:[\p{L}\p{N}_./@$-]*[\p{L}\p{N}_])?$/u.test(key) && !FIELDS.has(key) && !key.startsWith('body.');
@@ -160,7 +160,7 @@ export function phrase(text: string): string {
     : `"${plain.replace(/["\\]/g, '\\$&')}"`;
 }
 
-/** Divides a question from the pipes behind it. */
+/** Splits a query into its filter and its pipes. */
 export function pipes(text: string): { query: string; pipes: string } {
   const found = tokens(text).find((token) => token.kind === 'operator' && text.slice(token.start, token.end) === '|');
   if (!found) return { query: text.trim(), pipes: '' };
@@ -168,8 +168,8 @@ export function pipes(text: string): { query: string; pipes: string } {
 }
 
 /** Adds a condition that has to hold as well. One that stands there already is not written twice. */
-export function and(question: string, added: string): string {
-  const { query, pipes: rest } = pipes(question);
+export function and(input: string, added: string): string {
+  const { query, pipes: rest } = pipes(input);
   const has = ` ${query} `.includes(` ${added} `);
   const all = query === '' || query === '*' ? added : has ? query : `${hasOr(query) ? `(${query})` : query} ${added}`;
   return rest ? `${all} ${rest}` : all;
@@ -188,9 +188,9 @@ function hasOr(query: string): boolean {
   return false;
 }
 
-/** The services that a question asks for: none where it also finds records of others. */
-export function servicesIn(question: string): string[] {
-  const { query } = pipes(question);
+/** The services that a query is limited to; empty if it also matches other services. */
+export function servicesIn(input: string): string[] {
+  const { query } = pipes(input);
   if (hasOr(query)) return [];
   const found = tokens(query);
   const textOf = (index: number) => query.slice(found[index]?.start, found[index]?.end);
@@ -199,8 +199,8 @@ export function servicesIn(question: string): string[] {
     const text = textOf(at);
     if (text === '(') depth += 1;
     else if (text === ')') depth -= 1;
-    const isAsked = depth === 0 && found[at]?.kind === 'field' && ['service', 'service.name'].includes(text);
-    if (!isAsked || /(?:NOT\s+|[!-])$/.test(query.slice(0, found[at]?.start))) continue;
+    const isRequested = depth === 0 && found[at]?.kind === 'field' && ['service', 'service.name'].includes(text);
+    if (!isRequested || /(?:NOT\s+|[!-])$/.test(query.slice(0, found[at]?.start))) continue;
     const sign = textOf(at + 1);
     if ([':', '=', '=='].includes(sign) && found[at + 2]?.kind === 'text') return [unquoted(textOf(at + 2))];
     if (sign !== 'in' && !([':', '='].includes(sign) && textOf(at + 2) === '(')) continue;
@@ -211,10 +211,10 @@ export function servicesIn(question: string): string[] {
   return [];
 }
 
-/** Characters of a pattern that a question repeats; more would not fit into an address. */
+/** Characters of a pattern that a query repeats; more would not fit into an address. */
 const PATTERN_MAX = 500;
 
-/** A question that finds the bodies of a pattern: the fixed stretches of its words, one behind the other. */
+/** A query that finds the bodies of a pattern: the fixed stretches of its words, one behind the other. */
 export function ofPattern(pattern: string): string {
   const start = pattern.slice(0, PATTERN_MAX).replace(/<_?$|[\ud800-\udbff]$/, '');
   const pieces = (pattern.length > PATTERN_MAX ? `${start}<_>` : pattern).split(/(<_>)/);
@@ -240,11 +240,11 @@ export function named(text: string): string[] {
   return text.match(/(?:body\.)?"(?:\\.|[^"\\])*"|\S+/g) ?? [];
 }
 
-/** The question with another field in the place of one. */
-export function withField(question: string, name: string, other: string): string {
-  let out = question;
-  for (const { start, end, kind } of tokens(question).toReversed()) {
-    if (kind === 'field' && question.slice(start, end) === name) out = out.slice(0, start) + other + out.slice(end);
+/** The query with another field in the place of one. */
+export function withField(input: string, name: string, other: string): string {
+  let out = input;
+  for (const { start, end, kind } of tokens(input).toReversed()) {
+    if (kind === 'field' && input.slice(start, end) === name) out = out.slice(0, start) + other + out.slice(end);
   }
   return out;
 }

@@ -1,8 +1,8 @@
 // Requests that were turned away whole: why, what mends it, and who sent them.
 import { get, type Schemas } from '../api/client';
 import { count } from '../frame/figures';
-import { texts } from '../frame/texts';
-import { told } from '../frame/time';
+import { plural, texts } from '../frame/texts';
+import { dateTime } from '../frame/time';
 import type { Refused } from './ledger';
 import { refusal } from './refusals';
 import './refused.css';
@@ -11,9 +11,9 @@ export type RefusedRequest = Schemas['RefusedRequests']['refused'][number];
 
 const text = texts({
   en: {
-    times: (number: string) => `${number} ${number === '1' ? 'time' : 'times'}`,
+    times: (number: string) => plural(number, 'time'),
     from: (agent: string, address: string) => [agent, address && `from ${address}`].filter(Boolean).join(' '),
-    more: (number: number) => `and ${number} more senders`,
+    more: (number: number) => `and ${plural(number, 'more sender')}`,
   },
   ko: {
     times: (number: string) => `${number}회`,
@@ -59,7 +59,7 @@ export function Causes({ causes }: { causes: Cause[] }) {
           <ul>
             {lines.slice(0, SENDERS).map((line) => (
               <li key={line.protocol + line.path + line.address + line.agent + line.message} title={line.message}>
-                <time>{told(Date.parse(line.time))}</time> <span>{line.path}</span>{' '}
+                <time>{dateTime(Date.parse(line.time))}</time> <span>{line.path}</span>{' '}
                 <span>
                   {text().from(line.agent, line.address)}
                   {line.requests > 1 && `, ${text().times(count(line.requests))}`}

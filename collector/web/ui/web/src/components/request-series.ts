@@ -1,6 +1,6 @@
 // Requests over time, in equal buckets: of every service, or of one service and its operations.
 import { get } from '../api/client';
-import { asked, type Range } from '../frame/range';
+import { rangeParams, type Range } from '../frame/range';
 import { zone } from '../frame/time';
 import { width, widthMs } from './scale';
 import { tableOfSpans } from './spans';
@@ -23,16 +23,16 @@ export interface Course {
   cutShort: string | null;
 }
 
-export const within = (range: Range) => ({ ...asked(range), tz: zone() });
+export const within = (range: Range) => ({ ...rangeParams(range), tz: zone() });
 
 /** Loads at most about `most` buckets. With a service, its operations come too. */
 export async function courseOf(range: Range, most: number, signal: AbortSignal, service?: string): Promise<Course> {
   const step = width(range, most);
-  const answer = await get('/api/v1/services/series', { interval: step, ...within(range), service }, signal);
+  const response = await get('/api/v1/services/series', { interval: step, ...within(range), service }, signal);
   const interval = widthMs(step);
   const start = Math.floor(range.start / interval) * interval;
   const length = Math.max(1, Math.ceil((range.end - start) / interval));
-  const placed = (named: typeof answer.services) =>
+  const placed = (named: typeof response.services) =>
     new Map(
       Object.entries(named).map(([name, buckets]): [string, Series] => {
         const byPlace = new Map(
@@ -56,9 +56,9 @@ export async function courseOf(range: Range, most: number, signal: AbortSignal, 
   return {
     start,
     interval,
-    services: placed(answer.services),
-    operations: placed(answer.operations),
-    cutShort: answer.cut_short,
+    services: placed(response.services),
+    operations: placed(response.operations),
+    cutShort: response.cut_short,
   };
 }
 
@@ -69,7 +69,7 @@ export async function countsOf(q: string, range: Range, most: number, signal: Ab
   const first = Math.floor(range.start / interval);
   // Buckets begin at multiples of their width since 1970, which a zone would move.
   const rows = rowsOf(
-    await tableOfSpans({ q: `${q} | stats count() as n by ${interval / 1000}s`, ...asked(range) }, signal),
+    await tableOfSpans({ q: `${q} | stats count() as n by ${interval / 1000}s`, ...rangeParams(range) }, signal),
   );
   const counts = new Map(
     rows.map(({ time, n }) => [Math.floor(Date.parse(String(time)) / interval) - first, Number(n)]),

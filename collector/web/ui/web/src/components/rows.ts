@@ -70,7 +70,7 @@ export function useRows({ count, row, list, scroller, keyOf, isEven }: WantedRow
     overscan: OVERSCAN,
     scrollMargin: top.current,
     initialOffset: () => (scroller ? 0 : window.scrollY),
-    // The observer tells the height a moment later; asking for it here would make the browser lay out the page for each row.
+    // The observer reports the height later; reading it here would force a layout for each row.
     measureElement: (element, entry) =>
       entry?.borderBoxSize[0]?.blockSize ??
       (isEven && !element.classList.contains('open') ? row : element.getBoundingClientRect().height),
@@ -86,7 +86,7 @@ export function useRows({ count, row, list, scroller, keyOf, isEven }: WantedRow
   useLayoutEffect(() => rows._didMount(), []);
   useLayoutEffect(() => {
     if (scroller) return undefined;
-    // What stands above the list (a finding, a mistake) comes and goes; the page is then higher or lower.
+    // What stands above the list (a finding, an error) comes and goes; the page is then higher or lower.
     const look = () => {
       const now = list.current ? Math.round(list.current.getBoundingClientRect().top + window.scrollY) : 0;
       if (now === top.current) return;

@@ -5,27 +5,27 @@ import { count, duration } from '../frame/figures';
 import { useKeys } from '../frame/keys';
 import { toMoments, type Range } from '../frame/range';
 import { go, hrefWith, param } from '../frame/router';
-import { texts } from '../frame/texts';
-import { clock, day, told } from '../frame/time';
+import { plural, texts } from '../frame/texts';
+import { clock, day, dateTime } from '../frame/time';
 import { toComparison, type Compared, type Signal } from './compare-link';
-import type { Question } from './counts';
+import type { Query } from './counts';
 import { and } from './query-syntax';
 import './selection.css';
 
 const text = texts({
   en: {
-    logs: (count: string) => `${count} ${count === '1' ? 'record' : 'records'} selected`,
-    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'} selected`,
+    logs: (count: string) => `${plural(count, 'record')} selected`,
+    spans: (count: string) => `${plural(count, 'span')} selected`,
     between: (from: string, to: string) => `${from} to ${to}`,
     atLeast: (from: string) => `${from} or more`,
     under: (to: string) => `under ${to}`,
-    label: 'With the selection',
-    only: 'Only these',
+    label: 'Selection actions',
+    only: 'Filter to selection',
     letGo: 'Clear selection',
-    matches: 'What do they have in common?',
-    slowest: 'What do the slowest have in common?',
-    failed: 'What do the failures have in common?',
-    errors: 'What do the errors have in common?',
+    matches: 'Find common attributes',
+    slowest: 'Analyse slow spans',
+    failed: 'Analyse failed spans',
+    errors: 'Analyse errors',
   },
   ko: {
     logs: (count: string) => `레코드 ${count}건 선택`,
@@ -33,13 +33,13 @@ const text = texts({
     between: (from: string, to: string) => `${from} ~ ${to}`,
     atLeast: (from: string) => `${from} 이상`,
     under: (to: string) => `${to} 미만`,
-    label: '선택한 항목으로 할 일',
-    only: '이것만 보기',
+    label: '선택 영역 작업',
+    only: '선택 영역만 보기',
     letGo: '선택 해제',
-    matches: '공통점 찾기',
-    slowest: '느린 스팬의 공통점 찾기',
-    failed: '실패한 스팬의 공통점 찾기',
-    errors: '오류의 공통점 찾기',
+    matches: '공통 속성 찾기',
+    slowest: '느린 스팬 분석',
+    failed: '실패한 스팬 분석',
+    errors: '오류 분석',
   },
 });
 
@@ -82,7 +82,7 @@ export function durationsIn(query: string): Pick<Picked, 'atLeast' | 'below'> | 
 }
 
 export function timesText({ start, end }: Range): string {
-  return text().between(told(start), day(start) === day(end) ? clock(end) : told(end));
+  return text().between(dateTime(start), day(start) === day(end) ? clock(end) : dateTime(end));
 }
 
 function durationsText({ atLeast, below }: Picked): string {
@@ -103,7 +103,7 @@ export function CompareLink({ of, ...compared }: Compared & { of: 'matches' | 's
 
 interface Selected {
   signal: Signal;
-  question: Question;
+  query: Query;
   picked: Picked | null;
   pick: (picked: null) => void;
   /** How many records are inside. */
@@ -121,7 +121,7 @@ export function Selection({ children, picked, ...rest }: Selected) {
   );
 }
 
-function Offers({ signal, question, picked, pick, size }: Omit<Selected, 'children'> & { picked: Picked }) {
+function Offers({ signal, query, picked, pick, size }: Omit<Selected, 'children'> & { picked: Picked }) {
   const selected = ofDurations(picked);
   const only = hrefWith({
     ...toMoments(picked.start, picked.end),
@@ -140,9 +140,9 @@ function Offers({ signal, question, picked, pick, size }: Omit<Selected, 'childr
         <CompareLink
           of="matches"
           signal={signal}
-          among={question.q}
+          among={query.q}
           selected={selected}
-          range={question.range}
+          range={query.range}
           during={picked}
         />
         <a href={only}>

@@ -1,5 +1,5 @@
 // Colours of services. A colour is derived from the name alone, so it is the same on every page, for every user and after every reload.
-// Five colours can be told apart at a glance; two services may share one, and the name is always shown beside it.
+// Five colours can be distinguished at a glance; two services may share one, and the name is always shown beside it.
 // Only within a trace does a service give way to another, because there the colour is all that a bar has.
 import { createContext } from 'preact';
 

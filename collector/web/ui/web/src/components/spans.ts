@@ -1,5 +1,5 @@
-// Spans, traces and services as the API gives them. Its description leaves open what is always there; here it is said.
-import { ask, type Params, type Record_, type Schemas } from '../api/client';
+// The API's spans, traces and services. These types require fields that the OpenAPI document leaves optional.
+import { getJson, type Params, type Record_, type Schemas } from '../api/client';
 import { condition } from './query-syntax';
 
 export interface Span {
@@ -102,10 +102,10 @@ export interface Graph {
 }
 
 export const searchTraces = (params: Params, signal: AbortSignal) =>
-  ask('/api/v1/traces/search', params, signal) as Promise<Traces>;
+  getJson('/api/v1/traces/search', params, signal) as Promise<Traces>;
 /** Thousands of spans share a few resources, which come once and are shared here too. */
 export async function readTrace(id: string, signal: AbortSignal): Promise<Trace> {
-  const trace = (await ask(`/api/v1/traces/${encodeURIComponent(id)}`, { compact: 'true' }, signal)) as Trace & {
+  const trace = (await getJson(`/api/v1/traces/${encodeURIComponent(id)}`, { compact: 'true' }, signal)) as Trace & {
     sources: Pick<Span, 'resource' | 'scope'>[];
   };
   const spans = trace.spans as (Span & { source: number })[];
@@ -117,11 +117,11 @@ export async function readTrace(id: string, signal: AbortSignal): Promise<Trace>
   return trace;
 }
 export const readServices = (params: Params, signal: AbortSignal) =>
-  ask('/api/v1/services', params, signal) as Promise<{ services: ServiceFigures[]; cut_short: string | null }>;
+  getJson('/api/v1/services', params, signal) as Promise<{ services: ServiceFigures[]; cut_short: string | null }>;
 export const readGraph = (params: Params, signal: AbortSignal) =>
-  ask('/api/v1/services/graph', params, signal) as Promise<Graph>;
+  getJson('/api/v1/services/graph', params, signal) as Promise<Graph>;
 export const readOperations = (service: string, params: Params, signal: AbortSignal) =>
-  ask(`/api/v1/services/${encodeURIComponent(service)}/operations`, params, signal) as Promise<{
+  getJson(`/api/v1/services/${encodeURIComponent(service)}/operations`, params, signal) as Promise<{
     operations: (Figures & { name: string; kind: string })[];
   }>;
 
@@ -129,7 +129,7 @@ type Table = Schemas['QueryTable'];
 
 /** A table that pipes make of spans. */
 export async function tableOfSpans(params: Params, signal: AbortSignal): Promise<Table> {
-  return ask('/api/v1/spans/query', { limit: 10_000, ...params }, signal) as Promise<Table>;
+  return getJson('/api/v1/spans/query', { limit: 10_000, ...params }, signal) as Promise<Table>;
 }
 
 /** What finds the calls of something that sends no spans, by the present and the former names of the attributes that name it. */

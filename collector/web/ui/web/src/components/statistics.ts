@@ -111,7 +111,7 @@ export function recordsOf({ before, groups }: Grouping, row: unknown[], range: R
   const conditions = groups.flatMap((group, index) => ('field' in group ? [condition(group.field, row[index])] : []));
   const at = groups.findIndex((group) => 'step' in group);
   const [group, start] = [groups[at], Date.parse(String(row[at]))];
-  // Fields that pipes made can only be asked for behind them.
+  // A field that a pipe creates can only be filtered after that pipe.
   const q =
     stagesOf(before).length > 1 && conditions.length > 0
       ? `${before} | where ${conditions.join(' ')}`

@@ -5,10 +5,10 @@ import { bytes, count, duration, short } from '../frame/figures';
 import { useLoad } from '../frame/load';
 import { toMoments, type Range } from '../frame/range';
 import { hrefWith } from '../frame/router';
-import { texts } from '../frame/texts';
-import { told } from '../frame/time';
+import { plural, texts } from '../frame/texts';
+import { dateTime } from '../frame/time';
 import type { Signal } from './compare-link';
-import { table, type Question } from './counts';
+import { table, type Query } from './counts';
 import { saveCsv } from './csv';
 import { bodyText } from './message';
 import { PartialNotice, ErrorNotice } from './error-notice';
@@ -23,10 +23,10 @@ const NONE: never[] = [];
 
 const text = texts({
   en: {
-    rows: (count: string) => `${count} ${count === '1' ? 'row' : 'rows'}`,
+    rows: (count: string) => plural(count, 'row'),
     moreRows: 'There are more rows; narrow the query or add a limit.',
-    logs: (count: string) => `${count} ${count === '1' ? 'record' : 'records'}`,
-    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`,
+    logs: (count: string) => plural(count, 'record'),
+    spans: (count: string) => plural(count, 'span'),
     exports: 'Export as CSV',
     draw: (column: string) => `Chart ${column}`,
     more: (count: string) => `${count} more`,
@@ -35,7 +35,7 @@ const text = texts({
   },
   ko: {
     rows: (count: string) => `${count}행`,
-    moreRows: '행이 더 있습니다. 검색식을 좁히거나 limit를 추가하세요.',
+    moreRows: '행이 더 있습니다. 쿼리 조건을 좁히거나 limit을 추가하세요.',
     logs: (count: string) => `레코드 ${count}건`,
     spans: (count: string) => `스팬 ${count}개`,
     exports: 'CSV로 내보내기',
@@ -48,17 +48,17 @@ const text = texts({
 
 export interface Piped {
   source: Signal;
-  question: Question;
+  query: Query;
   of: string;
-  /** Shows the answer of pipes that return records. */
+  /** Shows the response of pipes that return records. */
   list: (records: unknown[]) => ComponentChildren;
 }
 
-export function Table({ source, question, of, list }: Piped) {
-  const { q } = question;
+export function Table({ source, query, of, list }: Piped) {
+  const { q } = query;
   const { value, error, again, isLate } = useLoad(`table ${of}`, async (signal) => ({
     q,
-    answer: await table(source, question, signal, groupingOf(q) ? ROWS_MAX : undefined),
+    response: await table(source, query, signal, groupingOf(q) ? ROWS_MAX : undefined),
   }));
   if (error)
     return (
@@ -67,35 +67,36 @@ export function Table({ source, question, of, list }: Piped) {
       </section>
     );
   if (!value) return <section />;
-  const { answer } = value;
-  const size = 'rows' in answer ? text().rows(count(answer.rows.length)) : text()[source](count(answer.records.length));
+  const { response } = value;
+  const size =
+    'rows' in response ? text().rows(count(response.rows.length)) : text()[source](count(response.records.length));
   const status = (
     <span role="status">
-      <b>{size}</b>, {duration(answer.took_ms * 1e6)}
+      <b>{size}</b>, {duration(response.took_ms * 1e6)}
     </span>
   );
   return (
     <section class={isLate ? 'late' : undefined}>
-      {'rows' in answer ? (
+      {'rows' in response ? (
         <Rows
           q={value.q}
-          range={question.range}
-          columns={answer.columns}
-          rows={answer.rows as unknown[][]}
-          isWhole={!answer.has_more && !answer.cut_short}
+          range={query.range}
+          columns={response.columns}
+          rows={response.rows as unknown[][]}
+          isWhole={!response.has_more && !response.cut_short}
         >
           {status}
         </Rows>
       ) : (
         <>
           <div class="bar">{status}</div>
-          {list(answer.records)}
+          {list(response.records)}
         </>
       )}
-      {answer.cut_short ? (
-        <PartialNotice reason={answer.cut_short} onward={again} />
+      {response.cut_short ? (
+        <PartialNotice reason={response.cut_short} onward={again} />
       ) : (
-        'has_more' in answer && answer.has_more && <p class="cut">{text().moreRows}</p>
+        'has_more' in response && response.has_more && <p class="cut">{text().moreRows}</p>
       )}
     </section>
   );
@@ -262,7 +263,7 @@ function Cell({
     amount && !isGroup
       ? (amount.unit === 'number' && Number.isInteger(amount.value) ? count : FIGURES[amount.unit])(amount.value)
       : TIME.test(written)
-        ? told(Date.parse(written))
+        ? dateTime(Date.parse(written))
         : written;
   return (
     <td class={[value === null && 'none', isFigure && 'number'].filter(Boolean).join(' ')} title={written}>

@@ -13,24 +13,24 @@ type Back = (typeof BACK)[number];
 const text = texts({
   en: {
     to: 'to',
-    change: 'Change the time range',
+    change: 'Change time range',
     from: 'From',
     until: 'To',
-    zone: 'Zone',
-    set: 'Show',
-    local: 'This computer',
-    mistake: 'Enter times as 2026-12-18 03:07 or 03:07, with the start before the end.',
+    zone: 'Time zone',
+    set: 'Apply',
+    local: 'Browser time',
+    invalid: 'Enter times as 2026-12-18 03:07 or 03:07, with the start before the end.',
     last: (back: string) => (back === '1h' ? 'last hour' : `last ${LENGTHS.en[back as Back] ?? back}`),
   },
   ko: {
     to: '~',
-    change: '시간 범위 바꾸기',
+    change: '시간 범위 변경',
     from: '시작',
-    until: '끝',
+    until: '종료',
     zone: '시간대',
-    set: '보기',
-    local: '이 컴퓨터',
-    mistake: '2026-12-18 03:07 또는 03:07처럼 쓰고, 시작이 끝보다 앞서야 합니다.',
+    set: '적용',
+    local: '브라우저 시간',
+    invalid: '2026-12-18 03:07 또는 03:07 형식으로 입력하세요. 시작 시각은 종료 시각보다 빨라야 합니다.',
     last: (back: string) => `최근 ${LENGTHS.ko[back as Back] ?? back}`,
   },
 });
@@ -102,18 +102,18 @@ function Times({ close }: { close: () => void }) {
   const { start, end } = range();
   const [from, setFrom] = useState(written(start));
   const [until, setUntil] = useState(written(end));
-  const [isMistake, setMistake] = useState(false);
+  const [isInvalid, setInvalid] = useState(false);
   const show = (event: Event) => {
     event.preventDefault();
     const [first, last] = [parse(from), parse(until)];
-    if (first === null || last === null || first >= last) return setMistake(true);
+    if (first === null || last === null || first >= last) return setInvalid(true);
     change(toMoments(first, last));
     return close();
   };
   const here = Intl.DateTimeFormat().resolvedOptions().timeZone || 'UTC';
   const zones = [...new Set([here, 'UTC', 'Asia/Seoul', zone()])].filter(isZone);
   return (
-    <div class="under-ask times">
+    <div class="under-query-bar times">
       <ul>
         {BACK.map((back) => (
           <li key={back}>
@@ -140,9 +140,9 @@ function Times({ close }: { close: () => void }) {
           {text().until}
           <input value={until} onInput={(event) => setUntil(event.currentTarget.value)} />
         </label>
-        {isMistake && (
-          <p class="mistake" role="alert">
-            {text().mistake}
+        {isInvalid && (
+          <p class="error-text" role="alert">
+            {text().invalid}
           </p>
         )}
         <label>

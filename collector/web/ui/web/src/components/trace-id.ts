@@ -7,10 +7,10 @@ const FORMS = [
   /^(?:traceparent\s*[:=]\s*)?["']?[0-9a-f]{2}-([0-9a-f]{32})-[0-9a-f]{16}-[0-9a-f]{2}["']?$/i,
 ];
 
-/** The id of the trace that a question is, or null when it asks something else. */
-export function traceIdIn(question: string): string | null {
+/** The trace ID that a query consists of, or null for any other query. */
+export function traceIdIn(query: string): string | null {
   for (const form of FORMS) {
-    const found = form.exec(question.trim())?.[1];
+    const found = form.exec(query.trim())?.[1];
     if (found) return found.replaceAll('-', '').toLowerCase();
   }
   return null;

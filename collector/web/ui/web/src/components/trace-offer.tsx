@@ -1,22 +1,22 @@
-// A question that is the id of a trace: the way to that trace, and to what was logged in it.
+// Links to a trace and its logs when the query is a trace ID.
 import { carried } from '../frame/range';
 import { href } from '../frame/router';
 import { texts } from '../frame/texts';
 import { traceIdIn } from './trace-id';
 
 const text = texts({
-  en: { is: 'This is the id of a trace.', open: 'Open the trace', logs: 'Its log records' },
-  ko: { is: '트레이스 ID입니다.', open: '트레이스 열기', logs: '그 트레이스의 로그' },
+  en: { is: 'This looks like a trace ID.', open: 'View trace', logs: 'View logs' },
+  ko: { is: '트레이스 ID입니다.', open: '트레이스 보기', logs: '로그 보기' },
 });
 
-export function TraceOffer({ question }: { question: string }) {
-  const id = traceIdIn(question);
+export function TraceOffer({ query }: { query: string }) {
+  const id = traceIdIn(query);
   if (!id) return null;
   const ofTrace = `trace_id:${id}`;
   return (
-    <p class="said">
+    <p class="remark">
       {text().is} <a href={href(`/trace/${id}`)}>{text().open}</a>
-      {question.trim() !== ofTrace && (
+      {query.trim() !== ofTrace && (
         <>
           {' '}
           · <a href={href('/logs', { ...carried(), q: ofTrace })}>{text().logs}</a>

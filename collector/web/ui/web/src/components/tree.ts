@@ -35,7 +35,7 @@ export function treeOf(spans: Span[]): Tree {
   );
   const byId = new Map<string, Node>();
   for (const sent of spans) {
-    // One that came without an id, or with one that means nothing, is told apart by its place in the store.
+    // One that came without an id, or with one that means nothing, is distinguished by its place in the store.
     const span = sent.span_id ? sent : { ...sent, span_id: `#${sent.id ?? sent.sequence}` };
     const start = Number(BigInt(span.time_unix_nano) - begun);
     byId.set(span.span_id, {
@@ -176,7 +176,7 @@ export function causeOf(tree: Tree): Cause | null {
   return { first, times: causes.filter(isSame).length };
 }
 
-/** The HTTP status of a span's answer; 0 without one. */
+/** The HTTP status of a span's response; 0 without one. */
 export const httpStatusOf = (span: Span) =>
   Number(span.attributes?.['http.response.status_code'] ?? span.attributes?.['http.status_code'] ?? 0);
 

@@ -15,21 +15,21 @@ const [WIDE, LINE, ABOVE, BELOW] = [1200, 84, 66, 44];
 
 const text = texts({
   en: {
-    above: (most: string) => `${most} in all`,
-    below: (most: string) => `${most} failing`,
+    above: (most: string) => `${most} total`,
+    below: (most: string) => `${most} failed`,
     more: (more: number) => `and ${more} more`,
     summary: (from: string, to: string, all: string, bad: string) =>
-      `From ${from} to ${to}: ${all} in all, ${bad} of them warnings or errors`,
-    bad: (bad: string) => `, ${bad} warnings and errors`,
+      `From ${from} to ${to}: ${all} total, warnings and errors: ${bad}`,
+    bad: (bad: string) => `, ${bad} warn/error`,
     drag: 'Drag to select a range',
   },
   ko: {
     above: (most: string) => `전체 ${most}`,
-    below: (most: string) => `문제 ${most}`,
+    below: (most: string) => `실패 ${most}`,
     more: (more: number) => `외 ${more}건`,
     summary: (from: string, to: string, all: string, bad: string) =>
       `${from}부터 ${to}까지: 전체 ${all}건, 그중 경고와 오류 ${bad}건`,
-    bad: (bad: string) => `, 경고와 오류 ${bad}`,
+    bad: (bad: string) => `, 경고·오류 ${bad}`,
     drag: '드래그해서 시간 범위를 선택',
   },
 });

@@ -22,16 +22,16 @@ import { showsViews } from './views';
 
 const text = texts({
   en: {
-    absent: 'There is no such page.',
-    toLogs: 'Go to the logs',
+    absent: 'Page not found.',
+    toLogs: 'Go to Logs',
     failed: 'This page could not be loaded; the server is unreachable or has been updated.',
     reload: 'Reload',
   },
   ko: {
-    absent: '없는 페이지입니다.',
+    absent: '페이지를 찾을 수 없습니다.',
     toLogs: '로그로 이동',
     failed: '페이지를 불러오지 못했습니다. 서버가 응답하지 않거나 업데이트되었습니다.',
-    reload: '다시 불러오기',
+    reload: '새로고침',
   },
 });
 
@@ -105,7 +105,7 @@ function View({ page }: { page: Page }) {
   useEffect(() => (state === 'failed' ? reloadWhenBack() : undefined), [state]);
   if (state === 'failed') {
     return (
-      <p class="said">
+      <p class="remark">
         {text().failed}{' '}
         <button class="act" type="button" onClick={() => location.reload()}>
           {text().reload}
@@ -123,13 +123,13 @@ function View({ page }: { page: Page }) {
   );
 }
 
-/** Reloads once a server that was away answers again: a browser does not fetch a module twice. Returns how to stop waiting. */
+/** Reloads once the server responds again, because browsers do not retry a failed module. Returns a function that cancels it. */
 function reloadWhenBack(): () => void {
   let wasAway = false;
   const look = () =>
     fetch('/healthz')
       .then(
-        (answer) => answer.ok,
+        (response) => response.ok,
         () => false,
       )
       .then((isThere) => {
@@ -144,7 +144,7 @@ function reloadWhenBack(): () => void {
 
 function Absent() {
   return (
-    <p class="said">
+    <p class="remark">
       {text().absent} <a href={href('/logs')}>{text().toLogs}</a>
     </p>
   );

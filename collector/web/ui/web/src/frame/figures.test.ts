@@ -15,14 +15,7 @@ test('figures have three digits that count, and their unit', () => {
     '3 min 20 s',
     '2 h 2 min',
   ]);
-  expect([0, 0.00001, 0.156, 0.94, 0.99999, 1].map(share)).toEqual([
-    '0 %',
-    '< 0.1 %',
-    '15.6 %',
-    '94 %',
-    '> 99.9 %',
-    '100 %',
-  ]);
+  expect([0, 0.00001, 0.156, 0.94, 0.99999, 1].map(share)).toEqual(['0%', '< 0.1%', '15.6%', '94%', '> 99.9%', '100%']);
   expect([0, 0.333, 7.9, 14.23, 2310.4].map(short)).toEqual(['0', '0.33', '7.90', '14.2', '2,310']);
   expect(bytes(1.5 * 1024 ** 3)).toBe('1.50 GiB');
   expect(count(47660)).toBe('47,660');

@@ -57,10 +57,10 @@ export function bytes(number: number): string {
   return `${short(left)} ${units[unit]}`;
 }
 
-/** A share from 0 to 1: `94 %`, `0.3 %`. A share that is not nothing is never shown as 0. */
+/** A share from 0 to 1: `94%`, `0.3%`. A share that is not nothing is never shown as 0. */
 export function share(part: number): string {
   const percent = part * 100;
-  if (percent > 0 && percent < 0.1) return '< 0.1 %';
-  if (percent < 100 && percent > 99.9) return '> 99.9 %';
-  return `${format(percent < 10 ? 1 : percent < 20 ? 1 : 0).format(percent)} %`;
+  if (percent > 0 && percent < 0.1) return '< 0.1%';
+  if (percent < 100 && percent > 99.9) return '> 99.9%';
+  return `${format(percent < 20 || percent > 99 ? 1 : 0).format(percent)}%`;
 }

@@ -3,37 +3,37 @@ import { get } from '../api/client';
 import { useLoad } from './load';
 import { href } from './router';
 import { texts } from './texts';
-import { told } from './time';
+import { dateTime } from './time';
 
 const text = texts({
   en: {
     file: 'Incident file',
     range: (start: string, end: string) => `${start} to ${end}, read-only`,
     view: 'Saved view',
-    fired: (count: number) => `${count || 'No'} ${count === 1 ? 'alert' : 'alerts'} fired in this time`,
+    fired: (count: number) => `${count || 'No'} ${count === 1 ? 'alert' : 'alerts'} fired in this time range`,
     lasted: (since: string, until?: string | null) => `${since} to ${until ?? 'the end'}`,
     masked: (count: number) => `${count} masked`,
     unmasked: 'not masked',
     rules: 'Masked',
-    lacks: 'Not in the file',
-    values: 'their values elsewhere',
+    lacks: 'Not included',
+    values: 'the same values elsewhere',
     phrases: {} as Record<string, string>,
   },
   ko: {
-    file: '장애 파일',
+    file: '인시던트 파일',
     range: (start: string, end: string) => `${start} ~ ${end}, 읽기 전용`,
-    view: '저장된 화면',
-    fired: (count: number) => `이 구간에 발생한 경보 ${count}건`,
+    view: '저장된 보기',
+    fired: (count: number) => `이 구간에 발생한 알림 ${count}건`,
     lasted: (since: string, until?: string | null) => `${since}부터 ${until ?? '끝'}까지`,
     masked: (count: number) => `${count}곳 마스킹`,
     unmasked: '마스킹하지 않음',
     rules: '마스킹',
-    lacks: '파일에 없는 것',
-    values: '다른 곳에 나온 같은 값',
+    lacks: '포함되지 않은 항목',
+    values: '다른 위치의 동일한 값',
     phrases: {
       'data of other times, including the time that the findings were compared with':
         '다른 시간대의 데이터(비교 기준 구간 포함)',
-      'the rules, annotations and silences of alerts': '경보의 규칙, 어노테이션, 알림 중지',
+      'the rules, annotations and silences of alerts': '알림의 규칙, 어노테이션, 음소거',
       'saved views, caches, queues and ingest counters': '저장된 보기, 캐시, 큐, 수집 카운터',
       'masking in free text for some values of the chosen fields: too short, long or many':
         '선택한 필드 값 일부의 본문 내 마스킹(너무 짧거나 길거나 많음)',
@@ -60,7 +60,7 @@ export function FileLine() {
           {text().file}
           {about && `: ${about}`}
         </b>{' '}
-        · {text().range(told(Date.parse(start)), told(Date.parse(end)))} ·{' '}
+        · {text().range(dateTime(Date.parse(start)), dateTime(Date.parse(end)))} ·{' '}
         {masked.length > 0 ? text().masked(count) : text().unmasked}
       </summary>
       {masked.length > 0 && (
@@ -89,11 +89,11 @@ export function FileAlerts() {
         <h1>{text().fired(alerts.length)}</h1>
       </div>
       {alerts.map(({ labels: { alertname, ...labels }, since, until }, place) => (
-        <p class="said" key={place}>
+        <p class="remark" key={place}>
           <a href={href('/metrics', { q: `ALERTS{alertname=${JSON.stringify(alertname ?? '')}}`, start, end })}>
             {alertname}
           </a>{' '}
-          {text().lasted(told(Date.parse(since)), until && told(Date.parse(until)))} ·{' '}
+          {text().lasted(dateTime(Date.parse(since)), until && dateTime(Date.parse(until)))} ·{' '}
           {Object.entries(labels)
             .map((label) => label.join('='))
             .join(', ')}

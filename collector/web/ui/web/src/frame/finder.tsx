@@ -7,20 +7,20 @@ import { choices, type Choice } from './choices';
 import { nameOf, showsFinder } from './keys';
 import { useLoad } from './load';
 import { go } from './router';
-import { language, texts } from './texts';
+import { language, plural, texts } from './texts';
 import { views } from './views';
 
 const text = texts({
   en: {
     title: 'Find by name',
-    hint: 'Service, operation, metric, topic, field, value, trace id',
+    hint: 'Service, operation, metric, topic, field, value, trace ID',
     results: 'Results',
     move: 'select',
     open: 'open',
     close: 'close',
-    none: 'No name matches.',
-    typo: 'No exact match; these names are similar.',
-    count: (count: number) => `${count} ${count === 1 ? 'result' : 'results'}`,
+    none: 'No matches.',
+    typo: 'No exact match. Showing similar names.',
+    count: (count: number) => plural(count, 'result'),
     kinds: {
       service: 'Service',
       operation: 'Operation',
@@ -37,11 +37,11 @@ const text = texts({
     missing: {
       indexing: 'Older data is still being indexed.',
       replaying: 'The server has just started; some names are still missing.',
-      damaged: 'Part of the store is damaged; its names are missing.',
+      damaged: 'Some names are missing: stored data is damaged.',
       memory: 'There is not enough memory to index all names.',
-      missing: 'Another collector is away or behind; its names may be missing.',
-      unreachable: 'Some data could not be fetched from the bucket; its names are missing.',
-      limit: 'There are more names than the index holds; the oldest are left out.',
+      missing: 'Some names may be missing: another collector is unreachable or lagging.',
+      unreachable: 'Some names are missing: data could not be fetched from the bucket.',
+      limit: 'The oldest names are missing: the name index is full.',
       bridge: 'No response from',
     },
   },
@@ -69,19 +69,19 @@ const text = texts({
       search: '검색',
     },
     missing: {
-      indexing: '이전 데이터를 색인하는 중입니다.',
+      indexing: '이전 데이터를 인덱싱하는 중입니다.',
       replaying: '서버가 방금 시작되어 일부 이름이 아직 없습니다.',
-      damaged: '저장소 일부가 손상되어 그 안의 이름이 빠져 있습니다.',
-      memory: '메모리가 부족해 모든 이름을 색인하지 못했습니다.',
-      missing: '다른 컬렉터가 응답하지 않거나 동기화 중이어서 일부 이름이 빠져 있을 수 있습니다.',
-      unreachable: '버킷에서 일부 데이터를 가져오지 못해 그 안의 이름이 빠져 있습니다.',
-      limit: '색인 한도를 넘어 오래된 이름이 빠져 있습니다.',
+      damaged: '저장소 일부가 손상되어 일부 이름이 누락되었습니다.',
+      memory: '메모리가 부족해 모든 이름을 인덱싱하지 못했습니다.',
+      missing: '다른 컬렉터가 응답하지 않거나 동기화 중이어서 일부 이름이 누락되었을 수 있습니다.',
+      unreachable: '버킷에서 일부 데이터를 가져오지 못해 일부 이름이 누락되었습니다.',
+      limit: '인덱스 한도를 넘어 오래된 이름이 누락되었습니다.',
       bridge: '응답 없음:',
     },
   },
 });
 
-/** Names that are asked for, with and without a text. */
+/** How many names are requested, with and without a search text. */
 const FOUND = 30;
 const SUGGESTED = 8;
 
@@ -89,7 +89,7 @@ export function Finder() {
   const dialog = useRef<HTMLDialogElement>(null);
   const [input, setInput] = useState('');
   const [selected, select] = useState(0);
-  // Enter opens the best match for what was typed, even if that answer is not there yet.
+  // Enter opens the best match for what was typed, even if that response is not there yet.
   const [isEntered, setEntered] = useState(false);
   const typed = input.trim();
   const names = useNames({ q: typed, limit: typed ? FOUND : SUGGESTED });
@@ -211,11 +211,11 @@ export function Finder() {
 }
 
 /** Why names are missing, or why those shown differ from the text. */
-function note(list: Choice[], typed: string, answer: Names | undefined): string {
-  if (!answer) return '';
-  if (answer.cut_short === 'bridge') return `${text().missing.bridge} ${answer.missing_bridges.join(', ')}`;
-  if (answer.cut_short) return text().missing[answer.cut_short];
-  if (answer.names[0]?.has_typo) return text().typo;
+function note(list: Choice[], typed: string, response: Names | undefined): string {
+  if (!response) return '';
+  if (response.cut_short === 'bridge') return `${text().missing.bridge} ${response.missing_bridges.join(', ')}`;
+  if (response.cut_short) return text().missing[response.cut_short];
+  if (response.names[0]?.has_typo) return text().typo;
   return list.length === (typed ? 1 : 0) ? text().none : '';
 }
 

@@ -20,7 +20,7 @@ export function switchLetters(): void {
   keep('letters', hasLetters.value ? 'on' : 'off');
 }
 
-/** Answers to these keys while the view is on screen; the view that came last is asked first. */
+/** Handles these keys while the view is mounted; the newest view has priority. */
 export function useKeys(keys: Keys): void {
   const held = useRef(keys);
   held.current = keys;

@@ -2,29 +2,29 @@ import { render } from 'preact';
 import { expect, test } from 'vitest';
 import { useLoad } from './load';
 
-test('an old answer never looks like that of a new question', async () => {
+test('an old response never looks like that of a new query', async () => {
   const seen: string[] = [];
-  function View({ asked }: { asked: string }) {
-    const { value, isLoading } = useLoad(asked, () => Promise.resolve(`answer to ${asked}`));
-    seen.push(`${asked}: ${value ?? 'nothing'}${isLoading ? ', loading' : ''}`);
+  function View({ requested }: { requested: string }) {
+    const { value, isLoading } = useLoad(requested, () => Promise.resolve(`answer to ${requested}`));
+    seen.push(`${requested}: ${value ?? 'nothing'}${isLoading ? ', loading' : ''}`);
     return null;
   }
   const root = document.createElement('div');
-  for (const asked of ['one', 'two']) {
-    render(<View asked={asked} />, root);
-    await expect.poll(() => seen.at(-1)).toBe(`${asked}: answer to ${asked}`);
+  for (const requested of ['one', 'two']) {
+    render(<View requested={requested} />, root);
+    await expect.poll(() => seen.at(-1)).toBe(`${requested}: answer to ${requested}`);
   }
   expect(seen).toContain('two: answer to one, loading');
   expect(seen).not.toContain('two: answer to one');
 });
 
-test('what is held keeps its answer, is given up while it runs, and is not asked twice', async () => {
-  const asked: string[] = [];
+test('a held load keeps its response, is aborted while it runs, and is not requested twice', async () => {
+  const requested: string[] = [];
   const given: string[] = [];
   let shown = '';
   function View({ of }: { of: string | undefined }) {
     const { value, isLoading } = useLoad(of, async (signal) => {
-      asked.push(String(of));
+      requested.push(String(of));
       signal.addEventListener('abort', () => given.push(String(of)));
       if (of === 'slow') await new Promise(() => undefined);
       return `answer to ${of}`;
@@ -42,5 +42,5 @@ test('what is held keeps its answer, is given up while it runs, and is not asked
   await draw(undefined, 'answer to one');
   expect(given).toContain('slow');
   await draw('one', 'answer to one');
-  expect(asked).toEqual(['one', 'slow']);
+  expect(requested).toEqual(['one', 'slow']);
 });

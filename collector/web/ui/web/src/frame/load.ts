@@ -1,22 +1,22 @@
-// Loads a view's data. The old answer stays until the new one arrives, also after an error. A request whose answer is no longer needed is
-// aborted, which ends the search on the server too. One that the server did not answer is repeated until it does.
+// Loads a view's data. The old response stays until the new one arrives, also after an error. A request whose response is no longer needed is
+// aborted, which ends the search on the server too. A request that gets no response is retried.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 
-/** How long the old answer looks like a good one: quicker changes need no sign. */
+/** How long the old response looks like a good one: quicker changes need no sign. */
 const CALM_MS = 300;
 export const RETRY_MS = 2000;
 
 export interface Loaded<T> {
   value: T | undefined;
-  /** The key that `value` answers. */
+  /** The key that `value` was loaded for. */
   of: string | undefined;
   error: ApiError | undefined;
-  /** True once an answer is late, has failed or was given up: show the old one pale. */
+  /** True once a response is late, has failed or was given up: show the old one pale. */
   isLate: boolean;
   isLoading: boolean;
   again: () => void;
-  /** Gives up what is being loaded; the old answer stays. */
+  /** Gives up what is being loaded; the old response stays. */
   stop: () => void;
 }
 
@@ -25,8 +25,8 @@ interface State<T> {
   error?: ApiError;
   isLate: boolean;
   isLoading: boolean;
-  /** The key of what was asked last. */
-  asked?: string;
+  /** The key of the latest request. */
+  requested?: string;
   /** The key of `value`. */
   of?: string;
 }
@@ -53,13 +53,13 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
       setState({ isLate: false, isLoading: false });
       return undefined;
     }
-    const asked = JSON.stringify([key, round]);
-    if (done.current === asked) {
+    const requested = JSON.stringify([key, round]);
+    if (done.current === requested) {
       setState(({ value }) => ({
         ...(value === undefined ? {} : { value }),
         isLate: false,
         isLoading: false,
-        asked: key,
+        requested: key,
         of: key,
       }));
       return undefined;
@@ -67,15 +67,15 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
     const stop = new AbortController();
     running.current = stop;
     const late = setTimeout(() => setState((old) => ({ ...old, isLate: true })), CALM_MS);
-    setState((old) => ({ ...old, isLoading: true, asked: key }));
+    setState((old) => ({ ...old, isLoading: true, requested: key }));
     let retry: ReturnType<typeof setTimeout> | undefined;
     latest
       .current(stop.signal)
       .then(
         (value) => {
           if (stop.signal.aborted) return;
-          done.current = asked;
-          setState({ value, isLate: false, isLoading: false, asked: key, of: key });
+          done.current = requested;
+          setState({ value, isLate: false, isLoading: false, requested: key, of: key });
         },
         (thrown: unknown) => {
           if (stop.signal.aborted) return;
@@ -91,8 +91,8 @@ export function useLoad<T>(key: string | null | undefined, load: (signal: AbortS
       stop.abort();
     };
   }, [key, round]);
-  // While a new key is drawn for the first time, nothing has been asked for it yet, and the answer is still the old one.
-  const isLoading = state.isLoading || Boolean(key && state.asked !== key);
+  // On the first render with a new key, no request has been sent yet, and the response is still the old one.
+  const isLoading = state.isLoading || Boolean(key && state.requested !== key);
   const isOld =
     state.value !== undefined && (state.error !== undefined || (!isLoading && Boolean(key) && state.of !== key));
   return {

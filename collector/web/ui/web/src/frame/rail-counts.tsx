@@ -4,17 +4,17 @@ import { present } from './file';
 import { useFiringCount } from '../components/alerts';
 import { findings, goingOn } from '../components/findings';
 import { useLoad } from './load';
-import { language, texts } from './texts';
+import { language, plural, texts } from './texts';
 import { savedViews, views } from './views';
 
 const text = texts({
   en: {
-    faults: (count: number) => `${count} ongoing ${count === 1 ? 'fault' : 'faults'}`,
+    faults: (count: number) => plural(count, 'ongoing incident'),
     firing: (count: number) => `${count} firing`,
   },
   ko: {
-    faults: (count: number) => `진행 중인 장애 ${count}건`,
-    firing: (count: number) => `발생 중인 경보 ${count}건`,
+    faults: (count: number) => `진행 중인 인시던트 ${count}건`,
+    firing: (count: number) => `발생 중인 알림 ${count}건`,
   },
 });
 
@@ -34,11 +34,11 @@ export function useIsSettled(): boolean {
   return isSettled;
 }
 
-function Count({ of, said }: { of: number | undefined; said: (count: number) => string }) {
+function Count({ of, label }: { of: number | undefined; label: (count: number) => string }) {
   return of ? (
-    <b title={said(of)}>
+    <b title={label(of)}>
       <span aria-hidden="true">{of}</span>
-      <span class="unseen">{said(of)}</span>
+      <span class="unseen">{label(of)}</span>
     </b>
   ) : null;
 }
@@ -53,11 +53,11 @@ export function FaultCount() {
     const end = present();
     if (end - (goingOn.peek()?.time ?? 0) > FRESH_MS / 2) await findings({ start: end - HOUR_MS, end }, signal);
   });
-  return <Count of={goingOn.value?.faults} said={text().faults} />;
+  return <Count of={goingOn.value?.faults} label={text().faults} />;
 }
 
 export function FiringCount() {
-  return <Count of={useFiringCount()} said={text().firing} />;
+  return <Count of={useFiringCount()} label={text().firing} />;
 }
 
 export function SavedViews() {

@@ -13,8 +13,8 @@ import { switchTheme, theme } from './theme';
 import { showsViews } from './views';
 
 const text = texts({
-  en: { pages: 'Pages', find: 'Find', views: 'Views', keys: 'Keys', dark: 'Dark', light: 'Light' },
-  ko: { pages: '페이지', find: '찾기', views: '저장된 보기', keys: '단축키', dark: '어둡게', light: '밝게' },
+  en: { pages: 'Pages', find: 'Find', views: 'Views', keys: 'Shortcuts', dark: 'Dark', light: 'Light' },
+  ko: { pages: '페이지', find: '찾기', views: '저장된 보기', keys: '단축키', dark: '다크', light: '라이트' },
 });
 
 const FIND_KEY = /Mac|iPhone|iPad/.test(navigator.userAgent) ? '⌘ K' : 'Ctrl K';

@@ -1,5 +1,5 @@
 // The range of time that a page is about: a distance back from now, or two moments. It stands in the address as `since`, or
-// as `start` and `end`, and is the same for all that one page asks.
+// as `start` and `end`, and applies to all requests of a page.
 import { effect, signal } from '@preact/signals';
 import { present } from './file';
 import { change, param, path, type Changes } from './router';
@@ -13,7 +13,7 @@ export interface Range {
 const UNITS: Record<string, number> = { s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5 };
 const USUAL = '1h';
 
-/** When "now" was, for a range that ends now. A new question, a refresh and a live page move it. */
+/** When "now" was, for a range that ends now. A new query, a refresh and a live page move it. */
 export const now = signal(present());
 
 export function refresh(): void {
@@ -25,11 +25,11 @@ effect(() => {
   if (path.value) refresh();
 });
 
-/** Milliseconds of `30m`; null when it is no distance. */
+/** Parses a duration such as `30m` or `1h30m` into milliseconds; null when it is invalid. */
 export function distance(text: string): number | null {
-  const found = /^(\d{1,6})([smhdw])$/.exec(text);
-  const unit = found && UNITS[found[2] ?? ''];
-  return found && unit ? Number(found[1]) * unit : null;
+  if (!/^(?:\d{1,6}[smhdw]){1,5}$/.test(text)) return null;
+  const terms = [...text.matchAll(/(\d+)(\D)/g)];
+  return terms.reduce((sum, [, number, unit = '']) => sum + Number(number) * (UNITS[unit] ?? 0), 0);
 }
 
 /** The distance back from now, when that is what the address says. */
@@ -71,7 +71,7 @@ export function toSince(back: string): Changes {
 }
 
 /** The range as the API takes it. */
-export function asked({ start, end }: Range): { start: string; end: string } {
+export function rangeParams({ start, end }: Range): { start: string; end: string } {
   return { start: new Date(start).toISOString(), end: new Date(end).toISOString() };
 }
 

@@ -1,4 +1,4 @@
-// The address is the state: path, question, range, zone, columns and the open record all stand in it, so that "back"
+// The address is the state: path, query, range, zone, columns and the open record all stand in it, so that "back"
 // works and a link shows the other person the same.
 import { computed, signal } from '@preact/signals';
 import { tenant } from '../api/client';
@@ -43,10 +43,10 @@ function tail(params: URLSearchParams, changes: Changes): string {
 /** Goes to an address of ours. `replace` is for what a person would not call a step, such as an opened record. */
 export function go(address: string, how: 'push' | 'replace' = 'push'): void {
   const url = new URL(address, location.href);
-  const asked = url.searchParams.get('tenant');
+  const requested = url.searchParams.get('tenant');
   // What the page has loaded belongs to one tenant.
-  if (asked && asked !== tenant.value) return location.assign(url);
-  if (!asked && tenant.value) url.searchParams.set('tenant', tenant.value);
+  if (requested && requested !== tenant.value) return location.assign(url);
+  if (!requested && tenant.value) url.searchParams.set('tenant', tenant.value);
   if (how === 'replace') history.replaceState(null, '', url);
   else history.pushState(null, '', url);
   const before = place.value.path;

@@ -16,7 +16,7 @@ export const isForeignTenant = computed(() => {
   );
 });
 
-/** Asks the server now, and again whenever it refuses a request or the person returns to the tab: another tab may have signed in or out. */
+/** Checks the session now, after each refused request, and when the tab regains focus: another tab may have signed in or out. */
 export function followSession(): void {
   void refresh();
   effect(() => {
@@ -58,8 +58,11 @@ export async function signInWithToken(token: string): Promise<void> {
 }
 
 export async function signInWithProvider(account: 'usual' | 'other'): Promise<void> {
-  const asked = { return_to: location.pathname + location.search + location.hash, other_account: account === 'other' };
-  const { url } = (await (await post(`${PATH}/oidc`, asked)).json()) as Schemas['LoginPage'];
+  const requested = {
+    return_to: location.pathname + location.search + location.hash,
+    other_account: account === 'other',
+  };
+  const { url } = (await (await post(`${PATH}/oidc`, requested)).json()) as Schemas['LoginPage'];
   location.assign(url);
 }
 

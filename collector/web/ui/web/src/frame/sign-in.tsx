@@ -17,15 +17,15 @@ const text = texts({
     with: (name: string) => `Sign in with ${name}`,
     otherAccount: 'Use another account',
     orToken: 'Or sign in with a token.',
-    tokenHint: 'Enter a token with the scope query. You stay signed in on this browser. To create a token, run',
+    tokenHint: 'Enter a token with the query scope. You stay signed in on this browser. To create a token, run',
     wrongToken: 'This token is unknown or has been revoked.',
-    weakToken: 'This token cannot open the page. It needs the scope query.',
+    weakToken: 'This token cannot access the web UI. It needs the query scope.',
     absent: 'The server is not responding. Try again.',
     notSignedOut: 'Sign-out failed. Try again.',
     providerFailed: (name: string) => `Signing in with ${name} failed.`,
     notBegun: 'That sign-in took too long or was started in another browser. Try again.',
-    noRole: (name: string) => `${name} has no role here.`,
-    askForRole: 'Ask an operator to add you to a group that has one, or to change',
+    noRole: (name: string) => `${name} has no role assigned.`,
+    askForRole: 'Ask an administrator to add you to a group with a role, or to update',
     groups: 'Your groups:',
     noGroups: 'The identity provider sent no groups.',
     more: (count: number) => `and ${count} more`,
@@ -52,13 +52,13 @@ const text = texts({
     orToken: '토큰으로 로그인할 수도 있습니다.',
     tokenHint: 'query 권한이 있는 토큰을 입력하세요. 이 브라우저에서 로그인 상태가 유지됩니다. 토큰을 만드는 명령:',
     wrongToken: '등록되지 않았거나 폐기된 토큰입니다.',
-    weakToken: '이 토큰으로는 페이지를 열 수 없습니다. query 권한이 필요합니다.',
+    weakToken: '이 토큰으로는 웹 UI에 접근할 수 없습니다. query 권한이 필요합니다.',
     absent: '서버가 응답하지 않습니다. 다시 시도하세요.',
     notSignedOut: '로그아웃하지 못했습니다. 다시 시도하세요.',
     providerFailed: (name: string) => `${name} 계정으로 로그인하지 못했습니다.`,
     notBegun: '로그인 시간이 초과되었거나 다른 브라우저에서 시작한 로그인입니다. 다시 시도하세요.',
     noRole: (name: string) => `${name} 계정에 부여된 역할이 없습니다.`,
-    askForRole: '운영자에게 역할이 있는 그룹에 추가해 달라고 하거나 다음 설정의 변경을 요청하세요:',
+    askForRole: '관리자에게 역할이 있는 그룹에 추가하거나 다음 설정을 변경하도록 요청하세요:',
     groups: '소속 그룹:',
     noGroups: 'ID 공급자가 그룹 정보를 보내지 않았습니다.',
     more: (count: number) => `외 ${count}개`,
@@ -101,7 +101,7 @@ export function SignIn() {
         <Failure failure={failure} />
       ) : (
         ended && (
-          <p class="said" role="status">
+          <p class="remark" role="status">
             <b>{text().ended[ended]}</b>
           </p>
         )
@@ -123,8 +123,8 @@ export function SignIn() {
       )}
       {state?.takes_tokens && (
         <form onSubmit={byToken}>
-          {provider && <p class="said">{text().orToken}</p>}
-          <div class="ask">
+          {provider && <p class="remark">{text().orToken}</p>}
+          <div class="query-bar">
             <input
               class="q"
               name="token"
@@ -140,11 +140,11 @@ export function SignIn() {
             </button>
           </div>
           {error?.by === 'token' && (
-            <p class="mistake" role="alert">
+            <p class="error-text" role="alert">
               <b>{tokenProblem(error.cause)}</b>
             </p>
           )}
-          <p class="said">
+          <p class="remark">
             {text().tokenHint} <code>outrigger token new NAME --scope query</code>
           </p>
         </form>
@@ -162,13 +162,13 @@ function tokenProblem(cause: unknown): string {
 function Failure({ failure }: { failure: Schemas['SignInFailure'] }) {
   if (failure.reason === 'not_begun_here')
     return (
-      <p class="mistake" role="alert">
+      <p class="error-text" role="alert">
         <b>{text().notBegun}</b>
       </p>
     );
   if (failure.reason === 'provider') {
     return (
-      <p class="mistake" role="alert">
+      <p class="error-text" role="alert">
         <b>{text().providerFailed(session.value?.provider ?? '')}</b> <span lang="en">{failure.message}</span>
       </p>
     );
@@ -176,10 +176,10 @@ function Failure({ failure }: { failure: Schemas['SignInFailure'] }) {
   const more = failure.more_groups > 0 ? ` ${text().more(failure.more_groups)}` : '';
   return (
     <div role="alert">
-      <p class="mistake">
+      <p class="error-text">
         <b>{text().noRole(failure.name)}</b>
       </p>
-      <p class="said">
+      <p class="remark">
         {failure.groups.length > 0 ? (
           <>
             {text().groups} <b>{failure.groups.join(', ')}</b>
@@ -189,7 +189,7 @@ function Failure({ failure }: { failure: Schemas['SignInFailure'] }) {
           text().noGroups
         )}
       </p>
-      <p class="said">
+      <p class="remark">
         {text().askForRole} <code>collector.sign_in.oidc.roles</code>
       </p>
     </div>
@@ -236,7 +236,7 @@ export function Account() {
         </button>
       </li>
       {hasFailed && (
-        <li class="mistake">
+        <li class="error-text">
           <b role="alert">{text().notSignedOut}</b>
         </li>
       )}

@@ -14,12 +14,12 @@ export function firstPage(received: Map<string, number>): string {
 }
 
 export function Start() {
-  const answer = useLoad('start', async (signal) => {
+  const response = useLoad('start', async (signal) => {
     const [own, all] = await Promise.all([ledger(signal), collectors(signal)]);
     return withOthers(receivedOf(own), all);
   });
   useEffect(() => {
-    if (answer.value) go(href(firstPage(answer.value), carried()), 'replace');
-  }, [answer.value]);
-  return answer.error ? <ErrorNotice error={answer.error} again={answer.again} /> : null;
+    if (response.value) go(href(firstPage(response.value), carried()), 'replace');
+  }, [response.value]);
+  return response.error ? <ErrorNotice error={response.error} again={response.again} /> : null;
 }

@@ -18,6 +18,9 @@ export function setLanguage(next: Language): void {
   keep('language', next);
 }
 
+/** A count with a regular English noun: `1 span`, `2,000 spans`. */
+export const plural = (count: number | string, noun: string) => `${count} ${noun}${String(count) === '1' ? '' : 's'}`;
+
 /** A catalogue; call it while drawing, and the view is drawn anew when the language changes. */
 export function texts<T extends object>(catalogue: { en: T; ko: NoInfer<T> }): () => T {
   return () => catalogue[language.value];

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { nanoseconds, ofNanoseconds, parse, precise, told, written } from './time';
+import { nanoseconds, ofNanoseconds, parse, precise, dateTime, written } from './time';
 
 const moment = Date.parse('2026-12-18T03:07:12.795Z');
 
 test('times are shown in their zone', () => {
   expect(precise(moment, 'Asia/Seoul')).toBe('12:07:12.795');
   expect(written(moment, 'UTC')).toBe('2026-12-18 03:07:12');
-  expect(told(moment, 'UTC', moment + 1000)).toBe('03:07:12');
-  expect(told(moment, 'UTC', moment + 864e5)).toBe('18 Dec 03:07:12');
+  expect(dateTime(moment, 'UTC', moment + 1000)).toBe('03:07:12');
+  expect(dateTime(moment, 'UTC', moment + 864e5)).toBe('18 Dec 03:07:12');
   expect(ofNanoseconds('1797563232795123456')).toBeCloseTo(1797563232795.123, 2);
   expect(nanoseconds('2026-12-22T14:21:08.466518Z')).toBe(1797949268466518000n);
   expect(nanoseconds('2026-12-22T14:21:08Z')).toBe(1797949268000000000n);

@@ -73,7 +73,7 @@ export function written(milliseconds: number, zoned = zone()): string {
 }
 
 /** A time with its day where it is not of today: `03:07:12` or `18 Dec 03:07:12`. */
-export function told(milliseconds: number, zoned = zone(), now = Date.now()): string {
+export function dateTime(milliseconds: number, zoned = zone(), now = Date.now()): string {
   const time = clock(milliseconds, zoned);
   return day(milliseconds, zoned) === day(now, zoned) ? time : `${day(milliseconds, zoned)} ${time}`;
 }

@@ -8,30 +8,30 @@ import { nameOf } from './keys';
 import { useLoad } from './load';
 import { go, place } from './router';
 import { language, texts } from './texts';
-import { told } from './time';
+import { dateTime } from './time';
 import { partsOf, pathToKeep, remove, save, showsViews, views, type View } from './views';
 
 const text = texts({
   en: {
     title: 'Saved views',
     for: 'shared with everyone who can see this data',
-    name: 'Save this page as',
+    name: 'Save current view as',
     save: 'Save',
     replace: 'Replace',
     close: 'Close',
     rename: 'Rename',
-    renamed: 'New name of',
+    renamed: 'New name for',
     delete: 'Delete',
     sure: 'Delete for everyone',
-    keep: 'Keep',
-    none: 'No saved views yet. Name this page to share it with everyone.',
+    keep: 'Cancel',
+    none: 'No saved views yet. Save the current view to share it with your team.',
     silent: 'The server is not responding. Try again.',
     last: (length: string) => `last ${length}`,
   },
   ko: {
     title: '저장된 보기',
     for: '이 데이터를 볼 수 있는 모든 사용자와 공유',
-    name: '이 페이지를 저장할 이름',
+    name: '보기 이름',
     save: '저장',
     replace: '덮어쓰기',
     close: '닫기',
@@ -40,7 +40,7 @@ const text = texts({
     delete: '삭제',
     sure: '삭제 확인(모든 사용자에게 적용)',
     keep: '취소',
-    none: '아직 없습니다. 이 페이지에 이름을 붙이면 모두가 볼 수 있습니다.',
+    none: '저장된 보기가 없습니다. 현재 보기를 저장해 팀과 공유하세요.',
     silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
     last: (length: string) => `최근 ${length}`,
   },
@@ -100,7 +100,7 @@ export function ViewList() {
         {text().title} <small>{text().for}</small>
       </h2>
       {loaded.error && <ErrorNotice error={loaded.error} again={loaded.again} />}
-      {list?.length === 0 && <p class="said">{text().none}</p>}
+      {list?.length === 0 && <p class="remark">{text().none}</p>}
       <ul>
         {list?.map((view) => (
           <Row
@@ -135,7 +135,7 @@ export function ViewList() {
         </button>
       </form>
       {problem && (
-        <p class="mistake" role="alert">
+        <p class="error-text" role="alert">
           <b>{problem}</b>
         </p>
       )}
@@ -153,10 +153,10 @@ interface Listed {
 function Row({ view, choose, change }: Listed) {
   const [state, setState] = useState<'calm' | 'renaming' | 'deleting'>('calm');
   const [name, setName] = useState(view.name);
-  const { path, question, start, since } = partsOf(view);
+  const { path, query, start, since } = partsOf(view);
   const page = pages.find((one) => path === one.path || path.startsWith(`${one.path}/`));
   const about = page?.name ?? pages.find((one) => one.path === page?.under)?.name;
-  const time = start ? told(Date.parse(start)) : since ? text().last(since) : '';
+  const time = start ? dateTime(Date.parse(start)) : since ? text().last(since) : '';
   const rename = async (event: Event) => {
     event.preventDefault();
     if (await change(() => save({ ...view, name }, view.name))) setState('calm');
@@ -198,7 +198,7 @@ function Row({ view, choose, change }: Listed) {
           }
         }}
       >
-        <b>{view.name}</b> <span>{[about?.[language.value], question, time].filter(Boolean).join(', ')}</span>
+        <b>{view.name}</b> <span>{[about?.[language.value], query, time].filter(Boolean).join(', ')}</span>
       </a>
       {state === 'deleting' ? (
         <>

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { partsOf, pathToKeep } from './views';
 
-test('a view keeps question and columns, and a range that moves on goes on moving', () => {
+test('a view keeps query and columns, and a range that moves on goes on moving', () => {
   const kept = pathToKeep(
     '/logs',
     new URLSearchParams('q=level:error 결제&since=1h&columns=user&open=17_4&around=17_4'),
@@ -9,7 +9,7 @@ test('a view keeps question and columns, and a range that moves on goes on movin
   expect(kept).toBe('/ui/logs?q=level%3Aerror+%EA%B2%B0%EC%A0%9C&since=1h&columns=user');
   expect(partsOf({ name: 'x', path: kept })).toEqual({
     path: '/logs',
-    question: 'level:error 결제',
+    query: 'level:error 결제',
     start: null,
     since: '1h',
   });

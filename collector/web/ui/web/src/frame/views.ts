@@ -40,12 +40,12 @@ export function pathToKeep(path: string, params: URLSearchParams): string {
   return BASE + path + (text ? `?${text}` : '');
 }
 
-/** Page, question and time of a view, to tell it from others. */
-export function partsOf(view: View): { path: string; question: string; start: string | null; since: string | null } {
+/** Page, query and time of a view, to tell it from others. */
+export function partsOf(view: View): { path: string; query: string; start: string | null; since: string | null } {
   const { pathname, searchParams } = new URL(view.path, 'http://page');
   return {
     path: pathname.slice(BASE.length),
-    question: searchParams.get('q') ?? '',
+    query: searchParams.get('q') ?? '',
     start: searchParams.get('start'),
     since: searchParams.get('since'),
   };

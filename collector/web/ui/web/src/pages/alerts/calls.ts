@@ -1,6 +1,6 @@
-// What the Alerts page asks and changes.
-import { ask, get, open, type Schemas } from '../../api/client';
-import { asked, type Range } from '../../frame/range';
+// The API calls of the Alerts page.
+import { getJson, get, open, type Schemas } from '../../api/client';
+import { rangeParams, type Range } from '../../frame/range';
 import { parse, written } from '../../frame/time';
 import { alertChanges } from '../../components/alerts';
 import type { Labels, Line } from '../../components/lines';
@@ -70,7 +70,13 @@ export async function curves(rule: Rule, alert: Alert | undefined, range: Range,
     const labels = alert && JSON.stringify(Object.fromEntries(own));
     return get(
       '/api/v1/alerting/curves',
-      { q: query, signal: rule.signal, window_seconds: Math.ceil(rule.window_seconds ?? 300), labels, ...asked(range) },
+      {
+        q: query,
+        signal: rule.signal,
+        window_seconds: Math.ceil(rule.window_seconds ?? 300),
+        labels,
+        ...rangeParams(range),
+      },
       signal,
     );
   }
@@ -78,7 +84,7 @@ export async function curves(rule: Rule, alert: Alert | undefined, range: Range,
   // The last point is the end of the range, so that an alert that has just begun is in the chart.
   const [end, steps] = [Math.ceil(range.end / 1000), Math.floor((range.end - range.start) / 1000 / step)];
   const times = Array.from({ length: steps + 1 }, (_, index) => end - (steps - index) * step);
-  const { data } = (await ask(
+  const { data } = (await getJson(
     '/api/v1/query_range',
     { query: narrowed(query, own), start: times[0], end, step, limit: DRAWN },
     signal,
@@ -131,13 +137,13 @@ export async function past(
   const checked: Schemas['RulesCheck']['rules'] = [];
   let problems: string[] = [];
   for (let first: number | null | undefined = 0; typeof first === 'number';) {
-    const answer = (await post(
+    const response = (await post(
       '/api/v1/rules/check',
-      { files, first, ...asked(range) },
+      { files, first, ...rangeParams(range) },
       signal,
     )) as Schemas['RulesCheck'];
-    checked.push(...answer.rules);
-    [first, problems] = [answer.next, answer.problems];
+    checked.push(...response.rules);
+    [first, problems] = [response.next, response.problems];
   }
   return rules.map(({ alert: name }) => {
     const one = checked.find((found) => found.name === name);

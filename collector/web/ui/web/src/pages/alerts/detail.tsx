@@ -6,7 +6,7 @@ import { useKeys } from '../../frame/keys';
 import { useLoad, type Loaded } from '../../frame/load';
 import { carried, range, toIncident } from '../../frame/range';
 import { href } from '../../frame/router';
-import { told, written, zone } from '../../frame/time';
+import { dateTime, written, zone } from '../../frame/time';
 import { Chart } from '../../components/chart';
 import { CopyText } from '../../components/copy-text';
 import { findings, lasting } from '../../components/findings';
@@ -15,7 +15,7 @@ import { ErrorNotice } from '../../components/error-notice';
 import { toFault, toService } from '../../components/finding-text';
 import { runbookOf, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { isBeyond, limitOf, writerOf } from './limit';
-import { Hush, useChange, when } from './silence';
+import { SilenceForm, useChange, when } from './silence';
 import { text } from './texts';
 import { Would } from './would';
 
@@ -65,7 +65,7 @@ export function Detail({
     <div class="opened">
       <div>
         {rule.error && (
-          <p class="mistake">
+          <p class="error-text">
             <b>{rule.error}</b>
           </p>
         )}
@@ -75,7 +75,7 @@ export function Detail({
         ) : (
           !curves.error && !rule.error && <div class="unplotted" />
         )}
-        {!alert?.silence && (alert || !rule.error) && <Hush alert={alert} rule={rule} all={all} />}
+        {!alert?.silence && (alert || !rule.error) && <SilenceForm alert={alert} rule={rule} all={all} />}
         {!rule.error && <Would rule={rule} alert={alert} />}
       </div>
       <div class="about">
@@ -130,7 +130,7 @@ export function Detail({
           {alert?.deliveries?.map(({ receiver, state, sent_seconds_ago: ago, reason }) => (
             <Fragment key={receiver}>
               <span class={state === 'failing' || state === 'refused' ? 'wrong' : undefined}>
-                {text().delivery[state](receiver, told(Date.now() - (ago ?? 0) * 1000))}
+                {text().delivery[state](receiver, dateTime(Date.now() - (ago ?? 0) * 1000))}
               </span>{' '}
               {reason && `(${reason}) `}
             </Fragment>
@@ -155,7 +155,7 @@ function Plot({ rule, curves: { times, lines } }: { rule: Rule; curves: Curves }
       })),
     ];
   }, [lines, limit]);
-  if (lines.length === 0) return <p class="said">{text().noValues}</p>;
+  if (lines.length === 0) return <p class="remark">{text().noValues}</p>;
   const figure = writerOf(limit);
   return (
     <Chart
@@ -175,16 +175,16 @@ function Plot({ rule, curves: { times, lines } }: { rule: Rule; curves: Curves }
 }
 
 function Remove({ name }: { name: string }) {
-  const [isAsked, setAsked] = useState(false);
+  const [isRequested, setRequested] = useState(false);
   const { isBusy, run, failure } = useChange();
   return (
     <span>
       <button
         type="button"
         disabled={isBusy}
-        onClick={() => (isAsked ? run('rules/saved/remove', { name }) : setAsked(true))}
+        onClick={() => (isRequested ? run('rules/saved/remove', { name }) : setRequested(true))}
       >
-        {isAsked ? text().reallyRemove : text().remove}
+        {isRequested ? text().reallyRemove : text().remove}
       </button>
       {failure}
     </span>

@@ -6,7 +6,7 @@ import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
 import { carried, refresh, since } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
-import { told } from '../../frame/time';
+import { dateTime } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { useAlertsKey } from '../../components/alerts';
 import { QueryBox } from '../../components/query-box';
@@ -37,9 +37,9 @@ export default function Alerts() {
   const [service, find, open] = [param('service'), param('find'), param('open')];
   const [step, setStep] = useState(0);
   const limit = LISTED[step] ?? 0;
-  const asked = JSON.stringify([service, find, open]);
+  const requested = JSON.stringify([service, find, open]);
   const [tries, setTries] = useState(0);
-  const loaded = useLoad(`${useAlertsKey()} ${asked} ${limit} ${tries}`, async (signal) => ({
+  const loaded = useLoad(`${useAlertsKey()} ${requested} ${limit} ${tries}`, async (signal) => ({
     open,
     all: await get('/api/v1/alerting', { service, find, open, limit }, signal),
   }));
@@ -70,7 +70,7 @@ export default function Alerts() {
   useKeys({ j: () => move(1), k: () => move(-1) });
   return (
     <>
-      <QueryBox question={find} label={text().label} hint={text().hint} run={run}>
+      <QueryBox query={find} label={text().label} hint={text().hint} run={run}>
         <TimePicker />
       </QueryBox>
       {loaded.error && <ErrorNotice error={loaded.error} again={loaded.again} />}
@@ -80,7 +80,7 @@ export default function Alerts() {
             {first ? (
               <h1>
                 <b>{first.name}</b> {text().beforeSince}
-                <b>{text().since(told(Date.parse(first.since)))}</b>
+                <b>{text().since(dateTime(Date.parse(first.since)))}</b>
                 {text().afterSince}
               </h1>
             ) : (
@@ -95,12 +95,12 @@ export default function Alerts() {
             )}
           </div>
           {all.problems.map((problem) => (
-            <p key={problem} class="mistake" role="alert">
+            <p key={problem} class="error-text" role="alert">
               <b>{said(problem)}</b>
             </p>
           ))}
           {service && (
-            <p class="said">
+            <p class="remark">
               {text().ofService(service)} <a href={hrefWith({ service: null })}>{text().allServices}</a>
             </p>
           )}
@@ -116,7 +116,7 @@ export default function Alerts() {
 function Over() {
   const signal = EVIDENCE.get(param('in'));
   return (
-    <p class="said">
+    <p class="remark">
       <b>{text().over}</b>{' '}
       {signal && <a href={href(`/${param('in')}`, { ...carried(), q: param('q') })}>{text().evidence[signal]}</a>}
     </p>
@@ -137,7 +137,7 @@ function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() =
   const ruleOf = new Map(rules.map((rule) => [rule.id, rule]));
   const rest = (left: number) =>
     left > 0 && (
-      <p class="said">
+      <p class="remark">
         {more ? (
           <button type="button" class="act" onClick={more}>
             {text().more(count(left))}
@@ -186,13 +186,13 @@ function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() =
       </>
     );
   };
-  const toggle = (name: string, said: string) => (
+  const toggle = (name: string, label: string) => (
     <button
       type="button"
       aria-expanded={show === name}
       onClick={() => change({ show: show === name ? null : name }, 'replace')}
     >
-      {said}
+      {label}
     </button>
   );
   return (
@@ -215,11 +215,11 @@ function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() =
       {show === 'saved' && <Saved all={all} />}
       <Receivers
         receivers={all.receivers.filter((one) => show === 'receivers' || one.failing)}
-        isAsked={show === 'receivers'}
+        isRequested={show === 'receivers'}
       />
       {rules.length === 0 &&
         (param('find') || param('service') ? (
-          <p class="said">
+          <p class="remark">
             <b>{text().noMatch}</b>
           </p>
         ) : (
@@ -247,7 +247,7 @@ function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() =
             {ruleRows(quiet)}
           </>
         ) : (
-          <p class="said">
+          <p class="remark">
             {text().quiet(count(quiet.length))}. <a href={hrefWith({ quiet: '1' })}>{text().showQuiet}</a>
           </p>
         ))}
@@ -258,7 +258,7 @@ function Lists({ all, limit, more }: { all: Alerting; limit: number; more: (() =
 function NoRules() {
   return (
     <>
-      <p class="said">
+      <p class="remark">
         <b>{text().noRules}</b> <a href={href('/logs', { q: 'level:error' })}>{text().fromSearch}</a>{' '}
         {text().fromSearchThen}
       </p>
@@ -268,7 +268,7 @@ function NoRules() {
 }
 
 function Silences({ all }: { all: Alerting }) {
-  if (all.silences.length === 0) return <p class="said">{text().noSilences}</p>;
+  if (all.silences.length === 0) return <p class="remark">{text().noSilences}</p>;
   return (
     <ul class="aside">
       {all.silences.map((silence) => (
@@ -288,7 +288,7 @@ function Saved({ all }: { all: Alerting }) {
     get('/api/v1/rules/saved', {}, signal),
   );
   if (error) return <ErrorNotice error={error} again={again} />;
-  if (saved.length === 0) return <p class="said">{text().noSaved}</p>;
+  if (saved.length === 0) return <p class="remark">{text().noSaved}</p>;
   const yaml = value?.yaml ?? '';
   return (
     <div class="aside">
@@ -301,7 +301,7 @@ function Saved({ all }: { all: Alerting }) {
           </li>
         ))}
       </ul>
-      <p class="said">
+      <p class="remark">
         {text().asFile} <CopyText value={yaml} />
       </p>
       <pre>{yaml}</pre>
@@ -309,9 +309,9 @@ function Saved({ all }: { all: Alerting }) {
   );
 }
 
-/** Those that fail are shown without being asked for. */
-function Receivers({ receivers, isAsked }: { receivers: Alerting['receivers']; isAsked: boolean }) {
-  if (receivers.length === 0) return isAsked ? <p class="said">{text().nowhere}</p> : null;
+/** Failing ones are always shown. */
+function Receivers({ receivers, isRequested }: { receivers: Alerting['receivers']; isRequested: boolean }) {
+  if (receivers.length === 0) return isRequested ? <p class="remark">{text().nowhere}</p> : null;
   return (
     <ul class="aside">
       {receivers.map(({ name, failing, reason }) => (

@@ -122,7 +122,7 @@ const WRITERS = {
   number: (value: number) => (Math.abs(value) < 1 ? String(Number(value.toPrecision(4))) : short(value)),
   seconds: (value: number) => duration(value * 1e9),
   bytes,
-  share: (value: number) => `${Number((value * 100).toPrecision(4))} %`,
+  share: (value: number) => `${Number((value * 100).toPrecision(4))}%`,
 };
 
 export function writerOf(limit: Limit | null): (value: number) => string {

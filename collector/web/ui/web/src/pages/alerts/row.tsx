@@ -3,7 +3,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { useLoad } from '../../frame/load';
 import { range } from '../../frame/range';
 import { go, hrefWith } from '../../frame/router';
-import { told } from '../../frame/time';
+import { dateTime } from '../../frame/time';
 import { curves, type Alert, type Alerting, type Curves, type Rule } from './calls';
 import { Detail } from './detail';
 import { isBeyond, limitOf, writerOf, type Limit } from './limit';
@@ -41,7 +41,9 @@ export function Row({ alert, rule, all, isOpen, hasCurve }: Listed) {
   const time = silence
     ? text().until(when(silence.until))
     : alert &&
-      (alert.fires_at ? text().firesAt(told(Date.parse(alert.fires_at))) : text().since(told(Date.parse(alert.since))));
+      (alert.fires_at
+        ? text().firesAt(dateTime(Date.parse(alert.fires_at)))
+        : text().since(dateTime(Date.parse(alert.since))));
   const toggle = (event: MouseEvent) => {
     if (!(event.target as Element).closest('a') && getSelection()?.isCollapsed !== false) go(address);
   };

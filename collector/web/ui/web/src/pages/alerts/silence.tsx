@@ -1,15 +1,15 @@
-// Silencing an alert, and what is said of a silence.
+// The form that silences an alert, and the details of a silence.
 import { useState } from 'preact/hooks';
 import type { ApiError } from '../../api/client';
 import { count } from '../../frame/figures';
 import { keep, kept } from '../../frame/kept';
-import { told, zone } from '../../frame/time';
+import { dateTime, zone } from '../../frame/time';
 import { said } from '../../components/error-messages';
 import { alter, nextMorning, type Alert, type Alerting, type Rule, type Silence } from './calls';
 import { text } from './texts';
 
 /** A time to the minute, with its day unless that is today. */
-export const when = (time: string) => told(Date.parse(time)).slice(0, -3);
+export const when = (time: string) => dateTime(Date.parse(time)).slice(0, -3);
 
 /** Runs one change at a time, and says why it failed. */
 export function useChange() {
@@ -21,7 +21,7 @@ export function useChange() {
       alter(...change).then(() => setState('idle'), setState);
     },
     failure: typeof state === 'object' && (
-      <span class="mistake" role="alert">
+      <span class="error-text" role="alert">
         {' '}
         <b>{said(state.message) || text().silent}</b>
       </span>
@@ -29,7 +29,7 @@ export function useChange() {
   };
 }
 
-export function Hush({ alert, rule, all }: { alert: Alert | undefined; rule: Rule; all: Alerting }) {
+export function SilenceForm({ alert, rule, all }: { alert: Alert | undefined; rule: Rule; all: Alerting }) {
   const [hours, setHours] = useState<number | null>(4);
   const [reason, setReason] = useState('');
   const [by, setBy] = useState(kept('author'));
@@ -51,7 +51,7 @@ export function Hush({ alert, rule, all }: { alert: Alert | undefined; rule: Rul
   return (
     <form class="hush" onSubmit={submit}>
       <span>
-        {text().hush}{' '}
+        {text().silenceFor}{' '}
         {[1, 4, 24, null].map((one) => (
           <button key={one} type="button" aria-pressed={hours === one} onClick={() => setHours(one)}>
             {one ? text().hours(one) : text().until('09:00')}
@@ -87,7 +87,7 @@ export function Hush({ alert, rule, all }: { alert: Alert | undefined; rule: Rul
         </label>
       )}
       <button type="submit" disabled={isBusy}>
-        {text().hushIt}
+        {text().createSilence}
       </button>
       {failure}
     </form>
@@ -97,7 +97,7 @@ export function Hush({ alert, rule, all }: { alert: Alert | undefined; rule: Rul
 export function Why({ silence, all }: { silence: Silence; all: Alerting }) {
   const { isBusy, run, failure } = useChange();
   return (
-    <p class="said why">
+    <p class="remark why">
       {text().why(silence.by, when(silence.since), silence.reason)}{' '}
       {silence.made_in
         ? text().madeIn(silence.made_in)

@@ -2,7 +2,7 @@
 import { useMemo } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { day, told } from '../../frame/time';
+import { day, dateTime } from '../../frame/time';
 import { ErrorNotice } from '../../components/error-notice';
 import { at } from '../../components/scale';
 import { past, PAST_DAYS, type Alert, type Past, type Rule } from './calls';
@@ -34,11 +34,11 @@ export function Would({ rule, alert }: { rule: Rule; alert: Alert | undefined })
   const summary = (one: Past | undefined) => {
     if (!one) return error ? '' : text().checking;
     if (one.spells.length === 0) return one.error || one.isCut ? text().incomplete : text().never;
-    const said = text().times(
+    const label = text().times(
       count(one.spells.length),
       lasting(one.spells.reduce((sum, { start, end }) => sum + end - start, 0)),
     );
-    return one.error || one.isCut ? `${said} (${text().incomplete})` : said;
+    return one.error || one.isCut ? `${label} (${text().incomplete})` : label;
   };
   const problem = value?.find((one) => one.error)?.error;
   return (
@@ -54,7 +54,7 @@ export function Would({ rule, alert }: { rule: Rule; alert: Alert | undefined })
               {value?.[index]?.spells.map(({ start, end }, place) => (
                 <i
                   key={place}
-                  title={`${told(start)}, ${lasting(end - start)}`}
+                  title={`${dateTime(start)}, ${lasting(end - start)}`}
                   style={{
                     left: `${at(start, range) * 99.4}%`,
                     height: `${Math.min(18, 4 + 1.5 * Math.log2(1 + (end - start) / 6e4))}px`,

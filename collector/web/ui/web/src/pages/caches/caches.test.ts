@@ -22,7 +22,7 @@ const at = (second: number, more: Partial<Overview> = {}): Overview => ({
   ...more,
 });
 
-test('two answers make rates, the share of hits and times of what lies between them', () => {
+test('two responses give the rates, hit rate and latencies between them', () => {
   const before = at(0, {
     hits: 100,
     misses: 100,
@@ -41,13 +41,13 @@ test('two answers make rates, the share of hits and times of what lies between t
   expect(stretch?.p95).toBeCloseTo(9.1e6);
 });
 
-test('a cache that was started again begins anew, and one that is not asked has no times', () => {
+test('counters reset when a cache restarts, and an idle cache has no latency', () => {
   expect(between(at(0), at(2, { since: '2026-12-22T09:00:01Z' }))).toBeNull();
   expect(between(at(0), at(2))).toMatchObject({ reads: 0, hits: null, p95: null });
   expect(quantile([1], [0, 0], 0.5)).toBeNull();
 });
 
-test('before a server its answers are counted, and what is kept here are the hits', () => {
+test('with a backend, its responses are counted, and near-cache reads are the hits', () => {
   const near = { keys: 1, bytes: 8, hits: 0, misses: 0, joined: 0, stale: 0 };
   const before = at(0, { backend: { up: true, answered: 10, failed: 0 }, near });
   const after = at(1, {

@@ -1,5 +1,5 @@
-// What a cache says of itself: counts since its start. Two answers make rates and times of what happened between them.
-import { askBridge } from '../../components/bridges';
+// A cache reports counters since startup. Rates and latencies are the difference between two responses.
+import { getFromBridge } from '../../components/bridges';
 
 export interface Counted {
   bytes: number;
@@ -43,13 +43,13 @@ export interface Value {
 }
 
 export const overview = (cache: string, signal: AbortSignal) =>
-  askBridge<Overview>('caches', cache, 'overview', {}, signal);
+  getFromBridge<Overview>('caches', cache, 'overview', {}, signal);
 export const hotKeys = async (cache: string, signal: AbortSignal) =>
-  (await askBridge<{ keys: HotKey[] }>('caches', cache, 'hot', { limit: 20 }, signal)).keys;
+  (await getFromBridge<{ keys: HotKey[] }>('caches', cache, 'hot', { limit: 20 }, signal)).keys;
 export const valueOf = (cache: string, key: string, signal: AbortSignal) =>
-  askBridge<Value>('caches', cache, 'key', { key }, signal);
+  getFromBridge<Value>('caches', cache, 'key', { key }, signal);
 
-/** What happened between two answers. */
+/** What happened between two responses. */
 export interface Stretch {
   seconds: number;
   /** Each second. */
@@ -59,7 +59,7 @@ export interface Stretch {
   evicted: number;
   /** Share of reads that found something; null without reads. */
   hits: number | null;
-  /** In nanoseconds; null when nothing was asked. */
+  /** In nanoseconds; null without requests. */
   p50: number | null;
   p95: number | null;
 }

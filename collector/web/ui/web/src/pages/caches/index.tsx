@@ -1,4 +1,4 @@
-// A cache as its operators need it: what is wrong, how much it is asked and how often it can answer, how fast, and what fills it.
+// The Caches page: problems, request rate, hit rate, latency and memory use.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { bytes, count, duration, share, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
@@ -187,7 +187,7 @@ function Namespaces({ cache }: { cache: Overview }) {
     <section class="listed">
       <h2>{text().namespaces}</h2>
       {cache.namespaces.length === 0 ? (
-        <p class="said">{text().none}</p>
+        <p class="remark">{text().none}</p>
       ) : (
         <table class="rows">
           <thead>
@@ -225,7 +225,7 @@ function Hot({ cache }: { cache: string }) {
     <section class="listed hot">
       <h2>{text().hot}</h2>
       {error && <ErrorNotice error={error} again={again} />}
-      {value?.length === 0 && <p class="said">{text().noHot}</p>}
+      {value?.length === 0 && <p class="remark">{text().noHot}</p>}
       {value && value.length > 0 && (
         <table class="rows">
           <thead>
@@ -275,7 +275,7 @@ function Look({ cache }: { cache: string }) {
   const isShown = value?.key === wanted;
   return (
     <section class="listed look">
-      <form class="ask" onSubmit={show}>
+      <form class="query-bar" onSubmit={show}>
         <input
           class="q"
           aria-label={text().look}

@@ -12,7 +12,7 @@ import { QueryBox } from '../../components/query-box';
 import type { Signal } from '../../components/compare-link';
 import { completion } from '../../components/completion';
 import { CopyText } from '../../components/copy-text';
-import { histogram, params, type Question } from '../../components/counts';
+import { histogram, params, type Query } from '../../components/counts';
 import { durationsOverTime, Heatmap } from '../../components/heatmap';
 import { and, servicesIn } from '../../components/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
@@ -22,7 +22,7 @@ import { VolumeChart } from '../../components/volume-chart';
 import { TimePicker } from '../../components/time-picker';
 import { Conditions, Steps } from './tables';
 import { text } from './texts';
-import { asText, clearest, findingOf, phraseOf, telling, type Answer, type Condition } from './words';
+import { asText, clearest, findingOf, phraseOf, significant, type CompareResponse, type Condition } from './words';
 import '../../components/notes.css';
 import './compare.css';
 
@@ -31,30 +31,30 @@ const COMPLETE = { spans: completion('spans'), logs: completion('logs') };
 const SHOWN = 8;
 const SHOWN_ELSEWHERE = 4;
 
-/** An answer with what was asked, so that an old answer never stands beside the words of a new selection. */
+/** A response with its request, so that an old response is never labelled with a new selection. */
 interface Shown {
   signal: Signal;
-  answer: Answer;
+  response: CompareResponse;
   among: string;
   selected: string;
   during: Range | null;
   isSlowest: boolean;
 }
 
-async function compare(signal: Signal, question: Question, stop: AbortSignal): Promise<Shown> {
+async function compare(signal: Signal, query: Query, stop: AbortSignal): Promise<Shown> {
   const [selected, from, to, isSlowest] = [param('selected'), param('from'), param('to'), param('slowest') === '1'];
-  const answer = await get(
+  const response = await get(
     `/api/v1/${signal}/compare`,
-    { ...params(question), selected, selected_start: from, selected_end: to, slowest: isSlowest || null },
+    { ...params(query), selected, selected_start: from, selected_end: to, slowest: isSlowest || null },
     stop,
   );
-  const slow = answer.slow_operations[0];
+  const slow = response.slow_operations[0];
   const during =
-    from || to ? { start: Date.parse(from) || question.range.start, end: Date.parse(to) || question.range.end } : null;
+    from || to ? { start: Date.parse(from) || query.range.start, end: Date.parse(to) || query.range.end } : null;
   return {
     signal,
-    answer,
-    among: slow ? and(question.q, slow.q) : question.q,
+    response,
+    among: slow ? and(query.q, slow.q) : query.q,
     selected: slow?.selected ?? selected,
     during,
     isSlowest,
@@ -63,10 +63,10 @@ async function compare(signal: Signal, question: Question, stop: AbortSignal): P
 
 export default function Compare() {
   const signal: Signal = path.value.startsWith('/compare-logs') ? 'logs' : 'spans';
-  const question = { q: param('q'), range: range() };
-  const of = JSON.stringify([question, ['selected', 'from', 'to', 'slowest'].map(param), now.value, zone()]);
-  const { value: shown, error, again, isLate } = useLoad(of, (stop) => compare(signal, question, stop));
-  const finding = shown && findingOf(shown.answer, signal, shown.isSlowest);
+  const query = { q: param('q'), range: range() };
+  const of = JSON.stringify([query, ['selected', 'from', 'to', 'slowest'].map(param), now.value, zone()]);
+  const { value: shown, error, again, isLate } = useLoad(of, (stop) => compare(signal, query, stop));
+  const finding = shown && findingOf(shown.response, signal, shown.isSlowest);
   useTitle(text().title);
   const run = (q: string) => {
     refresh();
@@ -75,7 +75,7 @@ export default function Compare() {
   return (
     <div class="comparison">
       <QueryBox
-        question={question.q}
+        query={query.q}
         label={text().label}
         hint={text().hint[signal]}
         run={run}
@@ -88,9 +88,8 @@ export default function Compare() {
         <h1>
           {finding ? (
             <>
-              {finding[0]}
-              <b>{finding[1]}</b>
-              {finding[2]}
+              <b>{finding[0]}</b>
+              {finding[1]}
             </>
           ) : error ? (
             text().title
@@ -100,10 +99,10 @@ export default function Compare() {
         </h1>
         {shown && <p>{selectionText(shown)}</p>}
       </div>
-      <Chart signal={signal} shown={shown} range={question.range} />
-      {error && error.mistake.parameter !== 'q' && <ErrorNotice error={error} again={again} />}
-      {shown?.answer.cut_short && <PartialNotice reason={shown.answer.cut_short} onward={again} />}
-      {shown?.answer.has_more_fields && <p class="cut">{text().moreFields}</p>}
+      <Chart signal={signal} shown={shown} range={query.range} />
+      {error && error.details.parameter !== 'q' && <ErrorNotice error={error} again={again} />}
+      {shown?.response.cut_short && <PartialNotice reason={shown.response.cut_short} onward={again} />}
+      {shown?.response.has_more_fields && <p class="cut">{text().moreFields}</p>}
       {shown && (
         <Result key={JSON.stringify([shown.among, shown.selected, shown.during])} shown={shown} isLate={isLate} />
       )}
@@ -114,8 +113,8 @@ export default function Compare() {
 const nameOf = ({ service, name }: { service: string; name: string | null }) =>
   name === null ? service : `${service} ${name}`;
 
-function selectionText({ answer, selected, during }: Shown): string {
-  const slow = answer.slow_operations[0];
+function selectionText({ response, selected, during }: Shown): string {
+  const slow = response.slow_operations[0];
   return slow
     ? text().slow(nameOf(slow), duration(slow.slow_from_nano))
     : [selected, during && timesText(during)].filter(Boolean).join(', ');
@@ -123,16 +122,16 @@ function selectionText({ answer, selected, during }: Shown): string {
 
 /** Both sides over time. Dragging in it selects anew. */
 function Chart({ signal, shown, range: within }: { signal: Signal; shown: Shown | undefined; range: Range }) {
-  const question = { q: shown?.among ?? '', range: within };
-  const key = shown ? JSON.stringify(question) : null;
-  const heat = useLoad(signal === 'spans' ? key : null, (stop) => durationsOverTime(question, stop));
-  const bars = useLoad(signal === 'logs' ? key : null, (stop) => histogram(question, stop));
+  const query = { q: shown?.among ?? '', range: within };
+  const key = shown ? JSON.stringify(query) : null;
+  const heat = useLoad(signal === 'spans' ? key : null, (stop) => durationsOverTime(query, stop));
+  const bars = useLoad(signal === 'logs' ? key : null, (stop) => histogram(query, stop));
   const bounds = shown && durationsIn(shown.selected);
   const picked =
     shown && (shown.during || (bounds && shown.selected)) ? { ...(shown.during ?? within), ...bounds } : null;
   const pick = (chosen: Picked) => {
     const { start, end } = toMoments(chosen.start, chosen.end);
-    change({ q: question.q, selected: ofDurations(chosen), slowest: null, from: start, to: end });
+    change({ q: query.q, selected: ofDurations(chosen), slowest: null, from: start, to: end });
   };
   if (signal === 'spans')
     return <Heatmap durations={heat.value} range={within} picked={picked} pick={pick} isLate={heat.isLate} />;
@@ -152,15 +151,15 @@ const toList = (signal: Signal, changes: Changes) =>
   href(signal === 'spans' ? '/traces' : '/logs', { ...carried(), ...changes });
 
 function Result({ shown, isLate }: { shown: Shown; isLate: boolean }) {
-  const { signal, answer, among } = shown;
-  const { compared, matched, traces, main_operation: main } = answer;
+  const { signal, response, among } = shown;
+  const { compared, matched, traces, main_operation: main } = response;
   const [isWhole, setWhole] = useState(false);
   const [place, setPlace] = useState<number | null>(null);
-  const all = telling(answer);
+  const all = significant(response);
   const own = isWhole ? all : all.slice(0, SHOWN);
   const elsewhere = traces?.differences.slice(0, isWhole ? undefined : SHOWN_ELSEWHERE) ?? [];
   const rows = [...own, ...elsewhere];
-  const chosen = place === null ? clearest(answer)?.condition : rows[place];
+  const chosen = place === null ? clearest(response)?.condition : rows[place];
   // Another span of the trace meets such a condition, so it cannot be joined with the query.
   const queryOf = (one: Condition) => (elsewhere.includes(one) ? one.q : and(among, one.q));
   const links = (one: Condition): [string, string][] => {
@@ -180,20 +179,20 @@ function Result({ shown, isLate }: { shown: Shown; isLate: boolean }) {
       : chosen && go(toList(signal, { q: queryOf(chosen) }));
   useKeys({ j: () => step(1), k: () => step(-1), Enter: enter });
 
-  const explained = answer.differences.filter((one) => one.explained_by !== null);
+  const explained = response.differences.filter((one) => one.explained_by !== null);
   const fields = (conditions: Condition[]) => new Set(conditions.map((one) => one.field)).size;
   const because = (reason: 'failure' | 'operation') => fields(explained.filter((one) => one.explained_by === reason));
   const folded = [
     because('failure') && text().folded.failure(because('failure')),
     because('operation') && text().folded.operation(because('operation'), signal),
-    answer.totals.alike && text().alike(answer.totals.alike),
-    answer.totals.unique && text().unique(answer.totals.unique),
+    response.totals.alike && text().alike(response.totals.alike),
+    response.totals.unique && text().unique(response.totals.unique),
   ].filter(Boolean);
   const sampleOf = (side: 'selected' | 'others') =>
     compared[side] === matched[side]
       ? text().allOf(count(matched[side]))
       : text().partOf(count(compared[side]), count(matched[side]));
-  const isCompared = matched.selected > 0 && matched.others > 0 && !answer.is_too_few;
+  const isCompared = matched.selected > 0 && matched.others > 0 && !response.is_too_few;
   const hasMore = folded.length > 0 || all.length > SHOWN;
   return (
     <div class={`book${isLate ? ' late' : ''}`}>
@@ -203,19 +202,19 @@ function Result({ shown, isLate }: { shown: Shown; isLate: boolean }) {
             {all.length > 0 && (
               <>
                 <b>{text().apart(fields(all))}</b>
-                {text().apartRest(fields(all), duration(answer.took_ms * 1e6))}
+                {text().apartRest(fields(all), duration(response.took_ms * 1e6))}
               </>
             )}
           </span>
           <a href={toList(signal, { q: param('q') })}>{text().back}</a>
           <CopyText
-            value={asText(answer, [findingOf(answer, signal, shown.isSlowest).join(''), selectionText(shown)])}
+            value={asText(response, [findingOf(response, signal, shown.isSlowest).join(''), selectionText(shown)])}
             hint="y"
             hasKey
           />
         </div>
         {main && isCompared && (
-          <p class="said like">
+          <p class="remark like">
             {text().main(
               share(main.counts.selected / compared.selected),
               nameOf(main),
@@ -225,11 +224,11 @@ function Result({ shown, isLate }: { shown: Shown; isLate: boolean }) {
           </p>
         )}
         <Conditions title={text().attribute} conditions={own} of={compared} chosen={chosen} links={links} />
-        {matched.others > 0 && answer.untested.length > 0 && (
+        {matched.others > 0 && response.untested.length > 0 && (
           <>
             <Conditions
               title={text().untested}
-              conditions={answer.untested.slice(0, SHOWN)}
+              conditions={response.untested.slice(0, SHOWN)}
               of={compared}
               links={links}
             />
@@ -251,10 +250,10 @@ function Result({ shown, isLate }: { shown: Shown; isLate: boolean }) {
         {isWhole && (
           <>
             <Conditions title={text().explained} conditions={explained} of={compared} links={links} />
-            <Conditions title={text().alikeHead} conditions={answer.alike} of={compared} links={links} />
-            {answer.unique.length > 0 && (
+            <Conditions title={text().alikeHead} conditions={response.alike} of={compared} links={links} />
+            {response.unique.length > 0 && (
               <p class="aside">
-                {text().uniqueHead} {answer.unique.join(', ')}
+                {text().uniqueHead} {response.unique.join(', ')}
               </p>
             )}
           </>
@@ -289,7 +288,7 @@ function Notes({
 }) {
   const {
     signal,
-    answer: { traces, slow_operations: slow },
+    response: { traces, slow_operations: slow },
     among,
     selected,
     during,

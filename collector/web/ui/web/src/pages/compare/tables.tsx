@@ -3,7 +3,7 @@ import { count, duration, share } from '../../frame/figures';
 import { href } from '../../frame/router';
 import { coloursAmong } from '../../components/services';
 import { text } from './texts';
-import { fieldOf, valueOf, type Answer, type Condition, type Counts } from './words';
+import { fieldOf, valueOf, type CompareResponse, type Condition, type Counts } from './words';
 
 interface Listed {
   title: string;
@@ -80,7 +80,7 @@ export function Conditions({ title, conditions, of, chosen, links }: Listed) {
   );
 }
 
-export function Steps({ traces: { steps, compared } }: { traces: NonNullable<Answer['traces']> }) {
+export function Steps({ traces: { steps, compared } }: { traces: NonNullable<CompareResponse['traces']> }) {
   if (steps.length === 0) return null;
   // A step counts by the share of the traces that have it.
   const weights = steps.map((step) => (step.own_nano.selected ?? 0) * step.traces.selected);

@@ -1,5 +1,5 @@
-// What the page of an incident asks. The fault itself is a finding; all else is counted from its query.
-import { ask, get } from '../../api/client';
+// The API calls of the incident page. The fault is a finding; everything else is counted from its query.
+import { getJson, get } from '../../api/client';
 import { present } from '../../frame/file';
 import type { Range } from '../../frame/range';
 import { countsOf, courseOf, rowsOf, within, type Series } from '../../components/request-series';
@@ -102,16 +102,16 @@ export interface Toll {
 
 export async function tollOf(fault: Fault, range: Range, signal: AbortSignal): Promise<Toll> {
   const table = async (pipes: string): Promise<Record<string, unknown>> => {
-    const answer = await tableOfSpans({ q: `${fault.q} | ${pipes}`, ...within(timeOf(fault, range)) }, signal);
-    return { ...rowsOf(answer)[0], cutShort: answer.cut_short };
+    const response = await tableOfSpans({ q: `${fault.q} | ${pipes}`, ...within(timeOf(fault, range)) }, signal);
+    return { ...rowsOf(response)[0], cutShort: response.cut_short };
   };
-  const [counted, said] = await Promise.all([
+  const [counted, summary] = await Promise.all([
     table(
       `stats count_distinct(trace_id) as traces, ${WHO.map((field, index) => `count_distinct(${field}) as who${index}`).join(', ')}`,
     ),
     fault.kind === 'failure'
       ? table(
-          'stats count() as n by status_message as said, error.type as type, http.response.status_code as code | sort by n desc | limit 1',
+          'stats count() as n by status_message as reason, error.type as type, http.response.status_code as code | sort by n desc | limit 1',
         )
       : ({} as Record<string, unknown>),
   ]);
@@ -122,9 +122,9 @@ export async function tollOf(fault: Fault, range: Range, signal: AbortSignal): P
       ([, values]) => values > 0,
     ),
     message: String(
-      said.said || (said.type !== null && String(said.type) !== String(said.code) && said.type) || '',
+      summary.reason || (summary.type !== null && String(summary.type) !== String(summary.code) && summary.type) || '',
     ).slice(0, 200),
-    status: String(said.code ?? ''),
+    status: String(summary.code ?? ''),
   };
 }
 
@@ -175,7 +175,7 @@ export async function alertsOf(fault: Fault, range: Range, signal: AbortSignal):
     end: Math.ceil(range.end / 1000),
     step: step / 1000,
   };
-  const { data } = (await ask('/api/v1/query_range', params, signal)) as {
+  const { data } = (await getJson('/api/v1/query_range', params, signal)) as {
     data: { result: { metric: Record<string, string>; values: [number, string][] }[] };
   };
   const [services, time] = [servicesOf(fault), timeOf(fault, range)];

@@ -1,10 +1,10 @@
-// The facts of an incident, always in the same order: what, since when, for whom, why, and whether it happened before.
+// The facts of an incident, always in the same order: symptom, start, impact, evidence and last occurrence.
 // Each is counted; what is not known is left out. The page and the text for a chat say the same.
 import { present } from '../../frame/file';
 import { bytes, count, duration, share } from '../../frame/figures';
 import { carried, toMoments, type Range } from '../../frame/range';
 import { hrefOf, hrefWith } from '../../frame/router';
-import { clock, day, told, zone, zoneName } from '../../frame/time';
+import { clock, day, dateTime, zone, zoneName } from '../../frame/time';
 import { toFaultComparison } from '../../components/compare-link';
 import { sharedByAll, type Fault, type NewPattern } from '../../components/findings';
 import { fullest, reasonText, type Instance } from '../../components/instances';
@@ -37,7 +37,7 @@ export interface Known {
 
 export interface Fact {
   name: string;
-  said: string;
+  summary: string;
   links: { href: string; text: string }[];
 }
 
@@ -58,7 +58,7 @@ export const toCommon = ({ fault, range }: Pick<Known, 'fault' | 'range'>) => to
 
 export function factsOf(known: Known): Fact[] {
   return [what(known), since(known), who(known), why(known), before(known)].filter(
-    ({ said, links }) => said || links.length > 0,
+    ({ summary, links }) => summary || links.length > 0,
   );
 }
 
@@ -71,19 +71,19 @@ function what({ fault, toll }: Known): Fact {
     : text().slow(workOf(fault), count(during.slow), count(during.spans), took(fault.slow_from_nano));
   const then =
     earlier.spans > 0 && text().earlier(count(isFailure ? earlier.errors : earlier.slow), count(earlier.spans));
-  return { name: text().what, said: joined([now, then], ', '), links: [] };
+  return { name: text().what, summary: joined([now, then], ', '), links: [] };
 }
 
 function since({ fault, range }: Known): Fact {
   const { start, end } = timeOf(fault, range);
   const state = fault.until
     ? text().ended(clock(end), duration(Math.max(1, Math.round((end - start) / 1000)) * 1e9))
-    : text().goesOn(told(Math.min(range.end, present())));
+    : text().goesOn(dateTime(Math.min(range.end, present())));
   const isBehind = !fault.until && present() - range.end > MINUTE;
   return {
     name: text().since,
-    said: joined([
-      joined([told(start), afterRelease(fault), fault.episodes > 1 && text().bursts(fault.episodes)], ', '),
+    summary: joined([
+      joined([dateTime(start), afterRelease(fault), fault.episodes > 1 && text().bursts(fault.episodes)], ', '),
       state,
     ]),
     // A range of many days would make its cells too wide to find a short fault.
@@ -115,7 +115,11 @@ function who({ fault, toll, lanes = [] }: Known): Fact {
     .slice(1)
     .filter(({ part }) => part > 0)
     .map(({ service, part }) => (fault.kind === 'failure' ? text().failsFor : text().waitsFor)(service, share(part)));
-  return { name: text().who, said: joined([joined(affected, ', '), othersOf(fault), joined(passed, ', ')]), links: [] };
+  return {
+    name: text().who,
+    summary: joined([joined(affected, ', '), othersOf(fault), joined(passed, ', ')]),
+    links: [],
+  };
 }
 
 function why(known: Known): Fact {
@@ -126,7 +130,7 @@ function why(known: Known): Fact {
   const shared = sharedByAll(fault.shared)
     .filter(({ field }) => field !== fault.only?.field)
     .slice(0, 3);
-  const said = joined([
+  const summary = joined([
     restarts.length > 0 && joined([text().restarted(restarted.length, restarts.length), joined(reasons, ', ')], ': '),
     full?.limit ? text().reached(share(fullest(full)), bytes(full.limit)) : '',
     refusedOf(fault),
@@ -139,7 +143,7 @@ function why(known: Known): Fact {
   ]);
   return {
     name: text().why,
-    said,
+    summary,
     links: [
       restarts.length > 0
         ? { href: toService(fault.service), text: text().itsInstances }
@@ -150,7 +154,7 @@ function why(known: Known): Fact {
 
 function before({ fault, lastTime }: Known): Fact {
   if (lastTime == null)
-    return { name: text().before, said: lastTime === null ? text().never(BEFORE_DAYS) : '', links: [] };
+    return { name: text().before, summary: lastTime === null ? text().never(BEFORE_DAYS) : '', links: [] };
   const then = hrefOf('/incident', fault.service, {
     id: fault.id,
     at: new Date(lastTime).toISOString(),
@@ -159,7 +163,7 @@ function before({ fault, lastTime }: Known): Fact {
   });
   return {
     name: text().before,
-    said: text().last(`${day(lastTime)} ${clock(lastTime).slice(0, 5)}`),
+    summary: text().last(`${day(lastTime)} ${clock(lastTime).slice(0, 5)}`),
     links: [{ href: then, text: text().open }],
   };
 }
@@ -168,13 +172,13 @@ function before({ fault, lastTime }: Known): Fact {
 export function chatText(known: Known, address: string): string[] {
   const { fault } = known;
   const start = Date.parse(fault.since);
-  const head = `${fault.service}: ${whatOf(fault)}, ${text().around(clock(start))} (${day(start)}, ${zoneName(zone())})${fault.until ? '' : `, ${text().going}`}`;
+  const head = `${fault.service}: ${text().headline(whatOf(fault), clock(start))} (${day(start)}, ${zoneName(zone())})${fault.until ? '' : `, ${text().going}`}`;
   // What senders wrote must not add lines of its own.
   return [
     head,
     ...factsOf(known)
-      .filter(({ said }) => said)
-      .map(({ name, said }) => `${name}: ${said}`),
+      .filter(({ summary }) => summary)
+      .map(({ name, summary }) => `${name}: ${summary}`),
     address,
   ].map((line) => line.replace(/\s+/g, ' '));
 }

@@ -5,7 +5,7 @@ import { useKeys } from '../../frame/keys';
 import { useLoad } from '../../frame/load';
 import { carried, now, range, refresh, toMoments, type Range } from '../../frame/range';
 import { go, hrefWith, named, param } from '../../frame/router';
-import { told, zone } from '../../frame/time';
+import { dateTime, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { CopyText } from '../../components/copy-text';
@@ -15,7 +15,7 @@ import { fleetOf } from '../../components/instances';
 import { condition } from '../../components/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { CreateAlert } from '../../components/create-alert';
-import { destination, toldFault, toService, whatOf, workOf } from '../../components/finding-text';
+import { destination, summariseFault, toService, whatOf, workOf } from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
 import { alertsOf, faultIn, lanesOf, lastTime, messagesOf, ratesOf, servicesOf, tollOf } from './calls';
 import { chatText, factsOf, restartedIn, toCommon, type Known } from './facts';
@@ -40,12 +40,12 @@ export default function IncidentPage() {
   return (
     <>
       <QueryBox
-        question={condition('service', service)}
+        query={condition('service', service)}
         label={text().label}
         hint={text().hint}
-        run={(asked) => {
+        run={(requested) => {
           refresh();
-          go(destination(asked));
+          go(destination(requested));
         }}
       >
         <TimePicker />
@@ -60,7 +60,7 @@ export default function IncidentPage() {
         <>
           <div class="finding">
             <h1>
-              {text().incident(service)} {!Number.isNaN(at) && text().around(told(at))}
+              {text().incident(service)} {!Number.isNaN(at) && text().around(dateTime(at))}
             </h1>
           </div>
           {value.found.cut_short ? (
@@ -82,7 +82,7 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
   const toll = useLoad(of, (signal) => tollOf(fault, within, signal));
   const fleet = useLoad(of, (signal) => fleetOf(fault.service, within, signal));
   const alerts = useLoad(of, (signal) => alertsOf(fault, within, signal));
-  // A week of spans is the dearest question, so it comes last. A file has no earlier spans.
+  // Searching a week of spans is the most expensive query, so it runs last. A file has no earlier spans.
   const before = useLoad(isFile || lanes.isLoading || toll.isLoading ? undefined : of, (signal) =>
     lastTime(fault, rates, signal),
   );
@@ -122,7 +122,7 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
   useKeys({ c: () => go(toCommon(known)) });
   return (
     <>
-      <FindingBanner all={[{ ...toldFault(fault, within), href: '', onward: '', facts: [] }]} none="" />
+      <FindingBanner all={[{ ...summariseFault(fault, within), href: '', onward: '', facts: [] }]} none="" />
       <div class="bar">
         <span>
           <b>{text().services(services.length)}</b>
@@ -148,11 +148,11 @@ function Incident({ fault, found, range: within, of }: { fault: Fault; found: Fi
       </div>
       {error && <ErrorNotice error={error} again={() => loads.forEach((load) => load.again())} />}
       <dl class="facts">
-        {factsOf(known).map(({ name, said, links }) => (
+        {factsOf(known).map(({ name, summary, links }) => (
           <div key={name}>
             <dt>{name}</dt>
             <dd>
-              {said}
+              {summary}
               {links.map((link) => (
                 <>
                   {' '}

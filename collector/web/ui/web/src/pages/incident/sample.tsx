@@ -21,7 +21,7 @@ const ROWS_MAX = 12;
 const LINES_MAX = 2;
 
 /** The spans that tell the story: the affected one, the way to it, what failed or took the time below it, and those that logged a warning. */
-export function telling(tree: Tree, affected: Node | undefined, warned: Set<string>): Node[] {
+export function significant(tree: Tree, affected: Node | undefined, warned: Set<string>): Node[] {
   const isBelow = (node: Node | null): boolean =>
     node !== null &&
     node.depth >= (affected?.depth ?? 0) &&
@@ -77,7 +77,7 @@ export function Sample({
   const root = tree?.nodes[0];
   if (!trace || !tree || !root || !chosen) return null;
   const affected = tree.byId.get(chosen.span_id);
-  const rows = telling(
+  const rows = significant(
     tree,
     affected,
     new Set(trace.logs.filter((record) => weight(record) >= 0).map(({ span_id }) => span_id ?? '')),

@@ -1,25 +1,25 @@
 // "Save as a file": downloads the range of the page as an incident file that opens at this page.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { address, ApiError, open } from '../../api/client';
-import { asked, type Range } from '../../frame/range';
+import { rangeParams, type Range } from '../../frame/range';
 import { texts } from '../../frame/texts';
-import { told } from '../../frame/time';
+import { dateTime } from '../../frame/time';
 import { said } from '../../components/error-messages';
 import '../../components/create-alert.css';
 
 const text = texts({
   en: {
-    open: 'Save as a file',
-    about: 'About',
-    mask: 'Fields to mask, with commas',
-    save: 'Save the file',
+    open: 'Save as file',
+    about: 'Description',
+    mask: 'Fields to mask (comma-separated)',
+    save: 'Save file',
     saving: 'Saving…',
     close: 'Close',
     holds: (start: string, end: string) =>
-      `The file holds the logs, traces, metrics and findings of all services from ${start} to ${end}.`,
-    secrets: 'Tokens, passwords, card numbers and resident numbers are masked too, where they can be recognised.',
-    saved: 'The file is saved. Open it anywhere with',
-    silent: 'The server does not answer. Try again.',
+      `The file includes the logs, traces, metrics and findings of all services from ${start} to ${end}.`,
+    secrets: 'Any detected tokens, passwords, card numbers and resident registration numbers are also masked.',
+    saved: 'File saved. Open it on any machine with',
+    silent: 'The server is not responding. Try again.',
   },
   ko: {
     open: '파일로 저장',
@@ -29,8 +29,8 @@ const text = texts({
     saving: '저장 중…',
     close: '닫기',
     holds: (start: string, end: string) =>
-      `${start}부터 ${end}까지 모든 서비스의 로그, 트레이스, 메트릭, 발견된 문제가 파일에 담깁니다.`,
-    secrets: '토큰, 비밀번호, 카드 번호, 주민등록번호도 식별되는 대로 마스킹합니다.',
+      `${start}부터 ${end}까지 모든 서비스의 로그, 트레이스, 메트릭, 탐지 결과가 포함됩니다.`,
+    secrets: '감지된 토큰, 비밀번호, 카드 번호, 주민등록번호도 마스킹합니다.',
     saved: '파일을 저장했습니다. 어디서든 다음 명령으로 열 수 있습니다:',
     silent: '서버가 응답하지 않습니다. 다시 시도하세요.',
   },
@@ -60,13 +60,13 @@ function Form({ service, about, range, link, close }: Saved & { close: () => voi
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   const [state, setState] = useState<'new' | 'saving' | 'saved' | ApiError>('new');
-  const name = `${service.replace(/[^\p{L}\p{N}]+/gu, '-')}-${asked(range).start.slice(0, 10)}.incident`;
+  const name = `${service.replace(/[^\p{L}\p{N}]+/gu, '-')}-${rangeParams(range).start.slice(0, 10)}.incident`;
   // A plain link would save a refusal as if it were the file.
   const save = async (form: FormData) => {
     const view = new URL(link);
     view.searchParams.delete('tenant');
     const params = {
-      ...asked(range),
+      ...rangeParams(range),
       about: String(form.get('about')),
       mask: String(form.get('mask')),
       view: view.pathname + view.search,
@@ -93,7 +93,7 @@ function Form({ service, about, range, link, close }: Saved & { close: () => voi
     >
       <h2>{text().open}</h2>
       <p>
-        {text().holds(told(range.start), told(range.end))} {text().secrets}
+        {text().holds(dateTime(range.start), dateTime(range.end))} {text().secrets}
       </p>
       <form onSubmit={submit}>
         <label class="whole">

@@ -4,10 +4,10 @@ import { get } from '../../api/client';
 import { isCut } from '../../api/missing';
 import { bytes, count, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { asked, carried, now, range, type Range } from '../../frame/range';
+import { rangeParams, carried, now, range, type Range } from '../../frame/range';
 import { href } from '../../frame/router';
 import { useTitle } from '../../frame/title';
-import { texts } from '../../frame/texts';
+import { plural, texts } from '../../frame/texts';
 import { zone } from '../../frame/time';
 import { AdviceList } from '../../components/advice';
 import { collectors } from '../../components/collectors';
@@ -26,20 +26,20 @@ const LOOK_MS = 5000;
 
 const text = texts({
   en: {
-    title: 'Ingest',
-    whole: 'Everything received is accounted for',
-    lost: (records: string) => `${records} records were lost after they were accepted`,
-    broken: 'The ledger’s totals do not add up',
-    tell: 'This is a bug; please report it with this page.',
-    since: 'since this process started',
+    title: 'Ingestion',
+    whole: 'All received data is accounted for',
+    lost: (records: string) => `${plural(records, 'record')} lost after being accepted`,
+    broken: 'The ingestion totals do not add up',
+    report: 'This is a bug. Please report it, and include the numbers on this page.',
+    since: 'since startup',
     signal: 'Signal',
     tenant: 'Tenant',
-    received: 'received',
-    stored: 'stored',
-    rejected: 'rejected',
-    dropped: 'dropped',
-    flight: 'in flight',
-    retries: 'retried',
+    received: 'Received',
+    stored: 'Stored',
+    rejected: 'Rejected',
+    dropped: 'Dropped',
+    flight: 'In flight',
+    retries: 'Retried',
     signals: { logs: 'log records', spans: 'spans', traces: 'spans', metrics: 'metric points' } as Record<
       string,
       string
@@ -47,73 +47,73 @@ const text = texts({
     refused: 'Refused requests',
     refusedWhy: 'the senders still have the data',
     rejections: 'Rejected and dropped records',
-    records: (number: string) => `${number} ${number === '1' ? 'record' : 'records'}`,
+    records: (number: string) => plural(number, 'record'),
     rules: 'Masked and dropped by rules',
-    masked: (number: string) => `${number} values masked`,
-    droppedByRule: (number: string) => `${number} records dropped`,
+    masked: (number: string) => `${plural(number, 'value')} masked`,
+    droppedByRule: (number: string) => `${plural(number, 'record')} dropped`,
     room: 'Storage',
     disk: 'On disk',
-    parts: (size: string, records: string) => `${size} in ${records} records`,
-    daily: 'Grows by',
-    aDay: (size: string) => `${size} a day`,
-    left: 'Lasts for',
-    days: (days: string) => `${days} more days at this rate`,
-    byAge: 'old records expire by age before the disk is full',
-    wal: 'Write-ahead log of all signals',
+    parts: (size: string, records: string) => `${size}, ${plural(records, 'record')}`,
+    daily: 'Growth',
+    aDay: (size: string) => `${size}/day`,
+    left: 'Time until full',
+    days: (days: string) => `${plural(days, 'day')} at this rate`,
+    byAge: 'records expire before the disk fills up',
+    wal: 'Write-ahead log (all signals)',
     walUsed: (used: string, limit: string) => `${used} of ${limit}`,
     damaged: 'Damaged',
-    damagedParts: (parts: string) => `${parts} parts are quarantined; see outrigger data check`,
-    readOnly: 'This process only reads the bucket',
-    readOnlyWhy: 'It shows what these collectors have received.',
-    advice: 'What to fix in senders',
+    damagedParts: (parts: string) => `${plural(parts, 'part')} quarantined; run outrigger data check`,
+    readOnly: 'This collector is read-only',
+    readOnlyWhy: 'It serves the data that these collectors write to the bucket.',
+    advice: 'Instrumentation issues',
     senders: 'Senders',
     service: 'Service',
     version: 'Version',
-    another: 'Send from another service',
-    none: 'No service sent anything in this range.',
+    another: 'Add a service',
+    none: 'No services sent data in this range.',
   },
   ko: {
     title: '수집',
     whole: '수신한 데이터가 빠짐없이 집계되었습니다',
     lost: (records: string) => `수신 후 유실된 레코드 ${records}건`,
-    broken: '집계의 합이 맞지 않습니다',
-    tell: '버그입니다. 이 페이지의 내용과 함께 제보해 주세요.',
-    since: '이 프로세스가 시작된 뒤',
+    broken: '수집 합계가 일치하지 않습니다',
+    report: '버그입니다. 이 페이지의 내용과 함께 제보해 주세요.',
+    since: '프로세스 시작 이후',
     signal: '시그널',
     tenant: '테넌트',
     received: '수신',
-    stored: '저장됨',
-    rejected: '거절됨',
-    dropped: '폐기됨',
+    stored: '저장',
+    rejected: '거부',
+    dropped: '폐기',
     flight: '처리 중',
     retries: '재전송',
     signals: { logs: '로그 레코드', spans: '스팬', traces: '스팬', metrics: '메트릭 포인트' } as Record<string, string>,
     refused: '거부된 요청',
-    refusedWhy: '데이터는 보내는 쪽에 남아 있음',
-    rejections: '거절되거나 폐기된 레코드',
+    refusedWhy: '데이터는 클라이언트에 남아 있음',
+    rejections: '거부 및 폐기된 레코드',
     records: (number: string) => `레코드 ${number}건`,
     rules: '규칙에 따른 마스킹과 폐기',
     masked: (number: string) => `값 ${number}개 마스킹`,
     droppedByRule: (number: string) => `레코드 ${number}건 폐기`,
-    room: '저장 공간',
+    room: '스토리지',
     disk: '디스크',
     parts: (size: string, records: string) => `${size}, ${records}건`,
-    daily: '증가',
+    daily: '증가량',
     aDay: (size: string) => `하루 ${size}`,
     left: '남은 기간',
-    days: (days: string) => `이 속도로 ${days}일`,
-    byAge: '공간이 차기 전에 오래된 레코드가 만료됨',
-    wal: '전체 시그널의 미리 쓰기 로그(WAL)',
+    days: (days: string) => `현재 추세로 ${days}일`,
+    byAge: '디스크가 차기 전에 보존 기간 만료',
+    wal: 'WAL(전체 시그널)',
     walUsed: (used: string, limit: string) => `${limit} 중 ${used}`,
     damaged: '손상',
     damagedParts: (parts: string) => `파트 ${parts}개 격리됨, outrigger data check로 확인`,
-    readOnly: '이 프로세스는 버킷을 읽기만 합니다',
-    readOnlyWhy: '아래 컬렉터들이 수신한 데이터를 보여 줍니다.',
-    advice: '보내는 쪽에서 고칠 점',
-    senders: '보내는 서비스',
+    readOnly: '읽기 전용 컬렉터입니다',
+    readOnlyWhy: '아래 컬렉터가 버킷에 저장한 데이터를 조회합니다.',
+    advice: '계측 개선 사항',
+    senders: '수집 중인 서비스',
     service: '서비스',
     version: '버전',
-    another: '다른 서비스에서 보내기',
+    another: '서비스 추가',
     none: '이 범위에 데이터를 보낸 서비스가 없습니다.',
   },
 });
@@ -154,7 +154,7 @@ export default function Ingest() {
     <>
       <div class="finding">
         <h1>{!isBalanced ? <b>{text().broken}</b> : lost > 0 ? <b>{text().lost(count(lost))}</b> : text().whole}</h1>
-        <p>{isBalanced ? text().since : text().tell}</p>
+        <p>{isBalanced ? text().since : text().report}</p>
       </div>
       {error && <ErrorNotice error={error} again={again} />}
       {value.replay.is_replaying && <PartialNotice reason="replaying" />}
@@ -240,7 +240,7 @@ function Accounts({ accounts }: { accounts: Account[] }) {
 function Advice() {
   const chosen = range();
   const { value, error, again } = useLoad(`advice ${JSON.stringify(chosen)} ${now.value}`, (signal) =>
-    get('/api/v1/ingest/advice', { ...asked(chosen), tz: zone() }, signal),
+    get('/api/v1/ingest/advice', { ...rangeParams(chosen), tz: zone() }, signal),
   );
   if (error) return <ErrorNotice error={error} again={again} />;
   if (!value || (value.advice.length === 0 && !isCut(value.cut_short))) return null;
@@ -352,7 +352,7 @@ interface Sender {
 /** The services of a range, by what they sent of each signal. */
 async function sendersOf(chosen: Range, signal: AbortSignal): Promise<Sender[]> {
   const q = '* | stats count() as n by service, service.version | sort by n desc';
-  const params = { q, ...asked(chosen), tz: zone(), limit: 500 };
+  const params = { q, ...rangeParams(chosen), tz: zone(), limit: 500 };
   const [records, spans] = await Promise.all([get('/api/v1/logs/query', params, signal), tableOfSpans(params, signal)]);
   const all = new Map<string, Sender>();
   const add = (of: 'records' | 'spans', rows: unknown[]) => {
@@ -378,7 +378,7 @@ function Senders({ isReadOnly = false }) {
         <span>
           <b>{text().senders}</b>
         </span>
-        <div class="ask">
+        <div class="query-bar">
           <TimePicker />
         </div>
         {!isReadOnly && (
@@ -388,7 +388,7 @@ function Senders({ isReadOnly = false }) {
         )}
       </div>
       {error && <ErrorNotice error={error} again={again} />}
-      {value?.length === 0 && <p class="said">{text().none}</p>}
+      {value?.length === 0 && <p class="remark">{text().none}</p>}
       {value && value.length > 0 && (
         <table class="ledger">
           <thead>

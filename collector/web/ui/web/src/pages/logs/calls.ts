@@ -1,16 +1,16 @@
-// What the logs page asks of the API.
+// The API calls of the Logs page.
 import { get } from '../../api/client';
-import { params, type Question } from '../../components/counts';
+import { params, type Query } from '../../components/counts';
 
-export type { Question };
+export type { Query };
 
-/** Records in the first answer, and in each that follows. */
+/** Records in the first response, and in each that follows. */
 const PAGE = 200;
 
-export function search(question: Question, signal: AbortSignal, cursor?: string) {
+export function search(query: Query, signal: AbortSignal, cursor?: string) {
   return get(
     '/api/v1/logs/search',
-    { ...params(question), limit: cursor ? 5 * PAGE : PAGE, cursor, why: cursor ? undefined : true },
+    { ...params(query), limit: cursor ? 5 * PAGE : PAGE, cursor, why: cursor ? undefined : true },
     signal,
   );
 }

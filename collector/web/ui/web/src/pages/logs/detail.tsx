@@ -1,6 +1,6 @@
 // What an open record holds: its attributes, each with what can be done with it, long texts below them, and the ways on.
 import { useState } from 'preact/hooks';
-import { ask, type Record_ } from '../../api/client';
+import { getJson, type Record_ } from '../../api/client';
 import { duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { refresh } from '../../frame/range';
@@ -105,7 +105,7 @@ export function Detail({
   );
 }
 
-/** Takes an attribute into the question, or out of it, or into the list. */
+/** Takes an attribute into the query, or out of it, or into the list. */
 function Do({ entry, columns, q }: { entry: Entry; columns: string[]; q: string }) {
   const narrow = (isWanted: boolean) => () => {
     refresh();
@@ -158,7 +158,7 @@ function TraceLink({ id, span }: { id: string; span: string | undefined }) {
   const { value } = useLoad(
     id,
     (signal) =>
-      ask(`/api/v1/traces/${id}`, {}, signal) as Promise<{
+      getJson(`/api/v1/traces/${id}`, {}, signal) as Promise<{
         trace: { duration_nano: number; spans: number; errors: number };
       }>,
   );

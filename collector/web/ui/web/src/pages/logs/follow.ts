@@ -25,7 +25,7 @@ export interface WantedFollowing {
   /** Null follows nothing. */
   q: string | null;
   after: string | null;
-  /** The key of the answer that it continues. */
+  /** The key of the response that it continues. */
   of: string | undefined;
   /** Whether the list may move now. */
   isFree: () => boolean;
@@ -79,7 +79,7 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
       if (!paused.current && free.current()) show();
       else setWaiting(held.current.length);
     };
-    const tell = (events: TailEvent[]) => {
+    const emit = (events: TailEvent[]) => {
       const arrived: Line[] = [];
       for (const event of events) {
         if (event.kind === 'state') setState(event.state);
@@ -91,7 +91,7 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
       // Some times a second, however fast records come.
       drawn ??= setTimeout(draw, 120);
     };
-    void tail(q, after, tell, stop.signal);
+    void tail(q, after, emit, stop.signal);
     return () => {
       clearTimeout(drawn);
       stop.abort();
@@ -100,7 +100,7 @@ export function useFollowing({ q, after, of, isFree }: WantedFollowing): Followi
   }, [q, of]);
 
   return {
-    // A new answer has these records itself.
+    // A new response has these records itself.
     lines: shown.of === of ? shown.lines : NONE,
     waiting,
     isLacking,

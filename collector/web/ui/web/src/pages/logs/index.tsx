@@ -1,4 +1,4 @@
-// The logs page: what is asked, what is wrong, how much there was and when, and the records with notes beside them.
+// The Logs page: the query, findings, the volume chart, and the records with their sidebar.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Record_ } from '../../api/client';
 import { count, duration } from '../../frame/figures';
@@ -11,7 +11,7 @@ import { zone } from '../../frame/time';
 import { QueryBox } from '../../components/query-box';
 import { Columns } from '../../components/columns';
 import { completion } from '../../components/completion';
-import { histogram, type Question } from '../../components/counts';
+import { histogram, type Query } from '../../components/counts';
 import { marked } from '../../components/marks';
 import {
   byUrgency,
@@ -22,7 +22,7 @@ import {
   type Findings,
   type NewPattern,
 } from '../../components/findings';
-import { FindingBanner, type Told } from '../../components/finding-banner';
+import { FindingBanner, type FindingSummary } from '../../components/finding-banner';
 import { NoResults } from '../../components/no-results';
 import { named, pipes, servicesIn } from '../../components/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
@@ -51,28 +51,26 @@ const ADVANCE_MS = 30_000;
 
 export default function Logs() {
   const q = param('q');
-  const question: Question = { q, range: range() };
-  // A new answer is wanted when the question, its time or the moment of asking changes.
-  const of = JSON.stringify([question, now.value, zone()]);
+  const query: Query = { q, range: range() };
+  // Reload when the query, the time range or the refresh time changes.
+  const of = JSON.stringify([query, now.value, zone()]);
   const hasPipes = pipes(q).pipes !== '';
   const around = param('around');
-  const records = useRecords(question, hasPipes || around ? null : of);
-  // The records come first; what is counted over all of them is asked when they are there, and never for a mistake.
-  const answered = useRef('');
-  if (hasPipes || (records.answer && !records.isLoading && !records.error)) answered.current = of;
-  // While records are searched, everything else waits: the server works at few questions at a time.
-  const then = around ? '' : records.isLoading && !hasPipes ? undefined : answered.current;
-  const counted: Question = { ...question, q: pipes(q).query };
+  const records = useRecords(query, hasPipes || around ? null : of);
+  // Records load first. Aggregates follow, and are never requested for an invalid query.
+  const loaded = useRef('');
+  if (hasPipes || (records.response && !records.isLoading && !records.error)) loaded.current = of;
+  // Other requests wait for the search, because the server limits concurrent queries.
+  const then = around ? '' : records.isLoading && !hasPipes ? undefined : loaded.current;
+  const counted: Query = { ...query, q: pipes(q).query };
   const counts = useLoad(then && `histogram ${then}`, (signal) => histogram(counted, signal));
   // Then the chart, and the notes at last.
   const charted = useRef<string | undefined>('');
   if (then === undefined || !counts.isLoading) charted.current = then;
-  const begun = useLoad(then && `first ${then}`, (signal) => firstOf(question.range, signal)).value;
-  const looked = useLoad(then && `findings ${JSON.stringify(question.range)}`, (signal) =>
-    findings(question.range, signal),
-  );
+  const begun = useLoad(then && `first ${then}`, (signal) => firstOf(query.range, signal)).value;
+  const looked = useLoad(then && `findings ${JSON.stringify(query.range)}`, (signal) => findings(query.range, signal));
   const made =
-    useLoad(then && `marks ${JSON.stringify(question.range)}`, (signal) => marked(question.range, signal)).value ?? [];
+    useLoad(then && `marks ${JSON.stringify(query.range)}`, (signal) => marked(query.range, signal)).value ?? [];
   const found = looked.value && concerning(looked.value, q);
   const patterns = byUrgency(found?.patterns ?? []);
   // The notes may know a new warning that is too rare to be a finding.
@@ -80,42 +78,35 @@ export default function Logs() {
   // A link may name a record that its range or the first page no longer holds.
   const linked = useRef(hasPipes || around ? '' : param('open'));
   useEffect(() => {
-    if (!records.answer) return;
+    if (!records.response) return;
     const id = linked.current;
     linked.current = '';
     if (id && id === param('open') && !records.records.some((record) => record.id === id))
       change({ around: id }, 'replace');
-  }, [records.answer]);
+  }, [records.response]);
   const isOld = records.isLate && !hasPipes;
   const [picked, pick] = usePicked();
   useTitle(q || text().title);
-  const run = (asked: string) => {
+  const run = (requested: string) => {
     refresh();
-    change({ q: asked, open: null, around: null });
+    change({ q: requested, open: null, around: null });
   };
   const listed = (piped: unknown[]) => (
     <List lines={(piped as Record_[]).map((record) => ({ record }))} columns={named(param('columns'))} q={q} />
   );
   return (
     <>
-      <QueryBox
-        question={q}
-        label={text().label}
-        hint={text().hint}
-        run={run}
-        complete={complete}
-        error={records.error}
-      >
+      <QueryBox query={q} label={text().label} hint={text().hint} run={run} complete={complete} error={records.error}>
         <TimePicker />
       </QueryBox>
-      <TraceOffer question={q} />
+      <TraceOffer query={q} />
       {around ? (
         <Around position={around} />
       ) : (
         <>
           <Selection
             signal="logs"
-            question={counted}
+            query={counted}
             picked={picked}
             pick={pick}
             size={picked && countIn(counts.value?.bars ?? [], picked, counts.value?.interval ?? 1)}
@@ -123,7 +114,7 @@ export default function Logs() {
             <FindingBanner
               all={
                 found
-                  ? patterns.map((pattern) => toldOf(pattern, found, question.range))
+                  ? patterns.map((pattern) => summaryOf(pattern, found, query.range))
                   : records.error || looked.error
                     ? null
                     : undefined
@@ -134,7 +125,7 @@ export default function Logs() {
           <VolumeChart
             bars={counts.value?.bars ?? []}
             interval={counts.value?.interval ?? 1}
-            range={question.range}
+            range={query.range}
             marks={[...marks(found, text().deployed), ...made]}
             scale={{ above: text().above, below: text().below }}
             isLate={counts.isLate || isOld}
@@ -144,10 +135,10 @@ export default function Logs() {
           {counts.value?.cutShort && <PartialNotice reason={counts.value.cutShort} onward={counts.again} />}
           <div class="book">
             {hasPipes ? (
-              <Table source="logs" question={question} of={of} list={listed} />
+              <Table source="logs" query={query} of={of} list={listed} />
             ) : (
-              <Answer
-                question={question}
+              <Result
+                query={query}
                 records={records}
                 hasSelection={picked !== null}
                 matched={
@@ -156,12 +147,12 @@ export default function Logs() {
               />
             )}
             <Notes
-              question={counted}
+              query={counted}
               of={charted.current}
-              begun={begun ?? question.range.end}
+              begun={begun ?? query.range.end}
               finding={patterns[0]}
               isOld={isOld}
-              tellNews={setHasNews}
+              onNewPatterns={setHasNews}
             />
           </div>
         </>
@@ -172,7 +163,7 @@ export default function Logs() {
 }
 
 /** A new message as the finding of the page. */
-function toldOf(pattern: NewPattern, { compared_with, range: { start } }: Findings, within: Range): Told {
+function summaryOf(pattern: NewPattern, { compared_with, range: { start } }: Findings, within: Range): FindingSummary {
   const compared = duration((Date.parse(start) - Date.parse(compared_with.start)) * 1e6);
   return {
     href: hrefWith({ ...toIncident(pattern, within), q: pattern.q, open: null, follow: null }),
@@ -192,22 +183,22 @@ function toldOf(pattern: NewPattern, { compared_with, range: { start } }: Findin
 }
 
 interface Shown {
-  question: Question;
+  query: Query;
   records: ReturnType<typeof useRecords>;
-  /** Of the answer that is shown; undefined until it is counted. */
+  /** Of the response that is shown; undefined until it is counted. */
   matched: number | undefined;
   hasSelection: boolean;
 }
 
-function Answer({ question, records, matched, hasSelection }: Shown) {
+function Result({ query, records, matched, hasSelection }: Shown) {
   const follows = param('follow') === '1';
   const columns = named(param('columns'));
   const [choosesColumns, setChoosesColumns] = useState(false);
-  const answer = records.answer;
+  const response = records.response;
   const isFree = () => scrollY < 400 && param('open') === '' && (getSelection()?.isCollapsed ?? true);
   const following = useFollowing({
-    q: follows && answer ? question.q : null,
-    after: answer?.newest_sequence ?? null,
+    q: follows && response ? query.q : null,
+    after: response?.newest_sequence ?? null,
     of: records.of,
     isFree,
   });
@@ -220,7 +211,7 @@ function Answer({ question, records, matched, hasSelection }: Shown) {
   const follow = () => change({ follow: follows ? null : '1', open: null }, 'replace');
   useKeys({ f: follow });
   const lines: Line[] = [...following.lines, ...records.records.map((record) => ({ record }))];
-  const mistake = records.error?.mistake.parameter === 'q';
+  const isInvalid = records.error?.details.parameter === 'q';
   const isOpenEnded = matched === undefined && (records.hasMore || records.cutShort !== null);
   const total = count((matched ?? records.records.length) + following.lines.length) + (isOpenEnded ? '+' : '');
   const state = follows ? following.state : null;
@@ -231,10 +222,10 @@ function Answer({ question, records, matched, hasSelection }: Shown) {
           {records.isLoading && records.isLate && !records.error?.isSilence ? (
             <Searching stop={records.stop} />
           ) : (
-            answer && (
+            response && (
               <>
                 <b>{text().records(total)}</b>
-                {text().order(duration(answer.took_ms * 1e6))}
+                {text().order(duration(response.took_ms * 1e6))}
               </>
             )
           )}
@@ -244,10 +235,10 @@ function Answer({ question, records, matched, hasSelection }: Shown) {
           <CompareLink
             signal="logs"
             among=""
-            range={question.range}
-            {...(/^\*?$/.test(question.q)
+            range={query.range}
+            {...(/^\*?$/.test(query.q)
               ? { selected: 'level>=error', of: 'errors' }
-              : { selected: question.q, of: 'matches' })}
+              : { selected: query.q, of: 'matches' })}
           />
         )}
         {follows && (
@@ -274,20 +265,20 @@ function Answer({ question, records, matched, hasSelection }: Shown) {
         >
           {text().columns}
         </button>
-        <Exports q={question.q} columns={columns} />
-        {question.q && (
+        <Exports q={query.q} columns={columns} />
+        {query.q && (
           <span class="wide">
             <CreateAlert
               signal="logs"
-              q={question.q}
-              name={question.q}
-              service={servicesIn(question.q).length === 1 ? servicesIn(question.q).join('') : ''}
+              q={query.q}
+              name={query.q}
+              service={servicesIn(query.q).length === 1 ? servicesIn(query.q).join('') : ''}
             />
           </span>
         )}
       </div>
-      {choosesColumns && <Columns source="logs" chosen={columns} question={question} />}
-      {records.error && !mistake && <ErrorNotice error={records.error} again={records.again} />}
+      {choosesColumns && <Columns source="logs" chosen={columns} query={query} />}
+      {records.error && !isInvalid && <ErrorNotice error={records.error} again={records.again} />}
       {following.isLacking && <PartialNotice reason="missing" />}
       {following.waiting > 0 && (
         <button
@@ -302,15 +293,15 @@ function Answer({ question, records, matched, hasSelection }: Shown) {
         </button>
       )}
       {lines.length > 0 && (
-        <List lines={lines} columns={columns} q={question.q} isLate={records.isLate} more={records.more} />
+        <List lines={lines} columns={columns} q={query.q} isLate={records.isLate} more={records.more} />
       )}
-      {answer && lines.length === 0 && !records.isLoading && !answer.cut_short && (
-        <NoResults why={answer.nothing} q={question.q} of="records" />
+      {response && lines.length === 0 && !records.isLoading && !response.cut_short && (
+        <NoResults why={response.nothing} q={query.q} of="records" />
       )}
       {records.cutShort && !(following.isLacking && records.cutShort === 'missing') && (
         <PartialNotice reason={records.cutShort} onward={records.hasMore ? records.more : records.again} />
       )}
-      {lines.length > 0 && !records.hasMore && !records.cutShort && <p class="said end">{text().end}</p>}
+      {lines.length > 0 && !records.hasMore && !records.cutShort && <p class="remark end">{text().end}</p>}
     </section>
   );
 }

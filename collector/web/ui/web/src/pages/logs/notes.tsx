@@ -3,10 +3,10 @@ import { hrefWith } from '../../frame/router';
 import { Facets } from '../../components/facets';
 import { sharedByAll, type NewPattern } from '../../components/findings';
 import { Patterns } from '../../components/patterns';
-import type { Question } from './calls';
+import type { Query } from './calls';
 
 interface Noted {
-  question: Question;
+  query: Query;
   /** What is counted; undefined while something else comes first. */
   of: string | undefined;
   /** When the first record of the range came; its end until that is known, so that nothing is called new too early. */
@@ -15,19 +15,27 @@ interface Noted {
   /** They belong to an earlier search. */
   isOld: boolean;
   /** Hears whether a warning or an error is new. */
-  tellNews: (hasNews: boolean) => void;
+  onNewPatterns: (hasNews: boolean) => void;
 }
 
-export function Notes({ question, of, begun, finding, isOld, tellNews }: Noted) {
+export function Notes({ query, of, begun, finding, isOld, onNewPatterns }: Noted) {
   return (
     <aside class={isOld ? 'notes late' : 'notes'}>
-      <Patterns {...question} to={(q) => hrefWith({ q, open: null })} of={of} begun={begun} tellNews={tellNews} />
+      <Patterns
+        {...query}
+        to={(q) => hrefWith({ q, open: null })}
+        of={of}
+        begun={begun}
+        onNewPatterns={onNewPatterns}
+      />
       <Facets
         source="logs"
-        question={question}
+        query={query}
         of={of}
         always={['level', 'service']}
-        telling={finding && sharedByAll(finding.shared).map(({ field }) => ({ field, service: finding.service }))[0]}
+        significant={
+          finding && sharedByAll(finding.shared).map(({ field }) => ({ field, service: finding.service }))[0]
+        }
       />
     </aside>
   );

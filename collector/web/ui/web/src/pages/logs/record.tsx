@@ -1,7 +1,7 @@
 // One record in the list, and what it holds when it is open.
 import type { Record_ } from '../../api/client';
 import { hrefWith } from '../../frame/router';
-import { ofNanoseconds, precise, told } from '../../frame/time';
+import { ofNanoseconds, precise, dateTime } from '../../frame/time';
 import { structureOf, valueAt } from '../../components/json-tree';
 import { memo } from '../../components/memo';
 import { bodyText, Message } from '../../components/message';
@@ -61,7 +61,7 @@ export const RecordRow = memo(function RecordRow({ record, above, columns, isOpe
         class="time"
         aria-expanded={isOpen}
         data-position={position}
-        title={told(ofNanoseconds(record.time_unix_nano), zone)}
+        title={dateTime(ofNanoseconds(record.time_unix_nano), zone)}
       >
         <i>{time.slice(0, same)}</i>
         {time.slice(same)}

@@ -2,14 +2,14 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError, type Found, type Record_ } from '../../api/client';
 import { useLoad } from '../../frame/load';
-import { search, type Question } from './calls';
+import { search, type Query } from './calls';
 
 export interface Records {
   records: Record_[];
-  answer: Found | undefined;
-  /** The key that it answers. */
+  response: Found | undefined;
+  /** The key that it was loaded for. */
   of: string | undefined;
-  /** Why the answer ends where it does, when it is not whole. */
+  /** Why the response ends where it does, when it is not whole. */
   cutShort: string | null;
   hasMore: boolean;
   more: () => void;
@@ -26,8 +26,8 @@ interface Older {
   cutShort: string | null;
 }
 
-export function useRecords(question: Question, key: string | null): Records {
-  const first = useLoad(key, (signal) => search(question, signal));
+export function useRecords(query: Query, key: string | null): Records {
+  const first = useLoad(key, (signal) => search(query, signal));
   const [older, setOlder] = useState<Older | null>(null);
   const [error, setError] = useState<ApiError>();
   const running = useRef<AbortController | null>(null);
@@ -39,14 +39,14 @@ export function useRecords(question: Question, key: string | null): Records {
       running.current = null;
     };
   }, [first.value]);
-  const answer = first.value;
-  const next = older ? older.next : (answer?.next ?? null);
+  const response = first.value;
+  const next = older ? older.next : (response?.next ?? null);
   const more = () => {
     if (!next || running.current) return;
     const stop = new AbortController();
     running.current = stop;
     setError(undefined);
-    search(question, stop.signal, next).then(
+    search(query, stop.signal, next).then(
       (found) => {
         running.current = null;
         setOlder((before) => ({
@@ -63,10 +63,10 @@ export function useRecords(question: Question, key: string | null): Records {
     );
   };
   return {
-    records: answer ? (older ? [...answer.records, ...older.records] : answer.records) : [],
-    answer,
+    records: response ? (older ? [...response.records, ...older.records] : response.records) : [],
+    response,
     of: first.of,
-    cutShort: older ? older.cutShort : (answer?.cut_short ?? null),
+    cutShort: older ? older.cutShort : (response?.cut_short ?? null),
     hasMore: next !== null,
     more,
     error: first.error ?? error,

@@ -43,7 +43,7 @@ const WAIT_MS = [500, 1000, 2000, 5000];
 export async function tail(
   q: string,
   after: string | null,
-  tell: (events: TailEvent[]) => void,
+  emit: (events: TailEvent[]) => void,
   signal: AbortSignal,
 ): Promise<void> {
   let last = after;
@@ -55,7 +55,7 @@ export async function tail(
         headers: { accept: 'text/event-stream' },
       });
       // A new stream names the missing collectors again.
-      tell([
+      emit([
         { kind: 'state', state: 'following' },
         { kind: 'missing', isLacking: false },
       ]);
@@ -67,30 +67,30 @@ export async function tail(
         failures = 0;
         const found = events(text + value);
         text = found.rest;
-        const told: TailEvent[] = [];
+        const batch: TailEvent[] = [];
         for (const event of found.events) {
           if (event.id) last = event.id;
           if (event.name === 'message' && event.data)
-            told.push({ kind: 'record', record: JSON.parse(event.data) as Record_ });
+            batch.push({ kind: 'record', record: JSON.parse(event.data) as Record_ });
           if (event.name === 'missed')
-            told.push({ kind: 'missed', records: (JSON.parse(event.data) as { records: number | null }).records });
+            batch.push({ kind: 'missed', records: (JSON.parse(event.data) as { records: number | null }).records });
           if (event.name === 'missing') {
             const data = JSON.parse(event.data) as { missing: unknown[] };
             noteMissing(data);
-            told.push({ kind: 'missing', isLacking: data.missing.length > 0 });
+            batch.push({ kind: 'missing', isLacking: data.missing.length > 0 });
           }
           if (event.name === 'end' && event.data.includes('revoked')) {
-            tell([...told, { kind: 'state', state: 'ended' }]);
+            emit([...batch, { kind: 'state', state: 'ended' }]);
             void refresh();
             return;
           }
         }
-        if (told.length) tell(told);
+        if (batch.length) emit(batch);
       }
     } catch {
       if (signal.aborted) return;
     }
-    tell([{ kind: 'state', state: 'reconnecting' }]);
+    emit([{ kind: 'state', state: 'reconnecting' }]);
     const wait = WAIT_MS[Math.min(failures, WAIT_MS.length - 1)] ?? 5000;
     failures += 1;
     await new Promise((resolve) => setTimeout(resolve, wait));

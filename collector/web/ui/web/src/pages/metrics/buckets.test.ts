@@ -60,7 +60,7 @@ test('series of different scales add up in the rows of the coarsest', () => {
   ]);
 });
 
-test('classic buckets are told apart from other series, and counted one by one', () => {
+test('classic buckets are distinguished from other series, and counted one by one', () => {
   const line = (labels: Record<string, string>, value: number) => ({ labels, values: [value, null] });
   const lines = [
     line({ le: '+Inf' }, 9),

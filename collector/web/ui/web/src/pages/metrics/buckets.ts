@@ -38,7 +38,7 @@ export function ofNative(labels: Labels, histograms: (Native | undefined)[]): Di
       .map(([, lower, upper, count]) => ({ lower: numberOf(lower), upper: numberOf(upper), count: Number(count) }))
       .filter(({ count }) => Number.isFinite(count)),
   );
-  // The answer does not name the layout. The zero bucket may cut its neighbours short, and the outermost buckets have no end.
+  // The response does not name the layout. The zero bucket may cut its neighbours short, and the outermost buckets have no end.
   const fits = (buckets: Bucket[]) => {
     const zero = buckets.find(({ lower, upper }) => lower === -upper)?.upper;
     return buckets.every((bucket) => inner(bucket) === zero || outer(bucket) === zero || isOnGrid(bucket));

@@ -3,7 +3,7 @@ import { figuresOf, group, interval, split, usualQuery } from './calls';
 import { span } from '../../components/chart';
 
 test('the series of a histogram are one metric, and what came without a type is guessed by its names', () => {
-  const said = { http_seconds: [{ type: 'histogram', help: 'Requests' }], pool: [{ type: 'gauge', help: '' }] };
+  const metadata = { http_seconds: [{ type: 'histogram', help: 'Requests' }], pool: [{ type: 'gauge', help: '' }] };
   const names = [
     'http_seconds_bucket',
     'http_seconds_count',
@@ -15,7 +15,7 @@ test('the series of a histogram are one metric, and what came without a type is 
     'up',
     'writes_total',
   ];
-  const found = group(names, said);
+  const found = group(names, metadata);
   expect(found.map(({ name, type }) => `${name} ${type}`)).toEqual([
     'http_seconds histogram',
     'pool gauge',
@@ -50,7 +50,7 @@ test('the interval between samples is found in spite of an outage', () => {
   expect(interval([[0, 600], []])).toBe(0);
 });
 
-test('what all series have alike is said once', () => {
+test('labels that all series share are shown once', () => {
   const line = (labels: Record<string, string>) => ({ labels, values: [] });
   expect(split([line({ job: 'a', code: '200' }), line({ job: 'a', code: '500' }), line({ job: 'a' })])).toEqual({
     same: [['job', 'a']],

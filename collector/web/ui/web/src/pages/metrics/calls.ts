@@ -1,5 +1,5 @@
-// Asks the query API of Prometheus, which the collector speaks, and makes of its answers what is drawn.
-import { ask } from '../../api/client';
+// Calls the collector's Prometheus API, and converts the responses for charts.
+import { getJson } from '../../api/client';
 import type { Range } from '../../frame/range';
 import { distinct, type Example, type Labels, type Line } from '../../components/lines';
 import { width, widthMs } from '../../components/scale';
@@ -38,7 +38,7 @@ export interface Shown {
   step: string;
   lines: Line[];
   histograms: Histograms;
-  /** What the server says of the answer. */
+  /** The server's notes on the result. */
   notes: string[];
   /** The same curves at an earlier time, moved to the present. */
   past?: Pick<Shown, 'times' | 'lines'>;
@@ -52,21 +52,21 @@ interface Frame<T> {
 
 /** All metrics of the range, or those with a series that `selector` matches, with their descriptions. */
 export async function metrics({ start }: Range, selector: string, signal: AbortSignal): Promise<Metric[]> {
-  const [names, said] = (await Promise.all([
-    ask('/api/v1/label/__name__/values', { start: start / 1000, 'match[]': selector }, signal),
-    ask('/api/v1/metadata', {}, signal),
+  const [names, metadata] = (await Promise.all([
+    getJson('/api/v1/label/__name__/values', { start: start / 1000, 'match[]': selector }, signal),
+    getJson('/api/v1/metadata', {}, signal),
   ])) as [Frame<string[]>, Frame<Record<string, { type: string; help: string }[]>>];
-  return group(names.data, said.data);
+  return group(names.data, metadata.data);
 }
 
 /** The series of a histogram or a summary are one metric. */
-export function group(names: string[], said: Record<string, { type: string; help: string }[]>): Metric[] {
+export function group(names: string[], metadata: Record<string, { type: string; help: string }[]>): Metric[] {
   const found = new Map<string, Metric>();
   const all = new Set(names);
   for (const name of names) {
     // A native histogram is listed under its own name, and with the classic series that are computed from it.
     const whole = all.has(`${name}_bucket`) ? name : name.replace(/_(bucket|sum|count)$/, '');
-    const [known, metric] = said[whole] ? [said[whole][0], whole] : [said[name]?.[0], name];
+    const [known, metric] = metadata[whole] ? [metadata[whole][0], whole] : [metadata[name]?.[0], name];
     // What came by remote write says nothing of itself, but its buckets are there.
     const stated = known?.type === 'unknown' ? undefined : known?.type;
     const type = stated ?? (all.has(`${whole}_bucket`) ? 'histogram' : name.endsWith('_total') ? 'counter' : '');
@@ -88,7 +88,7 @@ const COUNTED_BY = [
   ['log_records_total', 'service, level'],
 ] as const;
 
-/** The question that most people have of a metric of this type. */
+/** The default query for a metric of this type. */
 export function usualQuery({ name, type, isNative }: Metric): string {
   if (type === 'counter')
     return `sum by (${COUNTED_BY.find(([prefix]) => name.startsWith(prefix))?.[1] ?? 'job'}) (rate(${name}[5m]))`;
@@ -118,10 +118,10 @@ export async function withPast(
   const [first = 0, last = 0] = [shown.times[0], shown.times.at(-1)].map((time) => (time ?? 0) - backMs / 1000);
   if (backMs === 0 || shown.lines.length === 0) return shown;
   const step = widthMs(shown.step) / 1000;
-  const answer = (await ask('/api/v1/query_range', { query, start: first, end: last, step }, signal)) as Frame<{
+  const response = (await getJson('/api/v1/query_range', { query, start: first, end: last, step }, signal)) as Frame<{
     result: Series[];
   }>;
-  const lines = answer.data.result.flatMap(({ metric, values }) => {
+  const lines = response.data.result.flatMap(({ metric, values }) => {
     const byTime = new Map(values);
     return values
       ? [{ labels: metric, values: shown.times.map((time) => numberOf(byTime.get(time - backMs / 1000))) }]
@@ -143,17 +143,17 @@ async function stepped(
   signal: AbortSignal,
 ): Promise<Shown & { apart: number }> {
   const wide = widthMs(how.step) / 1000;
-  // Whole steps, so that the curve does not tremble when it is asked again. Counts of each step include the one that is still filling.
+  // Aligned to whole steps, so that the line does not jitter on refresh. Counts per step include the incomplete last step.
   const [start, end] = [
     Math.ceil(range.start / 1000 / wide) * wide,
     Math[isPerStep(query) ? 'ceil' : 'floor'](range.end / 1000 / wide) * wide,
   ];
-  const answer = (await ask(
+  const response = (await getJson(
     '/api/v1/query_range',
     { query, start, end: Math.max(start, end), step: wide },
     signal,
   )) as Frame<{ result: Series[] }>;
-  const { result } = answer.data;
+  const { result } = response.data;
   const times = Array.from(
     { length: Math.max(1, Math.round((end - start) / wide) + 1) },
     (_, index) => start + index * wide,
@@ -173,7 +173,7 @@ async function stepped(
   const stride = Math.max(1, Math.ceil((times.length - 1) / how.columns));
   const thinned = <T>(all: T[]) => all.filter((_, index) => (all.length - 1 - index) % stride === 0);
   const all = [...natives, ...distributions].map((one) => ({ ...one, columns: thinned(one.columns) }));
-  const notes = [...(answer.warnings ?? []), ...(answer.infos ?? [])];
+  const notes = [...(response.warnings ?? []), ...(response.infos ?? [])];
   const apart = interval(result.map(({ values, histograms }) => (histograms ?? values ?? []).map(([time]) => time)));
   return {
     query,
@@ -200,12 +200,12 @@ export function interval(series: number[][]): number {
 
 /** Measured values that a trace belongs to. */
 export async function examples(query: string, { start, end }: Range, signal: AbortSignal): Promise<Example[]> {
-  const answer = (await ask(
+  const response = (await getJson(
     '/api/v1/query_exemplars',
     { query, start: start / 1000, end: end / 1000 },
     signal,
   )) as Frame<{ seriesLabels: Labels; exemplars: { labels: Labels; value: string; timestamp: number }[] }[]>;
-  return answer.data.flatMap(({ seriesLabels, exemplars }) =>
+  return response.data.flatMap(({ seriesLabels, exemplars }) =>
     exemplars.flatMap(({ labels, value, timestamp }) => {
       const trace = labels.trace_id ?? labels.traceID ?? labels.traceId;
       return trace ? [{ time: timestamp, value: Number(value), trace, labels: seriesLabels }] : [];

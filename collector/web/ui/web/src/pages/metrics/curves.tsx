@@ -18,7 +18,7 @@ export interface Curve extends Line {
   past: (number | null)[] | undefined;
 }
 
-/** The curves of an answer, on the times of the first query. */
+/** The curves of a response, on the times of the first query. */
 export function curvesOf(shown: Shown, times: number[], isSecond: boolean, isNamed: boolean): Curve[] {
   const { differing } = split(shown.lines);
   const keyOf = ({ labels }: Line) => JSON.stringify(Object.entries(labels).sort());
@@ -115,7 +115,7 @@ export function Curves({ shown, second, traced, made, pastName }: Drawn) {
         made={made}
         chosen={chosen === null ? null : lines.length - styled.length + chosen}
       />
-      {hasPast && lines.length === styled.length && <p class="said">{text().noPast(pastName)}</p>}
+      {hasPast && lines.length === styled.length && <p class="remark">{text().noPast(pastName)}</p>}
       <table class="rows series">
         <thead>
           <tr>

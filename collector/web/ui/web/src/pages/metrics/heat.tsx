@@ -4,7 +4,7 @@ import { count, short } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { toMoments } from '../../frame/range';
 import { change, href, hrefWith, param } from '../../frame/router';
-import { clock, told, zone } from '../../frame/time';
+import { clock, dateTime, zone } from '../../frame/time';
 import { ErrorNotice } from '../../components/error-notice';
 import { at, ticks, type Mark } from '../../components/scale';
 import {
@@ -89,7 +89,7 @@ export function Heat({
   return (
     <>
       {edges.length === 0 && (
-        <p class="said">
+        <p class="remark">
           <b>{text().unobserved}</b> {text().unobservedThen}
         </p>
       )}
@@ -297,7 +297,7 @@ function Behind({ query, histograms: { times, step, all }, chosen, edges, cell: 
     <>
       <span>
         <b>
-          {text().between(told(start * 1000), step < 3600 ? clock(end * 1000) : told(end * 1000))}, {values}:
+          {text().between(dateTime(start * 1000), step < 3600 ? clock(end * 1000) : dateTime(end * 1000))}, {values}:
         </b>{' '}
         {isPerStep(query) ? text().observations(amount(observed)) : text().counted(amount(observed))}
       </span>

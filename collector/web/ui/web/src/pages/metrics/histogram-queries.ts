@@ -82,10 +82,10 @@ export function spanSearch(query: string, labels: Labels, lower: number, upper: 
   const { name = '', matchers = '' } = selectorOf(query) ?? {};
   const family = name.replace(/_bucket$/, '');
   const [serviceLabel, unit] = [SERVICE_LABELS.get(family), nanosecondsOf(family)];
-  const asked = [...matchers.matchAll(/(\w+)\s*=\s*"([^"\\]*)"/g)].map(
+  const requested = [...matchers.matchAll(/(\w+)\s*=\s*"([^"\\]*)"/g)].map(
     ([, label = '', value = '']) => [label, value] as const,
   );
-  const all: Labels = { ...Object.fromEntries(asked), ...labels };
+  const all: Labels = { ...Object.fromEntries(requested), ...labels };
   // A job is `namespace/name`, or the name alone.
   const service = (serviceLabel ? all[serviceLabel] : all.job?.replace(/^[^/]*\//, '')) ?? '';
   if (!serviceLabel && !(service && unit && upper > 0)) return null;

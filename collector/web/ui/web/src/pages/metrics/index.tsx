@@ -24,14 +24,14 @@ import './metrics.css';
 
 /** One list for nothing, so that nothing is drawn anew. */
 const NONE: never[] = [];
-/** What was chosen in one answer does not apply to the next. */
+/** What was chosen in one response does not apply to the next. */
 const UNCHOSEN = { cell: null, series: null, view: null };
 
 /** The earlier times that curves are compared with, in milliseconds. */
 const PASTS = { '1d': 86_400_000, '7d': 604_800_000 };
 const pastOf = () => (['1d', '7d'] as const).find((past) => past === param('past'));
 
-const asking = (q: string | null) => hrefWith({ ...UNCHOSEN, q, ...(q ? {} : { q2: null }) });
+const toQuery = (q: string | null) => hrefWith({ ...UNCHOSEN, q, ...(q ? {} : { q2: null }) });
 
 export default function Metrics() {
   const query = param('q');
@@ -40,8 +40,8 @@ export default function Metrics() {
   useTitle(text().title);
   const asCurves = param('view') === 'curves';
   const past = pastOf();
-  const load = (asked: string, asLines: boolean) => (signal: AbortSignal) =>
-    withPast(asked, within, asLines, past ? PASTS[past] : 0, signal);
+  const load = (requested: string, asLines: boolean) => (signal: AbortSignal) =>
+    withPast(requested, within, asLines, past ? PASTS[past] : 0, signal);
   const shown = useLoad(query ? `${query} ${of} ${asCurves} ${past}` : null, load(query, asCurves));
   const other = query && param('q2');
   const second = useLoad(other ? `${other} ${of} ${past}` : null, load(other, true));
@@ -58,45 +58,38 @@ export default function Metrics() {
     return [...marks(found, (what) => what), ...own];
   });
   const all = useLoad(query ? null : `${of} ${param('of')}`, (signal) => metrics(within, param('of'), signal));
-  const run = (asked: string) => {
+  const run = (requested: string) => {
     refresh();
-    change({ ...(asked === query ? {} : UNCHOSEN), q: asked });
+    change({ ...(requested === query ? {} : UNCHOSEN), q: requested });
   };
-  const isMistake = shown.error?.mistake.parameter === 'q';
+  const isInvalid = shown.error?.details.parameter === 'q';
   return (
     <>
-      <QueryBox
-        question={query}
-        label={text().label}
-        hint={text().hint}
-        run={run}
-        language="promql"
-        error={shown.error}
-      >
+      <QueryBox query={query} label={text().label} hint={text().hint} run={run} language="promql" error={shown.error}>
         <TimePicker />
       </QueryBox>
       {query && (other || isAdding) && (
         <QueryBox
-          question={other}
+          query={other}
           label={text().secondLabel}
           hint={text().secondLabel}
           language="promql"
           error={second.error}
           isSecond
           takesFocus={isAdding}
-          run={(asked) => {
+          run={(requested) => {
             refresh();
             setAdding(false);
-            change({ q2: asked });
+            change({ q2: requested });
           }}
         />
       )}
-      {other && second.error && second.error.mistake.parameter !== 'q' && (
+      {other && second.error && second.error.details.parameter !== 'q' && (
         <ErrorNotice error={second.error} again={second.again} />
       )}
-      {query && shown.error && !isMistake && <ErrorNotice error={shown.error} again={shown.again} />}
+      {query && shown.error && !isInvalid && <ErrorNotice error={shown.error} again={shown.again} />}
       {query && shown.value && (
-        <Answer
+        <Result
           shown={shown.value}
           second={second.value}
           traced={traced.value ?? NONE}
@@ -123,16 +116,16 @@ export default function Metrics() {
               </>
             )}
           </button>
-        </Answer>
+        </Result>
       )}
       {!query && param('of') && (
-        <p class="said">
+        <p class="remark">
           {text().only} <code>{param('of')}</code> <a href={hrefWith({ of: null })}>{text().choose}</a>
         </p>
       )}
       {!query && all.error && <ErrorNotice error={all.error} again={all.again} />}
       {!query && all.value?.length === 0 && !param('of') && (
-        <p class="said">
+        <p class="remark">
           <b>{text().none}</b> <a href={href('/welcome')}>{text().send}</a>
         </p>
       )}
@@ -141,17 +134,17 @@ export default function Metrics() {
   );
 }
 
-interface Answered {
+interface ResultProps {
   shown: Shown;
   second: Shown | undefined;
   traced: Example[];
   made: Mark[];
   isLate: boolean;
-  /** What can be done with the answer. */
+  /** What can be done with the response. */
   children: ComponentChildren;
 }
 
-function Answer({ shown, second, traced, made, isLate, children }: Answered) {
+function Result({ shown, second, traced, made, isLate, children }: ResultProps) {
   const { query, lines, histograms } = shown;
   const all = useMemo(() => [...lines, ...histograms.all], [shown]);
   const { same } = useMemo(() => split(all), [all]);
@@ -163,8 +156,8 @@ function Answer({ shown, second, traced, made, isLate, children }: Answered) {
   if (all.length === 0 && !second?.lines.length) {
     return (
       <>
-        <p class="said">
-          <b>{text().empty}</b> {notes.length === 0 && text().emptyThen} <a href={asking(null)}>{text().choose}</a>
+        <p class="remark">
+          <b>{text().empty}</b> {notes.length === 0 && text().emptyThen} <a href={toQuery(null)}>{text().choose}</a>
         </p>
         {notes}
       </>
@@ -195,7 +188,7 @@ function Answer({ shown, second, traced, made, isLate, children }: Answered) {
           {heat && (
             <>
               {' '}
-              · <a href={asking(heat)}>{hasHistograms ? text().perStep : text().asHeatmap}</a>
+              · <a href={toQuery(heat)}>{hasHistograms ? text().perStep : text().asHeatmap}</a>
             </>
           )}
           {histograms.all.some(({ isClassic }) => isClassic) && (
@@ -211,13 +204,13 @@ function Answer({ shown, second, traced, made, isLate, children }: Answered) {
             </>
           )}
           {' · '}
-          <a href={asking(null)}>{text().choose}</a>
+          <a href={toQuery(null)}>{text().choose}</a>
         </span>
         {children}
       </div>
       {notes}
       {second?.lines.length === 0 && (
-        <p class="said">{second.histograms.all.length > 0 ? text().secondIsHistogram : text().secondEmpty}</p>
+        <p class="remark">{second.histograms.all.length > 0 ? text().secondIsHistogram : text().secondEmpty}</p>
       )}
       {hasHistograms && <Heat histograms={histograms} query={query} traced={traced} made={made} />}
       {lines.length + (second?.lines.length ?? 0) > 0 && (

@@ -1,4 +1,4 @@
-// All metrics that there are, by name, with what they say of themselves. A click asks the question that people mostly have of one.
+// Lists all metrics with their types and descriptions. A click runs the metric's default query.
 import { useMemo, useState } from 'preact/hooks';
 import { count } from '../../frame/figures';
 import { carried } from '../../frame/range';
@@ -21,8 +21,8 @@ const narrowed = (query: string, metric: string, selector: string) =>
   );
 
 export function List({ all, selector }: { all: Metric[]; selector: string }) {
-  const [asked, setAsked] = useState('');
-  const typed = asked.trim();
+  const [requested, setRequested] = useState('');
+  const typed = requested.trim();
   const { value, error, again } = useNames(typed ? { q: typed, kind: 'metric', limit: FOUND } : null);
   const found = useMemo(() => {
     if (!value) return all;
@@ -35,10 +35,10 @@ export function List({ all, selector }: { all: Metric[]; selector: string }) {
       <p class="find">
         <input
           type="search"
-          value={asked}
+          value={requested}
           placeholder={text().find}
           aria-label={text().find}
-          onInput={(event) => setAsked(event.currentTarget.value)}
+          onInput={(event) => setRequested(event.currentTarget.value)}
         />
         {found.length === all.length
           ? text().all(count(all.length))
@@ -46,7 +46,7 @@ export function List({ all, selector }: { all: Metric[]; selector: string }) {
       </p>
       {error && <ErrorNotice error={error} again={again} />}
       {value?.cut_short && <PartialNotice reason={value.cut_short} />}
-      {found.length === 0 && <p class="said">{text().no}</p>}
+      {found.length === 0 && <p class="remark">{text().no}</p>}
       {found.length > 0 && (
         <table class="rows metrics">
           <thead>

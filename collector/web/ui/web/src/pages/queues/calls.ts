@@ -1,5 +1,5 @@
 // Topics, subscriptions and dead letters, as a queue-bridge tells them.
-import { askBridge, tellBridge } from '../../components/bridges';
+import { getFromBridge, postToBridge } from '../../components/bridges';
 
 export interface Subscription {
   name: string;
@@ -47,25 +47,25 @@ export interface Place {
 const PAGE = 500;
 
 export const topics = async (queue: string, signal: AbortSignal) =>
-  (await askBridge<{ topics: Topic[] }>('queues', queue, 'topics', {}, signal)).topics;
+  (await getFromBridge<{ topics: Topic[] }>('queues', queue, 'topics', {}, signal)).topics;
 
 const lettersOf = ({ topic, subscription }: Place) => `topics/${topic}/subscriptions/${subscription}/dead-letters`;
 
 export function deadLetters(place: Place, signal: AbortSignal): Promise<Letters> {
-  return askBridge('queues', place.queue, lettersOf(place), { limit: PAGE }, signal);
+  return getFromBridge('queues', place.queue, lettersOf(place), { limit: PAGE }, signal);
 }
 
 /** Which of them: these, or all there are. */
 export type Meant = { sequences: number[] } | { all: true };
 
 export const sendBack = (place: Place, meant: Meant) =>
-  tellBridge('queues', place.queue, `${lettersOf(place)}/redrive`, meant);
+  postToBridge('queues', place.queue, `${lettersOf(place)}/redrive`, meant);
 export const remove = (place: Place, meant: Meant) =>
-  tellBridge('queues', place.queue, `${lettersOf(place)}/delete`, meant);
+  postToBridge('queues', place.queue, `${lettersOf(place)}/delete`, meant);
 
 export interface Group {
   reason: string;
-  /** What the consumer said, with … for what differs. */
+  /** The consumer's error message, with … for the parts that vary. */
   error: string;
   letters: Letter[];
 }

@@ -5,7 +5,7 @@ import { count } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { toMoments } from '../../frame/range';
 import { change, href } from '../../frame/router';
-import { told } from '../../frame/time';
+import { dateTime } from '../../frame/time';
 import { ErrorNotice } from '../../components/error-notice';
 import {
   deadLetters,
@@ -38,16 +38,16 @@ export function Dead({ place, number, changed }: Wanted) {
     deadLetters(place, signal),
   );
   const [chosen, setChosen] = useState(new Set<number>());
-  const [asked, setAsked] = useState<{ meant: Meant; number: number } | null>(null);
-  const [said, setSaid] = useState('');
+  const [confirming, setConfirming] = useState<{ meant: Meant; number: number } | null>(null);
+  const [notice, setNotice] = useState('');
   const [problem, setProblem] = useState<ApiError>();
   const letters = value?.dead_letters ?? [];
   const act = async (what: 'back' | 'delete', meant: Meant, size: number) => {
-    setAsked(null);
+    setConfirming(null);
     setProblem(undefined);
     try {
       await (what === 'back' ? sendBack : remove)(place, meant);
-      setSaid((what === 'back' ? text().done : text().gone)(count(size)));
+      setNotice((what === 'back' ? text().done : text().gone)(count(size)));
       setChosen(new Set());
       again();
       changed();
@@ -72,14 +72,14 @@ export function Dead({ place, number, changed }: Wanted) {
           <b>
             {place.topic}, {place.subscription}
           </b>{' '}
-          {said || text().dead(count(number))}
+          {notice || text().dead(count(number))}
         </span>
         {letters.length > 0 && (
           <>
             <button type="button" class="act" onClick={() => void act('back', meant, size)}>
               {chosen.size ? text().backChosen(count(size)) : text().backAll}
             </button>
-            <button type="button" class="act" onClick={() => setAsked({ meant, number: size })}>
+            <button type="button" class="act" onClick={() => setConfirming({ meant, number: size })}>
               {chosen.size ? text().deleteChosen(count(size)) : text().deleteAll}
             </button>
           </>
@@ -88,19 +88,19 @@ export function Dead({ place, number, changed }: Wanted) {
           {text().close}
         </button>
       </div>
-      {asked && (
-        <p class="mistake sure" role="alertdialog" aria-label={text().sure(count(asked.number))}>
-          <b>{text().sure(count(asked.number))}</b>
-          <button type="button" class="act" onClick={() => void act('delete', asked.meant, asked.number)}>
+      {confirming && (
+        <p class="error-text sure" role="alertdialog" aria-label={text().sure(count(confirming.number))}>
+          <b>{text().sure(count(confirming.number))}</b>
+          <button type="button" class="act" onClick={() => void act('delete', confirming.meant, confirming.number)}>
             {text().sureYes}
           </button>
-          <button type="button" class="act" ref={(button) => button?.focus()} onClick={() => setAsked(null)}>
+          <button type="button" class="act" ref={(button) => button?.focus()} onClick={() => setConfirming(null)}>
             {text().keep}
           </button>
         </p>
       )}
       {(problem ?? error) && <ErrorNotice error={(problem ?? error) as ApiError} again={again} />}
-      {value && letters.length === 0 && !said && <p class="said">{text().none}</p>}
+      {value && letters.length === 0 && !notice && <p class="remark">{text().none}</p>}
       {grouped(letters).map((group) => (
         <OfGroup
           key={group.reason + group.error}
@@ -184,7 +184,7 @@ function Row({ letter, isChosen, choose, back }: RowWanted) {
         checked={isChosen}
         onChange={(event) => choose([letter.sequence], event.currentTarget.checked)}
       />
-      <time>{told(died)}</time>
+      <time>{dateTime(died)}</time>
       <span class="id" title={letter.id}>
         {letter.id}
       </span>

@@ -1,4 +1,4 @@
-// What the page of one service asks: its requests over time, its operations, and its neighbours.
+// The API calls of a service's page: its requests over time, its operations, and its neighbours.
 import type { Range } from '../../frame/range';
 import { countsOf, courseOf, stretches, within, type Course } from '../../components/request-series';
 import { lasting, type Fault, type Findings } from '../../components/findings';

@@ -14,7 +14,7 @@ import { fleetOf, isGone, ofJob } from '../../components/instances';
 import { PatternsOf } from '../../components/patterns';
 import { condition } from '../../components/query-syntax';
 import { PartialNotice, ErrorNotice } from '../../components/error-notice';
-import { destination, toldFaults, toldPatterns } from '../../components/finding-text';
+import { destination, summariseFaults, summarisePatterns } from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
 import { faultsOf, portraitOf } from './calls';
 import { Neighbours, Sidecar } from './neighbours';
@@ -52,16 +52,15 @@ function Service({ service }: { service: string }) {
 
   const series = portrait.value?.course.services.get(service);
   const { instances = [], versions = [], namespaces = [] } = fleet.value ?? {};
-  const told = found.value && [
-    ...toldFaults({ faults }, within),
-    ...toldPatterns(
+  const summaries = found.value && [
+    ...summariseFaults({ faults }, within),
+    ...summarisePatterns(
       found.value.patterns.filter((pattern) => pattern.service === service),
       within,
     ),
   ];
   const running = instances.filter((instance) => !isGone(instance, within)).length;
   const facts = [
-    running < instances.length && text().ended(instances.length - running),
     versions.length > 0 && text().versionCount(versions.length),
     namespaces.length > 0 && text().namespace(namespaces.join(', ')),
   ].filter(Boolean);
@@ -70,33 +69,34 @@ function Service({ service }: { service: string }) {
   return (
     <>
       <QueryBox
-        question={own}
+        query={own}
         label={text().label}
         hint={text().hint}
-        run={(asked) => {
+        run={(requested) => {
           refresh();
-          go(destination(asked));
+          go(destination(requested));
         }}
       >
         <TimePicker />
       </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
-      {!told?.length && <h1 class="unseen">{service}</h1>}
+      {!summaries?.length && <h1 class="unseen">{service}</h1>}
       {isAbsent ? (
-        <p class="said">
+        <p class="remark">
           <b>{text().absent(service)}</b> <a href={hrefWith(toSince('24h'))}>{text().day}</a> ·{' '}
           <a href={href('/services', carried())}>{text().all}</a>
         </p>
       ) : (
         <div class={loads.some((load) => load.isLate && load.value) ? 'service late' : 'service'}>
           <FindingBanner
-            all={told ?? (found.error ? null : undefined)}
+            all={summaries ?? (found.error ? null : undefined)}
             none={found.value?.cut_short ? '' : text().calm(service)}
           />
           <Alerts service={service} />
           <div class="bar">
             <span>
-              <b>{instances.length > 0 ? text().instanceCount(running) : service}</b>
+              <b>{running > 0 ? text().instanceCount(running) : instances.length > 0 ? text().noInstances : service}</b>
+              {running < instances.length && ` (${text().ended(instances.length - running)})`}
               {facts.map((fact) => `, ${fact}`)}
             </span>
             <a href={href('/logs', { ...carried(), q: own })}>{text().logs}</a>
@@ -120,7 +120,7 @@ function Service({ service }: { service: string }) {
                   isLate={portrait.isLate}
                 />
               ) : (
-                portrait.value.operations.length === 0 && <p class="said">{text().noSpans}</p>
+                portrait.value.operations.length === 0 && <p class="remark">{text().noSpans}</p>
               )}
               {series && <Versions versions={versions} range={within} />}
               {cutShort && <PartialNotice reason={cutShort} onward={again} />}

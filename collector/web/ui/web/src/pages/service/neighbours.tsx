@@ -53,9 +53,7 @@ export function Neighbours({
             </a>
             <span>{short(one.requests / ((shown.end - shown.start) / 1000))}/s</span>
             {isFailing(one) ? (
-              <b>
-                {share(one.errors / one.requests)} {text().fail}
-              </b>
+              <b>{text().errorRate(share(one.errors / one.requests))}</b>
             ) : isSlower(one.p95_nano, one.usually) ? (
               <b class="slow">{took(one.p95_nano)}</b>
             ) : (

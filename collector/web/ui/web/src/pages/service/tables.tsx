@@ -195,7 +195,7 @@ export function Instances({ service, instances, range }: { service: string; inst
           </a>
         </p>
       )}
-      {instances.every(({ memory }) => memory.length === 0) && <p class="said">{text().noMetrics}</p>}
+      {instances.every(({ memory }) => memory.length === 0) && <p class="remark">{text().noMetrics}</p>}
     </section>
   );
 }

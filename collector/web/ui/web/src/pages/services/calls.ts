@@ -1,4 +1,4 @@
-// What the page of services asks: figures, calls, what happened over time, and what the server found wrong.
+// The API calls of the Services page: figures, the graph, time series and findings.
 import type { Range } from '../../frame/range';
 import { courseOf, isSlower, rowsOf, stretches, within, type Series } from '../../components/request-series';
 import { byUrgency, lasting, type Fault, type Findings } from '../../components/findings';

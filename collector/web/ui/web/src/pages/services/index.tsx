@@ -18,7 +18,7 @@ import { PartialNotice, ErrorNotice } from '../../components/error-notice';
 import { colourOf } from '../../components/services';
 import { callsOf, type ServiceFigures } from '../../components/spans';
 import { Line, Requests } from '../../components/sparkline';
-import { destination, toldFaults, took, toService } from '../../components/finding-text';
+import { destination, summariseFaults, took, toService } from '../../components/finding-text';
 import { TimePicker } from '../../components/time-picker';
 import { overview, placeIn, sketch, troubleIn, unansweredIn, type Overview } from './calls';
 import { place, WIDE } from './layout';
@@ -28,60 +28,60 @@ import './services.css';
 const text = texts({
   en: {
     title: 'Services',
-    calm: 'Nothing started failing or slowing down in this range.',
-    steady: (names: string) =>
-      `Nothing new, but ${names} fails often: either it already did, or there is no earlier data to compare with.`,
-    hint: 'A service, a trace id, or any words',
+    calm: 'No new errors or slowdowns in this range.',
+    steady: (service: string, rate: string) =>
+      `${service} has an error rate of ${rate}. The errors began before this range, or there is no earlier data to compare with.`,
+    hint: 'Search by service, trace ID or keyword',
     label: 'Search',
-    unanswered: (count: string) => `${count} unanswered`,
-    map: 'Calls between services; the table below has the same data',
-    fail: (part: string) => `${part} fail`,
+    unanswered: (count: string) => `${count} with no response`,
+    map: 'Service map; the table below has the same data',
+    fail: (part: string) => `${part} errors`,
     troubleOnly: (count: string) =>
-      `The map shows what fails or is slow, with its neighbours. ${count} more are in the table.`,
+      `The map shows failing and slow services and their neighbours. The table lists ${count} more.`,
     busiestOnly: (count: string) =>
-      `The map shows the busiest services, with their neighbours. ${count} more are in the table.`,
+      `The map shows the busiest services and their neighbours. The table lists ${count} more.`,
     service: 'Service',
-    requests: 'Requests, failures below',
-    rate: 'Rate (/s)',
-    failing: 'Failures',
-    before: (time: string) => `before ${time}`,
-    earlier: 'earlier',
-    over: 'p95 over time',
+    requests: 'Requests / errors',
+    rate: 'req/s',
+    failing: 'Errors',
+    before: (time: string) => `p95 before ${time}`,
+    earlier: 'Previous p95',
+    over: 'p95 trend',
     version: 'Version',
     kinds: { service: '', database: 'database', cache: 'cache', queue: 'queue', external: 'external' },
     at: (version: string, time: string) => `${version} at ${time}`,
     none: 'No spans in this range.',
-    logs: 'Show the logs',
+    logs: 'View logs',
     send: 'How to send spans',
     onlyLogs: 'Services that send logs but no spans are not listed here.',
   },
   ko: {
     title: '서비스',
     calm: '이 범위에 새로 발생한 실패나 지연이 없습니다.',
-    steady: (names: string) =>
-      `새로 생긴 문제는 없지만 ${names}에서 실패가 잦습니다. 이전부터 그랬거나 비교할 이전 데이터가 없습니다.`,
+    steady: (service: string, rate: string) =>
+      `${service}의 오류율이 ${rate}입니다. 이 범위 이전에 시작되었거나 비교할 이전 데이터가 없습니다.`,
     hint: '서비스, 트레이스 ID 또는 검색어',
     label: '검색',
     unanswered: (count: string) => `응답 없음 ${count}건`,
-    map: '서비스 사이의 호출, 아래 표와 같은 내용',
-    fail: (part: string) => `${part} 실패`,
+    map: '서비스 맵, 아래 표와 같은 내용',
+    fail: (part: string) => `오류 ${part}`,
     troubleOnly: (count: string) =>
-      `지도에는 실패하거나 느린 서비스와 그 이웃만 표시합니다. 나머지 ${count}개는 표에 있습니다.`,
+      `서비스 맵에는 오류나 지연이 있는 서비스와 인접 서비스만 표시합니다. 나머지 ${count}개는 표에서 확인하세요.`,
     busiestOnly: (count: string) =>
-      `지도에는 트래픽이 많은 서비스와 그 이웃만 표시합니다. 나머지 ${count}개는 표에 있습니다.`,
+      `서비스 맵에는 트래픽이 많은 서비스와 인접 서비스만 표시합니다. 나머지 ${count}개는 표에서 확인하세요.`,
     service: '서비스',
-    requests: '요청(아래는 실패)',
-    rate: '초당',
-    failing: '실패',
-    before: (time: string) => `${time} 이전`,
-    earlier: '이전',
+    requests: '요청 / 오류',
+    rate: 'req/s',
+    failing: '오류율',
+    before: (time: string) => `${time} 이전 p95`,
+    earlier: '이전 p95',
     over: 'p95 추이',
     version: '버전',
     kinds: { service: '', database: '데이터베이스', cache: '캐시', queue: '큐', external: '외부' },
     at: (version: string, time: string) => `${time} ${version}`,
     none: '이 범위에 스팬이 없습니다.',
     logs: '로그 보기',
-    send: '스팬 보내는 방법',
+    send: '스팬 전송 방법',
     onlyLogs: '스팬 없이 로그만 보내는 서비스는 여기에 나오지 않습니다.',
   },
 });
@@ -92,13 +92,13 @@ const OFTEN = 0.05;
 function steady(services: ServiceFigures[]): string {
   const failing = services.filter(({ requests, errors }) => requests > 0 && errors / requests >= OFTEN);
   const worst = failing.sort((one, other) => other.errors / other.requests - one.errors / one.requests)[0];
-  return worst ? text().steady(worst.service) : text().calm;
+  return worst ? text().steady(worst.service, share(worst.errors / worst.requests)) : text().calm;
 }
 
 export default function Services() {
   const within = range();
   const of = JSON.stringify([within, now.value, zone()]);
-  // The finding and the first figures are asked for at once. Later figures wait for all that belongs to them, so that nothing is drawn and taken back.
+  // Findings and the first figures are requested together. Later figures wait for their related data, to avoid flicker.
   const found = useLoad(of, (signal) => findings(within, signal));
   const first = useLoad(of, (signal) => sketch(within, signal));
   const [drawn, facts] = [first.of === of ? first.value : undefined, found.of === of ? found.value : undefined];
@@ -115,18 +115,18 @@ export default function Services() {
   const again = () => loads.forEach((load) => load.again());
   const isLate = whole.value !== undefined && loads.some((load) => load.isLate);
   useTitle(text().title);
-  const run = (asked: string) => {
+  const run = (requested: string) => {
     refresh();
     go(
       destination(
-        asked,
+        requested,
         value?.services.map(({ service }) => service),
       ),
     );
   };
   return (
     <>
-      <QueryBox question="" label={text().label} hint={text().hint} run={run}>
+      <QueryBox query="" label={text().label} hint={text().hint} run={run}>
         <TimePicker />
       </QueryBox>
       {error && <ErrorNotice error={error} again={again} />}
@@ -135,7 +135,7 @@ export default function Services() {
           <FindingBanner
             all={
               found.value && (value || found.value.faults.length > 0)
-                ? toldFaults(found.value, within)
+                ? summariseFaults(found.value, within)
                 : error
                   ? null
                   : undefined
@@ -146,7 +146,7 @@ export default function Services() {
       )}
       <Alerts />
       {value && value.services.length === 0 && (
-        <p class="said">
+        <p class="remark">
           <b>{text().none}</b> <a href={href('/logs', carried())}>{text().logs}</a> ·{' '}
           <a href={href('/welcome')}>{text().send}</a>
         </p>
@@ -155,7 +155,7 @@ export default function Services() {
         <div class={isLate ? 'late' : undefined}>
           <Map overview={value} />
           <Table overview={value} />
-          <p class="said">
+          <p class="remark">
             {text().onlyLogs} <a href={href('/logs', carried())}>{text().logs}</a>
           </p>
           <Proxies graph={value.graph} />
@@ -228,7 +228,7 @@ function Map({ overview }: { overview: Overview }) {
         ))}
       </svg>
       {map.left > 0 && (
-        <p class="said">{(troubled.length > 0 ? text().troubleOnly : text().busiestOnly)(count(map.left))}</p>
+        <p class="remark">{(troubled.length > 0 ? text().troubleOnly : text().busiestOnly)(count(map.left))}</p>
       )}
     </>
   );

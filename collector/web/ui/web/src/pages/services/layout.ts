@@ -50,17 +50,17 @@ export function drawnOf({ nodes, edges }: Services, troubled: string[]): Node[] 
     return busiest;
   const known = troubled.filter((name) => nodes.some((node) => node.name === name));
   const centres = [...new Set(known.length > 0 ? known : busiest.map(({ name }) => name))].slice(0, CENTRES);
-  const telling = edges
+  const significant = edges
     .filter(({ from, to }) => from !== to)
     .sort((a, b) => b.errors - a.errors || b.requests - a.requests);
   const names = new Set(
     centres.flatMap((name) => [
       name,
-      ...telling
+      ...significant
         .filter(({ to }) => to === name)
         .slice(0, NEIGHBOURS)
         .map(({ from }) => from),
-      ...telling
+      ...significant
         .filter(({ from }) => from === name)
         .slice(0, NEIGHBOURS)
         .map(({ to }) => to),

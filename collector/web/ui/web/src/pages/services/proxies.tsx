@@ -12,13 +12,13 @@ import type { Graph, ProxyFigures } from '../../components/spans';
 const text = texts({
   en: {
     title: 'Sidecars and gateways',
-    of: 'Proxy of',
+    of: 'Service',
     requests: 'Requests',
-    p50: 'in the proxy, p50',
+    p50: 'Proxy time p50',
     retries: 'Retries',
     refused: 'Refused',
     to: (name: string) => `calls to ${name}`,
-    only: 'Only its sidecar reports this service.',
+    only: 'All data for this service comes from its sidecar.',
   },
   ko: {
     title: '사이드카와 게이트웨이',

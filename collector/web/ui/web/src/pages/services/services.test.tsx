@@ -35,8 +35,8 @@ test('a callee shows the calls to it that were refused, and the page leads to se
   const having = (selector: string, words: string) =>
     [...root.querySelectorAll(selector)].map((element) => element.textContent.includes(words));
   await expect.poll(() => having('.services tbody tr', '94 refused'), { timeout: 4000 }).toEqual([false, true]);
-  expect(having('.map a', '94 calls to it refused')).toEqual([false, true]);
+  expect(having('.map a', '94 inbound calls refused')).toEqual([false, true]);
   const link = new URL(root.querySelector('.to-it')?.getAttribute('href') ?? '', 'http://localhost');
   expect(link.searchParams.get('q')).toBe('(service=checkout OR service=payment) outrigger.proxy.refusal:*');
-  expect(root.querySelector('.services + .said a')?.getAttribute('href')).toContain('/logs');
+  expect(root.querySelector('.services + .remark a')?.getAttribute('href')).toContain('/logs');
 });

@@ -37,15 +37,15 @@ export default function TracePage() {
   const { value, error, again } = useLoad(id, (signal) => readTrace(id, signal));
   const tree = useMemo(() => (value?.spans.length ? treeOf(value.spans) : null), [value]);
   const colours = useMemo(() => coloursAmong(tree?.nodes.map((node) => node.span.service) ?? []), [tree]);
-  const run = (asked: string) => {
-    const other = traceIdIn(asked);
+  const run = (requested: string) => {
+    const other = traceIdIn(requested);
     if (other) go(href(`/trace/${other}`));
-    else change({ find: asked }, 'replace');
+    else change({ find: requested }, 'replace');
   };
   const start = tree ? Number(tree.begun / 1_000_000n) : null;
   return (
     <>
-      <QueryBox question={param('find')} label={text().label} hint={text().hint} run={run}>
+      <QueryBox query={param('find')} label={text().label} hint={text().hint} run={run}>
         {start !== null && (
           <span class="when">
             <b>{precise(start)}</b> {day(start)}, {zoneName(zone())}
@@ -76,7 +76,7 @@ function Spans({ id, trace, tree, again }: { id: string; trace: Trace; tree: Tre
   const found = useMemo(() => (wanted ? tree.nodes.filter((node) => matches(node, wanted)) : []), [tree, wanted]);
   const root = tree.nodes[0] as Node;
   const usual = useUsual(root.span.service, root.span.name);
-  // Twice as long as usual asks for the one who took the time.
+  // At twice the usual duration, name the span that took the time.
   const slow = useMemo(
     () => (!cause && usual && root.span.duration_nano > 2 * usual ? slowestOf(tree) : null),
     [tree, usual],
@@ -231,7 +231,7 @@ export function Clocks({ trace }: { trace: Pick<Trace, 'trace'> }) {
   );
 }
 
-interface Told {
+interface SummaryProps {
   root: Node;
   cause: Cause | null;
   slow: Node | null;
@@ -239,7 +239,7 @@ interface Told {
 }
 
 /** What went wrong, where, and how that compares with what is usual. */
-export function Finding({ root, cause, slow, usual }: Told) {
+export function Finding({ root, cause, slow, usual }: SummaryProps) {
   const name = `${root.span.service ? `${root.span.service} ` : ''}${root.span.name}`;
   useTitle(name);
   const took = duration(root.span.duration_nano);

@@ -1,6 +1,6 @@
 // The way of the request, place by place: who took how much of the whole, through caches and queues to the last consumer.
 import { useContext } from 'preact/hooks';
-import { ask } from '../../api/client';
+import { getJson } from '../../api/client';
 import { count, duration, share } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
 import { href } from '../../frame/router';
@@ -33,7 +33,7 @@ interface Part {
 export function Journey({ id }: { id: string }) {
   const { value, error, again } = useLoad(
     `journey ${id}`,
-    async (signal) => ((await ask(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[] }).traces,
+    async (signal) => ((await getJson(`/api/v1/traces/${id}/journey`, {}, signal)) as { traces: Part[] }).traces,
   );
   if (!value) return error ? <ErrorNotice error={error} again={again} /> : null;
   return (
@@ -74,7 +74,7 @@ function Place({ step }: { step: Step }) {
   const isOurs = step.kind === 'service' || step.kind === 'consumer';
   const kind = text().kinds[step.kind];
   const facts = [
-    step.times > 1 && text().askedTimes(count(step.times)),
+    step.times > 1 && text().calls(count(step.times)),
     step.errors > 0 && text().failedTimes(count(step.errors)),
     step.warnings > 0 && text().warned(count(step.warnings)),
   ];

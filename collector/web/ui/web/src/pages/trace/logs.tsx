@@ -51,7 +51,7 @@ export function Logs({
       <h2>
         {text().logs} {records.length > 0 && <span>{text().logsOf(count(records.length))}</span>}
       </h2>
-      {records.length === 0 && <p class="said">{text().noLogs}</p>}
+      {records.length === 0 && <p class="remark">{text().noLogs}</p>}
       <ol class="of-trace">
         {records.slice(0, SHOWN).map((record) => {
           const mark = sign(record.level);

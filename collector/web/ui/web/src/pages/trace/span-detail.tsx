@@ -61,7 +61,7 @@ export function SpanDetail({ node, tree, trace }: { node: Node; tree: Tree; trac
         )}
         <Values of={span.attributes} />
       </dl>
-      {span.ends_before_start && <p class="said">{text().backwards}</p>}
+      {span.ends_before_start && <p class="remark">{text().backwards}</p>}
       {(span.events ?? []).map((event, index) => (
         <dl key={index}>
           <div>
@@ -92,7 +92,7 @@ export function SpanDetail({ node, tree, trace }: { node: Node; tree: Tree; trac
       ))}
       {(span.dropped_events_count ?? 0) + (span.dropped_links_count ?? 0) + (span.dropped_attributes_count ?? 0) >
         0 && (
-        <p class="said">
+        <p class="remark">
           {text().dropped(
             (span.dropped_events_count ?? 0) + (span.dropped_links_count ?? 0) + (span.dropped_attributes_count ?? 0),
           )}

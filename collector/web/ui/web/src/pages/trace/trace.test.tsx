@@ -69,7 +69,7 @@ test('a wrong clock is named', () => {
     ],
   } as TraceSummary;
   const lines = textsOf(<Clocks trace={{ trace }} />, 'p').map((line) => line.split('. ')[0]);
-  expect(lines).toEqual(['The clock of stock is 5.00 s behind', 'The clock of bank is 300 ms ahead']);
+  expect(lines).toEqual(['Clock skew: stock is 5.00 s behind', 'Clock skew: bank is 300 ms ahead']);
 });
 
 test('a span that got a new id leads to the records with the id that it was sent with', () => {

@@ -201,7 +201,7 @@ function Bar({ node, zoom }: { node: Node; zoom: Zoom }) {
   );
 }
 
-/** Where a note has room beside its bar; a span that takes the whole width is told by the finding and below. */
+/** Where a note fits beside its bar. A full-width span has none; the finding and the details describe it. */
 function sideFor(note: string, node: Node, { from, to }: Zoom): 'behind' | 'before' | null {
   // A letter is about a 120th of the field on the narrowest screen that shows notes beside the names.
   const wanted = ((note.length + 3) / 120) * (to - from);

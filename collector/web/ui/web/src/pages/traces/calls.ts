@@ -1,6 +1,6 @@
-// What the page of traces asks of the API beside the traces themselves.
-import { ask, type Schemas } from '../../api/client';
-import { asked, type Range } from '../../frame/range';
+// The API calls of the Traces page, apart from the search itself.
+import { getJson, type Schemas } from '../../api/client';
+import { rangeParams, type Range } from '../../frame/range';
 import { zone } from '../../frame/time';
 import { bodyText } from '../../components/message';
 import { width, widthMs, type Bar } from '../../components/scale';
@@ -15,17 +15,17 @@ export async function spansOverTime(
   signal: AbortSignal,
 ): Promise<{ bars: Bar[]; interval: number }> {
   const step = width(range);
-  const answer = await tableOfSpans(
-    { q: `${q || '*'} | stats count() as n by status, ${step}`, ...asked(range), tz: zone() },
+  const response = await tableOfSpans(
+    { q: `${q || '*'} | stats count() as n by status, ${step}`, ...rangeParams(range), tz: zone() },
     signal,
   );
-  const [time, status, n] = ['time', 'status', 'n'].map((name) => answer.columns.indexOf(name)) as [
+  const [time, status, n] = ['time', 'status', 'n'].map((name) => response.columns.indexOf(name)) as [
     number,
     number,
     number,
   ];
   const bars = new Map<number, Bar>();
-  for (const row of answer.rows as unknown[][]) {
+  for (const row of response.rows as unknown[][]) {
     const start = Date.parse(String(row[time]));
     const bar = bars.get(start) ?? { start, all: 0, errors: 0, warnings: 0 };
     bar.all += Number(row[n]);
@@ -37,12 +37,12 @@ export async function spansOverTime(
 
 /** What is near when no span matches: other spellings, one condition less, other times. */
 export async function whyNothing(q: string, range: Range, signal: AbortSignal): Promise<Schemas['Nothing'] | null> {
-  const answer = (await ask(
+  const response = (await getJson(
     '/api/v1/spans/search',
-    { q, ...asked(range), tz: zone(), limit: 1, why: true },
+    { q, ...rangeParams(range), tz: zone(), limit: 1, why: true },
     signal,
   )) as { nothing?: Schemas['Nothing'] };
-  return answer.nothing ?? null;
+  return response.nothing ?? null;
 }
 
 /** For each field, its values in any span of each trace, the most frequent first. */
@@ -54,7 +54,7 @@ export async function valuesOfTraces(
   const starts = traces.map((trace) => Date.parse(trace.time));
   const end = Math.max(...traces.map((trace) => Date.parse(trace.time) + trace.duration_nano / 1e6));
   // A wrong clock may put a span outside its trace.
-  const range = asked({ start: Math.min(...starts) - CLOCK_MARGIN_MS, end: end + CLOCK_MARGIN_MS });
+  const range = rangeParams({ start: Math.min(...starts) - CLOCK_MARGIN_MS, end: end + CLOCK_MARGIN_MS });
   const ids = traces.map((trace) => trace.trace_id).join(',');
   const all = new Map<string, Map<string, string[]>>();
   for (const field of fields) {

@@ -1,16 +1,16 @@
-// Traces of which some span matches a question: how long each took, how many of its spans failed, and through which services it went.
+// Traces of which some span matches a query: how long each took, how many of its spans failed, and through which services it went.
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { count, duration } from '../../frame/figures';
 import { useLoad } from '../../frame/load';
-import { asked, now, range, refresh } from '../../frame/range';
+import { rangeParams, now, range, refresh } from '../../frame/range';
 import { change, go, href, param, path } from '../../frame/router';
-import { texts } from '../../frame/texts';
-import { ofNanoseconds, precise, told, zone } from '../../frame/time';
+import { plural, texts } from '../../frame/texts';
+import { ofNanoseconds, precise, dateTime, zone } from '../../frame/time';
 import { useTitle } from '../../frame/title';
 import { QueryBox } from '../../components/query-box';
 import { Columns } from '../../components/columns';
 import { completion } from '../../components/completion';
-import type { Question } from '../../components/counts';
+import type { Query } from '../../components/counts';
 import { Facets } from '../../components/facets';
 import { findings } from '../../components/findings';
 import { FindingBanner } from '../../components/finding-banner';
@@ -24,7 +24,7 @@ import { CompareLink, Selection, usePicked } from '../../components/selection';
 import { colourOf } from '../../components/services';
 import { searchTraces, type Span, type TraceSummary } from '../../components/spans';
 import { Table } from '../../components/table';
-import { toldFaults } from '../../components/finding-text';
+import { summariseFaults } from '../../components/finding-text';
 import { traceIdIn } from '../../components/trace-id';
 import { VolumeChart } from '../../components/volume-chart';
 import { TimePicker } from '../../components/time-picker';
@@ -32,7 +32,7 @@ import { spansOverTime, valuesOfTraces, whyNothing } from './calls';
 import './traces.css';
 
 const PAGE = 50;
-/** The most that one answer holds. */
+/** The most that one response holds. */
 const MOST = 200;
 /** Each column takes one request. */
 const COLUMNS_MAX = 8;
@@ -41,20 +41,20 @@ const text = texts({
   en: {
     title: 'Traces',
     label: 'Search traces',
-    hint: 'service:checkout status:error duration>250ms, or a trace id',
-    above: (most: string) => `${most} spans`,
+    hint: 'service:checkout status:error duration>250ms, or a trace ID',
+    above: (most: string) => plural(most, 'span'),
     below: (most: string) => `${most} failed`,
-    traces: (count: string) => `${count} ${count === '1' ? 'trace' : 'traces'}`,
+    traces: (count: string) => plural(count, 'trace'),
     newest: 'Newest',
     slowest: 'Slowest',
-    errors: 'Only errors',
-    spans: (count: string) => `${count} ${count === '1' ? 'span' : 'spans'}`,
+    errors: 'Errors only',
+    spans: (count: string) => plural(count, 'span'),
     failed: (count: string) => `${count} failed`,
-    rootless: 'its root span has not arrived',
-    more: 'More',
+    rootless: 'root span not yet received',
+    more: 'Load more',
     error: 'error',
     columns: 'Columns',
-    calm: 'Nothing started failing or slowing down in this range.',
+    calm: 'No new errors or slowdowns in this range.',
   },
   ko: {
     title: '트레이스',
@@ -68,7 +68,7 @@ const text = texts({
     errors: '오류만',
     spans: (count: string) => `스팬 ${count}개`,
     failed: (count: string) => `실패 ${count}개`,
-    rootless: '루트 스팬이 아직 도착하지 않음',
+    rootless: '루트 스팬 미수신',
     more: '더 보기',
     error: '오류',
     columns: '열',
@@ -85,14 +85,14 @@ export default function TracesPage() {
   const wanted = onlyErrors ? and(q, 'status:error') : q;
   const within = range();
   const hasPipes = pipes(q).pipes !== '';
-  const counted: Question = { q: pipes(wanted).query, range: within };
+  const counted: Query = { q: pipes(wanted).query, range: within };
   const of = JSON.stringify([wanted, within, now.value, zone()]);
   const [limit, setLimit] = useState(PAGE);
   const found = useLoad(hasPipes ? null : `traces ${order} ${limit} ${of}`, (signal) =>
-    searchTraces({ q: wanted, order, ...asked(within), tz: zone(), limit }, signal),
+    searchTraces({ q: wanted, order, ...rangeParams(within), tz: zone(), limit }, signal),
   );
   const traces = found.value?.traces ?? [];
-  // The answer is as long as was asked: there may be more.
+  // The response reached the limit, so there may be more.
   const hasMore = traces.length >= limit && limit < MOST;
   // Durations are the chart of the slowest traces; counts and failures that of the newest.
   const spans = useLoad(order === 'newest' ? `spans ${of}` : null, (signal) =>
@@ -100,27 +100,27 @@ export default function TracesPage() {
   );
   const heat = useLoad(order === 'slowest' ? `heat ${of}` : null, (signal) => durationsOverTime(counted, signal));
   const looked = useLoad(`findings ${JSON.stringify(within)}`, (signal) => findings(within, signal));
-  // The facets come last, and never for a mistake: the server works at few queries at a time.
-  const answered = useRef<string | undefined>(undefined);
-  if (!found.error) answered.current = found.isLoading || spans.isLoading || heat.isLoading ? undefined : of;
+  // Facets load last, and never for an invalid query, because the server limits concurrent queries.
+  const loaded = useRef<string | undefined>(undefined);
+  if (!found.error) loaded.current = found.isLoading || spans.isLoading || heat.isLoading ? undefined : of;
   const isEmpty = found.value !== undefined && traces.length === 0 && !found.error && !found.value.cut_short;
   const why = useLoad(isEmpty ? `why ${of}` : null, (signal) => whyNothing(wanted, within, signal));
   const [picked, pick] = usePicked();
   const [choosesColumns, setChoosesColumns] = useState(false);
   const columns = named(param('columns')).slice(0, COLUMNS_MAX);
   useTitle(q || text().title);
-  // `/ui/traces/ID` is what people guess, and a question in a link may be an id.
+  // `/ui/traces/ID` is what people guess, and a query in a link may be an id.
   const id = path.value.split('/')[2] || traceIdIn(q);
   useEffect(() => {
     if (id) go(href(`/trace/${id}`), 'replace');
   }, [id]);
-  const run = (question: string) => {
-    const id = traceIdIn(question);
+  const run = (query: string) => {
+    const id = traceIdIn(query);
     if (id) return go(href(`/trace/${id}`));
     refresh();
-    return change({ q: question });
+    return change({ q: query });
   };
-  const isMistake = found.error?.mistake.parameter === 'q';
+  const isInvalid = found.error?.details.parameter === 'q';
   const services = servicesIn(q);
   const faults = looked.value?.faults.filter(
     (fault) => services.length === 0 || [fault.service, ...fault.passed_on_by].some((name) => services.includes(name)),
@@ -137,12 +137,12 @@ export default function TracesPage() {
       : ({ of: 'matches', selected: q, among: '' } as const);
   return (
     <>
-      <QueryBox question={q} label={text().label} hint={text().hint} run={run} complete={complete} error={found.error}>
+      <QueryBox query={q} label={text().label} hint={text().hint} run={run} complete={complete} error={found.error}>
         <TimePicker />
       </QueryBox>
-      <Selection signal="spans" question={counted} picked={picked} pick={pick} size={size}>
+      <Selection signal="spans" query={counted} picked={picked} pick={pick} size={size}>
         <FindingBanner
-          all={faults ? toldFaults({ faults }, within) : looked.error ? null : undefined}
+          all={faults ? summariseFaults({ faults }, within) : looked.error ? null : undefined}
           none={services.length === 0 ? text().calm : '\u00a0'}
         />
       </Selection>
@@ -163,7 +163,7 @@ export default function TracesPage() {
         {hasPipes ? (
           <Table
             source="spans"
-            question={{ q: wanted, range: within }}
+            query={{ q: wanted, range: within }}
             of={of}
             list={(piped) => <Spans spans={piped as PipedSpan[]} />}
           />
@@ -209,8 +209,8 @@ export default function TracesPage() {
                 {text().columns}
               </button>
             </div>
-            {choosesColumns && <Columns source="spans" chosen={columns} question={counted} />}
-            {found.error && !isMistake && <ErrorNotice error={found.error} again={found.again} />}
+            {choosesColumns && <Columns source="spans" chosen={columns} query={counted} />}
+            {found.error && !isInvalid && <ErrorNotice error={found.error} again={found.again} />}
             <List traces={traces} columns={columns} isLate={found.isLate} />
             {isEmpty && (why.value !== undefined || why.error) && <NoResults why={why.value} q={wanted} of="spans" />}
             {found.value?.cut_short && <PartialNotice reason={found.value.cut_short} onward={found.again} />}
@@ -222,7 +222,7 @@ export default function TracesPage() {
           </section>
         )}
         <aside class={found.isLate ? 'notes late' : 'notes'}>
-          <Facets source="spans" question={counted} of={answered.current} always={['status', 'service', 'name']} />
+          <Facets source="spans" query={counted} of={loaded.current} always={['status', 'service', 'name']} />
         </aside>
       </div>
     </>
@@ -267,7 +267,7 @@ function Row({ trace, most, cells }: { trace: TraceSummary; most: number; cells:
   const named = trace.root ?? trace.first;
   return (
     <li class={trace.errors > 0 ? 'e' : undefined}>
-      <time title={told(time)}>{precise(time)}</time>
+      <time title={dateTime(time)}>{precise(time)}</time>
       {trace.errors > 0 ? <abbr title={text().error}>E</abbr> : <i />}
       <a href={href(`/trace/${trace.trace_id}`)} title={named && `${named.service} ${named.name}`}>
         {named && (

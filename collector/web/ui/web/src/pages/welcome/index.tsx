@@ -6,7 +6,7 @@ import { go, href, hrefWith, param } from '../../frame/router';
 import { firstPage } from '../../frame/start';
 import { minute } from '../../frame/time';
 import { useTitle } from '../../frame/title';
-import { texts } from '../../frame/texts';
+import { plural, texts } from '../../frame/texts';
 import { collectors, withOthers } from '../../components/collectors';
 import { CopyText } from '../../components/copy-text';
 import { endpoints } from '../../components/endpoints';
@@ -20,32 +20,32 @@ const LOOK_MS = 1000;
 
 const text = texts({
   en: {
-    title: 'Nothing has arrived yet',
-    then: 'Send one record, and it appears here.',
-    demo: 'No service at hand? Run',
-    another: 'Send from another service',
-    already: 'Already collecting',
+    title: 'No data received yet',
+    then: 'Send a log record and it will appear here.',
+    demo: 'For sample data, run',
+    another: 'Add a service',
+    already: 'Existing agents',
     records: 'log records',
     spans: 'spans',
     listening: (grpc: string, http: string) => `listening on ${grpc} (gRPC) and ${http} (HTTP)`,
     since: 'page opened',
-    refused: (number: number) => `${number} ${number === 1 ? 'request' : 'requests'} refused`,
-    mend: 'and how to fix them',
-    credential: 'Senders need a token with the scope ingest:',
+    refused: (number: number) => `${plural(number, 'request')} refused`,
+    mend: 'causes and fixes',
+    credential: 'Senders need a token with the ingest scope:',
   },
   ko: {
     title: '아직 수신한 데이터가 없습니다',
-    then: '레코드를 하나 보내면 여기에 바로 나타납니다.',
-    demo: '보낼 서비스가 없다면 실행하세요:',
-    another: '다른 서비스에서 보내기',
-    already: '이미 수집 중이라면',
+    then: '로그를 전송하면 여기에 바로 표시됩니다.',
+    demo: '샘플 데이터로 시작하려면 실행하세요:',
+    another: '서비스 추가',
+    already: '기존 에이전트 연동',
     records: '로그 레코드',
     spans: '스팬',
     listening: (grpc: string, http: string) => `${grpc} (gRPC), ${http} (HTTP)에서 수신 대기 중`,
-    since: '페이지 연 시각',
+    since: '페이지를 연 시각',
     refused: (number: number) => `거부된 요청 ${number}건`,
-    mend: '해결 방법',
-    credential: '보내는 쪽에는 ingest 권한이 있는 토큰이 필요합니다:',
+    mend: '원인과 해결 방법',
+    credential: '클라이언트에는 ingest 권한이 있는 토큰이 필요합니다:',
   },
 });
 
@@ -113,7 +113,7 @@ export default function Welcome() {
           {addresses.error && <ErrorNotice error={addresses.error} again={addresses.again} />}
           {addresses.value && sender && <Settings marked={sender.text(addresses.value)} />}
           {addresses.value?.has_credentials && (
-            <p class="said">
+            <p class="remark">
               {text().credential} <code>outrigger token new NAME --scope ingest</code>
             </p>
           )}
@@ -153,7 +153,7 @@ export default function Welcome() {
 
 function Settings({ marked }: { marked: string }) {
   return (
-    <div class="ask">
+    <div class="query-bar">
       <pre tabIndex={0}>
         {marked.split(/«([^»]*)»/).map((piece, index) => (index % 2 ? <var key={index}>{piece}</var> : piece))}
       </pre>

@@ -1,0 +1,12 @@
+//! The response to `/ui/endpoints.json`.
+
+use serde::{Deserialize, Serialize};
+
+/// The URLs of a collector's listeners.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct EndpointUrls {
+    pub has_credentials: bool,
+    pub otlp_grpc: String,
+    pub otlp_http: String,
+    pub web: String,
+}
