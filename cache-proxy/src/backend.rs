@@ -49,13 +49,13 @@ pub(crate) use topology::{Cluster, Redirect, Topology};
 
 pub(crate) const SEVERAL_SLOTS: &str = "CROSSSLOT the keys of this command are in several slots of the cluster; send one \
                                         command for each key, or give the keys a common {tag}";
-pub(crate) const NO_SLOT: &str = "CLUSTERDOWN no server of the cluster has the slot of this key";
-pub(crate) const TOO_MANY_REDIRECTS: &str = "the cluster sends this command from server to server; try again later";
+pub(crate) const NO_SLOT: &str = "CLUSTERDOWN no cluster node serves the slot of this key";
+pub(crate) const TOO_MANY_REDIRECTS: &str = "too many cluster redirections; try again later";
 
 /// The state of a relayed connection that is restored when it reconnects.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
 pub(crate) struct ConnectionSettings {
-    /// The protocol version that `HELLO` asked for.
+    /// The protocol version that `HELLO` requested.
     pub(crate) hello: Option<Vec<u8>>,
     pub(crate) database: Option<Vec<u8>>,
     pub(crate) name: Option<Vec<u8>>,
@@ -73,7 +73,7 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    /// Notes that the node may hang. No pooled connection is used until a probe has been answered.
+    /// Notes that the node may hang. No pooled connection is used until a probe has succeeded.
     pub(crate) fn note_timeout(&self) {
         self.breaker.doubt(Instant::now());
         self.pool.close_idle();
@@ -83,7 +83,7 @@ impl Node {
 /// A request that sets up a relayed connection.
 struct SetupRequest {
     bytes: Vec<u8>,
-    /// A client has asked for it, so a refusal says nothing about the node's health.
+    /// A client has requested it, so a refusal says nothing about the node's health.
     is_from_client: bool,
 }
 
@@ -108,11 +108,11 @@ pub(crate) struct Backend {
     topology: watch::Sender<Arc<Topology>>,
     /// Notified when a redirect or a failure suggests that the topology, or the server behind the address, has changed.
     outdated: Notify,
-    /// Values that are also kept in this process, if a namespace asks for that.
+    /// Values that are also kept in this process, if a namespace requires that.
     pub(crate) near: Option<Arc<NearCache>>,
     /// Replies that were passed on.
-    pub(crate) answered: AtomicU64,
-    /// Requests that were answered with an error of the proxy.
+    pub(crate) responses: AtomicU64,
+    /// Requests that failed with an error of the proxy.
     pub(crate) failed: AtomicU64,
     retries: RetryBudget,
     pub(crate) reads: Reads,
@@ -147,14 +147,14 @@ impl Backend {
             topology: watch::Sender::new(Arc::new(topology)),
             outdated: Notify::new(),
             near,
-            answered: AtomicU64::new(0),
+            responses: AtomicU64::new(0),
             failed: AtomicU64::new(0),
             retries: RetryBudget::default(),
             reads: Reads::new(&config.namespaces),
         })
     }
 
-    /// Tells whether each node answered when it was last tried.
+    /// Tells whether each node replied when it was last tried.
     pub(crate) fn is_up(&self) -> bool {
         let topology = self.topology.borrow();
         !topology.nodes().is_empty() && topology.nodes().iter().all(|node| node.breaker.is_closed())
@@ -191,7 +191,7 @@ impl Backend {
 
     /// Takes one retry from the retry budget, if any is left.
     pub(crate) fn take_retry(&self) -> bool {
-        self.retries.take(self.answered.load(Ordering::Relaxed), Instant::now())
+        self.retries.take(self.responses.load(Ordering::Relaxed), Instant::now())
     }
 
     /// Opens a stream for relaying, logged in and with these settings. Also returns the current [`Backend::failovers`].
@@ -223,7 +223,7 @@ impl Backend {
         for node in topology.nodes() {
             let call = async { handshake(&mut self.reach(node.address.as_deref()).await?.0, &requests).await };
             let reply = within(self.timeout, call).await.unwrap_or_else(|error| {
-                format!("-UNAVAILABLE the backend of the cache cannot be used: {error}\r\n").into_bytes()
+                format!("-UNAVAILABLE the cache backend is unavailable: {error}\r\n").into_bytes()
             });
             if best.starts_with(b"-") || reply.windows(15).any(|part| part == b"\r\nduration_ms\r\n") {
                 best = reply;
@@ -251,7 +251,7 @@ impl Backend {
                 }
                 self.doubt_topology();
                 let address = node.address.as_deref().unwrap_or(&self.url.address);
-                tracing::warn!(backend = address, error = %error, "the backend of the cache cannot be used");
+                tracing::warn!(backend = address, error = %error, "the cache backend is unavailable");
             }
         }
         result
@@ -282,7 +282,7 @@ impl Backend {
         Ok((Stream::connect(&address, self.tls.as_ref()).await?, failovers))
     }
 
-    /// Asks the Sentinels for the primary, and notes a change. Also returns the current [`Backend::failovers`].
+    /// Queries the Sentinels for the primary, and notes a change. Also returns the current [`Backend::failovers`].
     async fn find_primary(&self) -> Option<(String, u64)> {
         let address = sentinels::primary(&self.sentinels, &self.url.host).await?;
         let mut primary = self.primary.lock();
@@ -334,12 +334,12 @@ impl Backend {
 
 /// Explains a request that was never sent.
 pub(crate) fn not_carried_out(reason: impl Display) -> String {
-    format!("the backend of the cache cannot be used: {reason}; the command was not carried out")
+    format!("the cache backend is unavailable: {reason}; the command was not executed")
 }
 
-/// Explains a request that was sent and not answered.
+/// Explains a request that was sent and got no reply.
 pub(crate) fn outcome_unknown(event: &str) -> String {
-    format!("the backend of the cache {event}; whether the command was carried out is not known")
+    format!("the cache backend {event}; the command may or may not have been executed")
 }
 
 /// Tells whether a raw reply to `ROLE` is that of a primary.

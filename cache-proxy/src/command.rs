@@ -76,7 +76,7 @@ pub(crate) enum Outcome<'a> {
     Done,
     Hit,
     Miss,
-    /// Answered with a value that is kept here.
+    /// Served with a value that is kept here.
     NearHit,
     /// Refused or failed, with the word that errors of Redis begin with.
     Error(&'a str),

@@ -14,37 +14,36 @@ use std::time::Duration;
 
 pub(crate) const HTTP_KEY: &str = "cache.http.listen";
 pub(crate) const RESP_KEY: &str = "cache.resp.listen";
-const WITHOUT_BACKEND: &str = "without cache.backend.url; the backend's own settings say what it keeps";
+const WITHOUT_BACKEND: &str = "without cache.backend.url; configure persistence on the backend instead";
 
-/// The cache-proxy: one address for the cache of every service.
+/// The cache-proxy: a Redis-compatible cache, either embedded or in front of Redis or Valkey.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CacheProxyConfig {
-    /// A real server behind the same address, instead of the embedded cache.
+    /// A Redis or Valkey server to proxy to, instead of using the embedded cache.
     pub backend: BackendConfig,
-    /// Databases whose keys all survive a restart, in every tenant: `[0]` for a job queue at redis://host:6380/0. A change is
-    /// on disk before it is answered, and such keys are never evicted.
+    /// Databases whose keys survive a restart, in every tenant: `[0]` for a job queue at redis://host:6380/0. Writes
+    /// reach the disk before they are acknowledged, and these keys are never evicted.
     #[schemars(length(max = 16))]
     pub durable_databases: Vec<u8>,
     /// Tenants whose keys all survive a restart, in every database.
     #[schemars(length(max = 256))]
     pub durable_tenants: Vec<String>,
-    /// HTTP: the API, health and metrics.
+    /// The HTTP listener, which serves the API, health checks and metrics.
     pub http: HttpConfig,
     /// Memory limit for keys. It is part of memory.budget, at most half of it, and is used only as keys are added.
     pub memory: MemorySize,
-    /// Groups of keys that begin with a name and a colon. Metrics report each group separately.
+    /// Groups of keys that share a `NAME:` prefix. Metrics are reported for each namespace.
     #[schemars(length(max = 16))]
     pub namespaces: Vec<NamespaceConfig>,
-    /// The Redis protocol.
+    /// The listener for Redis clients (RESP).
     pub resp: RespConfig,
-    /// Ceilings of Lua scripts in the embedded cache.
+    /// Limits for Lua scripts in the embedded cache.
     pub scripts: ScriptsConfig,
-    /// Restrictions for individual services. Services that are not listed may do everything.
+    /// Per-service access rules and limits. Services that are not listed are unrestricted.
     #[schemars(length(max = 256))]
     pub services: Vec<ServiceConfig>,
-    /// What happens when keys reach their memory limit: evict removes rarely used keys, refuse answers new data with an
-    /// error.
+    /// What to do at the memory limit: `evict` removes rarely used keys, and `refuse` returns an error for new data.
     pub when_full: WhenFull,
 }
 
@@ -52,15 +51,14 @@ pub struct CacheProxyConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct BackendConfig {
-    /// The certificate authorities to trust for rediss://, in PEM; by default those of the system.
+    /// PEM file with the CA certificates to trust for rediss://. Defaults to the system's.
     pub ca_file: Option<PathBuf>,
-    /// Sentinels to ask for the primary, each host:port. The host of the URL is then the name of the primary that they
-    /// monitor.
+    /// Redis Sentinel addresses, as host:port. When set, the host in `url` is the name of the monitored primary.
     #[schemars(length(max = 16))]
     pub sentinels: Vec<String>,
     /// The server's URL: redis://[user[:password]@]host[:port][/database], or rediss:// for TLS
     pub url: Option<String>,
-    /// How long a reply may take; blocking commands have their own timeout.
+    /// Timeout for a reply from the backend. Blocking commands use their own timeout.
     pub timeout: ConfigDuration,
 }
 
@@ -75,31 +73,31 @@ impl Default for BackendConfig {
     }
 }
 
-/// The listener for HTTP.
+/// The HTTP listener.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct HttpConfig {
-    /// Address and port; port 0 lets the system choose.
+    /// Address and port to listen on. Port 0 picks a free port.
     pub listen: ListenAddress,
 }
 
-/// The listener for clients of Redis.
+/// The listener for Redis clients (RESP).
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RespConfig {
-    /// Address and port; port 0 lets the system choose.
+    /// Address and port to listen on. Port 0 picks a free port.
     pub listen: ListenAddress,
 }
 
-/// Ceilings of one Lua script. A script that reaches one is stopped, and has changed nothing.
+/// Limits for each Lua script. A script that exceeds a limit is stopped and rolled back.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ScriptsConfig {
-    /// How long other clients of its tenant wait for a script. After that they get a BUSY error, and may send SCRIPT KILL.
+    /// How long a script can block other clients of its tenant before they get a BUSY error and can send SCRIPT KILL.
     pub busy_after: ConfigDuration,
-    /// What its values and its reply may take. It is part of memory.budget, and reserved only while a script needs it.
+    /// Memory limit for a script's values and reply. Counts towards memory.budget only while in use.
     pub memory: MemorySize,
-    /// How long it may run.
+    /// Maximum run time of a script.
     pub timeout: ConfigDuration,
 }
 
@@ -126,39 +124,41 @@ impl ScriptsConfig {
 pub struct NamespaceConfig {
     /// The prefix before the colon: `session` for `session:7`.
     pub name: String,
-    /// Whether its keys survive a restart. A change is on disk before it is answered, and such keys are never evicted.
+    /// Keep these keys across restarts. Writes reach the disk before they are acknowledged, and the keys are never
+    /// evicted.
     #[serde(default)]
     pub durable: bool,
-    /// Whether a backend's values are also cached in this process, until the backend invalidates them.
+    /// Enable the near cache: keep backend values in this process until the backend invalidates them.
     #[serde(default)]
     pub near: bool,
-    /// How long such cached values may be served while the backend is down.
+    /// How long the near cache may serve stale values while the backend is down.
     #[serde(default)]
     pub old_values_while_down: Option<ConfigDuration>,
 }
 
-/// What one service may do with the cache.
+/// Access rules and limits for one service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServiceConfig {
-    /// The name of its token, or the subject of its certificate as security.client_certificates has it.
+    /// The service's token name, or its certificate subject as listed in security.client_certificates.
     pub name: String,
-    /// A prefix such as `shop:` that is added to its keys and channels and removed in replies. It sees no other keys.
+    /// A prefix such as `shop:` that is added to the service's keys and channels and stripped from replies. The service
+    /// cannot see other keys.
     #[serde(default)]
     pub prefix: Option<String>,
-    /// Prefixes of the keys and channels that it may use, such as `shop:`. Empty allows all.
+    /// Allowed key and channel prefixes, such as `shop:`. An empty list allows all.
     #[serde(default)]
     pub keys: Vec<String>,
-    /// Commands that it may run, by name, or `read` and `write` for all of that kind. Empty allows all.
+    /// Allowed commands, by name or by category (`read`, `write`). An empty list allows all.
     #[serde(default)]
     pub commands: Vec<String>,
-    /// Commands that it may send in a second, over all its connections.
+    /// Maximum commands per second, across all of the service's connections.
     #[serde(default)]
     pub commands_per_second: Option<u32>,
-    /// Connections that it may have at once.
+    /// Maximum number of concurrent connections.
     #[serde(default)]
     pub connections: Option<u32>,
-    /// How long a reply of the backend may take for it, instead of cache.backend.timeout.
+    /// Backend timeout for this service. Overrides cache.backend.timeout.
     #[serde(default)]
     pub timeout: Option<ConfigDuration>,
 }
@@ -214,10 +214,10 @@ impl CacheProxyConfig {
     pub fn check(&self, check: &mut Check<'_>) {
         self.check_services(check);
         if self.scripts.timeout.0 < Duration::from_millis(10) {
-            check.refuse(&["cache.scripts.timeout"], "short scripts would be stopped", "at least 10ms");
+            check.refuse(&["cache.scripts.timeout"], "too low even for short scripts", "at least 10ms");
         }
         if self.scripts.settings().bytes_max < 1024 * 1024 {
-            check.refuse(&["cache.scripts.memory"], "short scripts would be stopped", "at least 1MiB");
+            check.refuse(&["cache.scripts.memory"], "too low even for short scripts", "at least 1MiB");
         }
         self.check_durable(check);
         if let Some(Err(error)) = self.backend.url.as_deref().map(BackendUrl::parse) {
@@ -225,11 +225,15 @@ impl CacheProxyConfig {
         }
         let is_encrypted = self.backend.url.as_ref().is_some_and(|url| url.starts_with("rediss://"));
         if self.backend.ca_file.is_some() && !is_encrypted {
-            check.refuse(&["cache.backend.ca_file"], "the backend is reached without TLS", "with a url of rediss://");
+            check.refuse(
+                &["cache.backend.ca_file"],
+                "the backend URL does not use TLS",
+                "together with a rediss:// URL",
+            );
         }
         for (index, sentinel) in self.backend.sentinels.iter().enumerate() {
             if sentinel.parse::<ListenAddress>().is_err() {
-                check.refuse(&[&format!("cache.backend.sentinels[{index}]")], "this is not an address", "host:port");
+                check.refuse(&[&format!("cache.backend.sentinels[{index}]")], "invalid address", "host:port");
             }
         }
         if !self.backend.sentinels.is_empty() && self.backend.url.is_none() {
@@ -241,14 +245,14 @@ impl CacheProxyConfig {
         {
             let key = |field: &str| format!("cache.namespaces[{index}].{field}");
             if *near && self.backend.url.is_none() {
-                let allowed = "together with cache.backend.url; without one all values are here anyway";
-                check.refuse(&[&key("near")], "there is no backend to keep values of", allowed);
+                let allowed = "together with cache.backend.url; the embedded cache is already local";
+                check.refuse(&[&key("near")], "the near cache requires a backend", allowed);
             }
             if old_values_while_down.is_some() && !near {
-                check.refuse(&[&key("old_values_while_down")], "no values are kept", "together with near: true");
+                check.refuse(&[&key("old_values_while_down")], "the near cache is off", "together with near: true");
             }
             if *durable && self.backend.url.is_some() {
-                check.refuse(&[&key("durable")], "a backend has the keys", WITHOUT_BACKEND);
+                check.refuse(&[&key("durable")], "durable keys require the embedded cache", WITHOUT_BACKEND);
             }
             let is_plain = |sign: char| sign.is_ascii_alphanumeric() || matches!(sign, '-' | '_' | '.');
             if name.is_empty() || name.len() > 64 || !name.chars().all(is_plain) {
@@ -266,7 +270,7 @@ impl CacheProxyConfig {
         let (databases, tenants) = ("cache.durable_databases", "cache.durable_tenants");
         for (key, count) in [(databases, self.durable_databases.len()), (tenants, self.durable_tenants.len())] {
             if count > 0 && self.backend.url.is_some() {
-                check.refuse(&[key], "a backend has the keys", WITHOUT_BACKEND);
+                check.refuse(&[key], "durable keys require the embedded cache", WITHOUT_BACKEND);
             }
         }
         for number in self.durable_databases.iter().filter(|number| usize::from(**number) >= DATABASES) {
@@ -311,8 +315,8 @@ impl CacheProxyConfig {
                 if value == Some(0) {
                     refuse(
                         field,
-                        "0 would shut the service out".to_owned(),
-                        "at least 1; remove its token to shut it out",
+                        "0 would block the service entirely".to_owned(),
+                        "at least 1; to block the service, remove its token",
                     );
                 }
             }

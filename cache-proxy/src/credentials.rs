@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 pub(crate) const NO_AUTH: &str = "NOAUTH Authentication required.";
 pub(crate) const WRONG_PASSWORD: &str = "WRONGPASS invalid username-password pair or user is disabled.";
-const TOO_MANY: &str = "ERR this service has as many connections as it may (cache.services)";
+const TOO_MANY: &str = "ERR this service has reached its connection limit (cache.services)";
 const NO_SCOPE: &str = "NOPERM this token may not use the cache; it needs the scope `cache`";
 
 /// Who a Redis client is, and what follows from that for each of its requests: admission and the prefix of its keys.
@@ -107,7 +107,7 @@ pub(crate) fn identify(auth: &Auth, client: &Client, user: &[u8], password: &[u8
 /// Logs a wrong password, and delays the reply if its sender has sent many.
 pub(crate) async fn punish(auth: &Auth, client: &Client, refusal: &str) {
     if refusal == WRONG_PASSWORD {
-        tracing::warn!(peer = %client.peer, "a login to the cache failed: its password is not a token of this process");
+        tracing::warn!(peer = %client.peer, "cache authentication failed: the password is not a known token");
         auth.punish(client.peer.ip(), &Refusal::UnknownCredential).await;
     }
 }

@@ -1,6 +1,6 @@
 //! Assigns each Redis connection to a worker thread, which serves it with `embedded` or `relay`.
 //!
-//! Each worker has its own event loop, so a request wakes only the thread that answers it.
+//! Each worker has its own event loop, so a request wakes only the thread that handles it.
 //!
 //! Start at [`serve_client`].
 
@@ -100,7 +100,7 @@ async fn serve(mut arrivals: Receiver<Arrival>, cache: Arc<Cache>, registry: Reg
                 () = served => {}
                 () = client.evicted() => tracing::debug!(peer = %client.peer, "an idle connection was evicted"),
                 () = stays_unknown(&cache, &client) => {
-                    tracing::debug!(peer = %client.peer, "a connection to the cache has ended: it did not log in");
+                    tracing::debug!(peer = %client.peer, "cache connection closed: the client did not authenticate");
                 }
             }
         });
@@ -116,7 +116,7 @@ async fn serve_client(arrival: Arrival, cache: Arc<Cache>, multiplexer: Option<A
             Some(multiplexer) => Relay::new(stream, client, cache, multiplexer, seconds).run().await,
         },
         Err(error) => {
-            tracing::debug!(error = ?error, peer = %client.peer, "a connection to the cache could not be established")
+            tracing::debug!(error = ?error, peer = %client.peer, "cannot establish a cache connection")
         }
     }
 }

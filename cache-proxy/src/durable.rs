@@ -6,7 +6,7 @@
 //! Always true:
 //! - a turn's changes are added to one entry while their tenant's engine is locked, so they are atomic and in order;
 //! - a client gets a reply about a durable key only when all changes of its tenant up to then are on disk;
-//! - a change that the log refused was answered with an error, and is logged before any later one.
+//! - a change that the log refused failed with an error, and is logged before any later one.
 
 mod entry;
 mod log;
@@ -24,7 +24,7 @@ use wal::{Opened, Wal, WalSettings};
 
 /// Why a write is not durable, for clients. What exactly failed is in the log of the process.
 pub(crate) const NOT_DURABLE: &str =
-    "MISCONF the change is in memory and could not be made durable; the log of the process says why";
+    "MISCONF the change is in memory and could not be made durable; see the server log for details";
 
 /// The log of durable keys.
 pub(crate) struct Durable {
@@ -71,7 +71,7 @@ impl Durable {
     /// Logs a turn's changes. Call it while the engine is locked, and await the result before replying.
     pub(crate) fn write(&self, turn: &mut Turn<'_>) -> Option<Syncing> {
         let has_changes = add_records(&self.log, turn);
-        // While the disk fails, reads are answered from memory.
+        // While the disk fails, reads are served from memory.
         let must_wait = turn.engine.take_durable_use() && (has_changes || !self.log.is_failing());
         if must_wait { self.log.syncing(turn.last_entry) } else { None }
     }
@@ -119,7 +119,7 @@ impl Durable {
         self.log.wal.trim(begin).map_err(|error| error.to_string())?;
         self.rewritten_bytes.store(bytes, Ordering::Relaxed);
         self.is_damaged.store(false, Ordering::Relaxed);
-        tracing::debug!(bytes, "the log of durable cache keys is rewritten");
+        tracing::debug!(bytes, "the log of durable cache keys was rewritten");
         Ok(())
     }
 

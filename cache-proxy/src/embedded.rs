@@ -78,20 +78,20 @@ impl Connection {
                 After::Aside => {
                     self.client.note(Activity::Working);
                     let tenant = Arc::clone(responder.session.tenant());
-                    let answered = tenant.aside(move |turn| {
+                    let handled = tenant.aside(move |turn| {
                         let after = responder.turn(turn);
                         (responder, after)
                     });
-                    let Some((returned, after)) = self.watch_client_during(answered).await else { return };
+                    let Some((returned, after)) = self.watch_client_during(handled).await else { return };
                     responder = returned;
                     after
                 }
-                _ if responder.session.trust() == Trust::Anonymous => responder.answer_anonymous(),
+                _ if responder.session.trust() == Trust::Anonymous => responder.respond_anonymous(),
                 _ => {
                     let tenant = Arc::clone(responder.session.tenant());
                     match tenant.turn_unless_busy().await {
                         Some(mut turn) => responder.turn(&mut turn),
-                        None => responder.answer_busy(),
+                        None => responder.respond_busy(),
                     }
                 }
             };
@@ -107,7 +107,7 @@ impl Connection {
                 responder
                     .out
                     .reply(responder.session.protocol())
-                    .error("OOM the reply does not fit into the memory that is left (memory.budget); try again later");
+                    .error("OOM the reply does not fit in the remaining memory (memory.budget); try again later");
                 after = After::Close;
             }
             if self.send(&mut responder).await.is_err() {

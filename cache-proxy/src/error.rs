@@ -11,8 +11,8 @@ pub enum CacheProxyError {
     Listen(#[from] service::BindError),
     /// There are rules for services, but clients are not required to authenticate.
     #[error(
-        "cache.services has rules for services, which are known by their tokens or certificates, and neither are configured; set \
-         security.token_file or security.client_certificates, or remove cache.services"
+        "cache.services requires tokens or client certificates to identify services; set security.token_file or \
+         security.client_certificates, or remove cache.services"
     )]
     NoTokens,
     /// The backend needs TLS, but the certificate authorities cannot be loaded.
@@ -34,7 +34,7 @@ pub enum CacheProxyError {
         version: u8,
     },
     /// A thread cannot be started.
-    #[error("cannot start the threads of the cache")]
+    #[error("cannot start the cache threads")]
     Thread(#[source] io::Error),
 }
 

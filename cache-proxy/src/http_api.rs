@@ -11,15 +11,15 @@
 
 pub(crate) mod app;
 mod batch;
-mod batch_writer;
+pub(crate) mod batch_writer;
 mod context;
 mod error;
 mod inspect;
 mod key_description;
 mod keys;
-mod stats;
+pub(crate) mod stats;
 mod tail;
-mod usage;
+pub(crate) mod usage;
 mod values;
 
 use crate::cache::Cache;
@@ -37,8 +37,8 @@ use tower_service::Service;
 
 const DOCUMENT: Document = Document {
     title: "Outrigger cache",
-    description: "The cache over plain HTTP. The value at /v1/cache/NAMESPACE/KEY is the key NAMESPACE:KEY of database 0 for \
-                  Redis clients. With a backend, it is in the database that the backend's URL names.",
+    description: "Read and write the cache over HTTP. /v1/cache/NAMESPACE/KEY maps to the Redis key NAMESPACE:KEY in database \
+     0 or, with a backend, in the database of the backend's URL.",
     error_description: "The request was refused. Responses with status 429 or 503 have a Retry-After header.",
 };
 
@@ -54,8 +54,8 @@ impl Api {
         Api(router.with_state(ApiState { cache, turns }))
     }
 
-    /// Answers a request that has passed authentication.
-    pub(crate) async fn answer(mut self, request: Request<Body>) -> Response<ResponseBody> {
+    /// Handles a request that has passed authentication.
+    pub(crate) async fn respond(mut self, request: Request<Body>) -> Response<ResponseBody> {
         let response = self.0.call(request.map(axum::body::Body::new)).await.unwrap_or_else(|never| match never {});
         response.map(|body| body.map_err(BoxError::from).boxed_unsync())
     }

@@ -11,6 +11,7 @@
 //!
 //! Start at [`CacheProxy::prepare`].
 
+pub mod api_types;
 mod backend;
 mod cache;
 mod charge;

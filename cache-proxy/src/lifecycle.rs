@@ -30,7 +30,7 @@ pub struct Addresses {
 }
 
 /// A cache-proxy whose ports are bound. Clients that connect wait until it serves.
-#[must_use = "a prepared cache-proxy answers no request until it is served"]
+#[must_use = "a prepared cache-proxy handles no request until it is served"]
 pub struct Prepared {
     http: Listener,
     resp: RespListener,
@@ -111,7 +111,7 @@ impl Prepared {
     /// Its API for another service in the same process.
     pub fn neighbour(&self) -> LocalService {
         let app = self.app();
-        Arc::new(move |request| Box::pin(app.clone().answer(request)))
+        Arc::new(move |request| Box::pin(app.clone().respond(request)))
     }
 
     fn app(&self) -> HttpApp {
@@ -121,7 +121,7 @@ impl Prepared {
         HttpApp { api, health, registry, metrics }
     }
 
-    /// Begins to answer; nothing can fail any more. Must be called inside a runtime.
+    /// Starts serving; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> CacheProxy {
         let (addresses, app) = (self.addresses(), self.app());
         let Prepared { http, resp, cache, workers, threads, environment, lock, maintenance } = self;

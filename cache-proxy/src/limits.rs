@@ -50,7 +50,7 @@ pub(crate) const BODY_BYTES_MAX: u64 = 16 * basics::MIB;
 pub(crate) const BATCH_KEYS_MAX: usize = 10_000;
 /// Values that one batch gets, together. With more it is refused, and nothing of it is carried out.
 pub(crate) const BATCH_RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// Longest wait for a value that another caller computes. A caller that wants to wait longer asks again.
+/// Longest wait for a value that another caller computes. A caller that wants to wait longer retries.
 pub(crate) const LEASE_WAIT_MAX: Duration = Duration::from_secs(30);
 /// How often a waiting caller polls for that value.
 pub(crate) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -82,11 +82,11 @@ const _: () = assert!(CHECKPOINT_BYTES >= DURABLE_SEGMENT_BYTES * 4 && CHECKPOIN
 pub(crate) const REWRITE_BYTES: usize = 512 * 1024;
 /// Requests that one client may have in flight on its dedicated connection. At the limit its next ones wait in the kernel.
 pub(crate) const DEDICATED_PIPELINE_MAX: usize = 10_000;
-/// Replies that one client may have asked for and not read, estimated from its recent ones. At the limit its next requests wait.
-pub(crate) const ASKED_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// Replies that one client may have requested and not read, estimated from its recent ones. At the limit its next requests wait.
+pub(crate) const REQUESTED_BYTES_MAX: usize = 8 * 1024 * 1024;
 /// Each byte of a pipeline raises that limit by this much. Many clients read nothing until they have written a whole pipeline,
 /// and the part of it that is not sent on waits in memory.
-pub(crate) const ASKED_BYTES_PER_SENT_BYTE: usize = 64;
+pub(crate) const REQUESTED_BYTES_PER_SENT_BYTE: usize = 64;
 /// While this much waits for a client, its dedicated connection is not read. One more read then needs no reservation.
 pub(crate) const DEDICATED_UNSENT_BYTES: usize = UNCHARGED_BYTES - READ_BYTES;
 /// Bytes that may be buffered in each direction between a client and a backend before reading pauses.
@@ -98,7 +98,7 @@ pub(crate) const BACKEND_PAUSE: Duration = Duration::from_millis(200);
 /// How long one Sentinel may take to say where the primary is. Two can be silent before connecting takes too long.
 pub(crate) const SENTINEL_TIMEOUT: Duration = Duration::from_millis(300);
 const _: () = assert!(SENTINEL_TIMEOUT.as_millis() * 3 < BACKEND_CONNECT_TIMEOUT.as_millis());
-/// How often the Sentinels are asked for the primary. Writes to a replaced primary are lost for this long.
+/// How often the Sentinels are queried for the primary. Writes to a replaced primary are lost for this long.
 pub(crate) const SENTINEL_INTERVAL: Duration = Duration::from_millis(250);
 /// How often a new connection checks which server has the address of a single backend. A `READONLY` error causes a check at once.
 pub(crate) const ADDRESS_INTERVAL: Duration = Duration::from_secs(5);
@@ -106,11 +106,11 @@ pub(crate) const ADDRESS_INTERVAL: Duration = Duration::from_secs(5);
 pub(crate) const BACKEND_PAUSE_MAX: Duration = Duration::from_secs(2);
 /// Longest reply to the proxy's own commands, such as the one for a cluster's slots. A longer one is invalid.
 pub(crate) const CONTROL_REPLY_BYTES_MAX: usize = 16 * 1024 * 1024;
-/// How often a cluster is asked for its slots even if no move was noticed.
+/// How often a cluster is queried for its slots even if no move was noticed.
 pub(crate) const TOPOLOGY_INTERVAL: Duration = Duration::from_secs(10);
 /// That interval with a near cache. Near reads reach no server, so only this query reveals that their slot has moved.
 pub(crate) const NEAR_TOPOLOGY_INTERVAL: Duration = Duration::from_millis(100);
-/// Retries that are allowed in each window although little was answered.
+/// Retries that are allowed in each window although few requests completed.
 pub(crate) const RETRIES_ALWAYS: u64 = 100;
 /// For how long retries are counted.
 pub(crate) const RETRY_WINDOW: Duration = Duration::from_secs(10);

@@ -1,4 +1,4 @@
-//! Defines the metrics of the cache-proxy. docs/operations/metrics.md is generated from this list.
+//! Defines the metrics of the cache-proxy. docs/reference/metrics.md is generated from this list.
 
 use service::metrics::{Histogram, SECONDS_BOUNDS};
 use service::{MetricDef, Registry};
@@ -47,7 +47,7 @@ pub enum Metric {
 }
 
 impl Metric {
-    /// All of them, in the order of the page.
+    /// All of them, in the order of the metrics reference.
     pub const ALL: [Metric; 19] = [
         Metric::Commands,
         Metric::StoppedScripts,
@@ -80,7 +80,7 @@ impl Metric {
             ),
             Metric::StoppedScripts => MetricDef::counter(
                 "outrigger_cache_stopped_scripts_total",
-                "Scripts that were rolled back, because they were killed or reached a ceiling of time or memory.",
+                "Scripts that were rolled back, because they were killed or reached a time or memory limit.",
                 &[],
             ),
             Metric::TurnSeconds => MetricDef::histogram(
@@ -89,24 +89,20 @@ impl Metric {
                 &[],
                 SECONDS_BOUNDS,
             ),
-            Metric::Clients => {
-                MetricDef::gauge("outrigger_cache_clients", "Connections over RESP open at the moment.", &[])
-            }
+            Metric::Clients => MetricDef::gauge("outrigger_cache_clients", "Open RESP connections.", &[]),
             Metric::RefusedClients => MetricDef::counter(
                 "outrigger_cache_refused_clients_total",
-                "Connections over RESP refused because there were too many.",
+                "RESP connections refused at the connection limit.",
                 &[],
             ),
-            Metric::WaitingClients => MetricDef::gauge(
-                "outrigger_cache_waiting_clients",
-                "Clients that wait for an element of a list or sorted set.",
-                &[],
-            ),
-            Metric::Keys => MetricDef::gauge("outrigger_cache_keys", "Keys of all tenants.", &[]),
+            Metric::WaitingClients => {
+                MetricDef::gauge("outrigger_cache_waiting_clients", "Clients blocked on a list or sorted set.", &[])
+            }
+            Metric::Keys => MetricDef::gauge("outrigger_cache_keys", "Number of keys across all tenants.", &[]),
             Metric::Reads => MetricDef::counter(
                 "outrigger_cache_reads_total",
-                "Keys that were read, by result and namespace; `_all` is every key. Before a backend: near_hit, near_miss, joined (the \
-                 fetch of another client) and stale.",
+                "Key reads, by result and namespace; `_all` covers every key. With a backend: near_hit, \
+                 near_miss, joined (shared another client's fetch) and stale.",
                 &["namespace", "result"],
             ),
             Metric::RemovedKeys => MetricDef::counter(
@@ -116,30 +112,24 @@ impl Metric {
             ),
             Metric::Bytes => MetricDef::gauge(
                 "outrigger_cache_bytes",
-                "Memory that keys take, by namespace; `_all` is every key.",
+                "Memory used by keys, by namespace; `_all` covers every key.",
                 &["namespace"],
             ),
             Metric::BackendRequests => MetricDef::counter(
                 "outrigger_cache_backend_requests_total",
-                "Requests to the server of cache.backend.url: answered by it, or failed.",
+                "Requests to the backend, by outcome: answered or failed.",
                 &["outcome"],
             ),
             Metric::BackendUp => MetricDef::gauge(
                 "outrigger_cache_backend_up",
-                "1 if the server of cache.backend.url answered when it was last tried.",
+                "1 if the backend responded to the last attempt to reach it.",
                 &[],
             ),
-            Metric::NearKeys => MetricDef::gauge(
-                "outrigger_cache_near_keys",
-                "Keys of the backend whose values are kept here too.",
-                &[],
-            ),
-            Metric::NearBytes => {
-                MetricDef::gauge("outrigger_cache_near_bytes", "Memory that values of the backend take here.", &[])
-            }
+            Metric::NearKeys => MetricDef::gauge("outrigger_cache_near_keys", "Keys in the near cache.", &[]),
+            Metric::NearBytes => MetricDef::gauge("outrigger_cache_near_bytes", "Memory used by the near cache.", &[]),
             Metric::Invalidations => MetricDef::counter(
                 "outrigger_cache_invalidations_total",
-                "Invalidations of such values that the backend sent.",
+                "Near cache invalidations received from the backend.",
                 &[],
             ),
             Metric::ServiceCommands => MetricDef::counter(
@@ -149,17 +139,17 @@ impl Metric {
             ),
             Metric::ServiceOutcomes => MetricDef::counter(
                 "outrigger_cache_service_outcomes_total",
-                "Outcomes of the commands of these services: ok, hit, miss, near_hit or error.",
+                "Commands of the services in cache.services, by outcome: ok, hit, miss, near_hit or error.",
                 &["service", "outcome"],
             ),
             Metric::ServiceSeconds => MetricDef::histogram(
                 "outrigger_cache_service_seconds",
-                "Time from reading a batch of these services' requests to the last of their replies.",
+                "Time from reading a batch of requests to its last reply, for the services in cache.services.",
                 &["service"],
                 SECONDS_BOUNDS,
             ),
             Metric::BytesLimit => {
-                MetricDef::gauge("outrigger_cache_limit_bytes", "Memory that keys may take: cache.memory.", &[])
+                MetricDef::gauge("outrigger_cache_limit_bytes", "Memory limit for keys (cache.memory).", &[])
             }
         }
     }

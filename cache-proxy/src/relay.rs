@@ -138,7 +138,7 @@ impl Relay {
     /// Serves the client until either side ends the connection.
     pub(crate) async fn run(mut self) {
         if let Err(error) = self.serve().await {
-            tracing::debug!(error = ?error, "a connection to the cache has ended");
+            tracing::debug!(error = ?error, "cache connection closed");
         }
         // A blocked command must not take a job while the TLS connection is closing.
         self.dedicated = Dedicated::default();
@@ -162,11 +162,11 @@ impl Relay {
                 self.end_with(NO_MEMORY_FOR_REQUEST);
                 continue;
             }
-            let is_answered = self.replies.status().pending == 0;
-            if self.is_ending && is_answered && !self.has_unsent_replies() {
+            let has_reply = self.replies.status().pending == 0;
+            if self.is_ending && has_reply && !self.has_unsent_replies() {
                 return Ok(());
             }
-            let is_resting = is_answered && !self.dedicated.is_active;
+            let is_resting = has_reply && !self.dedicated.is_active;
             self.client.note(if is_resting { Activity::Resting } else { Activity::Working });
             let is_waiting = !matches!(reading, Some(Reading::Request { .. }));
             let mut input = reading.map(|_| reader.buffer());
@@ -194,7 +194,7 @@ impl Relay {
                 Next::CallUrgently(request) => {
                     let words: Vec<&[u8]> = request.borrow().from(0).collect();
                     let reply = self.backend.call_urgently(&words, self.state.settings.hello.as_deref()).await;
-                    self.answer(&reply, Instant::now());
+                    self.respond(&reply, Instant::now());
                 }
             }
         }
@@ -211,7 +211,7 @@ impl Relay {
 
     /// Sends an error after the pending replies, and then closes the connection.
     fn end_with(&mut self, error: &str) {
-        self.replies.answer(Instant::now(), format!("-{error}\r\n").as_bytes(), None);
+        self.replies.respond(Instant::now(), format!("-{error}\r\n").as_bytes(), None);
         self.is_ending = true;
     }
 
@@ -307,7 +307,7 @@ impl Relay {
                 return Poll::Ready(false);
             }
             if now >= deadline {
-                let expired = self.replies.expire(now - timeout, &outcome_unknown("did not answer in time"));
+                let expired = self.replies.expire(now - timeout, &outcome_unknown("did not respond in time"));
                 self.backend.failed.fetch_add(expired as u64, Ordering::Relaxed);
                 return Poll::Ready(true);
             }

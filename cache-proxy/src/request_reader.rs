@@ -11,13 +11,13 @@ use resp::{Command, Parsed, Parser, ProtocolError, Request, Trust};
 
 /// The error for a request that [`RequestReader::make_room`] has no memory for.
 pub(crate) const NO_MEMORY_FOR_REQUEST: &str =
-    "OOM the request does not fit into the memory that is left (memory.budget); try again later";
+    "OOM the request does not fit in the remaining memory (memory.budget); try again later";
 
 #[derive(Default)]
 pub(crate) struct RequestReader {
     parser: Parser,
     input: Vec<u8>,
-    /// Where the first unanswered request begins.
+    /// Where the first unhandled request begins.
     begin: usize,
     /// Its length, once it is parsed. A request that has to wait is not parsed again.
     length: Option<usize>,

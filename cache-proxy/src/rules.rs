@@ -15,12 +15,14 @@ pub(crate) mod prefix;
 use crate::command::{Outcome, is_for_scripts};
 use crate::config::{CacheProxyConfig, ServiceConfig};
 use crate::metrics;
+use basics::{Allowance, TokenBucket};
 use parking_lot::Mutex;
 use prefix::Prefix;
 use resp::{Command, Group, Request};
 use service::Registry;
 use service::metrics::Histogram;
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU64;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
@@ -30,18 +32,24 @@ use tokio::time::Instant;
 #[derive(Debug)]
 struct Quota {
     per_second: u32,
-    left: Mutex<(f64, Option<Instant>)>,
+    started: Instant,
+    bucket: Mutex<TokenBucket>,
 }
 
 impl Quota {
+    fn new(per_second: u32) -> Quota {
+        let rate = NonZeroU64::new(per_second.into()).expect("the configuration refuses a rate of 0");
+        let bucket = TokenBucket::full(Allowance { per_second: rate, burst: rate.get() }, Duration::ZERO);
+        Quota { per_second, started: Instant::now(), bucket: Mutex::new(bucket) }
+    }
+
     fn take(&self, now: Instant) -> bool {
-        let most = f64::from(self.per_second);
-        let mut left = self.left.lock();
-        let (mut count, since) = *left;
-        let gained = since.map_or(most, |since| now.saturating_duration_since(since).as_secs_f64() * most);
-        count = (count + gained).min(most);
-        let is_allowed = count >= 1.0;
-        *left = (if is_allowed { count - 1.0 } else { count }, Some(now));
+        let mut bucket = self.bucket.lock();
+        bucket.refill(now.saturating_duration_since(self.started));
+        let is_allowed = bucket.wait_for(1).is_zero();
+        if is_allowed {
+            bucket.take(1);
+        }
         is_allowed
     }
 }
@@ -86,14 +94,13 @@ pub(crate) fn services(cache: &CacheProxyConfig, registry: &Registry) -> Service
 
 impl Rules {
     fn new(config: &ServiceConfig) -> Rules {
-        let quota = |per_second| Quota { per_second, left: Mutex::new((0.0, None)) };
         Rules {
             name: config.name.clone(),
             keys: config.keys.iter().map(|key| key.as_bytes().to_vec()).collect(),
             prefix: config.prefix.as_deref().map(|prefix| Arc::new(Prefix::new(prefix))),
             commands: config.commands.iter().map(|name| name.to_ascii_lowercase()).collect(),
             checks_scripts: false,
-            quota: config.commands_per_second.map(quota),
+            quota: config.commands_per_second.map(Quota::new),
             connections_max: config
                 .connections
                 .map_or(usize::MAX, |count| usize::try_from(count).unwrap_or(usize::MAX)),
@@ -151,8 +158,8 @@ impl Rules {
                 Reach::Unknown if is_named => {}
                 Reach::Unknown => {
                     return Err(format!(
-                        "NOPERM this user has no permissions to run the '{name}' command: it can reach any key, and service \
-                         `{}` is kept to some (cache.services)",
+                        "NOPERM this user has no permissions to run the '{name}' command: it can reach any key, \
+                         and service `{}` is restricted to some (cache.services)",
                         self.name
                     ));
                 }
@@ -164,7 +171,7 @@ impl Rules {
     fn take_quota(&self, command: Option<Command>, request: &Request<'_>, now: Instant) -> Result<(), String> {
         if let Some(quota) = self.quota.as_ref().filter(|quota| !is_free(command, request) && !quota.take(now)) {
             return Err(format!(
-                "LIMIT service `{}` may send {} commands a second (cache.services); try again in a moment",
+                "LIMIT service `{}` exceeded its rate limit of {} commands/s (cache.services); try again in a moment",
                 self.name, quota.per_second
             ));
         }
@@ -258,7 +265,7 @@ fn is_always_allowed(command: Command) -> bool {
     )
 }
 
-/// What clients ask when they connect. Some do not start when it is refused.
+/// What clients send when they connect. Some do not start when it is refused.
 fn is_connection_setup(command: Command, request: &Request<'_>) -> bool {
     let words: &[&str] = match command {
         Command::Info => return true,

@@ -17,7 +17,7 @@ use tokio_rustls::{TlsConnector, TlsStream};
 /// The first byte of a connection that begins with TLS.
 const TLS_MARK: u8 = 0x16;
 const CLEAR: &[u8] =
-    b"-ERR this port speaks TLS only; connect with rediss:// instead of redis://, or `redis-cli --tls`\r\n";
+    b"-ERR this port requires TLS; connect with rediss:// instead of redis://, or `redis-cli --tls`\r\n";
 
 #[derive(Debug)]
 pub(crate) enum Stream {
@@ -46,7 +46,7 @@ impl Stream {
                 // Closing with unread input would reset the connection and discard our error message.
                 let _said = stream.read(&mut [0; 1024]).await?;
                 stream.write_all(CLEAR).await?;
-                return Err(io::Error::other("it speaks no TLS"));
+                return Err(io::Error::other("the client did not use TLS"));
             }
             Ok(Stream::Encrypted(Box::new(tls.acceptor().accept(stream).await?.into())))
         };

@@ -1,6 +1,6 @@
 //! Telemetry of individual commands: the live tail, the most requested keys, and spans.
 //!
-//! The code that answers a client reports each command to its [`Sampler`]. Without viewers this costs only a check of
+//! The code that serves a client reports each command to its [`Sampler`]. Without viewers this costs only a check of
 //! whether the reply was an error or slow.
 //!
 //! Always true: of the data that clients send, only key names are ever shown.
@@ -9,7 +9,7 @@
 
 mod hot_keys;
 mod spans;
-mod tail;
+pub(crate) mod tail;
 
 use crate::command::{Outcome, RequestSummary};
 use crate::limits::{COMMANDS_PER_SPAN, SLOW_COMMAND};
@@ -25,7 +25,7 @@ use std::time::Duration;
 pub(crate) use tail::{Filter, Tail};
 use tokio::time::Instant;
 
-/// One command that was answered.
+/// One command that was completed.
 #[derive(Debug, Clone)]
 pub(crate) struct CompletedCommand<'a> {
     pub(crate) service: Cow<'a, str>,
@@ -43,7 +43,7 @@ pub(crate) struct CommandTelemetry {
 }
 
 impl CommandTelemetry {
-    /// `server` names the answering server in spans.
+    /// `server` names the responding server in spans.
     pub(crate) fn new(server: String, clock: Arc<dyn Clock>) -> CommandTelemetry {
         let spans = Spans::new(server, Arc::clone(&clock));
         CommandTelemetry { tail: Tail::new(clock), hot: HotKeys::default(), spans }
@@ -100,7 +100,7 @@ impl Sampler {
     }
 
     /// Whether a viewer wants to see every command.
-    pub(crate) fn is_asked(&self) -> bool {
+    pub(crate) fn is_requested(&self) -> bool {
         self.telemetry.tail.is_on()
     }
 
@@ -121,10 +121,10 @@ impl Sampler {
         self.client.with_rules(|rules| rules.count(outcome));
     }
 
-    /// Notes a command that was answered.
+    /// Notes a command that was completed.
     pub(crate) fn note(&self, summary: &RequestSummary, outcome: Outcome<'_>, now: Instant, is_sampled: bool) {
         let took = now.saturating_duration_since(summary.at());
-        if is_sampled || self.is_asked() || matches!(outcome, Outcome::Error(_)) || is_slow(summary, took) {
+        if is_sampled || self.is_requested() || matches!(outcome, Outcome::Error(_)) || is_slow(summary, took) {
             self.show(summary, outcome, took, is_sampled);
         }
     }

@@ -287,7 +287,7 @@ impl Tenant {
         }
         tracing::error!(
             tenant = %self.name,
-            "the cache of a tenant is emptied and its connections are closed, after a panic in a command"
+            "a command panicked; cleared the tenant's cache and closed its connections"
         );
         state.engine = Engine::new(&self.shared.settings);
         self.shared.clients.close_of(self);

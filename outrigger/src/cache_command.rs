@@ -4,9 +4,12 @@ mod client;
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::encoded;
+use crate::logs_command::client::{decode, encoded};
+use crate::table::Table;
+use cache_proxy::api_types::{BatchResponse, HotKeys, KeyCounts, Stats, TailLine};
 use clap::{Args, Subcommand};
 use client::CacheClient;
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::ops::ControlFlow;
 
@@ -17,18 +20,19 @@ const URL_VARIABLE: &str = "OUTRIGGER_CACHE_URL";
 /// The subcommands of `outrigger cache`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum CacheCommand {
-    /// Show how full the cache is, and its hit rate [--url or OUTRIGGER_CACHE_URL, else http://127.0.0.1:7071]
+    /// Show memory usage and hit rate
     Stats(StatsArgs),
-    /// Show the most used keys
+    /// List the most frequently used keys
     Hot(HotArgs),
     /// Print the string value of a key
     Get(GetArgs),
-    /// Print commands as they are answered, with their client, outcome and duration
+    /// Stream commands as they complete, with their service, outcome and duration
     Tail(TailArgs),
 }
 
 /// The options of `outrigger cache stats`.
 #[derive(Debug, Args)]
+#[command(mut_args(describe_for_cache))]
 pub(crate) struct StatsArgs {
     #[command(flatten)]
     connection: ConnectionArgs,
@@ -36,8 +40,9 @@ pub(crate) struct StatsArgs {
 
 /// The options of `outrigger cache hot`.
 #[derive(Debug, Args)]
+#[command(mut_args(describe_for_cache))]
 pub(crate) struct HotArgs {
-    /// Number of keys; at most 100
+    /// Number of keys to list, up to 100
     #[arg(long, default_value_t = 10)]
     limit: u8,
     #[command(flatten)]
@@ -46,17 +51,18 @@ pub(crate) struct HotArgs {
 
 /// The options of `outrigger cache tail`.
 #[derive(Debug, Args)]
+#[command(mut_args(describe_for_cache))]
 pub(crate) struct TailArgs {
-    /// Only commands of this service: the name of its token, or the client name of its connections
+    /// Show only commands from this service, identified by its token name or client name
     #[arg(long)]
     service: Option<String>,
-    /// Only commands for keys that begin with this name and a colon
+    /// Show only commands for keys that start with `NAMESPACE:`
     #[arg(long)]
     namespace: Option<String>,
-    /// Only this command, such as get
+    /// Show only this command, such as `get`
     #[arg(long)]
     command: Option<String>,
-    /// Stop after this many commands; by default, run until Ctrl-C
+    /// Exit after this many commands [default: run until Ctrl-C]
     #[arg(long)]
     limit: Option<u64>,
     /// Print JSON, one object per line
@@ -68,8 +74,9 @@ pub(crate) struct TailArgs {
 
 /// The options of `outrigger cache get`.
 #[derive(Debug, Args)]
+#[command(mut_args(describe_for_cache))]
 pub(crate) struct GetArgs {
-    /// The full key, as Redis clients name it
+    /// The full key, such as `user:7`
     key: String,
     #[command(flatten)]
     connection: ConnectionArgs,
@@ -78,17 +85,18 @@ pub(crate) struct GetArgs {
 /// Sends the request and prints the result.
 pub(crate) async fn run(command: CacheCommand) -> Result<(), Failure> {
     match command {
-        CacheCommand::Stats(args) => crate::print(&stats_text(&ask(&args.connection, "/v1/stats", &json!({})).await?)),
+        CacheCommand::Stats(args) => crate::print(&stats_text(&post(&args.connection, "/v1/stats", &json!({})).await?)),
         CacheCommand::Hot(args) => {
             let path = format!("/v1/hot?limit={}", args.limit);
-            crate::print(&hot_text(&ask(&args.connection, &path, &json!({})).await?))
+            crate::print(&hot_text(&post(&args.connection, &path, &json!({})).await?))
         }
         CacheCommand::Get(args) => {
-            let response = ask(&args.connection, "/v1/batch", &json!({ "get": [args.key] })).await?;
-            match &response["values"][&args.key] {
-                Value::String(text) => crate::print(&format!("{text}\n")),
-                Value::Null => Err(Failure::unavailable(format!("there is no string value under {:?}", args.key))),
-                bytes => crate::print(&format!("{bytes}\n")),
+            let BatchResponse::<Value> { mut values } =
+                post(&args.connection, "/v1/batch", &json!({ "get": [args.key] })).await?;
+            match values.remove(&args.key).flatten() {
+                Some(Value::String(text)) => crate::print(&format!("{text}\n")),
+                None => Err(Failure::unavailable(format!("no string value found at key {:?}", args.key))),
+                Some(bytes) => crate::print(&format!("{bytes}\n")),
             }
         }
         CacheCommand::Tail(args) => tail(&args).await,
@@ -105,15 +113,26 @@ async fn tail(args: &TailArgs) -> Result<(), Failure> {
     }
     client(&args.connection)?
         .follow(&path, |line| {
-            crate::print(&if args.json { format!("{line}\n") } else { tail_text(line) })?;
+            crate::print(&if args.json { format!("{line}\n") } else { tail_text(&decode(line)?) })?;
             left -= 1;
             Ok(if left == 0 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })
         .await
 }
 
-async fn ask(connection: &ConnectionArgs, path: &str, body: &Value) -> Result<Value, Failure> {
-    client(connection)?.ask(path, body).await
+async fn post<T: DeserializeOwned>(connection: &ConnectionArgs, path: &str, body: &Value) -> Result<T, Failure> {
+    decode(client(connection)?.post(path, body).await?)
+}
+
+/// Replaces the help of the connection options, which is written for the collector.
+fn describe_for_cache(arg: clap::Arg) -> clap::Arg {
+    match arg.get_id().as_str() {
+        "url" => arg.help(format!("URL of the cache-proxy's HTTP API [default: {URL_DEFAULT}] [env: {URL_VARIABLE}]")),
+        "token_file" => {
+            arg.help("File that contains an access token with the `cache` scope [env: OUTRIGGER_TOKEN_FILE]")
+        }
+        _ => arg,
+    }
 }
 
 fn client(connection: &ConnectionArgs) -> Result<CacheClient, Failure> {
@@ -124,67 +143,54 @@ fn client(connection: &ConnectionArgs) -> Result<CacheClient, Failure> {
     CacheClient::new(&resolved)
 }
 
-fn stats_text(stats: &Value) -> String {
-    let number = |name: &str| stats[name].as_u64().unwrap_or(0);
-    let mut lines = vec![
-        ("keys", number("keys").to_string()),
-        ("memory", format!("{} of {}", size(number("bytes")), size(number("limit_bytes")))),
-        ("clients", number("clients").to_string()),
-        ("commands", format!("{}, {} of them refused", number("commands"), number("refused"))),
-        ("reads", reads(stats)),
-        ("expired", number("expired").to_string()),
-        ("evicted", number("evicted").to_string()),
+fn stats_text(Stats { usage, commands, refused }: &Stats) -> String {
+    let used = |counts: &KeyCounts| size(counts.bytes.unwrap_or(0));
+    let mut rows = vec![
+        ("keys", usage.keys.to_string()),
+        ("memory", format!("{} of {}", used(&usage.counts), size(usage.limit_bytes))),
+        ("clients", usage.clients.to_string()),
+        ("commands", format!("{commands} ({refused} refused)")),
+        ("reads", reads(&usage.counts)),
+        ("expired", usage.counts.expired.unwrap_or(0).to_string()),
+        ("evicted", usage.counts.evicted.unwrap_or(0).to_string()),
     ];
-    for namespace in stats["namespaces"].as_array().into_iter().flatten() {
-        let name = namespace["name"].as_str().unwrap_or_default();
-        lines.push((name, format!("{}, {}", size(namespace["bytes"].as_u64().unwrap_or(0)), reads(namespace))));
+    for namespace in &usage.namespaces {
+        rows.push((&namespace.name, format!("{}, reads: {}", used(&namespace.counts), reads(&namespace.counts))));
     }
-    lines.iter().map(|(name, value)| format!("{name:<10} {value}\n")).collect()
+    Table::new(rows.iter().map(|(name, value)| [*name, value.as_str()])).to_string()
 }
 
 /// The number of reads, and how many of them were hits.
-fn reads(counts: &Value) -> String {
-    let (hits, misses) = (counts["hits"].as_u64().unwrap_or(0), counts["misses"].as_u64().unwrap_or(0));
+fn reads(KeyCounts { hits, misses, .. }: &KeyCounts) -> String {
     let all = hits + misses;
-    (hits * 100).checked_div(all).map_or("none yet".to_owned(), |share| format!("{all}, {share}% hits"))
+    (hits * 100).checked_div(all).map_or("none yet".to_owned(), |share| format!("{all} ({share}% hits)"))
 }
 
 fn size(bytes: u64) -> String {
     basics::ByteSize(bytes).rounded()
 }
 
-fn hot_text(response: &Value) -> String {
-    let mut text = format!("{:>9}  {:<6}  {:>8}  key\n", "frequency", "type", "size");
-    for hot in response["keys"].as_array().into_iter().flatten() {
-        let key = hot["key"].as_str().unwrap_or_default();
-        text.push_str(&format!(
-            "{:>9}  {:<6}  {:>8}  {}\n",
-            hot["frequency"].as_u64().unwrap_or(0),
-            hot["type"].as_str().unwrap_or_default(),
-            hot["bytes"].as_u64().map_or_else(String::new, size),
-            service::escape::escaped(key)
-        ));
-    }
-    text
+fn hot_text(response: &HotKeys) -> String {
+    let rows = response.keys.iter().map(|hot| {
+        let bytes = hot.bytes.map_or_else(String::new, size);
+        [hot.frequency.to_string(), hot.kind.clone().unwrap_or_default(), bytes, hot.key.clone()]
+    });
+    Table::new(rows).header(["frequency", "type", "size", "key"]).align_right([0, 2]).to_string()
 }
 
 /// One command on a line: time, service, command, key, outcome, duration.
-fn tail_text(seen: &Value) -> String {
-    let text = |name: &str| service::escape::escaped(seen[name].as_str().unwrap_or_default()).to_string();
-    let time = text("time");
+fn tail_text(line: &TailLine) -> String {
+    let [time, service, command, outcome, key] =
+        [&line.time, &line.service, &line.command, &line.outcome, &line.key].map(|text| service::escape::escaped(text));
     let time = time.split_once('T').map_or(&*time, |(_, time)| time);
-    let millis = seen["took_us"].as_f64().unwrap_or(0.0) / 1_000.0;
-    let left_out = seen["left_out"].as_u64().map_or_else(String::new, |count| format!("... {count} more\n"));
-    let service = match text("service") {
-        service if service.is_empty() => "-".to_owned(),
-        service => service,
-    };
+    let millis = line.took_us as f64 / 1_000.0;
+    let left_out = line.left_out.map_or_else(String::new, |count| format!("... {count} more\n"));
+    let service = if service.is_empty() { "-" } else { &service };
+    // The widths are fixed, because each line is printed before the next one is known.
     format!(
-        "{left_out}{:<15.15}  {service:<12}  {:<8}  {:<9}  {millis:>9.3}ms  {}\n",
+        "{left_out}{:<15.15}  {service:<12}  {:<8}  {outcome:<9}  {millis:>9.3}ms  {key}\n",
         time.trim_end_matches('Z'),
-        text("command").to_uppercase(),
-        text("outcome"),
-        text("key"),
+        command.to_uppercase(),
     )
 }
 

@@ -15,7 +15,7 @@ use std::path::PathBuf;
 pub(crate) struct CheckArgs {
     #[command(flatten)]
     config: ConfigArgs,
-    /// Rule files, or unit tests for rules in the format of promtool, to check in place of the configuration
+    /// Rule files or promtool-style rule tests to check instead of the configuration
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
     #[command(flatten)]
@@ -36,7 +36,7 @@ struct Checked {
 /// `outrigger check`
 pub(crate) async fn run(args: CheckArgs) -> Result<(), Failure> {
     let checked = check(&args)?;
-    if args.past.is_asked() { args.past.run(&checked).await } else { crate::print(&checked.text) }
+    if args.past.is_requested() { args.past.run(&checked).await } else { crate::print(&checked.text) }
 }
 
 /// Checks the configuration and the files it names.
@@ -44,9 +44,9 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
     if !args.files.is_empty() {
         let report = collector::check_rules(&args.files);
         if report.files == 0 {
-            return Err(Failure::invalid(format!("there is no file to check:\n{}", report.text.trim_end())));
+            return Err(Failure::invalid(format!("no files to check:\n{}", report.text.trim_end())));
         }
-        let is_config_needed = args.past.is_asked() && args.config.config.is_some();
+        let is_config_needed = args.past.is_requested() && args.config.config.is_some();
         let config = is_config_needed.then(|| config::load(&args.config)).transpose()?.map(|loaded| loaded.config);
         return passed(String::new(), report, config).map_err(|failure| with_config_tip(failure, &args.files));
     }
@@ -55,16 +55,16 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
         loaded.config.security.token_file = None;
     }
     let credentials = Credentials::open(&loaded.config)?;
-    let mut text = format!("fine: {}\n", loaded.source);
+    let mut text = format!("configuration is valid: {}\n", loaded.source);
     if let Some(tokens) = credentials.token_count() {
-        text.push_str(&format!("tokens known: {tokens}\n"));
+        text.push_str(&format!("tokens loaded: {tokens}\n"));
     }
     for (key, address) in loaded.config.collector.listeners() {
         let tls = if credentials.tls.is_some() { " with TLS" } else { "" };
         text.push_str(&format!("{key}: {address}{tls}\n"));
     }
     if let Some(oidc) = &loaded.config.collector.sign_in.oidc {
-        text.push_str(&format!("sign-in with {}; its redirect URI: {}\n", oidc.shown_name(), oidc.redirect_uri()));
+        text.push_str(&format!("sign-in with {}; redirect URI: {}\n", oidc.shown_name(), oidc.redirect_uri()));
     }
     let rules = &loaded.config.collector.rules;
     text.extend(rules.warnings(&credentials.auth).iter().map(|warning| format!("warning: {warning}\n")));
@@ -76,7 +76,7 @@ fn check(args: &CheckArgs) -> Result<Checked, Failure> {
 fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
     // The error of a file whose first key is not that of a rule file.
     if let ([file], true) = (files, failure.message.contains("; allowed: groups\n")) {
-        let tip = format!("name a configuration file with --config: outrigger check --config {}", file.display());
+        let tip = format!("pass a configuration file with --config: outrigger check --config {}", file.display());
         failure.message.push_str(&format!("\n  tip: {tip}"));
     }
     failure
@@ -85,8 +85,8 @@ fn with_config_tip(mut failure: Failure, files: &[PathBuf]) -> Failure {
 fn passed(before: String, report: collector::RulesReport, config: Option<OutriggerConfig>) -> Result<Checked, Failure> {
     let found = match report.errors {
         0 => return Ok(Checked { text: before + &report.text, rule_files: report.texts, config }),
-        1 => "1 mistake or failed test".to_owned(),
-        count => format!("{count} mistakes or failed tests"),
+        1 => "1 error or failed test".to_owned(),
+        count => format!("{count} errors or failed tests"),
     };
     Err(Failure::invalid(format!("the rules have {found}:\n{}", report.text.trim_end())))
 }

@@ -24,9 +24,10 @@ use crate::traces_command::{ServicesArgs, TraceArgs, TracesArgs};
 use clap::{Args, Parser, Subcommand};
 use std::path::PathBuf;
 
-/// Logs, traces and metrics of a fleet of services, and one address for their cache and their messages.
+/// Logs, traces, metrics, a cache and a message queue for your services, in one binary.
 ///
-/// Without a subcommand everything is started, on loopback and without any configuration.
+/// Run without a command to start the collector, the cache-proxy and the queue-bridge on localhost. No configuration is
+/// required.
 #[derive(Debug, Parser)]
 #[command(name = "outrigger", version = crate::VERSION, args_conflicts_with_subcommands = true, max_term_width = 100)]
 pub(crate) struct CommandLine {
@@ -41,16 +42,16 @@ pub(crate) struct CommandLine {
 pub(crate) struct StartArgs {
     #[command(flatten)]
     pub(crate) config: ConfigArgs,
-    /// The data directory; overrides the configuration
+    /// Path to the data directory; overrides `data_dir` in the configuration
     #[arg(long, visible_alias = "data", value_name = "DIR")]
     pub(crate) data_dir: Option<PathBuf>,
-    /// Keep the data in this bucket too, and answer for all collectors that use it: s3://BUCKET/PREFIX
+    /// Also store data in this bucket (s3://BUCKET/PREFIX), and serve queries across all collectors that share it
     #[arg(long, value_name = "URL")]
     pub(crate) bucket: Option<String>,
-    /// Only show what is in the bucket: take no telemetry, change nothing, and use the data directory as a cache
+    /// Serve queries from the bucket without ingesting or changing anything; the data directory is only a cache
     #[arg(long)]
     pub(crate) read_only: bool,
-    /// Start on data of a later patch release, such as 0.1.0 after 0.1.1
+    /// Allow starting on data written by a later patch release, such as 0.1.0 after 0.1.1
     #[arg(long, env = "OUTRIGGER_ALLOW_DOWNGRADE")]
     pub(crate) allow_downgrade: bool,
 }
@@ -58,7 +59,7 @@ pub(crate) struct StartArgs {
 /// The option that selects a configuration.
 #[derive(Debug, Args)]
 pub(crate) struct ConfigArgs {
-    /// The configuration file; by default ./outrigger.yaml if it exists, else the built-in defaults
+    /// Path to the configuration file [default: ./outrigger.yaml, if it exists]
     #[arg(long, short, env = "OUTRIGGER_CONFIG", value_name = "FILE")]
     pub(crate) config: Option<PathBuf>,
 }
@@ -66,79 +67,79 @@ pub(crate) struct ConfigArgs {
 /// A subcommand.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Start the collector alone: telemetry in, searches out
+    /// Start only the collector, which stores and queries logs, traces and metrics
     Collector(StartArgs),
-    /// Start the cache-proxy alone: one address for the cache of every service
+    /// Start only the cache-proxy, a Redis-compatible cache
     CacheProxy(StartArgs),
-    /// Start the queue-bridge alone: one address for the messages of every service
+    /// Start only the queue-bridge, a message queue with an HTTP API
     QueueBridge(StartArgs),
-    /// Search logs, and follow them with -f
+    /// Search logs, or follow them with -f
     Logs(LogsArgs),
-    /// Run a search with pipes and print a table, such as 'error | stats count() by service'
+    /// Run a log query with pipes, such as 'error | stats count() by service'
     Query(QueryArgs),
-    /// Find traces by any of their spans
+    /// Search for traces that contain a matching span
     Traces(TracesArgs),
-    /// Show one trace with its log records
+    /// Show a trace as a waterfall, with its logs
     Trace(TraceArgs),
-    /// Show requests, errors and latency of each service, and who calls whom
+    /// Show request rate, errors and latency by service
     Services(ServicesArgs),
-    /// Query metrics in PromQL and draw a chart
+    /// Chart a PromQL query, or list all metrics
     Metrics(MetricsArgs),
     /// Find services, operations, metrics, topics, fields and values by name
     Find(FindArgs),
-    /// Show what is wrong, where, and since when
+    /// Show detected problems, where they are and when they began
     Findings(FindingsArgs),
     /// Show what a selection of spans or log records has in common
     Compare(CompareArgs),
-    /// Judge a deployment: exits with 0 (no worse), 1 (worse) or 2 (cannot tell)
+    /// Check a deployment for regressions; exit with 0 (no worse), 1 (worse) or 2 (inconclusive)
     Gate(GateArgs),
-    /// Show what changed between two versions, two times, or two collectors
+    /// Show what changed between two versions, two time ranges or two collectors
     Diff(DiffArgs),
-    /// Save an incident as one file, or open such a file
+    /// Save, open and inspect incident files
     #[command(subcommand)]
     Incident(crate::incident_command::IncidentCommand),
-    /// Let an editor or agent query a collector: the Model Context Protocol over standard input
+    /// Serve the Model Context Protocol (MCP) over stdio, so that editors and agents can query a collector
     Mcp(crate::mcp_command::McpArgs),
-    /// Mark a moment on all charts, such as a deployment
+    /// Annotate all charts with an event, such as a deployment
     Mark(MarkArgs),
-    /// Silence alerts for a while: add, list, end
+    /// Manage alert silences
     #[command(subcommand)]
     Silence(crate::silence_command::SilenceCommand),
-    /// Send the telemetry of a small demo shop, with incidents to find
+    /// Send sample telemetry from a simulated shop, with incidents to investigate
     Demo(DemoArgs),
-    /// Publish, pull and manage messages of the queue-bridge
+    /// Publish, pull and manage messages in a queue-bridge
     #[command(subcommand)]
     Queue(QueueCommand),
-    /// Inspect a cache-proxy: stats, hot, get, tail
+    /// Inspect a cache-proxy
     #[command(subcommand)]
     Cache(CacheCommand),
-    /// Delete records or series permanently
+    /// Permanently delete logs, spans or metrics
     #[command(subcommand)]
     Delete(DeleteCommand),
-    /// Check the machine, the configuration and incoming telemetry, with advice for each problem
+    /// Diagnose problems with the machine, the configuration and incoming telemetry
     Doctor(DoctorArgs),
-    /// Exit with 0 if a collector, cache-proxy or queue-bridge accepts requests; for health checks
+    /// Check whether a collector, cache-proxy or queue-bridge is ready; exit with 0 if it is
     Ready(ConnectionArgs),
-    /// Check a configuration or rule files, run unit tests for rules, or show when alerts would have fired (--since)
+    /// Validate a configuration or rule files, run rule tests, or backtest alerts with --since
     Check(CheckArgs),
-    /// Maintain the data directory: check, backup, restore, rebuild-index, adopt, fetch
+    /// Check, back up, restore and repair the data directory
     #[command(subcommand)]
     Data(DataCommand),
-    /// Print the configuration keys or their schema
+    /// Print the default configuration or its schema
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Print the OpenAPI document of a service, as it serves it
+    /// Print the OpenAPI document of a service
     Openapi {
-        /// Which service
+        /// The service whose API to describe
         #[arg(value_enum)]
         service: ServiceName,
     },
-    /// Create credentials
+    /// Create access tokens
     #[command(subcommand)]
     Token(TokenCommand),
-    /// Print completions for a shell
+    /// Generate shell completions
     Completions {
-        /// Which shell
+        /// The shell to generate completions for
         #[arg(value_enum)]
         shell: clap_complete::Shell,
     },
@@ -155,11 +156,11 @@ pub(crate) enum ServiceName {
 /// What to delete.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeleteCommand {
-    /// Delete the log records that match a query: hidden at once, off the disk within minutes
+    /// Delete log records that match a query; they are hidden immediately and removed from disk within minutes
     Logs(DeleteArgs),
-    /// Delete the spans that match a query, in the same way
+    /// Delete spans that match a query; they are hidden immediately and removed from disk within minutes
     Spans(DeleteArgs),
-    /// Delete the samples and exemplars of the series that match a selector, in the same way
+    /// Delete the samples and exemplars of series that match a selector
     #[command(visible_alias = "series")]
     Metrics(DeleteArgs),
 }
@@ -167,33 +168,33 @@ pub(crate) enum DeleteCommand {
 /// The subcommands of `outrigger data`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DataCommand {
-    /// Verify every checksum in the parts of logs, spans and metrics; damage is reported, and nothing is changed
+    /// Verify the checksums of all stored logs, spans and metrics, without changing anything
     Check(CheckDataArgs),
-    /// Back up telemetry, the queue and durable keys, also while services run, into a directory or an archive
+    /// Back up telemetry, the queue and durable cache keys to a directory or an archive; services can keep running
     Backup(BackupArgs),
-    /// Restore an archive into a data directory, after verifying it
+    /// Verify a backup archive and restore it into a data directory
     Restore(RestoreArgs),
-    /// Rebuild damaged indexes from the records, which are checked first
+    /// Verify stored records and rebuild damaged indexes from them
     RebuildIndex(CheckDataArgs),
-    /// Take over a collector from the bucket: into an empty data directory, or with --url into a running collector
+    /// Take over a collector's data from the bucket, into an empty data directory or (with --url) a running collector
     Adopt(AdoptArgs),
-    /// Download the parts that are only in the bucket, so that the data directory can run without it
+    /// Download the parts that exist only in the bucket, so that the data directory works without it
     Fetch(FetchArgs),
 }
 
 /// The subcommands of `outrigger config`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Subcommand)]
 pub(crate) enum ConfigCommand {
-    /// Every key with its default and its meaning, as YAML
+    /// Print every setting with its default and description, as YAML
     Default,
-    /// The JSON Schema that configuration files are validated against
+    /// Print the JSON Schema of the configuration file
     Schema,
 }
 
 /// The subcommands of `outrigger token`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum TokenCommand {
-    /// Create a token: it is printed to standard output, and its entry for the token file to standard error
+    /// Create a token; print it to standard output, and its token file entry to standard error
     New(NewTokenArgs),
 }
 

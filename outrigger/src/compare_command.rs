@@ -6,28 +6,27 @@ use crate::findings_command::quoted;
 use crate::logs_command::client::decode;
 use crate::logs_command::note;
 use crate::logs_command::view::escaped;
-use crate::query_command;
+use crate::table::Table;
 use crate::traces_command::{TimesArgs, columns, duration, get, print};
 use api_types::compare::{Compared, FieldCondition, SideCounts};
-use serde_json::Value;
 
 /// Show what a selection has in common: outrigger compare traces status:error --among service=checkout
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("selection").required(true).multiple(true)))]
 pub(crate) struct CompareArgs {
-    /// What to compare
+    /// Signal to compare
     #[arg(value_enum)]
     signal: ComparedSignal,
-    /// The query that selects, such as 'level:error' or 'duration>1s'
+    /// Query that defines the selection, such as 'level:error' or 'duration>1s'
     #[arg(group = "selection")]
     selected: Option<String>,
-    /// Select what began at this time or later: RFC 3339 or -10m
+    /// Select records at or after this time: RFC 3339 or -10m
     #[arg(long, group = "selection", allow_hyphen_values = true, value_name = "TIME")]
     from: Option<String>,
-    /// Select what began before this time
+    /// Select records before this time
     #[arg(long, group = "selection", allow_hyphen_values = true, value_name = "TIME")]
     to: Option<String>,
-    /// Select the slow spans of the operation in which they cost most time
+    /// Select the slow spans of the operation that loses the most time to them
     #[arg(long, group = "selection", conflicts_with_all = ["selected", "from", "to"])]
     slowest: bool,
     /// Compare with the other matches of this query, instead of with everything else
@@ -38,7 +37,7 @@ pub(crate) struct CompareArgs {
     /// Maximum number of values in each table
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: usize,
-    /// Print the answer as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -74,7 +73,10 @@ pub(crate) async fn run(args: CompareArgs) -> Result<(), Failure> {
     let response: Compared = decode(&json)?;
     print(&json, args.json, |_| report(&response, noun))?;
     if let Some(operation) = &response.main_operation {
-        note(&format!("to compare like with like, use --among {}", quoted(&escaped(&operation.q))));
+        note(&format!(
+            "the selection is mostly one operation or service; to compare within it, use --among {}",
+            quoted(&escaped(&operation.q))
+        ));
     }
     Ok(())
 }
@@ -86,35 +88,35 @@ fn report(response: &Compared, noun: &str) -> String {
         let [operation, selected] = [escaped(&slow.q), escaped(&slow.selected)];
         text += &format!("{selected} among {operation}\n");
     }
-    text += &format!("{} {noun} selected, {} others", matched.selected, matched.others);
+    text += &format!("{noun}: {} selected, {} in the rest", matched.selected, matched.others);
     if matched != compared {
-        text += &format!("; counts are of an even sample of {} and {}", compared.selected, compared.others);
+        text += &format!("; counts are from a sample of {} and {}", compared.selected, compared.others);
     }
     text += "\n\n";
     if response.is_too_few || matched.selected == 0 {
         let SideCounts { selected, others } = response.independent;
         text += &format!(
-            "too few to tell a difference from chance: {selected} against {others}, counting each trace once\n"
+            "not enough data to compare: {selected} selected, {others} in the rest, counting each trace once\n"
         );
-        text += &table("all of them have", &response.untested, compared);
+        text += &table("shared attribute", &response.untested, compared);
     } else {
         text += &match response.differences.as_slice() {
-            [] => format!("no attribute of these {noun} sets them apart\n"),
-            differences => table("what sets it apart", differences, compared),
+            [] => format!("no attribute distinguishes these {noun} from the rest\n"),
+            differences => table("attribute", differences, compared),
         };
-        text += &format!("other fields: {} alike, {} with values that hardly repeat\n", totals.alike, totals.unique);
+        text += &format!("other attributes: {} similar, {} high-cardinality\n", totals.alike, totals.unique);
     }
     let Some(traces) = &response.traces else { return text };
     if !traces.differences.is_empty() {
-        text += &format!("\n{}", table("elsewhere in their traces", &traces.differences, &traces.compared));
+        text += &format!("\n{}", table("other spans in these traces", &traces.differences, &traces.compared));
     }
     let steps = traces.steps.iter().map(|step| {
         let name = format!("{} {}", step.name, step.work);
-        [name, duration(step.own_nano.selected), duration(step.own_nano.others)].map(Value::from).to_vec()
+        [name, duration(step.own_nano.selected), duration(step.own_nano.others)]
     });
-    let steps: Vec<Vec<Value>> = steps.collect();
+    let steps: Vec<_> = steps.collect();
     if !steps.is_empty() {
-        let table = query_command::table(&["median time in", "selected", "others"], &steps, columns());
+        let table = Table::new(steps).header(["median self time", "selection", "rest"]).fit(columns());
         text += &format!("\n{table}");
     }
     text
@@ -127,8 +129,8 @@ fn table(title: &str, differences: &[FieldCondition], compared: &SideCounts) -> 
     let rows = differences.iter().map(|one| {
         let selected = format!("{} of {}", one.counts.selected, compared.selected);
         let others = format!("{} of {}", one.counts.others, compared.others);
-        let remark = one.explained_by.as_ref().map(|reason| format!("comes with the {reason}"));
-        [one.q.clone(), selected, others, remark.unwrap_or_default()].map(Value::from).to_vec()
+        let remark = one.explained_by.as_ref().map(|reason| format!("explained by the {reason}"));
+        [one.q.clone(), selected, others, remark.unwrap_or_default()]
     });
-    query_command::table(&[title, "selected", "others", ""], &rows.collect::<Vec<_>>(), columns())
+    Table::new(rows).header([title, "selection", "rest", ""]).fit(columns()).to_string()
 }

@@ -22,79 +22,80 @@ const USUAL_FILE: &str = "outrigger.yaml";
 /// Below this no useful request fits.
 const MEMORY_BUDGET_MIN: u64 = 64 * MIB;
 
-/// Everything that can be configured.
+/// The configuration of Outrigger.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct OutriggerConfig {
-    /// The cache-proxy: one address for the cache of every service.
+    /// The cache-proxy: a Redis-compatible cache, either embedded or in front of Redis or Valkey.
     pub(crate) cache: CacheProxyConfig,
-    /// The collector: telemetry in, searches out.
+    /// The collector: ingests, stores and queries logs, traces and metrics.
     pub(crate) collector: CollectorConfig,
-    /// The directory for all persistent data. Only one process may use it; it is created if it is missing.
+    /// Directory for all persistent data, created if missing. Only one process can use it at a time.
     #[schemars(length(min = 1))]
     pub(crate) data_dir: PathBuf,
-    /// Memory.
+    /// Memory limits.
     pub(crate) memory: MemoryConfig,
-    /// The queue-bridge: one address for the messages of every service.
+    /// The queue-bridge: a durable message queue with an HTTP API, optionally connected to RabbitMQ.
     pub(crate) queue: QueueBridgeConfig,
-    /// Who may call. Without these settings only callers on this machine can.
+    /// Authentication and access control. Without these settings, only clients on this machine can connect.
     pub(crate) security: SecurityConfig,
-    /// The process's own logs, traces and metrics, and where they are sent.
+    /// Self-telemetry: Outrigger's own logs, traces and metrics, and where to send them.
     pub(crate) telemetry: TelemetryConfig,
-    /// TLS of all listeners. The files are read again when they change.
+    /// TLS for all listeners. The files are reloaded when they change.
     pub(crate) tls: TlsConfig,
 }
 
-/// Memory.
+/// Memory limits.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct MemoryConfig {
-    /// Memory for requests, recent records and searches together; at least 64MiB. A percentage refers to the memory of
-    /// the machine, or of its control group.
+    /// Total memory for requests, recent records and queries; at least 64MiB. A percentage is relative to the memory of
+    /// the machine or cgroup.
     pub(crate) budget: MemorySize,
 }
 
-/// Who may call.
+/// Authentication and access control.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct SecurityConfig {
-    /// The file with the tokens that are accepted; `outrigger token new` makes its entries. Read again when it changes.
+    /// File that lists the accepted tokens, reloaded when it changes. Generate entries with `outrigger token new`.
     pub(crate) token_file: Option<PathBuf>,
-    /// True creates a missing `token_file` at the start, with one token that has every scope. The token is printed once.
+    /// Create `token_file` at start-up if it is missing, with one token that has every scope. The token is printed
+    /// once.
     pub(crate) create_token_file: bool,
-    /// What the holders of client certificates may do (see `tls.client_authority_file`).
+    /// Permissions of clients that authenticate with a certificate. Requires `tls.client_authority_file`.
     pub(crate) client_certificates: Vec<ClientCertificateConfig>,
-    /// Host names by which callers may reach this process while it requires no credentials, in addition to those of loopback.
+    /// Host names, besides localhost, that clients may use to reach this process when authentication is off.
     pub(crate) allowed_hosts: Vec<String>,
-    /// Origins of web pages that may call and read the answers, such as https://grafana.example.
+    /// Origins that may make cross-origin (CORS) requests, such as https://grafana.example.
     pub(crate) allowed_origins: Vec<String>,
 }
 
-/// The holders of a certificate.
+/// The permissions of a client certificate.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ClientCertificateConfig {
     /// A subject alternative name: `dns:gateway.example`, `uri:spiffe://fleet/gateway`, `email:...` or `ip:...`.
     #[schemars(length(min = 1))]
     pub(crate) subject: String,
-    /// What its holder may do.
+    /// Scopes granted to the client.
     #[schemars(length(min = 1))]
     pub(crate) scopes: Vec<ScopeWord>,
-    /// The tenants it may act for; the first is the default when a request names none. `"*"` means every tenant.
+    /// Tenants that the client may access. The first is the default, and `"*"` allows every tenant.
     #[serde(default = "default_tenants")]
     #[schemars(length(min = 1))]
     pub(crate) tenants: Vec<String>,
 }
 
-/// TLS of all listeners.
+/// TLS for all listeners.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct TlsConfig {
-    /// The certificate chain in PEM, our own first.
+    /// PEM file with the certificate chain, server certificate first.
     pub(crate) certificate_file: Option<PathBuf>,
-    /// Its private key in PEM.
+    /// PEM file with the certificate's private key.
     pub(crate) key_file: Option<PathBuf>,
-    /// The certificate authority, in PEM, that client certificates must be issued by.
+    /// PEM file with the certificate authority (CA) that verifies client certificates.
     pub(crate) client_authority_file: Option<PathBuf>,
 }
 
@@ -149,8 +150,8 @@ impl OutriggerConfig {
         for (index, (key, address)) in listeners.iter().enumerate() {
             let earlier = listeners.iter().take(index).find(|(_, other)| other == address && address.port() != 0);
             if let Some((other, _)) = earlier {
-                let message = format!("{address} is listened on twice");
-                check.refuse(&[key, other], message, "an address and port of its own");
+                let message = format!("{address} is used by two listeners");
+                check.refuse(&[key, other], message, "a different address or port for each listener");
             }
         }
     }
@@ -168,17 +169,17 @@ impl OutriggerConfig {
             match judge(&request) {
                 Err(BindError::Open { address, port, .. }) => check.refuse(
                     &[key],
-                    format!("{address} can be reached from the network, and callers would not have to authenticate"),
+                    format!("{address} is reachable from the network, but authentication is not configured"),
                     format!(
-                        "127.0.0.1:{port}, or any address together with the line \
-                         `security: {{ token_file: /etc/outrigger/tokens.yaml }}` (`outrigger token new` makes its entries) \
-                         or with tls.client_authority_file and security.client_certificates"
+                        "127.0.0.1:{port}, or any address together with the line `security: {{ token_file: \
+                         /etc/outrigger/tokens.yaml }}` (`outrigger token new` generates its entries) or with \
+                         tls.client_authority_file and security.client_certificates"
                     ),
                 ),
                 Err(BindError::Unresolvable { source, .. }) => check.refuse(
                     &[key],
-                    format!("the host of {address} has no address ({source})"),
-                    "host:port with a host of this machine",
+                    format!("cannot resolve the host of {address} ({source})"),
+                    "host:port, where the host is this machine",
                 ),
                 Ok(_) | Err(BindError::Taken { .. } | BindError::NotAllowed { .. } | BindError::Failed { .. }) => {}
             }
@@ -193,7 +194,7 @@ impl OutriggerConfig {
             }
             None if *create_token_file => {
                 let keys = ["security.create_token_file", "security.token_file"];
-                check.refuse(&keys, "no file is named", "together with security.token_file");
+                check.refuse(&keys, "no token file is set", "together with security.token_file");
             }
             Some(_) | None => {}
         }
@@ -229,7 +230,7 @@ impl OutriggerConfig {
                 check.refuse(
                     &[&key],
                     format!("{origin:?} is not a valid origin"),
-                    "https://host or http://host, with :port where it has one",
+                    "https://host or http://host, with an optional :port",
                 );
             }
         }
@@ -247,11 +248,15 @@ impl OutriggerConfig {
         }
         if certificate_file.is_some() != key_file.is_some() {
             let key = if certificate_file.is_some() { "tls.certificate_file" } else { "tls.key_file" };
-            check.refuse(&[key], "half of a pair", "tls.certificate_file and tls.key_file together");
+            check.refuse(
+                &[key],
+                "TLS requires both a certificate and a key",
+                "tls.certificate_file and tls.key_file together",
+            );
         }
         if client_authority_file.is_some() && certificate_file.is_none() && key_file.is_none() {
             let allowed = "together with tls.certificate_file and tls.key_file";
-            check.refuse(&["tls.client_authority_file"], "without TLS no client presents a certificate", allowed);
+            check.refuse(&["tls.client_authority_file"], "client certificates require TLS", allowed);
         }
     }
 }
@@ -261,8 +266,8 @@ impl Config for OutriggerConfig {
         if let MemorySize::Bytes(bytes) = self.memory.budget
             && bytes < MEMORY_BUDGET_MIN
         {
-            let message = format!("{} is too little", self.memory.budget);
-            check.refuse(&["memory.budget"], message, "at least 64MiB, or a share of the machine such as 50%");
+            let message = format!("{} is too small", self.memory.budget);
+            check.refuse(&["memory.budget"], message, "at least 64MiB, or a percentage such as 50%");
         }
         self.cache.check(check);
         self.collector.check(check);
@@ -295,7 +300,7 @@ impl fmt::Display for Source {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Source::File(path) => write!(out, "{}", service::escape::escaped(&path.display().to_string())),
-            Source::Defaults => write!(out, "the defaults; there is no ./{USUAL_FILE}"),
+            Source::Defaults => write!(out, "built-in defaults (no ./{USUAL_FILE})"),
         }
     }
 }

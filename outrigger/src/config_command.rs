@@ -6,8 +6,9 @@ use crate::config::OutriggerConfig;
 pub(crate) fn default_text() -> String {
     let keys = service::config::default_yaml::<OutriggerConfig>();
     format!(
-        "# Every key of Outrigger's configuration with its default. A file needs only what differs from it.\n\
-         # ${{env:NAME}} and ${{env:NAME:-default}} stand for environment variables.\n\n{keys}"
+        "# Outrigger's default configuration. Your own file only needs the settings that you change.\n\
+         # ${{env:NAME}} and ${{env:NAME:-default}} expand to environment variables.\n\n\
+         {keys}"
     )
 }
 

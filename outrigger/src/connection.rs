@@ -23,24 +23,23 @@ const KEY_VARIABLE: &str = "OUTRIGGER_KEY_FILE";
 /// The connection options.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub(crate) struct ConnectionArgs {
-    /// The URL of the collector's HTTP API, http:// or https:// [default: http://127.0.0.1:7070] [env: OUTRIGGER_URL]
+    /// URL of the collector's HTTP API [default: http://127.0.0.1:7070] [env: OUTRIGGER_URL]
     #[arg(long)]
     pub(crate) url: Option<String>,
-    /// A file that holds the token: scope query for searches, admin for deletes and backups [env: OUTRIGGER_TOKEN_FILE]
+    /// File that contains the access token. Queries need the `query` scope; deletes and backups need `admin` [env:
+    /// OUTRIGGER_TOKEN_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) token_file: Option<PathBuf>,
-    /// The tenant, if the token or this machine may see several; _self holds the process's own telemetry [env:
-    /// OUTRIGGER_TENANT]
+    /// Tenant to use, if you have access to several; `_self` holds Outrigger's own telemetry [env: OUTRIGGER_TENANT]
     #[arg(long, value_name = "NAME")]
     pub(crate) tenant: Option<String>,
-    /// For https://: the authorities to trust, in PEM, instead of those of the system [env: OUTRIGGER_CA_FILE]
+    /// PEM file with the CA certificates to trust instead of the system's [env: OUTRIGGER_CA_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) ca_file: Option<PathBuf>,
-    /// For https://: the client certificate, in PEM, for a collector that requires one [env:
-    /// OUTRIGGER_CERTIFICATE_FILE]
+    /// PEM file with the client certificate, for mutual TLS [env: OUTRIGGER_CERTIFICATE_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) certificate_file: Option<PathBuf>,
-    /// For https://: the key of that certificate, in PEM [env: OUTRIGGER_KEY_FILE]
+    /// PEM file with the client certificate's private key [env: OUTRIGGER_KEY_FILE]
     #[arg(long, value_name = "FILE")]
     pub(crate) key_file: Option<PathBuf>,
 }
@@ -129,7 +128,7 @@ impl Connection {
         match self.typed_for_tls {
             None => Ok(()),
             Some(option) => Err(Failure::usage(format!(
-                "{option} is for a URL that begins with https://, and this is {}",
+                "{option} requires an https:// URL, but the URL is {}",
                 service::secret::shown(&self.url)
             ))),
         }
@@ -149,7 +148,7 @@ fn url_of(config: &OutriggerConfig) -> Option<String> {
 }
 
 fn lacks(given: &str, missing: &str, option: &str, variable: &str) -> Failure {
-    Failure::usage(format!("{given} was named without {missing}: {option} FILE, or {variable}"))
+    Failure::usage(format!("{given} was given without {missing}: {option} FILE, or {variable}"))
 }
 
 #[cfg(test)]

@@ -89,13 +89,13 @@ fn log_token_reload(tokens: &TokenFile, reloaded: Result<bool, ValidationErrors>
     let file = file.as_str();
     match reloaded {
         Ok(false) => {}
-        Ok(true) => tracing::info!(file, tokens = tokens.count(), "token file read again"),
+        Ok(true) => tracing::info!(file, tokens = tokens.count(), "token file reloaded"),
         Err(errors) => {
             let errors = errors.to_string();
             tracing::error!(
                 file,
                 errors = errors.as_str(),
-                "changed token file not loaded; the old tokens stay in effect"
+                "cannot reload the token file; the old tokens stay in effect"
             );
         }
     }
@@ -104,11 +104,11 @@ fn log_token_reload(tokens: &TokenFile, reloaded: Result<bool, ValidationErrors>
 fn log_certificate_reload(reloaded: Result<bool, TlsError>) {
     match reloaded {
         Ok(false) => {}
-        Ok(true) => tracing::info!("TLS files read again"),
+        Ok(true) => tracing::info!("TLS files reloaded"),
         Err(error) => {
             tracing::error!(
                 error = error.to_string().as_str(),
-                "changed TLS files not loaded; the old ones stay in effect"
+                "cannot reload the TLS files; the old ones stay in effect"
             );
         }
     }

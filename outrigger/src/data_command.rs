@@ -18,6 +18,7 @@ use crate::command_line::ConfigArgs;
 use crate::config;
 use crate::data_version::{self, Downgrade};
 use crate::failure::Failure;
+use crate::plural::counted;
 use crate::services::ServiceSelection;
 use basics::{Disk, OsDisk};
 use clap::Args;
@@ -29,7 +30,7 @@ use std::sync::Arc;
 /// The options that select a data directory.
 #[derive(Debug, Args)]
 pub(crate) struct CheckDataArgs {
-    /// The data directory; by default the configured one
+    /// Path to the data directory [default: `data_dir` in the configuration]
     dir: Option<PathBuf>,
     #[command(flatten)]
     config: ConfigArgs,
@@ -52,7 +53,7 @@ fn data_dir(given: Option<&PathBuf>, config: &ConfigArgs) -> Result<PathBuf, Fai
         None => config::load(config)?.config.data_dir,
     };
     if !dir.is_dir() {
-        return Err(Failure::usage(format!("there is no directory {}", dir.display())));
+        return Err(Failure::usage(format!("no such directory: {}", dir.display())));
     }
     refuse_unfinished(&dir)?;
     refuse_foreign(&dir)?;
@@ -126,7 +127,10 @@ pub(crate) fn rebuild_index(args: &CheckDataArgs) -> Result<(), Failure> {
     }
     match bad {
         0 => Ok(()),
-        bad => Err(Failure::corrupt(format!("the records of {bad} parts are damaged; a backup may have them"))),
+        bad => Err(Failure::corrupt(format!(
+            "found damaged records in {}; restore them from a backup",
+            counted(bad, "part")
+        ))),
     }
 }
 
@@ -144,19 +148,20 @@ fn excuse_evicted(
     damaged.retain(|(part, _)| !evicted.contains(part));
     let (signal, parts) = (signal.name(), evicted.len());
     crate::print(&format!(
-        "{signal}: {parts} parts are only in the bucket and were not checked; `outrigger data fetch` downloads them\n"
+        "{signal}: skipped {} stored only in the bucket; download with `outrigger data fetch`\n",
+        counted(parts, "part")
     ))
 }
 
 fn rebuilt(signal: Signal, done: &RebuildReport) -> String {
     let signal = signal.name();
     let RebuildReport { whole, rebuilt, damaged } = done;
-    let mut text = format!("{signal}: {whole} parts are intact, {} were rebuilt\n", rebuilt.len());
+    let mut text = format!("{signal}: {} intact, {} rebuilt\n", counted(whole, "part"), rebuilt.len());
     for (old, new) in rebuilt {
-        text.push_str(&format!("{signal}: part {old} has a new index and is part {new}\n"));
+        text.push_str(&format!("{signal}: part {old} was reindexed as part {new}\n"));
     }
     for (part, what) in damaged {
-        text.push_str(&format!("{signal}: part {part} is damaged itself and left as it is: {what}\n"));
+        text.push_str(&format!("{signal}: part {part} has damaged records and was left unchanged: {what}\n"));
     }
     text
 }
@@ -164,7 +169,8 @@ fn rebuilt(signal: Signal, done: &RebuildReport) -> String {
 fn report(signal: Telemetry, found: &StoreCheck) -> String {
     let signal = signal.name();
     let StoreCheck { parts, records, file_bytes, damaged, unread, quarantined, damaged_side_files, orphans } = found;
-    let mut text = format!("{signal}: {parts} parts with {records} records in {file_bytes} bytes\n");
+    let mut text =
+        format!("{signal}: {} with {} in {file_bytes} bytes\n", counted(parts, "part"), counted(records, "record"));
     for (part, what) in damaged {
         text.push_str(&format!("{signal}: part {part} is damaged: {what}\n"));
     }
@@ -184,7 +190,7 @@ fn report(signal: Telemetry, found: &StoreCheck) -> String {
         ));
     }
     if found.is_sound() {
-        text.push_str(&format!("{signal}: every checksum is right\n"));
+        text.push_str(&format!("{signal}: all checksums match\n"));
     }
     text
 }
@@ -197,9 +203,9 @@ fn verdict(found: &StoreCheck) -> Result<(), Failure> {
         _ if bad == 0 && bad_side_files > 0 => {
             Err(Failure::corrupt("a tombstone or the file of newest values is damaged".to_owned()))
         }
-        _ if bad > 0 => Err(Failure::corrupt(format!("{bad} of {parts} parts are damaged"))),
+        _ if bad > 0 => Err(Failure::corrupt(format!("found damage in {bad} of {}", counted(parts, "part")))),
         0 => Ok(()),
-        unread => Err(Failure::unavailable(format!("{unread} of {parts} parts cannot be read"))),
+        unread => Err(Failure::unavailable(format!("{unread} of {} cannot be read", counted(parts, "part")))),
     }
 }
 

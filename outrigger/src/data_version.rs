@@ -71,7 +71,9 @@ pub(crate) fn refuse_newer(disk: &dyn Disk, dirs: &[PathBuf], own: &str, downgra
         let has_same_formats = (found.major, found.minor) == (own.major, own.minor);
         let also = match (has_same_formats, downgrade) {
             (true, Downgrade::Allowed) => continue,
-            (true, Downgrade::Refused) => "; both have the same formats, so a start with --allow-downgrade is safe too",
+            (true, Downgrade::Refused) => {
+                "; both use the same formats, so it is also safe to start with --allow-downgrade"
+            }
             (false, _) => "",
         };
         return Err(refusal(dir, &format!("version {found}"), own, also));
@@ -95,7 +97,7 @@ pub(crate) fn record(disk: &dyn Disk, dirs: &[PathBuf], own: &str) {
             continue;
         }
         if let Err(error) = FORMAT.write(disk, &path, &[own.as_bytes()]) {
-            tracing::warn!(error = error_chain(&error), "cannot record the version; the next start tries again");
+            tracing::warn!(error = error_chain(&error), "cannot record the version; will retry at the next start");
         }
     }
 }

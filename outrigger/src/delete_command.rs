@@ -7,6 +7,7 @@ use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::follow;
+use crate::plural::counted;
 use api_types::delete::{DeleteResponse, SeriesDeleteResponse};
 use serde_json::{Value, json};
 
@@ -14,25 +15,25 @@ use serde_json::{Value, json};
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("what").required(true).args(["dry_run", "yes"]))]
 pub(crate) struct DeleteArgs {
-    /// What to delete. Records as a search: 'user_id:4711', or '*' for all. Series as a selector: 'up{job="test"}'. Put a
-    /// query that begins with a minus after '--', so that a mistyped option is never taken for it
+    /// What to delete: a query for logs and spans ('user_id:4711', or '*' for all), or a selector for metrics
+    /// ('up{job="test"}'). Put '--' before a query that starts with a minus
     query: String,
-    /// Only data of the last 15m, 6h, 7d; without this, --start and --end, data of any time
+    /// Delete only data from the last 15m, 6h, 7d and so on [default: all time]
     #[arg(long, conflicts_with_all = ["start", "end"])]
     since: Option<String>,
-    /// Start of the range, inclusive: RFC 3339 or -2h
+    /// Start of the time range (inclusive): RFC 3339, or relative such as -2h
     #[arg(long, allow_hyphen_values = true)]
     start: Option<String>,
-    /// End of the range, exclusive
+    /// End of the time range (exclusive), in the same format as --start
     #[arg(long, allow_hyphen_values = true)]
     end: Option<String>,
-    /// Only count what would be deleted
+    /// Count the matches without deleting anything
     #[arg(long)]
     dry_run: bool,
-    /// Delete; this cannot be undone
+    /// Confirm the deletion, which cannot be undone
     #[arg(long)]
     yes: bool,
-    /// If there are too many records for one delete, continue in steps until all are deleted; also deletes while a collector is away
+    /// Delete in batches if too many records match for one request, and proceed even if a collector is unavailable
     #[arg(long, requires = "yes")]
     in_steps: bool,
     #[command(flatten)]
@@ -50,21 +51,24 @@ pub(crate) async fn run(command: DeleteCommand) -> Result<(), Failure> {
     let body = body_of(&args);
     let mut total = 0;
     loop {
-        let response: DeleteResponse = decode(client.ask(&body, &args.query).await?)?;
+        let response: DeleteResponse = decode(client.post(&body, &args.query).await?)?;
         if args.dry_run {
-            return crate::print(&counted(&response)?);
+            return crate::print(&dry_run_text(&response)?);
         }
         let deleted = response.deleted;
         total += deleted;
         note_pending(&response.pending, "has not removed its records yet; all collectors hide them meanwhile");
         match is_whole(&response) {
-            true => return crate::print(&format!("{total} records deleted\n")),
-            // Asking again would make no progress.
+            true => return crate::print(&format!("{} deleted\n", counted(total, "record"))),
+            // Retrying would make no progress.
             false if deleted == 0 => {
                 let reason = follow::incomplete_text(&response.cut_short).unwrap_or_default();
-                return Err(Failure::unavailable(format!("{total} records deleted, but not all: {reason}")));
+                return Err(Failure::unavailable(format!(
+                    "{} deleted, but not all: {reason}",
+                    counted(total, "record")
+                )));
             }
-            false => eprintln!("note: {total} records deleted so far"),
+            false => eprintln!("note: {} deleted so far", counted(total, "record")),
         }
     }
 }
@@ -73,7 +77,7 @@ async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
     let client = ApiClient::of(&args.connection.resolve(), "/api/v1/metrics/delete")?;
     let body =
         json!({ "q": args.query, "dry_run": args.dry_run, "since": args.since, "start": args.start, "end": args.end });
-    let response: SeriesDeleteResponse = decode(client.ask(&body, &args.query).await?)?;
+    let response: SeriesDeleteResponse = decode(client.post(&body, &args.query).await?)?;
     response.notes.iter().for_each(|note| eprintln!("note: {note}"));
     note_pending(&response.pending, "has not removed its samples yet; all collectors hide them meanwhile");
     let matched = response.matched;
@@ -81,7 +85,7 @@ async fn delete_series(args: &DeleteArgs) -> Result<(), Failure> {
         return crate::print(&format!("{matched} series deleted\n"));
     }
     let examples: String = response.examples.iter().map(|labels| format!("{}\n", json!(labels))).collect();
-    crate::print(&format!("{examples}{matched} series match; nothing was deleted\n"))
+    crate::print(&format!("{examples}{matched} series matched; nothing was deleted\n"))
 }
 
 fn note_pending(pending: &[String], what: &str) {
@@ -105,17 +109,17 @@ fn body_of(args: &DeleteArgs) -> Value {
 }
 
 /// The result of a dry run. An incomplete response is a failure, because its count is too low.
-fn counted(response: &DeleteResponse) -> Result<String, Failure> {
+fn dry_run_text(response: &DeleteResponse) -> Result<String, Failure> {
     let matched = response.matched;
     if let Some(reason) = follow::incomplete_text(&response.cut_short) {
-        let text = format!("at least {matched} records match: {reason}");
+        let text = format!("at least {} matched: {reason}", counted(matched, "record"));
         return Err(Failure::unavailable(text));
     }
     let span = match (response.oldest, response.newest) {
         (Some(oldest), Some(newest)) => format!(", from {oldest} to {newest}"),
         _ => String::new(),
     };
-    Ok(format!("{matched} records match{span}; nothing was deleted\n"))
+    Ok(format!("{} matched{span}; nothing was deleted\n", counted(matched, "record")))
 }
 
 #[cfg(test)]

@@ -13,8 +13,10 @@ use crate::failure::Failure;
 use crate::logs_command::note;
 use crate::start::Signals;
 use crate::traces_command::get;
+use api_types::endpoints::EndpointUrls;
 use basics::Timestamp;
 use sender::{Counts, Path, Sender};
+use serde::Deserialize;
 use shop::incident::{HOUR, Incident, Incidents, MINUTE};
 use shop::{Emitted, Shop};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -32,25 +34,26 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// until Ctrl-C.
 #[derive(Debug, clap::Args)]
 pub(crate) struct DemoArgs {
-    /// The server's address for OTLP over HTTP; by default the server is asked for it
+    /// URL of the OTLP/HTTP endpoint [default: discovered from the collector]
     #[arg(long, value_name = "URL", env = "OUTRIGGER_OTLP_URL")]
     otlp: Option<String>,
-    /// An incident to simulate; may be repeated. By default the first three happen
+    /// Incident to simulate; can be repeated [default: the first three]
     #[arg(long = "incident", value_name = "NAME")]
     incidents: Vec<Incident>,
-    /// Send no incident
+    /// Simulate normal traffic, without incidents
     #[arg(long, conflicts_with = "incidents")]
     calm: bool,
-    /// Deploy a new build of every service at this interval (minutes, or a duration such as 1h), as 2.9.1-b1 and so on, to try `outrigger gate`
+    /// Deploy a new build of every service (2.9.1-b1 and so on) at this interval, to try `outrigger gate`; in minutes,
+    /// or a duration such as 1h
     #[arg(long, value_name = "INTERVAL", value_parser = whole_minutes)]
     deploy_every: Option<i64>,
-    /// Exit after sending the last hour
+    /// Send one hour of history and exit
     #[arg(long)]
     once: bool,
-    /// A seed that makes the data the same each time, except for its times; random by default
+    /// Random seed, to generate the same data on every run apart from timestamps
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
-    /// Requests to the shop per second; each makes about seven spans and three log records
+    /// Simulated requests per second; each produces about seven spans and three log records
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=200))]
     rate: u32,
     #[command(flatten)]
@@ -60,7 +63,7 @@ pub(crate) struct DemoArgs {
 fn whole_minutes(text: &str) -> Result<i64, &'static str> {
     let ms = basics::quantity::parse_duration_ms::<i64>(text).ok().filter(|ms| ms % 60_000 == 0);
     let minutes = ms.map(|ms| ms / 60_000).or_else(|| text.parse().ok());
-    minutes.filter(|minutes| (1..=1_440).contains(minutes)).ok_or("allowed: whole minutes from 1m to 1d")
+    minutes.filter(|minutes| (1..=1_440).contains(minutes)).ok_or("expected whole minutes from 1m to 1d")
 }
 
 /// `outrigger demo`
@@ -90,7 +93,7 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
         return Ok(());
     }
     let mut signals = Signals::listen()?;
-    note("the shop keeps running; Ctrl-C stops it");
+    note("sending live traffic; press Ctrl-C to stop");
     let mut tick = tokio::time::interval(INTERVAL);
     loop {
         let send = async {
@@ -111,14 +114,14 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
 async fn otlp_of(connection: &Connection) -> Result<String, Failure> {
     let endpoints = get(connection, "/ui/endpoints.json", &[], "").await?;
     let no_address =
-        || Failure::usage(format!("{} does not say where it takes OTLP; name it with --otlp", connection.url));
-    endpoints["otlp_http"].as_str().map(str::to_owned).ok_or_else(no_address)
+        || Failure::usage(format!("cannot discover the OTLP endpoint of {}; pass it with --otlp", connection.url));
+    EndpointUrls::deserialize(endpoints).map(|urls| urls.otlp_http).map_err(|_| no_address())
 }
 
 fn now() -> Result<Timestamp, Failure> {
     let since_1970 = SystemTime::now().duration_since(UNIX_EPOCH);
     let nanos = since_1970.ok().and_then(|since| i64::try_from(since.as_nanos()).ok());
-    nanos.map(Timestamp).ok_or_else(|| Failure::usage("the clock of this machine is not set".to_owned()))
+    nanos.map(Timestamp).ok_or_else(|| Failure::usage("the system clock is not set".to_owned()))
 }
 
 /// A running shop and its sender.

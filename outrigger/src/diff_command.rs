@@ -15,31 +15,31 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 #[command(group(clap::ArgGroup::new("old").required(true).multiple(true)))]
 pub(crate) struct DiffArgs {
-    /// The service
+    /// Service name
     service: String,
-    /// The version of the new side; by default all
+    /// Version to examine [default: all versions]
     version: Option<String>,
     #[command(flatten)]
     times: TimesArgs,
-    /// The old side: a version, or the URL of another collector. May be given once for each
+    /// Baseline: a version, or the URL of another collector. Repeat the flag to give both
     #[arg(long, group = "old", value_name = "VERSION|URL")]
     against: Vec<String>,
-    /// The start of the old side's time, if it differs: RFC 3339 or -25h
+    /// Start of the baseline's time range, if different: RFC 3339 or -25h
     #[arg(long, group = "old", allow_hyphen_values = true, value_name = "TIME", requires = "against_end")]
     against_start: Option<String>,
-    /// The end of the old side's time
+    /// End of the baseline's time range
     #[arg(long, allow_hyphen_values = true, value_name = "TIME", requires = "against_start")]
     against_end: Option<String>,
-    /// A file that holds the token for the other collector, which never gets that of --token-file
+    /// File with the token for the other collector; the token from --token-file is never sent there
     #[arg(long, value_name = "FILE")]
     against_token_file: Option<PathBuf>,
-    /// The tenant at the other collector
+    /// Tenant on the other collector
     #[arg(long, value_name = "NAME")]
     against_tenant: Option<String>,
-    /// The attribute that holds the version, instead of service.version
+    /// Attribute that holds the version [default: service.version]
     #[arg(long, value_name = "KEY")]
     field: Option<String>,
-    /// Print the answer as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -57,7 +57,9 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
     let there = match urls.first() {
         Some(url) => Connection { url: (*url).clone(), token_file, tenant, typed_for_tls: None, ..here.clone() },
         None if token_file.is_none() && tenant.is_none() => here.clone(),
-        None => return Err(Failure::usage("a token or tenant of the old side needs --against URL".to_owned())),
+        None => {
+            return Err(Failure::usage("--against-token-file and --against-tenant require --against URL".to_owned()));
+        }
     };
     let old_times = match args.against_start.clone().zip(args.against_end.clone()) {
         Some((start, end)) => vec![("start", start), ("end", end)],
@@ -66,10 +68,10 @@ pub(crate) async fn run(args: DiffArgs) -> Result<(), Failure> {
     let new = side(&args, &here, args.version.as_ref(), args.times.parameters()).await?;
     let old = side(&args, &there, versions.first().copied(), old_times).await?;
     let figures = json!(DiffSides { new: new.figures, old: old.figures });
-    let mut json = ApiClient::of(&here, "/api/v1/diff")?.ask(&figures, "").await?;
+    let mut json = ApiClient::of(&here, "/api/v1/diff")?.post(&figures, "").await?;
     let diff: Diff = decode(&json)?;
     let summary = match diff.changes.len() {
-        0 => "no change is both clear and large".to_owned(),
+        0 => "no significant changes".to_owned(),
         1 => "1 change".to_owned(),
         count => format!("{count} changes"),
     };
@@ -107,14 +109,16 @@ async fn side(
     if let Some(reason) =
         crate::logs_command::follow::incomplete_text(&effort.cut_short).filter(|_| cut_short == Some(MISSING))
     {
-        return Err(Failure::unavailable(format!("{url} could not read all of {query}: {reason}")));
+        return Err(Failure::unavailable(format!("{url} returned partial results for {query}: {reason}")));
     }
     if cut_short.is_some() {
-        return Err(Failure::unavailable(format!("{url} could not read all of {query}; try a shorter time")));
+        return Err(Failure::unavailable(format!(
+            "{url} returned partial results for {query}; try a shorter time range"
+        )));
     }
     if observations == 0 {
         return Err(Failure::usage(format!(
-            "{url} has nothing of {query} in that time; check the names, or widen --since"
+            "{url} has no data for {query} in this time range; check the names, or widen --since"
         )));
     }
     (json["figures"], json["q"]) = (Value::Null, json!(query));

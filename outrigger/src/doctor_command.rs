@@ -21,7 +21,7 @@ use std::fmt::Write;
 pub(crate) struct DoctorArgs {
     #[command(flatten)]
     config: ConfigArgs,
-    /// How far back to look at what services sent, for example 15m, 6h
+    /// How far back to check incoming telemetry, such as 15m or 6h
     #[arg(long, default_value = "1h")]
     since: String,
     #[command(flatten)]
@@ -39,23 +39,23 @@ struct Finding {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Health {
-    Good,
+    Ok,
     /// Works, but could be better.
-    Weak,
-    Bad,
+    Warn,
+    Fail,
 }
 
 impl Finding {
-    fn good(what: impl Into<String>) -> Finding {
-        Finding { health: Health::Good, what: what.into(), advice: String::new() }
+    fn ok(what: impl Into<String>) -> Finding {
+        Finding { health: Health::Ok, what: what.into(), advice: String::new() }
     }
 
-    fn weak(what: impl Into<String>, advice: impl Into<String>) -> Finding {
-        Finding { health: Health::Weak, what: what.into(), advice: advice.into() }
+    fn warn(what: impl Into<String>, advice: impl Into<String>) -> Finding {
+        Finding { health: Health::Warn, what: what.into(), advice: advice.into() }
     }
 
-    fn bad(what: impl Into<String>, advice: impl Into<String>) -> Finding {
-        Finding { health: Health::Bad, what: what.into(), advice: advice.into() }
+    fn fail(what: impl Into<String>, advice: impl Into<String>) -> Finding {
+        Finding { health: Health::Fail, what: what.into(), advice: advice.into() }
     }
 }
 
@@ -70,7 +70,7 @@ pub(crate) async fn run(args: DoctorArgs) -> Result<(), Failure> {
     }
     let connection = args.connection.resolve_for(&loaded.config);
     let found = telemetry::check(&connection, &args.since).await;
-    worst |= section(&format!("what services sent within {}", args.since), &found)?;
+    worst |= section(&format!("telemetry in the last {}", args.since), &found)?;
     let alerts = alerts::check(&loaded.config, &connection).await;
     if !alerts.is_empty() {
         worst |= section("rules and alerts", &alerts)?;
@@ -83,22 +83,22 @@ pub(crate) async fn run(args: DoctorArgs) -> Result<(), Failure> {
     if !retention.is_empty() {
         section("retention", &retention)?;
     }
-    if worst { Err(Failure::unavailable("something does not work; see above".to_owned())) } else { Ok(()) }
+    if worst { Err(Failure::unavailable("some checks failed; see above".to_owned())) } else { Ok(()) }
 }
 
 /// Prints what was found; true when something does not work.
 fn section(name: &str, findings: &[Finding]) -> Result<bool, Failure> {
     crate::print(&shown(name, findings))?;
-    Ok(findings.iter().any(|finding| finding.health == Health::Bad))
+    Ok(findings.iter().any(|finding| finding.health == Health::Fail))
 }
 
 fn shown(name: &str, findings: &[Finding]) -> String {
     let mut text = format!("{name}\n");
     for Finding { health, what, advice } in findings {
         let sign = match health {
-            Health::Good => "ok  ",
-            Health::Weak => "weak",
-            Health::Bad => "BAD ",
+            Health::Ok => "ok  ",
+            Health::Warn => "warn",
+            Health::Fail => "FAIL",
         };
         writeln!(text, "  {sign}  {what}").expect("writing to a String does not fail");
         if !advice.is_empty() {

@@ -21,7 +21,7 @@ use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Longer than a query or a pull may take at the server, so that the server's own answer arrives first.
+/// Longer than a query or a pull may take at the server, so that the server's own response arrives first.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -35,7 +35,7 @@ pub(crate) struct ServiceKind {
     pub(crate) url_examples: &'static str,
     /// The scopes that a token for it needs.
     pub(crate) scopes: &'static str,
-    /// The largest answer that is read whole.
+    /// The largest response that is read whole.
     pub(crate) response_bytes_max: usize,
 }
 
@@ -65,7 +65,7 @@ impl Endpoint {
         let host = parsed.authority().ok_or_else(no_url)?.to_string();
         // Credentials in the URL would never be sent, but would appear in messages.
         if host.contains('@') {
-            let message = "a URL takes no user and no password; a token goes into a file: --token-file";
+            let message = "the URL must not contain a user name or password; pass a token with --token-file";
             return Err(Failure::usage(message.to_owned()));
         }
         let tls = match parsed.scheme_str() {
@@ -75,7 +75,9 @@ impl Endpoint {
         };
         let token = connection.token_file.as_deref().map(|file| read_token(file, kind)).transpose()?;
         let tenant = connection.tenant.as_deref().map(HeaderValue::from_str).transpose();
-        let tenant = tenant.map_err(|_| Failure::usage("a tenant is 1 to 64 of a-z, 0-9, _ and -".to_owned()))?;
+        let tenant = tenant.map_err(|_| {
+            Failure::usage("a tenant name must be 1 to 64 characters from a-z, 0-9, _ and -".to_owned())
+        })?;
         Ok(Endpoint { kind, client: HttpClient::new(tls, CONNECT_TIMEOUT), url, host, token, tenant })
     }
 
@@ -112,7 +114,7 @@ impl Endpoint {
         body: Bytes,
     ) -> Result<Response<Incoming>, Failure> {
         let request = request.body(Full::new(body));
-        let request = request.map_err(|error| Failure::usage(format!("the request cannot be built: {error}")))?;
+        let request = request.map_err(|error| Failure::usage(format!("cannot build the request: {error}")))?;
         let response = tokio::time::timeout(RESPONSE_TIMEOUT, self.client.request(request)).await;
         response.map_err(|_| self.late())?.map_err(|error| self.unreachable(&error))
     }
@@ -122,7 +124,8 @@ impl Endpoint {
         let (host, status) = (&self.host, response.status());
         let body = Limited::new(response.into_body(), self.kind.response_bytes_max).collect();
         let body = tokio::time::timeout(RESPONSE_TIMEOUT, body).await.map_err(|_| self.late())?;
-        let body = body.map_err(|error| Failure::unavailable(format!("the answer of {host} broke off: {error}")))?;
+        let body =
+            body.map_err(|error| Failure::unavailable(format!("the response from {host} was interrupted: {error}")))?;
         match body.to_bytes() {
             body if body.is_empty() => Ok(Value::Null),
             body => serde_json::from_slice(&body).map_err(|_| self.not_json(status)),
@@ -137,7 +140,7 @@ impl Endpoint {
 
     pub(crate) fn not_json(&self, status: StatusCode) -> Failure {
         let (host, name) = (&self.host, self.kind.name);
-        Failure::unavailable(format!("{host} answered {status} with something that is not JSON; is it a {name}?"))
+        Failure::unavailable(format!("{host} returned {status} with a body that is not JSON; is it a {name}?"))
     }
 
     /// Turns a refusal into a message for the user. `more` is appended to the reason that the service gave.
@@ -151,16 +154,15 @@ impl Endpoint {
             || format!("no reason given; is this the port of a {name}?"),
             |text| escaped(text).to_string(),
         );
-        let text = format!("the {name} says {}: {reason}{more}", status.as_u16());
-        let how_to_get_one = format!("`outrigger token new NAME --scope {scopes}` makes one");
+        let text = format!("the {name} returned {}: {reason}{more}", status.as_u16());
+        let how_to_get_one = format!("create a token with `outrigger token new NAME --scope {scopes}`");
         match (status, &self.token) {
             (StatusCode::UNAUTHORIZED, None) => Failure::credential(format!(
-                "{host} requires a token (401)\n  name a file that holds one with --token-file FILE, or in \
-                 OUTRIGGER_TOKEN_FILE; {how_to_get_one}"
+                "{host} requires a token (401)\n  pass --token-file FILE, or set OUTRIGGER_TOKEN_FILE; \
+                 {how_to_get_one}"
             )),
             (StatusCode::UNAUTHORIZED, Some(Token { file, .. })) => Failure::credential(format!(
-                "{host} does not know the token in {} (401)\n  its hash must be in the file that security.token_file names at \
-                 the {name}",
+                "{host} does not recognise the token in {} (401)\n  add its hash to the {name}'s security.token_file",
                 file.display()
             )),
             (StatusCode::FORBIDDEN, _)
@@ -175,7 +177,7 @@ impl Endpoint {
     }
 
     fn late(&self) -> Failure {
-        Failure::unavailable(format!("no answer from {} in {RESPONSE_TIMEOUT:?}", self.host))
+        Failure::unavailable(format!("no response from {} within {RESPONSE_TIMEOUT:?}", self.host))
     }
 
     fn unreachable(&self, error: &HttpClientError) -> Failure {
@@ -193,15 +195,16 @@ impl Endpoint {
             }
             None if error.is_connect() && !is_broken_off(cause) => {
                 return Failure::unavailable(format!(
-                    "no {name} answers at {host}: {cause}\n  start one with `outrigger`, or name another with {url_option}"
+                    "cannot connect to a {name} at {host}: {cause}\n  start one with `outrigger`, or set its \
+                     address with {url_option}"
                 ));
             }
             None if is_not_http && self.url.starts_with("http:") => {
-                "if it speaks TLS there, the URL begins with https://".to_owned()
+                "if the server uses TLS, use an https:// URL".to_owned()
             }
-            None => format!("try again, or name another {name} with {url_option}"),
+            None => format!("try again, or choose another {name} with {url_option}"),
         };
-        Failure::unavailable(format!("cannot talk to {host}: {cause}\n  {advice}"))
+        Failure::unavailable(format!("request to {host} failed: {cause}\n  {advice}"))
     }
 }
 
@@ -224,7 +227,8 @@ fn read_token(path: &Path, kind: &ServiceKind) -> Result<Token, Failure> {
     // Most often it is the server's own file, which holds hashes.
     if text.is_empty() || !text.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(Failure::usage(format!(
-            "{} holds no token: a token is one word, as `outrigger token new NAME --scope {} > FILE` writes it",
+            "{} does not contain a token: expected a single word, as written by `outrigger token new NAME \
+             --scope {} > FILE`",
             path.display(),
             kind.scopes
         )));

@@ -1,11 +1,12 @@
 //! How a command ends when it fails: a message for the person, an exit code for the script.
 
+use crate::plural::counted;
 use basics::{ErrorClass, error_chain};
 use service::ExitCode;
 use service::config::ValidationErrors;
 use std::error::Error;
 
-/// A message and an exit code (docs/operations/exit-codes.md).
+/// A message and an exit code (docs/reference/exit-codes.md).
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) message: String,
@@ -25,7 +26,7 @@ impl Failure {
         Failure { is_of_credential: true, ..Failure::usage(message) }
     }
 
-    /// An external service does not answer.
+    /// An external service does not respond.
     pub(crate) fn unavailable(message: String) -> Failure {
         Failure::with(ExitCode::Unavailable, message)
     }
@@ -57,9 +58,8 @@ impl Failure {
 
     /// Every error in a file, one per line.
     pub(crate) fn of_errors(what: &str, errors: &ValidationErrors) -> Failure {
-        let count = errors.list().len();
-        let noun = if count == 1 { "mistake" } else { "mistakes" };
-        Failure::with(ExitCode::of(errors.class()), format!("{what} has {count} {noun}:\n{errors}"))
+        let count = counted(errors.list().len(), "error");
+        Failure::with(ExitCode::of(errors.class()), format!("{what} has {count}:\n{errors}"))
     }
 
     fn with(code: ExitCode, message: String) -> Failure {

@@ -6,14 +6,14 @@ use crate::findings_command::quoted;
 use crate::logs_command::client::decode;
 use crate::logs_command::note;
 use crate::logs_command::view::{escaped, json_line};
-use crate::queue_command::view::table;
+use crate::table::Table;
 use crate::traces_command::get;
 use api_types::names::{NameHit, NameHitKind, Names, NamesCutShort};
 use serde_json::json;
 use std::io::{self, IsTerminal};
 use std::time::{Duration, Instant};
 
-/// How long the command keeps asking a collector that is still indexing older data.
+/// How long the command keeps polling a collector that is still indexing older data.
 const INDEXING_WAIT: Duration = Duration::from_secs(30);
 /// A longer help text is cut off in the table.
 const HELP_CHARS_MAX: usize = 40;
@@ -21,15 +21,15 @@ const HELP_CHARS_MAX: usize = 40;
 /// Find services, operations, metrics, topics, cache namespaces, fields and values by name.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FindArgs {
-    /// A name, its beginning, or some of its words; typing errors are tolerated
+    /// A name, a prefix, or words from a name; typos are tolerated
     text: Vec<String>,
-    /// Only names of these kinds
+    /// Search only these kinds of name
     #[arg(long, short, value_delimiter = ',', value_parser = ["service", "operation", "metric", "topic", "namespace", "field", "value"])]
     kind: Vec<String>,
-    /// Maximum number of names
+    /// Maximum number of results
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: usize,
-    /// Print the answer as JSON
+    /// Print the response as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -68,9 +68,8 @@ fn shown(names: &[NameHit], options: &str) -> String {
         return String::new();
     }
     let kind = |hit: &NameHit| json!(hit.kind).as_str().unwrap_or_default().to_owned();
-    let row = |hit: &NameHit| [kind(hit), escaped(&hit.name), about(hit), escaped(&command(hit, options))];
-    let header = ["kind", "name", "about", "open with"].map(str::to_owned);
-    table(&std::iter::once(header).chain(names.iter().map(row)).collect::<Vec<_>>())
+    let row = |hit: &NameHit| [kind(hit), hit.name.clone(), about(hit), command(hit, options)];
+    Table::new(names.iter().map(row)).header(["kind", "name", "details", "open with"]).to_string()
 }
 
 fn about(hit: &NameHit) -> String {
@@ -104,18 +103,16 @@ fn command(hit: &NameHit, options: &str) -> String {
 fn missing(response: &Names) -> Option<String> {
     Some(match response.cut_short? {
         NamesCutShort::Indexing | NamesCutShort::Replaying => {
-            "the collector is still reading its data; ask again in a moment".to_owned()
+            "the collector is still loading its data; try again in a moment".to_owned()
         }
         NamesCutShort::Bridge => {
             let bridges: Vec<String> = response.missing_bridges.iter().map(|name| escaped(name)).collect();
-            format!("no answer from {}", bridges.join(", "))
+            format!("no response from {}", bridges.join(", "))
         }
-        NamesCutShort::Limit => {
-            "there are more than the index holds, so those of the oldest data are left out".to_owned()
-        }
+        NamesCutShort::Limit => "the name index is full, so names from the oldest data are omitted".to_owned(),
         NamesCutShort::Memory => "the collector has too little memory to index all of its data".to_owned(),
-        NamesCutShort::Damaged => "a part is damaged; `outrigger data check` names it".to_owned(),
-        NamesCutShort::Unreachable => "a part could not be fetched from the bucket; ask again".to_owned(),
-        NamesCutShort::Missing => "another collector is away or behind".to_owned(),
+        NamesCutShort::Damaged => "a part is damaged; run `outrigger data check` for details".to_owned(),
+        NamesCutShort::Unreachable => "a part could not be fetched from the bucket; try again".to_owned(),
+        NamesCutShort::Missing => "another collector is unavailable or lagging".to_owned(),
     })
 }

@@ -12,7 +12,7 @@ use api_types::findings::{Fault, FaultFigures, Findings, NewPattern, SharedAttri
 use service::json::Time;
 use std::time::Duration;
 
-/// Show what is wrong: failures, slow work, new messages, and deployments.
+/// Show what is wrong: errors, slowdowns, new log messages and deployments
 #[derive(Debug, clap::Args)]
 pub(crate) struct FindingsArgs {
     #[command(flatten)]
@@ -20,7 +20,7 @@ pub(crate) struct FindingsArgs {
     /// Maximum number of findings of each kind
     #[arg(short = 'n', long)]
     limit: Option<usize>,
-    /// Print the answer as JSON
+    /// Print the result as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -38,7 +38,8 @@ pub(crate) async fn run(args: FindingsArgs) -> Result<(), Failure> {
     let is_empty = response.faults.is_empty() && response.patterns.is_empty() && response.releases.is_empty();
     if is_empty && response.effort.cut_short.reason().is_none() {
         note(match response.effort.scanned {
-            0 => "no data arrived in that time or before it; `outrigger demo` sends sample data",
+            // The first seconds of a store are not scanned, so zero does not mean that it is empty.
+            0 => "no findings: not enough data in this time range; `outrigger demo` sends sample data",
             _ => "no findings: nothing got worse, or there is no earlier data to compare with",
         });
     }
@@ -78,12 +79,16 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
     let is_failure = fault.kind == "failure";
     let service = escaped(&fault.service);
     let caller = fault.caller.as_ref().map(|caller| escaped(&caller.name));
-    let what = match fault.calls.as_ref().map(|callee| escaped(&callee.name)) {
-        _ if let Some(caller) = &caller => format!("{service}: calls from {caller} fail"),
-        Some(called) if is_failure => format!("{service}: calls to {called} fail"),
-        Some(called) => format!("{service}: calls to {called} are slow"),
-        None if is_failure => format!("{service} fails"),
-        None => format!("{service} is slow"),
+    let (subject, [has, was]) = match (caller, &fault.calls) {
+        (Some(caller), _) => (format!("{service}: calls from {caller}"), ["have", "were"]),
+        (None, Some(callee)) => (format!("{service}: calls to {}", escaped(&callee.name)), ["have", "were"]),
+        (None, None) => (service, ["has", "was"]),
+    };
+    let state = match (is_failure, fault.until) {
+        (true, None) => format!("{has} been failing"),
+        (true, Some(_)) => "failed".to_owned(),
+        (false, None) => format!("{has} been slow"),
+        (false, Some(_)) => format!("{was} slow"),
     };
     let (during, before) = (&fault.during, &fault.before);
     let slow = duration(fault.slow_from_nano);
@@ -96,30 +101,29 @@ fn fault(fault: &Fault, end: Time, options: &str) -> Vec<String> {
     let bursts = Some(fault.episodes).filter(|count| *count > 1);
     let bursts = bursts.map_or_else(String::new, |count| format!(", in {count} bursts"));
     let earlier =
-        if before.spans == 0 { "there were none before".to_owned() } else { format!("before, {}", share(before)) };
+        if before.spans == 0 { "no earlier data".to_owned() } else { format!("previously {}", share(before)) };
     let mut lines = vec![
-        format!("{what}{value} {}{bursts}", times(fault.since, fault.until)),
+        format!("{subject} {state}{value} {}{bursts}", times(fault.since, fault.until)),
         format!("  {}: {}; {earlier}", names(&fault.operations), share(during)),
     ];
     if let Some(only) = only {
-        lines.push(format!("  of the others, {}", share(&only.others)));
+        lines.push(format!("  the rest: {}", share(&only.others)));
     }
     if let Some(refusal) = crate::traces_command::proxies::refusal(fault.refusal.as_deref()) {
         lines.push(format!("  {refusal}"));
     } else if fault.caller.as_ref().is_some_and(|caller| caller.refused) {
-        lines
-            .push("  refused with 503 on their way: a circuit breaker is open, or no instance is available".to_owned());
+        lines.push("  refused by a proxy with 503: a circuit breaker is open, or no instance is available".to_owned());
     }
     if fault.slow_from_nano.is_some() {
-        let earlier = before.p95_nano.map_or_else(String::new, |nanos| format!("; before, {}", duration(nanos)));
-        lines.push(format!("  95 % took up to {}{earlier}", duration(during.p95_nano)));
+        let earlier = before.p95_nano.map_or_else(String::new, |nanos| format!(", was {}", duration(nanos)));
+        lines.push(format!("  p95 {}{earlier}", duration(during.p95_nano)));
     }
     if let Some(release) = &fault.release {
         let earlier = passed(release.time, fault.since);
         lines.push(format!("  version {} was deployed {earlier} earlier", escaped(&release.version)));
     }
     if !fault.passed_on_by.is_empty() {
-        lines.push(format!("  affects {}", names(&fault.passed_on_by)));
+        lines.push(format!("  also affects {}", names(&fault.passed_on_by)));
     }
     lines.extend(in_common(&fault.shared));
     lines.push(command("traces", &fault.q, (fault.since, fault.until), end, options));
@@ -130,10 +134,10 @@ fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
     let mut lines = vec![
         format!("{}: {}", escaped(&pattern.service), escaped(&uncoloured(&pattern.message))),
         format!(
-            "  logged {} times {}; {} times before",
-            pattern.records,
+            "  logged {} {}; previously {}",
+            how_often(pattern.records),
             times(pattern.since, pattern.until),
-            pattern.before
+            how_often(pattern.before)
         ),
     ];
     lines.extend(in_common(&pattern.shared));
@@ -143,7 +147,7 @@ fn pattern(pattern: &NewPattern, end: Time, options: &str) -> Vec<String> {
 
 fn in_common(shared: &[SharedAttribute]) -> Option<String> {
     let shared: Vec<String> = shared.iter().map(|one| attribute(&one.field, &one.value)).collect();
-    (!shared.is_empty()).then(|| format!("  in common: {}", shared.join(", ")))
+    (!shared.is_empty()).then(|| format!("  common attributes: {}", shared.join(", ")))
 }
 
 fn attribute(field: &str, value: &str) -> String {
@@ -158,8 +162,18 @@ fn command(name: &str, query: &str, (start, until): (Time, Option<Time>), end: T
 }
 
 fn times(since: Time, until: Option<Time>) -> String {
-    let until = until.map(|until| format!(" until {}", second(until)));
-    format!("since {}{}", second(since), until.unwrap_or_default())
+    match until {
+        Some(until) => format!("from {} to {}", second(since), second(until)),
+        None => format!("since {}", second(since)),
+    }
+}
+
+fn how_often(count: u64) -> String {
+    match count {
+        0 => "never".to_owned(),
+        1 => "once".to_owned(),
+        _ => format!("{count} times"),
+    }
 }
 
 fn names(values: &[Box<str>]) -> String {
@@ -176,8 +190,8 @@ pub(crate) fn second(time: Time) -> String {
 /// The duration between two times.
 fn passed(from: Time, to: Time) -> String {
     match to.timestamp().since(from.timestamp()).as_secs() {
-        seconds @ 0..120 => format!("{seconds} s"),
-        seconds => format!("{} min", seconds / 60),
+        seconds @ 0..120 => format!("{seconds}s"),
+        seconds => format!("{}m", seconds / 60),
     }
 }
 

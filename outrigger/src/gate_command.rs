@@ -22,41 +22,41 @@ const LENGTH_DEFAULT: ConfigDuration = ConfigDuration(Duration::from_secs(600));
 /// The shortest and the longest pause between two looks.
 const PAUSES: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(15));
 
-/// Judge a deployment: outrigger gate checkout 2.14.0 --for 10m. Exits with 0 (no worse), 1 (worse) or 2 (cannot tell)
+/// Check a deployment for regressions: outrigger gate checkout 2.14.0 --for 10m. Exits with 0 (no worse), 1 (worse) or 2 (inconclusive)
 #[derive(Debug, clap::Args)]
 pub(crate) struct GateArgs {
-    /// The service
+    /// Service name
     service: String,
-    /// Its new service.version. Without one, the time from --since on is compared with the time before
+    /// The new service.version. If omitted, compares the periods before and after --since
     version: Option<String>,
     /// How long to watch the new version, from its first record [default: 10m, or until --at]
     #[arg(long = "for", value_name = "DURATION", value_parser = duration)]
     length: Option<ConfigDuration>,
-    /// The version to compare with; by default the one that ran last
+    /// Baseline version [default: the previous version]
     #[arg(long, value_name = "VERSION")]
     against: Option<String>,
-    /// When the deployment began, for a version that ran before or a service without versions: now, -5m, RFC 3339
+    /// Deployment time, for a redeployed version or a service without versions: now, -5m or RFC 3339
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     since: Option<String>,
-    /// Judge as if it were this time, without waiting
+    /// Evaluate as of this time, without waiting
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     at: Option<String>,
-    /// How much time at the start is left out [default: a fifth of --for, at most 1m]
+    /// Warm-up period to ignore [default: a fifth of --for, at most 1m]
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     warm_up: Option<ConfigDuration>,
-    /// The attribute that holds the version, such as istio.canonical_revision
+    /// Attribute that holds the version, such as istio.canonical_revision
     #[arg(long, value_name = "KEY", requires = "version")]
     field: Option<String>,
-    /// How long to wait for the version's first record, and for a collector that is away
+    /// How long to wait for the version's first record, or for an unreachable collector
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
     patience: ConfigDuration,
-    /// How to print the result; github also writes the job's summary
+    /// Output format; github also writes the job summary
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
-    /// Print the answer as JSON
+    /// Print the result as JSON
     #[arg(long, conflicts_with = "format")]
     json: bool,
-    /// Also write the result as JUnit XML, which GitLab and Jenkins show
+    /// Also write the result as JUnit XML, for GitLab or Jenkins
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
     #[command(flatten)]
@@ -78,10 +78,7 @@ pub(crate) async fn run(args: GateArgs) -> Result<(), Failure> {
     }
     if let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|_| args.format == Format::Github) {
         let file = std::fs::OpenOptions::new().append(true).create(true).open(path);
-        warn_unless_written(
-            file.and_then(|mut file| file.write_all(report.markdown().as_bytes())),
-            "the job's summary",
-        );
+        warn_unless_written(file.and_then(|mut file| file.write_all(report.markdown().as_bytes())), "the job summary");
     }
     let summary = escaped(&response.summary);
     match response.verdict.as_str() {
@@ -99,7 +96,7 @@ fn warn_unless_written(result: std::io::Result<()>, what: &str) {
     }
 }
 
-/// Asks until the response is final, or patience is lost.
+/// Polls until the verdict is final or the wait times out.
 async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value), Failure> {
     let length = args.length.or(args.at.is_none().then_some(LENGTH_DEFAULT));
     let pause = (length.unwrap_or(LENGTH_DEFAULT).0 / 20).clamp(PAUSES.0, PAUSES.1);
@@ -107,9 +104,9 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value)
     let needs_time = args.version.is_none() || args.field.is_some();
     let mut since = args.since.clone().or_else(|| needs_time.then(|| "now".to_owned()));
     if args.at.is_some() && needs_time && args.since.is_none() {
-        return Err(Failure::usage("--at needs a version, or --since for the time of the deployment".to_owned()));
+        return Err(Failure::usage("--at requires a version, or --since with the deployment time".to_owned()));
     }
-    let (mut has_answered, mut progress, mut told) = (false, Instant::now(), String::new());
+    let (mut has_responded, mut progress, mut last_state) = (false, Instant::now(), String::new());
     loop {
         let given = [
             ("service", Some(args.service.clone())),
@@ -124,30 +121,28 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value)
         let parameters: Vec<_> = given.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
         let is_late = progress.elapsed() >= args.patience.0;
         let state = match get(connection, "/api/v1/gate", &parameters, "").await {
-            // A collector that has never answered is more likely a wrong address than a restart.
-            Err(failure) if has_answered && !is_late && failure.is_unavailable() => failure.message,
+            // A collector that has never responded is more likely a wrong address than a restart.
+            Err(failure) if has_responded && !is_late && failure.is_unavailable() => failure.message,
             Err(failure) => return Err(failure),
             Ok(json) => {
                 let response: Gate = decode(&json)?;
                 let is_watching = response.reason.as_deref() == Some("too_early");
-                if !has_answered && response.is_final && args.at.is_none() && since.is_none() {
-                    note(
-                        "this verdict is about earlier records; if the version is being deployed again, add --since now",
-                    );
+                if !has_responded && response.is_final && args.at.is_none() && since.is_none() {
+                    note("this verdict is based on earlier data; if you are redeploying this version, add --since now");
                 }
                 if args.at.is_some() || response.is_final || (is_late && !is_watching) {
                     return Ok((response, json));
                 }
-                has_answered = true;
+                has_responded = true;
                 // A relative time must not move with each look.
                 since = response.since.map(|since| since.to_string()).or(since);
                 progress = if is_watching { Instant::now() } else { progress };
                 escaped(&response.summary)
             }
         };
-        if state != told {
+        if state != last_state {
             note(&format!("waiting: {state}"));
-            told = state;
+            last_state = state;
         }
         tokio::time::sleep(pause).await;
     }

@@ -1,11 +1,13 @@
-//! `outrigger incident`: saves a range of time as one file, describes such a file, and shows the page on it.
+//! `outrigger incident`: saves a range of time as one file, describes such a file, and shows the web UI on it.
 
 use crate::config::OutriggerConfig;
 use crate::connection::ConnectionArgs;
 use crate::credentials::Credentials;
 use crate::failure::Failure;
 use crate::logs_command::client::{ApiClient, encoded};
+use crate::plural::counted;
 use crate::start::{self, Signals};
+use crate::table::Table;
 use collector::{CollectorError, IncidentSummary, OpenIncident, read_incident};
 use http_body_util::BodyExt;
 use service::clock::random_u64;
@@ -24,21 +26,21 @@ const STALL_DEADLINE: Duration = Duration::from_secs(60);
 
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum IncidentCommand {
-    /// Save the logs, traces, metrics and findings of a range of time as one file, with secrets masked
+    /// Save the logs, traces, metrics and findings of a time range to a file, with secrets masked
     Save(Box<SaveArgs>),
-    /// Show the page and the API on a file, offline and read-only, until Ctrl-C
+    /// Serve an incident file in the web UI and the API, offline and read-only
     Open {
-        /// The incident file
+        /// Path to the incident file
         file: PathBuf,
-        /// The port on 127.0.0.1; by default a free one
+        /// Port to listen on at 127.0.0.1 [default: any free port]
         #[arg(long)]
         port: Option<u16>,
     },
-    /// Verify a file, and print what it holds, what was masked and what it lacks
+    /// Verify an incident file and summarise what it contains, what was masked and what is missing
     Show {
-        /// The incident file
+        /// Path to the incident file
         file: PathBuf,
-        /// Print it as JSON
+        /// Print the summary as JSON
         #[arg(long)]
         json: bool,
     },
@@ -48,25 +50,25 @@ pub(crate) enum IncidentCommand {
 pub(crate) struct SaveArgs {
     /// The file to write, such as orders.incident
     file: PathBuf,
-    /// Start of the range: 30m, 12:00 or RFC 3339; by default an hour before its end
+    /// Start of the time range: 30m, 12:00 or RFC 3339 [default: one hour before the end]
     #[arg(long, visible_alias = "start", allow_hyphen_values = true)]
     since: Option<String>,
-    /// End of the range, exclusive; by default now
+    /// End of the time range (exclusive) [default: now]
     #[arg(long, visible_alias = "end", allow_hyphen_values = true)]
     until: Option<String>,
-    /// Time zone of times that name none, such as Asia/Seoul or +09:00; by default UTC
+    /// Time zone for times without an offset, such as Asia/Seoul or +09:00 [default: UTC]
     #[arg(long, allow_hyphen_values = true)]
     tz: Option<String>,
-    /// What happened, in a line
+    /// One-line description of the incident
     #[arg(long)]
     about: Option<String>,
     /// Fields to mask besides secrets, such as user.email,client.address
     #[arg(long, value_name = "FIELD,...")]
     mask: Vec<String>,
-    /// Do not mask tokens, passwords, card numbers and resident numbers
+    /// Do not mask tokens, passwords, card numbers and resident registration numbers
     #[arg(long)]
     keep_secrets: bool,
-    /// The page that the file opens at, such as '/ui/logs?q=level:error'; by default Services
+    /// Page of the web UI to open first, such as '/ui/logs?q=level:error' [default: Services]
     #[arg(long)]
     view: Option<String>,
     #[command(flatten)]
@@ -78,7 +80,7 @@ pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
     match command {
         IncidentCommand::Save(args) => save(*args).await,
         IncidentCommand::Open { file, port } => open(&file, port.unwrap_or(0)).await,
-        IncidentCommand::Show { file, json: false } => crate::print(&described(&summary_of(&file)?)),
+        IncidentCommand::Show { file, json: false } => crate::print(&described(&summary_of(&file)?, None)),
         IncidentCommand::Show { file, json: true } => {
             crate::traces_command::print(&serde_json::json!(summary_of(&file)?), true, |_| String::new())
         }
@@ -87,7 +89,7 @@ pub(crate) async fn run(command: IncidentCommand) -> Result<(), Failure> {
 
 async fn save(args: SaveArgs) -> Result<(), Failure> {
     let SaveArgs { file, since, until, tz, about, mask, keep_secrets, view, connection } = args;
-    let exists = || Failure::usage(format!("{} exists; remove it, or choose another name", file.display()));
+    let exists = || Failure::usage(format!("{} already exists; remove it, or choose another name", file.display()));
     if file.exists() {
         return Err(exists());
     }
@@ -108,7 +110,7 @@ async fn save(args: SaveArgs) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
     let partial = Temporary(file.with_added_extension(format!("{:x}.partial", random_u64())));
     let cannot_write = |error| Failure::unavailable(format!("cannot write {}: {error}", file.display()));
-    let broke_off = |cause: String| Failure::unavailable(format!("the download broke off: {cause}"));
+    let broke_off = |cause: String| Failure::unavailable(format!("the download was interrupted: {cause}"));
     let mut out = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&partial.0).map_err(cannot_write)?;
     while let Some(frame) = tokio::select! {
         frame = tokio::time::timeout(STALL_DEADLINE, body.frame()) => frame.map_err(|error| broke_off(error.to_string()))?,
@@ -125,7 +127,7 @@ async fn save(args: SaveArgs) -> Result<(), Failure> {
         Err(_) if file.symlink_metadata().is_ok() => return Err(exists()),
         Err(_) => std::fs::rename(&partial.0, &file).map_err(cannot_write)?,
     }
-    crate::print(&format!("{}saved    {}, {bytes} bytes\n", described(&summary), file.display()))
+    crate::print(&described(&summary, Some(("saved", &format!("{}, {bytes} bytes", file.display())))))
 }
 
 async fn open(path: &Path, port: u16) -> Result<(), Failure> {
@@ -143,7 +145,8 @@ async fn open(path: &Path, port: u16) -> Result<(), Failure> {
     })?;
     drop(empty_stores);
     let (summary, address) = (&incident.file.summary, incident.address);
-    crate::print(&format!("{}open     http://{address}{}\nCtrl-C closes it.\n", described(summary), summary.view))?;
+    let url = format!("http://{address}{}", summary.view);
+    crate::print(&format!("{}Press Ctrl-C to stop.\n", described(summary, Some(("open", &url)))))?;
     signals.next().await;
     incident.stop(STOP_DEADLINE).await;
     Ok(())
@@ -161,7 +164,7 @@ fn summary_of(path: &Path) -> Result<IncidentSummary, Failure> {
     read_incident(input_of(path)?, &mut |_| {}).map(|file| file.summary).map_err(|error| unreadable(path, &error))
 }
 
-fn described(summary: &IncidentSummary) -> String {
+fn described(summary: &IncidentSummary, last_row: Option<(&str, &String)>) -> String {
     let IncidentSummary { about, start, end, logs, spans, series, samples, alerts, masked, lacks, .. } = summary;
     let masked = masked.iter().map(|rule| match rule.kind.as_str() {
         "values" => format!("their values elsewhere ({})", rule.count),
@@ -169,16 +172,21 @@ fn described(summary: &IncidentSummary) -> String {
         _ => format!("{} ({})", rule.name, rule.count),
     });
     let masked = masked.reduce(|all, next| format!("{all}, {next}")).unwrap_or_else(|| "nothing".to_owned());
-    let holds = format!("{logs} log records, {spans} spans, {samples} samples of {series} series, findings");
-    let lines = [("about", about), ("time", &format!("{start} to {end}")), ("holds", &holds), ("masked", &masked)];
+    let content = format!(
+        "{}, {}, {} of {series} series, findings",
+        counted(logs, "log record"),
+        counted(spans, "span"),
+        counted(samples, "sample")
+    );
+    let lines = [("about", about), ("time", &format!("{start} to {end}")), ("content", &content), ("masked", &masked)];
     let alerts = alerts.iter().map(|alert| {
         let name = alert.labels.get("alertname").map_or("", String::as_str);
         format!("{name}, {} to {}", alert.since, alert.until.as_deref().unwrap_or("the end"))
     });
     let alerts: Vec<String> = alerts.collect();
     let lines = lines.into_iter().chain(alerts.iter().map(|alert| ("alert", alert)));
-    let lines = lines.chain(lacks.iter().map(|lack| ("lacks", lack))).filter(|(_, text)| !text.is_empty());
-    lines.map(|(name, text)| format!("{name:<9}{}\n", escaped(text))).collect()
+    let lines = lines.chain(lacks.iter().map(|lack| ("missing", lack))).filter(|(_, text)| !text.is_empty());
+    Table::new(lines.chain(last_row).map(|(name, text)| [name, text.as_str()])).to_string()
 }
 
 /// A file or directory that is removed when this is dropped.

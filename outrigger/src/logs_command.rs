@@ -12,14 +12,15 @@ pub(crate) mod view;
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
+use crate::plural::counted;
 use client::{ApiClient, Page, SearchCall};
 use std::io::{self, IsTerminal, Write};
 use std::time::Duration;
 use view::{Palette, View};
 
-/// How often `--follow` asks whether the collector has finished its replay.
+/// How often `--follow` checks whether the collector has finished its replay.
 const REPLAY_INTERVAL: Duration = Duration::from_millis(500);
-/// Records asked for in one call; more come page by page.
+/// Records requested in one call; more come page by page.
 const PAGE_RECORDS_MAX: usize = 5_000;
 /// Records that are printed by default.
 const LIMIT_DEFAULT: usize = 100;
@@ -31,48 +32,47 @@ const COLUMNS_DEFAULT: usize = 100;
 /// Search logs and print the newest matches, oldest first; `-f` then prints new records as they arrive.
 #[derive(Debug, clap::Args)]
 pub(crate) struct LogsArgs {
-    /// The query, for example 'timeout service:checkout level>=warn'; empty matches every record. Put a query that
-    /// begins with a minus after '--', so that a mistyped option is never taken for it
+    /// The query, such as 'timeout service:checkout level>=warn'; omit it to match all records. Put '--' before a query
+    /// that starts with a minus
     #[arg(default_value = "")]
     query: String,
     /// Keep printing records as they arrive
     #[arg(short, long)]
     follow: bool,
-    /// How far back to look, for example 15m, 6h, 7d
+    /// How far back to look, such as 15m, 6h or 7d
     #[arg(long, default_value = "1h", conflicts_with_all = ["start", "end"])]
     since: String,
-    /// Start of the range, inclusive: RFC 3339 or -2h
+    /// Start of the time range (inclusive): RFC 3339, or relative such as -2h
     #[arg(long, allow_hyphen_values = true)]
     start: Option<String>,
-    /// End of the range, exclusive
+    /// End of the time range (exclusive), in the same format as --start
     #[arg(long, allow_hyphen_values = true)]
     end: Option<String>,
-    /// The time zone for days and times in the query, and for steps of days: Asia/Seoul, +09:00. Times are printed in
-    /// UTC
+    /// Time zone for dates, times and daily buckets in the query, such as Asia/Seoul or +09:00. Output is always in UTC
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     tz: Option<String>,
-    /// Maximum number of records to print before following; 0 prints only new ones. By default 100, or all with
-    /// --format
+    /// Maximum number of existing records to print; with --follow, 0 prints only new ones [default: 100, or all with
+    /// --format]
     #[arg(short = 'n', long)]
     limit: Option<usize>,
-    /// Print the whole body of a structured line, instead of its message
+    /// Print the full body of structured records instead of only the message
     #[arg(long, conflicts_with_all = ["json", "format"])]
     body: bool,
     /// Print the records as JSON, one per line, as the API returns them
     #[arg(long)]
     json: bool,
-    /// Export all matches for other programs, newest first; nothing is truncated or escaped for a terminal
+    /// Export all matches in this format, newest first, without truncation or terminal escaping
     #[arg(long, value_enum, conflicts_with_all = ["follow", "json"])]
     format: Option<export::Format>,
-    /// The columns for --format csv, separated by commas: time,level,user
+    /// Comma-separated columns for --format csv, such as time,level,user
     #[arg(long, requires = "format")]
     columns: Option<String>,
-    /// Show what was skipped and what was read for the answer
+    /// Show how much data the query read and skipped
     #[arg(long, conflicts_with = "format")]
     explain: bool,
     #[command(flatten)]
     connection: ConnectionArgs,
-    /// When to colour
+    /// When to use colour
     #[arg(long, value_enum, default_value_t = Color::Auto)]
     color: Color,
 }
@@ -113,10 +113,7 @@ pub(crate) async fn run(args: LogsArgs) -> Result<(), Failure> {
     if is_whole && page.records.is_empty() {
         eprint!("{}", nothing::describe(page.nothing.as_ref()));
     } else if is_whole && page.next.is_some() {
-        note(&format!(
-            "these are the newest {limit} that match; there are older ones too: -n {} prints more",
-            limit * 10
-        ));
+        note(&format!("showing the newest {}; use -n {} to see older ones", counted(limit, "record"), limit * 10));
     }
     if let Some(explained) = &page.explain {
         eprint!("{}", explain::describe(explained, page.scanned, page.took_ms));
@@ -133,8 +130,8 @@ fn refuse_no_records(args: &LogsArgs) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::usage(
-        "--limit 0 prints nothing: give 1 or more, or add --follow for what arrives from here on; how many records match \
-         is told by `outrigger query '... | stats count()'`"
+        "--limit 0 prints nothing: use 1 or more, or add --follow to see only new records; to count matches, run \
+         `outrigger query '... | stats count()'`"
             .to_owned(),
     ))
 }
@@ -157,7 +154,7 @@ async fn fetch(client: &ApiClient, args: &LogsArgs, limit: usize) -> Result<Page
             cursor: cursor.as_deref(),
             is_explained: args.explain,
             // Only the first page can show that nothing matches.
-            is_asked_why: cursor.is_none() && limit > 0,
+            explains_no_results: cursor.is_none() && limit > 0,
         };
         let mut page = client.search(&call).await?;
         page.records.truncate(left);

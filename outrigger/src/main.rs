@@ -1,4 +1,4 @@
-//! The process: command line in, exit code out (docs/operations/exit-codes.md).
+//! The process: command line in, exit code out (docs/reference/exit-codes.md).
 //!
 //! Start at [`command_line::CommandLine`] for the commands, and at `start` for what happens without a subcommand.
 
@@ -26,6 +26,7 @@ mod logs_command;
 mod mark_command;
 mod mcp_command;
 mod metrics_command;
+mod plural;
 mod query_command;
 mod queue_command;
 mod ready_command;
@@ -33,6 +34,7 @@ mod services;
 mod silence_command;
 mod start;
 mod start_text;
+mod table;
 mod token_command;
 mod traces_command;
 

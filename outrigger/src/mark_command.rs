@@ -8,12 +8,12 @@ use serde_json::json;
 /// Mark a moment on all charts: outrigger mark 'checkout 1.8.2'
 #[derive(Debug, clap::Args)]
 pub(crate) struct MarkArgs {
-    /// What happened, in a few words
+    /// Text of the annotation, such as 'checkout 1.8.2'
     text: String,
-    /// The service it concerns
+    /// Service that the annotation applies to
     #[arg(long)]
     service: Option<String>,
-    /// The time, such as 2026-12-24T18:00:00Z; now by default
+    /// Time of the event, such as 2026-12-24T18:00:00Z [default: now]
     #[arg(long)]
     time: Option<String>,
     #[command(flatten)]
@@ -28,6 +28,6 @@ pub(crate) async fn run(args: MarkArgs) -> Result<(), Failure> {
             body[key] = json!(value);
         }
     }
-    ApiClient::of(&args.connection.resolve(), "/api/v1/marks")?.ask(&body, "").await?;
+    ApiClient::of(&args.connection.resolve(), "/api/v1/marks")?.post(&body, "").await?;
     crate::print("marked\n")
 }

@@ -1,7 +1,7 @@
 //! `outrigger mcp`: the Model Context Protocol over standard input and output, for editors.
 //!
 //! It passes each line to a collector's `/api/mcp` and prints the response, so the tools exist once. Every request gets an
-//! answer, also while the collector is away, and nothing but answers is printed.
+//! response, also while the collector is away, and nothing but responses is printed.
 
 use crate::connection::ConnectionArgs;
 use crate::endpoint::Endpoint;
@@ -31,7 +31,9 @@ pub(crate) struct McpArgs {
 pub(crate) async fn run(args: McpArgs) -> Result<(), Failure> {
     let endpoint = Arc::new(Endpoint::new(&COLLECTOR, &args.connection.resolve())?);
     if std::io::IsTerminal::is_terminal(&std::io::stdin()) {
-        crate::logs_command::note("this command is started by an editor or agent; it reads JSON-RPC until Ctrl-D");
+        crate::logs_command::note(
+            "this command is meant to be run by an editor or agent; it reads JSON-RPC until Ctrl-D",
+        );
     }
     let mut lines = BufReader::new(tokio::io::stdin()).split(b'\n');
     let mut calls: JoinSet<Option<Value>> = JoinSet::new();
@@ -41,11 +43,11 @@ pub(crate) async fn run(args: McpArgs) -> Result<(), Failure> {
         tokio::select! {
             Some(ended) = calls.join_next() => {
                 by_id.retain(|_, call| !call.is_finished());
-                let Ok(Some(answer)) = ended else { continue };
-                if answer["result"]["protocolVersion"].is_string() {
-                    negotiated = answer["result"]["protocolVersion"].clone();
+                let Ok(Some(reply)) = ended else { continue };
+                if reply["result"]["protocolVersion"].is_string() {
+                    negotiated = reply["result"]["protocolVersion"].clone();
                 }
-                crate::print(&format!("{answer}\n"))?;
+                crate::print(&format!("{reply}\n"))?;
             }
             line = lines.next_segment(), if is_open && calls.len() < IN_FLIGHT_MAX => {
                 let line = line.map_err(|error| Failure::unavailable(format!("cannot read the input: {error}")))?;
@@ -59,7 +61,7 @@ pub(crate) async fn run(args: McpArgs) -> Result<(), Failure> {
                     }
                     Ok(message) => {
                         let id = message["id"].to_string();
-                        by_id.insert(id, calls.spawn(answer(Arc::clone(&endpoint), message, negotiated.clone())));
+                        by_id.insert(id, calls.spawn(respond(Arc::clone(&endpoint), message, negotiated.clone())));
                     }
                 }
             }
@@ -69,7 +71,7 @@ pub(crate) async fn run(args: McpArgs) -> Result<(), Failure> {
 }
 
 /// The response to a message; `None` for a notification.
-async fn answer(endpoint: Arc<Endpoint>, message: Value, negotiated: Value) -> Option<Value> {
+async fn respond(endpoint: Arc<Endpoint>, message: Value, negotiated: Value) -> Option<Value> {
     let outcome = pass_on(&endpoint, &message, &negotiated).await;
     let id = if message.is_object() { message.get("method").and(message.get("id"))? } else { &Value::Null };
     Some(outcome.unwrap_or_else(|failure| failed(id, INTERNAL_ERROR, &failure.message)))
@@ -92,12 +94,12 @@ async fn pass_on(endpoint: &Endpoint, message: &Value, negotiated: &Value) -> Re
     }
     let response = endpoint.send(request, message.to_string().into()).await?;
     let status = response.status();
-    let mut answer = endpoint.json(response).await?;
-    if answer["jsonrpc"].is_null() {
-        return Err(endpoint.refusal(status, &answer, ""));
+    let mut reply = endpoint.json(response).await?;
+    if reply["jsonrpc"].is_null() {
+        return Err(endpoint.refusal(status, &reply, ""));
     }
-    answer["id"] = message["id"].clone();
-    Ok(answer)
+    reply["id"] = message["id"].clone();
+    Ok(reply)
 }
 
 fn failed(id: &Value, code: i32, message: &str) -> Value {

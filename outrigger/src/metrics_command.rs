@@ -1,6 +1,6 @@
 //! `outrigger metrics`: draws a PromQL query as a chart in a terminal, or lists the metrics.
 //!
-//! It uses the same API as Grafana. Histograms are drawn by their percentiles, which a second query asks for.
+//! It uses the same API as Grafana. Histograms are drawn by their percentiles, which a second query requests.
 
 mod chart;
 mod histograms;
@@ -10,6 +10,7 @@ use crate::failure::Failure;
 use crate::logs_command::client::decode;
 use crate::logs_command::view::escaped;
 use crate::logs_command::{note, terminal_columns};
+use crate::table::Table;
 use crate::traces_command::{TimesArgs, get, list, print};
 use api_types::names::Names;
 use chart::Line;
@@ -19,14 +20,14 @@ use std::io::{self, IsTerminal};
 /// Query metrics in PromQL: 'rate(http_requests_total[5m])'. Without a query, list all metrics.
 #[derive(Debug, clap::Args)]
 pub(crate) struct MetricsArgs {
-    /// A query in PromQL, such as 'sum by (job) (rate(http_requests_total[5m]))'
+    /// The PromQL query, such as 'sum by (job) (rate(http_requests_total[5m]))'; omit it to list all metrics
     query: Option<String>,
     #[command(flatten)]
     times: TimesArgs,
-    /// The interval between values, for example 30s; by default chosen to fit the width
+    /// Interval between data points, such as 30s [default: automatic]
     #[arg(long)]
     step: Option<String>,
-    /// Print the answer as JSON
+    /// Print the response as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -37,8 +38,8 @@ pub(crate) struct MetricsArgs {
 const WIDTH_DEFAULT: usize = 100;
 /// Most series that are drawn and listed; more would be unreadable.
 const SERIES_MAX: usize = 20;
-const NO_SERIES: &str =
-    "no series matches in that time; `outrigger metrics` lists all metrics, and a rate needs two samples in its window";
+const NO_SERIES: &str = "no series matches in this time range; list all metrics with `outrigger metrics`, and note that rate() needs \
+     two samples in its window";
 
 /// `outrigger metrics`
 pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
@@ -66,10 +67,10 @@ pub(crate) async fn run(args: MetricsArgs) -> Result<(), Failure> {
         0 if !notes.is_empty() => note("the result is empty"),
         0 => note(&mistyped(&connection, query).await.unwrap_or_else(|| NO_SERIES.to_owned())),
         count if count > SERIES_MAX && has_histograms => {
-            note(&format!("{count} series match, {SERIES_MAX} are shown; 'sum({})' joins them", escaped(query)));
+            note(&format!("showing {SERIES_MAX} of {count} series; use 'sum({})' to combine them", escaped(query)));
         }
         count if count > SERIES_MAX => note(&format!(
-            "{count} series match, {SERIES_MAX} are shown; 'topk(10, {})' gives the ten highest",
+            "showing {SERIES_MAX} of {count} series; use 'topk(10, {})' for the ten highest",
             escaped(query)
         )),
         _ => {}
@@ -106,15 +107,15 @@ async fn names(connection: &Connection, as_json: bool) -> Result<(), Failure> {
     let response = get(connection, "/api/v1/metadata", &[], "").await?;
     let rows = |response: &Value| {
         let metrics = response["data"].as_object().into_iter().flatten();
-        let rows = metrics.map(|(name, said)| {
-            let text = |key: &str| escaped(said[0][key].as_str().unwrap_or_default());
-            format!("{:9} {}  {}\n", text("type"), escaped(name), text("help"))
+        let rows = metrics.map(|(name, metadata)| {
+            let text = |key: &str| metadata[0][key].as_str().unwrap_or_default();
+            [text("type"), name.as_str(), text("help")]
         });
-        rows.collect::<String>()
+        Table::new(rows).to_string()
     };
     print(&response, as_json, rows)?;
     if response["data"].as_object().is_none_or(serde_json::Map::is_empty) {
-        note("no metric has come in; docs/metrics.md says how services send them");
+        note("no metrics received yet; see docs/metrics.md for how to send them");
     }
     Ok(())
 }
@@ -146,7 +147,7 @@ fn shared_labels(all: &[&Value]) -> Vec<String> {
 }
 
 fn shared_line(shared: &[String]) -> String {
-    if shared.is_empty() { String::new() } else { format!("all with {}\n", shared.join(", ")) }
+    if shared.is_empty() { String::new() } else { format!("common labels: {}\n", shared.join(", ")) }
 }
 
 fn line_of(series: &Value, shared: &[String]) -> Line {

@@ -1,4 +1,4 @@
-//! `outrigger query`: a search with pipes, answered as a table or as records.
+//! `outrigger query`: a search with pipes, printed as a table or as records.
 //!
 //! It is an ordinary client of the collector's HTTP API. All text from senders is escaped before it is printed, as in
 //! `outrigger logs`.
@@ -6,38 +6,29 @@
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::logs_command::client::{ApiClient, decode};
-use crate::logs_command::view::{Palette, View, columns_of, escaped, fitted, json_line, uncoloured};
+use crate::logs_command::view::{Palette, View, json_line};
 use crate::logs_command::{explain, follow, note, nothing, terminal_columns};
+use crate::table::Table;
 use api_types::no_results::Nothing;
 use api_types::search::{QueryRecords, QueryResponse, QueryTable, SearchResponse};
 use serde_json::{Value, json};
 use std::io::{self, IsTerminal, Write};
 
-/// A column is never narrowed below this to fit the terminal.
-const CELL_COLUMNS_MIN: usize = 8;
-/// When the output is not a terminal, cells are padded to the widest in their column, but at most to this: one cell may
-/// have a million characters.
-const ALIGNED_COLUMNS_MAX: usize = 256;
-/// Between two columns.
-const GAP_COLUMNS: usize = 2;
-
 /// Search with pipes: 'level>=warn | stats count() as n by service | sort by n desc'.
 #[derive(Debug, clap::Args)]
 pub(crate) struct QueryArgs {
-    /// The query and its pipes; docs/search.md lists them. Put a query that begins with a minus after '--', so that a
-    /// mistyped option is never taken for it
+    /// The query, with optional pipes (see docs/reference/query-language.md). Put '--' before a query that starts with a minus
     query: String,
-    /// How far back to look, for example 15m, 6h, 7d
+    /// How far back to look, such as 15m, 6h or 7d
     #[arg(long, default_value = "1h", conflicts_with_all = ["start", "end"])]
     since: String,
-    /// Start of the range, inclusive: RFC 3339 or -2h
+    /// Start of the time range (inclusive): RFC 3339, or relative such as -2h
     #[arg(long, allow_hyphen_values = true)]
     start: Option<String>,
-    /// End of the range, exclusive
+    /// End of the time range (exclusive), in the same format as --start
     #[arg(long, allow_hyphen_values = true)]
     end: Option<String>,
-    /// The time zone for days and times in the query, and for steps of days: Asia/Seoul, +09:00. Times are printed in
-    /// UTC
+    /// Time zone for dates, times and daily buckets in the query, such as Asia/Seoul or +09:00. Output is always in UTC
     #[arg(long, value_name = "ZONE", allow_hyphen_values = true)]
     tz: Option<String>,
     /// Maximum number of rows
@@ -46,7 +37,7 @@ pub(crate) struct QueryArgs {
     /// Print each row as a JSON object, one per line
     #[arg(long)]
     json: bool,
-    /// Show what was skipped and what was read for the answer
+    /// Show how much data the query read and skipped
     #[arg(long)]
     explain: bool,
     #[command(flatten)]
@@ -71,7 +62,7 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     if args.explain {
         body["explain"] = json!(true);
     }
-    let response: QueryResponse = decode(client.ask(&body, &args.query).await?)?;
+    let response: QueryResponse = decode(client.post(&body, &args.query).await?)?;
     let columns = io::stdout().is_terminal().then(terminal_columns);
     let text = if args.json { json_lines(&response, columns.is_some()) } else { shown(&response, columns) };
     let mut stdout = io::stdout().lock();
@@ -88,7 +79,7 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
     if let Some(nothing) = response.nothing() {
         eprint!("{}", why_nothing(nothing));
     } else if response.completeness().reason().is_none() && !has_rows && response.records().is_empty() {
-        note("there are no rows");
+        note("no rows found");
     }
     let (explained, scanned, took_ms, has_more) = match response {
         QueryResponse::Table(QueryTable { summary, .. }) | QueryResponse::Records(QueryRecords { summary, .. }) => {
@@ -102,7 +93,7 @@ pub(crate) async fn run(args: QueryArgs) -> Result<(), Failure> {
         eprint!("{}", explain::describe(explained, scanned, took_ms));
     }
     if has_more {
-        note("there are more rows; ask for them with --limit");
+        note("there are more rows; raise --limit to see them");
     }
     Ok(())
 }
@@ -146,65 +137,21 @@ pub(crate) fn shown(response: &QueryResponse, columns: Option<usize>) -> String 
     out
 }
 
-pub(crate) fn table(names: &[impl AsRef<str>], rows: &[Vec<Value>], columns: Option<usize>) -> String {
-    let header: Vec<String> = names.iter().map(|name| cell_text(&name.as_ref().into())).collect();
-    let texts: Vec<Vec<String>> = rows.iter().map(|row| row.iter().map(cell_text).collect()).collect();
-    let mut widths: Vec<usize> = header.iter().map(|text| columns_of(text)).collect();
-    for row in &texts {
-        for (width, text) in widths.iter_mut().zip(row) {
-            *width = (*width).max(columns_of(text));
-        }
-    }
-    match columns {
-        Some(columns) => fit(&mut widths, columns),
-        // Wider cells overflow their column; nothing is truncated.
-        None => widths.iter_mut().for_each(|width| *width = (*width).min(ALIGNED_COLUMNS_MAX)),
-    }
-    let are_numbers: Vec<bool> = (0..header.len())
-        .map(|place| {
-            let cells = || rows.iter().filter_map(|row| row.get(place)).filter(|cell| !cell.is_null());
-            cells().next().is_some() && cells().all(Value::is_number)
-        })
-        .collect();
-    let mut out = String::new();
-    for row in std::iter::once(&header).chain(&texts) {
-        let mut line = String::new();
-        for (place, (text, width)) in row.iter().zip(&widths).enumerate() {
-            if place > 0 {
-                line.push_str(&" ".repeat(GAP_COLUMNS));
-            }
-            if are_numbers[place] && columns_of(text) <= *width {
-                line.push_str(&" ".repeat(width - columns_of(text)));
-                line.push_str(text);
-            } else if columns.is_none() && columns_of(text) > *width {
-                line.push_str(text);
-            } else {
-                line.push_str(&fitted(text, *width));
-            }
-        }
-        out.push_str(line.trim_end());
-        out.push('\n');
-    }
-    out
-}
-
-/// Narrows the widest columns until the table fits, or all are at their minimum.
-fn fit(widths: &mut [usize], columns: usize) {
-    let gaps = GAP_COLUMNS * widths.len().saturating_sub(1);
-    while widths.iter().sum::<usize>() + gaps > columns {
-        match widths.iter_mut().max() {
-            Some(widest) if *widest > CELL_COLUMNS_MIN => *widest -= 1,
-            _ => return,
-        }
-    }
+fn table(names: &[String], rows: &[Vec<Value>], columns: Option<usize>) -> String {
+    let numeric = (0..names.len()).filter(|index| {
+        let mut cells = rows.iter().filter_map(|row| row.get(*index)).filter(|cell| !cell.is_null()).peekable();
+        cells.peek().is_some() && cells.all(Value::is_number)
+    });
+    let rows = rows.iter().map(|row| row.iter().map(cell_text));
+    Table::new(rows).header(names).align_right(numeric).fit(columns).to_string()
 }
 
 /// The text of a cell, with terminal control characters escaped.
 fn cell_text(value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
-        Value::String(text) => escaped(&uncoloured(text)),
-        other => escaped(&other.to_string()),
+        Value::String(text) => text.clone(),
+        other => other.to_string(),
     }
 }
 

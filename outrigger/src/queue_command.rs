@@ -4,12 +4,19 @@
 //! printed as JSON.
 
 mod client;
-pub(crate) mod view;
+mod view;
 
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
-use crate::logs_command::client::encoded;
+use crate::logs_command::client::{decode, encoded};
+use crate::logs_command::view::escaped;
+use crate::plural::counted;
 use client::{Call, QueueClient};
+use queue_bridge::api_types::{
+    Changed, DeadLetters, Deliveries, DeliveryBody, MessageFields, Messages, Results, Retaken, RouteList, Stored,
+    TopicBody, Topics,
+};
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use std::io::{self, Read, Write};
 use std::path::PathBuf;
@@ -30,37 +37,36 @@ pub(crate) enum QueueCommand {
     Topics(TopicsArgs),
     /// Publish a message from an argument or from standard input
     Publish(PublishArgs),
-    /// Pull messages from a subscription and print them, one JSON object per line; they are settled as done once
-    /// printed
+    /// Pull messages from a subscription, print them as JSON lines, and acknowledge them
     Pull(PullArgs),
     /// Print messages as they are published, without consuming them
     Tail(TailArgs),
     /// List the dead letters of a subscription
     Dead(DeadArgs),
-    /// Redeliver dead letters
+    /// Return dead letters to their subscription for redelivery
     Redrive(RedriveArgs),
-    /// List the routes to RabbitMQ: what they moved, what was refused, and what they wait for
+    /// Show the status and message counts of each RabbitMQ route
     Routes(RoutesArgs),
-    /// Retry RabbitMQ messages that their topic did not accept
+    /// Retry RabbitMQ messages that were parked because their topic refused them
     Retake(RetakeArgs),
 }
 
 /// The address of the queue-bridge, and the credentials for it.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub(crate) struct QueueConnectionArgs {
-    /// The URL of the queue-bridge, http:// or https:// [default: http://127.0.0.1:7072] [env: OUTRIGGER_QUEUE_URL]
+    /// URL of the queue-bridge [default: http://127.0.0.1:7072] [env: OUTRIGGER_QUEUE_URL]
     #[arg(long)]
     url: Option<String>,
-    /// A file that holds a token of scope queue [env: OUTRIGGER_TOKEN_FILE]
+    /// File that contains an access token with the `queue` scope [env: OUTRIGGER_TOKEN_FILE]
     #[arg(long, value_name = "FILE")]
     token_file: Option<PathBuf>,
-    /// For https://: the authorities to trust, in PEM, instead of those of the system [env: OUTRIGGER_CA_FILE]
+    /// PEM file with the CA certificates to trust instead of the system's [env: OUTRIGGER_CA_FILE]
     #[arg(long, value_name = "FILE")]
     ca_file: Option<PathBuf>,
-    /// For https://: the client certificate, in PEM [env: OUTRIGGER_CERTIFICATE_FILE]
+    /// PEM file with the client certificate, for mutual TLS [env: OUTRIGGER_CERTIFICATE_FILE]
     #[arg(long, value_name = "FILE")]
     certificate_file: Option<PathBuf>,
-    /// For https://: the key of that certificate, in PEM [env: OUTRIGGER_KEY_FILE]
+    /// PEM file with the client certificate's private key [env: OUTRIGGER_KEY_FILE]
     #[arg(long, value_name = "FILE")]
     key_file: Option<PathBuf>,
 }
@@ -78,23 +84,23 @@ pub(crate) struct TopicsArgs {
 /// `outrigger queue publish`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct PublishArgs {
-    /// The topic; it is created if it is missing
+    /// Topic to publish to; created if it does not exist
     topic: String,
     /// The payload; read from standard input by default
     data: Option<String>,
     /// The content type of the payload [default: application/json when it is JSON, else text/plain]
     #[arg(long)]
     content_type: Option<String>,
-    /// A second message with this key within ten minutes counts as a duplicate
+    /// Deduplicate messages that are published with this key within ten minutes
     #[arg(long)]
     idempotency_key: Option<String>,
-    /// Messages with the same key are delivered in order, one at a time
+    /// Deliver messages that share this key in order, one at a time
     #[arg(long)]
     ordering_key: Option<String>,
-    /// Deliver it only after this delay, for example 30s
+    /// Delay delivery by this duration, such as 30s
     #[arg(long)]
     delay: Option<String>,
-    /// Stop delivering it after this time, for example 1h
+    /// Expire the message after this duration, such as 1h
     #[arg(long)]
     ttl: Option<String>,
     #[command(flatten)]
@@ -104,15 +110,15 @@ pub(crate) struct PublishArgs {
 /// `outrigger queue pull`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct PullArgs {
-    /// The topic
+    /// Name of the topic
     topic: String,
-    /// The subscription; if it is missing it is created, starting at the oldest message
+    /// Subscription to pull from; if it does not exist, it is created at the oldest message
     #[arg(long, short)]
     subscription: String,
     /// Maximum number of messages
     #[arg(short = 'n', long, default_value_t = 10)]
     limit: u32,
-    /// How long to wait for the first one: seconds, or a duration such as 500ms
+    /// How long to wait for the first message: seconds, or a duration such as 500ms
     #[arg(long, default_value = "0", value_parser = wait_ms)]
     wait: u64,
     #[command(flatten)]
@@ -122,9 +128,9 @@ pub(crate) struct PullArgs {
 /// `outrigger queue tail`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TailArgs {
-    /// The topic
+    /// Name of the topic
     topic: String,
-    /// First print this many of the existing messages
+    /// Number of existing messages to print first
     #[arg(short = 'n', long, default_value_t = 10)]
     lines: u32,
     /// Exit after printing the existing messages
@@ -137,15 +143,15 @@ pub(crate) struct TailArgs {
 /// `outrigger queue dead`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct DeadArgs {
-    /// The topic
+    /// Name of the topic
     topic: String,
-    /// The subscription
+    /// Name of the subscription
     #[arg(long, short)]
     subscription: String,
     /// Maximum number of dead letters
     #[arg(short = 'n', long, default_value_t = 100)]
     limit: u32,
-    /// Print each as a JSON object with its message, one per line
+    /// Print each dead letter as a JSON object with its message, one per line
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -156,18 +162,18 @@ pub(crate) struct DeadArgs {
 #[derive(Debug, clap::Args)]
 #[group(id = "which", required = true, multiple = false, args = ["all", "sequences", "reason"])]
 pub(crate) struct RedriveArgs {
-    /// The topic
+    /// Name of the topic
     topic: String,
-    /// The subscription
+    /// Name of the subscription
     #[arg(long, short)]
     subscription: String,
-    /// All dead letters
+    /// Redrive all dead letters
     #[arg(long)]
     all: bool,
-    /// The dead letters with these sequences, as `outrigger queue dead` shows them
+    /// Redrive the dead letter with this sequence number, as shown by `outrigger queue dead`; can be repeated
     #[arg(long = "sequence", value_name = "SEQUENCE")]
     sequences: Vec<u64>,
-    /// All dead letters with this reason
+    /// Redrive all dead letters with this reason
     #[arg(long)]
     reason: Option<String>,
     #[command(flatten)]
@@ -187,7 +193,7 @@ pub(crate) struct RoutesArgs {
 /// `outrigger queue retake`.
 #[derive(Debug, clap::Args)]
 pub(crate) struct RetakeArgs {
-    /// The RabbitMQ queue that they came from
+    /// The RabbitMQ queue that the messages came from
     queue: String,
     #[command(flatten)]
     connection: QueueConnectionArgs,
@@ -227,10 +233,14 @@ fn of_subscription(topic: &str, subscription: &str) -> String {
     format!("/topics/{}/subscriptions/{}", encoded(topic), encoded(subscription))
 }
 
+/// Lists arrive as raw JSON, so that `--json` prints fields that this version does not know.
+fn decode_all<T: DeserializeOwned>(values: &[Value]) -> Result<Vec<T>, Failure> {
+    values.iter().map(decode).collect()
+}
+
 async fn topics(args: TopicsArgs) -> Result<(), Failure> {
-    let response = args.connection.client()?.call(Call::get("/topics")).await?;
-    let topics = view::list(&response, "topics");
-    if args.json { print(&view::lines(topics)) } else { print(&view::topics(topics)) }.map(drop)
+    let Topics::<Value> { topics } = args.connection.client()?.call(Call::get("/topics")).await?;
+    print(&if args.json { view::lines(&topics) } else { view::topics(&decode_all(&topics)?) }).map(drop)
 }
 
 async fn publish(args: PublishArgs) -> Result<(), Failure> {
@@ -249,9 +259,10 @@ async fn publish(args: PublishArgs) -> Result<(), Failure> {
     ];
     let path = format!("/topics/{}/messages", encoded(&args.topic));
     let headers = headers.into_iter().filter_map(|(name, text)| Some((name, text?))).collect();
-    let response = args.connection.client()?.call(Call { method: "POST", path, headers, body: payload }).await?;
-    let duplicate = if response["duplicate"] == true { " (it was there already)" } else { "" };
-    print(&format!("{} {}{duplicate}\n", response["sequence"], view::text(&response["id"]))).map(drop)
+    let Stored { id, sequence, duplicate, .. } =
+        args.connection.client()?.call(Call { method: "POST", path, headers, body: payload }).await?;
+    let duplicate = if duplicate { " (duplicate)" } else { "" };
+    print(&format!("{sequence} {}{duplicate}\n", escaped(&id))).map(drop)
 }
 
 fn read_input() -> Result<Vec<u8>, Failure> {
@@ -271,21 +282,22 @@ fn wait_ms(text: &str) -> Result<u64, String> {
 async fn pull(args: PullArgs) -> Result<(), Failure> {
     let client = args.connection.client()?;
     let path = of_subscription(&args.topic, &args.subscription);
-    let asked = json!({ "max_messages": args.limit, "wait_ms": args.wait });
-    let response = client.call(Call::post(format!("{path}/pull"), &asked)).await?;
-    let messages = view::list(&response, "messages");
+    let body = json!({ "max_messages": args.limit, "wait_ms": args.wait });
+    let Deliveries::<Vec<Value>> { messages } = client.call(Call::post(format!("{path}/pull"), &body)).await?;
     if messages.is_empty() {
-        eprintln!("outrigger: there are no messages");
+        eprintln!("outrigger: no messages available");
         return Ok(());
     }
     // Messages are settled only once printed: if the output is closed, they stay for the next pull.
-    let is_read = print(&view::lines(messages))?;
+    let deliveries: Vec<DeliveryBody> = decode_all(&messages)?;
+    let is_read = print(&view::lines(&messages))?;
     let action = if is_read { "ack" } else { "release" };
-    let receipts = messages.iter().map(|message| json!({ "receipt": message["receipt"], "action": action }));
-    let settled = client.call(Call::post(format!("{path}/settle"), &Value::Array(receipts.collect()))).await?;
-    let lost = view::list(&settled, "results").iter().filter(|result| result["result"] != "done").count();
+    let receipts = deliveries.iter().map(|delivery| json!({ "receipt": delivery.receipt, "action": action }));
+    let Results { results } =
+        client.call(Call::post(format!("{path}/settle"), &Value::Array(receipts.collect()))).await?;
+    let lost = results.iter().filter(|result| result.result != "done").count();
     if lost > 0 {
-        eprintln!("outrigger: the lease of {lost} messages had ended; they will be redelivered");
+        eprintln!("outrigger: {} will be redelivered because the lease expired", counted(lost, "message"));
     }
     Ok(())
 }
@@ -293,16 +305,18 @@ async fn pull(args: PullArgs) -> Result<(), Failure> {
 async fn tail(args: TailArgs) -> Result<(), Failure> {
     let client = args.connection.client()?;
     let path = format!("/topics/{}", encoded(&args.topic));
-    let end = client.call(Call::get(&path)).await?["next_sequence"].as_u64().unwrap_or(1);
+    let end = client.call::<TopicBody>(Call::get(&path)).await?.next_sequence;
     let mut next = end.saturating_sub(u64::from(args.lines)).max(1);
     loop {
-        let page = client.call(Call::get(&format!("{path}/messages?from={next}"))).await?;
-        let messages = view::list(&page, "messages");
-        if !print(&view::lines(messages))? {
+        let Messages::<Value> { messages, next: next_page } =
+            client.call(Call::get(&format!("{path}/messages?from={next}"))).await?;
+        if !print(&view::lines(&messages))? {
             return Ok(());
         }
-        next = messages.last().and_then(|last| last["sequence"].as_u64()).map_or(next, |last| last + 1);
-        if page["next"].is_null() {
+        if let Some(last) = messages.last() {
+            next = decode::<MessageFields>(last)?.sequence + 1;
+        }
+        if next_page.is_none() {
             if args.no_follow {
                 return Ok(());
             }
@@ -314,14 +328,13 @@ async fn tail(args: TailArgs) -> Result<(), Failure> {
 async fn dead(args: DeadArgs) -> Result<(), Failure> {
     let path = of_subscription(&args.topic, &args.subscription);
     let call = Call::get(&format!("{path}/dead-letters?limit={}", args.limit));
-    let response = args.connection.client()?.call(call).await?;
-    let letters = view::list(&response, "dead_letters");
-    if letters.is_empty() {
+    let DeadLetters::<Value> { dead_letters, next } = args.connection.client()?.call(call).await?;
+    if dead_letters.is_empty() {
         eprintln!("outrigger: there are no dead letters");
     }
-    if args.json { print(&view::lines(letters)) } else { print(&view::dead_letters(letters)) }?;
-    if !response["next"].is_null() {
-        eprintln!("outrigger: there are more; ask for them with --limit");
+    print(&if args.json { view::lines(&dead_letters) } else { view::dead_letters(&decode_all(&dead_letters)?) })?;
+    if next.is_some() {
+        eprintln!("outrigger: there are more dead letters; raise --limit to see them");
     }
     Ok(())
 }
@@ -333,27 +346,26 @@ async fn redrive(args: RedriveArgs) -> Result<(), Failure> {
         (None, false) => json!({ "sequences": args.sequences }),
     };
     let path = format!("{}/dead-letters/redrive", of_subscription(&args.topic, &args.subscription));
-    let response = args.connection.client()?.call(Call::post(path, &which)).await?;
-    let ttl = match response["ttl_removed"].as_u64() {
+    let Changed { count, ttl_removed } = args.connection.client()?.call(Call::post(path, &which)).await?;
+    let ttl = match ttl_removed {
         None | Some(0) => String::new(),
         Some(count) => format!(" ({count} had a time to live, which no longer applies)"),
     };
-    print(&format!("{} sent back{ttl}\n", response["count"])).map(drop)
+    print(&format!("{} redriven{ttl}\n", counted(count, "message"))).map(drop)
 }
 
 async fn routes(args: RoutesArgs) -> Result<(), Failure> {
-    let response = args.connection.client()?.call(Call::get("/routes")).await?;
-    let routes = view::list(&response, "routes");
+    let RouteList::<Value> { routes } = args.connection.client()?.call(Call::get("/routes")).await?;
     if routes.is_empty() {
-        eprintln!("outrigger: there are no routes; queue.rabbitmq in the configuration makes them");
+        eprintln!("outrigger: there are no routes; configure them in queue.rabbitmq");
     }
-    if args.json { print(&view::lines(routes)) } else { print(&view::routes(routes)) }.map(drop)
+    print(&if args.json { view::lines(&routes) } else { view::routes(&decode_all(&routes)?) }).map(drop)
 }
 
 async fn retake(args: RetakeArgs) -> Result<(), Failure> {
     let call = Call::post("/routes/retake".to_owned(), &json!({ "queue": args.queue }));
-    let response = args.connection.client()?.call(call).await?;
-    print(&format!("{} handed over again\n", response["count"])).map(drop)
+    let Retaken { count } = args.connection.client()?.call(call).await?;
+    print(&format!("{} retried\n", counted(count, "message"))).map(drop)
 }
 
 /// Prints a result; `false` when the pipe is closed, as with `head`.

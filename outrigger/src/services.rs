@@ -1,7 +1,7 @@
 //! The services that run in this process: prepared together, served together, stopped in the order data flows.
 //!
 //! Always true:
-//! - ports are bound and data is opened before any request is served, so a start that fails has answered no request;
+//! - ports are bound and data is opened before any request is served, so a start that fails has served no request;
 //! - the collector starts last and stops last, since the other services report to it.
 
 use crate::config::OutriggerConfig;
@@ -18,7 +18,7 @@ pub(crate) struct ServiceSelection {
     pub(crate) collector: bool,
     pub(crate) cache_proxy: bool,
     pub(crate) queue_bridge: bool,
-    /// The page and the API on a bucket alone, in place of the collector.
+    /// The web UI and the API on a bucket alone, in place of the collector.
     pub(crate) reader: bool,
 }
 

@@ -10,9 +10,11 @@ use serde_json::{Value, json};
 /// The subcommands of `outrigger silence`.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum SilenceCommand {
-    /// Silence alerts for a while: outrigger silence add DiskFull instance=db-1 --for 4h --reason 'new disk tomorrow'
+    /// Silence matching alerts for a limited time
+    ///
+    /// Example: outrigger silence add DiskFull instance=db-1 --for 4h --reason 'new disk tomorrow'
     Add(AddArgs),
-    /// List the silences that have not ended, including those made in an Alertmanager
+    /// List unexpired silences, including those created in Alertmanager
     List {
         /// Print one JSON object for each silence
         #[arg(long)]
@@ -22,7 +24,7 @@ pub(crate) enum SilenceCommand {
     },
     /// End a silence now
     End {
-        /// Its id, as `add` and `list` print it
+        /// ID of the silence, as printed by `add` and `list`
         id: String,
         #[command(flatten)]
         connection: ConnectionArgs,
@@ -33,19 +35,19 @@ pub(crate) enum SilenceCommand {
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("end").required(true).args(["duration", "until"]))]
 pub(crate) struct AddArgs {
-    /// The name of an alert, or tests of labels that must all match: job=cart, job!=cart, 'job=~c.*', 'job!~c.*'
+    /// An alert name, or label matchers that must all match: job=cart, job!=cart, 'job=~c.*', 'job!~c.*'
     #[arg(required = true)]
     matchers: Vec<String>,
-    /// How long it lasts, such as 30m, 4h or 2d
+    /// Duration of the silence, such as 30m, 4h or 2d
     #[arg(long = "for", value_name = "DURATION")]
     duration: Option<String>,
-    /// When it ends, such as 2026-12-24T18:00:00Z
+    /// End time of the silence, such as 2026-12-24T18:00:00Z
     #[arg(long, value_name = "TIME")]
     until: Option<String>,
-    /// Why, for others to read
+    /// Reason for the silence, shown to other users
     #[arg(long)]
     reason: String,
-    /// Your name; a collector that asks for credentials uses their name instead [default: $USER]
+    /// Author of the silence; with authentication, the credential's name is used instead [default: $USER]
     #[arg(long, value_name = "NAME")]
     by: Option<String>,
     #[command(flatten)]
@@ -61,7 +63,7 @@ pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
             let by = by.or_else(|| std::env::var("USER").ok());
             let body = json!({ "matchers": matchers, "for": duration, "until": until, "reason": reason, "by": by });
             let added: AddedSilence =
-                client(&connection, "/api/v1/silences/add")?.ask(&body, "").await.and_then(decode)?;
+                client(&connection, "/api/v1/silences/add")?.post(&body, "").await.and_then(decode)?;
             eprintln!("silenced until {}; alerts that match now: {}", added.until, added.alerts);
             crate::print(&format!("{}\n", text(&added.id)))
         }
@@ -75,7 +77,7 @@ pub(crate) async fn run(command: SilenceCommand) -> Result<(), Failure> {
             crate::print(&silences.iter().map(shown).collect::<Result<String, _>>()?)
         }
         SilenceCommand::End { id, connection } => {
-            client(&connection, "/api/v1/silences/end")?.ask(&json!({ "id": id }), "").await?;
+            client(&connection, "/api/v1/silences/end")?.post(&json!({ "id": id }), "").await?;
             crate::print("ended\n")
         }
     }
@@ -104,7 +106,7 @@ fn described(silence: ShownSilence<Matcher>) -> String {
     };
     let (id, until, by, reason) = (text(&silence.id), silence.until, text(&silence.by), text(&silence.reason));
     let matchers: String = silence.matchers.iter().map(matcher).collect();
-    let made_in = silence.made_in.map(|name| format!("  made in {}\n", text(&name)));
+    let made_in = silence.made_in.map(|name| format!("  created in {}\n", text(&name)));
     let notes: String =
         silence.missing_in.iter().map(|name| format!("  not yet in {}\n", text(name))).chain(made_in).collect();
     format!("{id} {matchers}\n  until {until}, by {by}: {reason}\n  alerts that match: {}\n{notes}", silence.alerts)

@@ -37,7 +37,7 @@ pub(crate) fn run(args: &StartArgs, chosen: ServiceSelection) -> Result<(), Fail
         (false, _) => chosen,
         (true, true) => ServiceSelection { reader: true, ..ServiceSelection::NONE },
         (true, false) => {
-            return Err(Failure::usage("--read-only is for the collector, and not for this service".to_owned()));
+            return Err(Failure::usage("--read-only applies only to the collector".to_owned()));
         }
     };
     let mut loaded = config::load(&args.config)?;
@@ -104,7 +104,7 @@ async fn serve(
     let prepared = PreparedServices::prepare(chosen, config, &environment).await?;
     // Only now, so that the previous version can go on after an upgrade that failed to start.
     data_version::record(&OsDisk, &data_version::directories(&config.data_dir, chosen), crate::VERSION);
-    // Printed first, so that the text is complete by the time any request is answered.
+    // Printed first, so that the text is complete by the time any request is served.
     print_start(&facts(loaded, &credentials, &prepared));
     let mut services = prepared.serve();
     telemetry.report(&registry);
@@ -166,10 +166,7 @@ async fn stop(mut services: Services, telemetry: &Telemetry) {
         tracing::info!("stopped");
     } else {
         let late = late.join(", ");
-        tracing::warn!(
-            late = late.as_str(),
-            "stopped without waiting longer; what was acknowledged is in the write-ahead log"
-        );
+        tracing::warn!(late = late.as_str(), "shutdown timed out; acknowledged data is safe in the write-ahead log");
     }
 }
 
@@ -186,7 +183,7 @@ fn connection_plan(config: &OutriggerConfig) -> ConnectionPlan {
             connections_per_port = per_port,
             connections_of_page = page,
             cache_clients,
-            "the limit of open files is low, which limits connections; LimitNOFILE or `ulimit -Hn` raise the hard limit"
+            "the open file limit is low, which limits connections; raise it with LimitNOFILE or `ulimit -Hn`"
         );
     }
     plan
@@ -223,7 +220,7 @@ impl Signals {
 async fn end_at_once(mut signals: Signals, shutdown: Shutdown) {
     tokio::select! {
         name = signals.next() => {
-            tracing::warn!(signal = name, "second signal, ending at once");
+            tracing::warn!(signal = name, "received a second signal, exiting immediately");
             std::process::exit(ExitCode::Fine.number());
         }
         () = shutdown.requested() => {}

@@ -5,6 +5,8 @@
 
 use crate::connection::URL_DEFAULT;
 use crate::demo_command::OTLP_DEFAULT;
+use crate::plural::counted;
+use crate::table::Table;
 use collector::{Addresses, OidcConfig};
 use std::net::SocketAddr;
 
@@ -64,25 +66,25 @@ type Row = (&'static str, String, &'static str);
 const FIRST_RECORD: &str = r#"{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}}]},"scopeLogs":[{"logRecords":[{"severityText":"INFO","body":{"stringValue":"hello outrigger"}}]}]}]}"#;
 
 const LAST_LINE: &str = "
-Ctrl-C stops it. Acknowledged data is kept for the next start.
+Press Ctrl-C to stop. Acknowledged data is kept across restarts.
 
 ";
 
-const READ_ONLY: &str = "\
-This process takes no telemetry, evaluates no rules and changes nothing. Its data directory is only a cache.
+const READ_ONLY: &str =
+    "This process does not ingest telemetry, evaluate rules or change data. Its data directory is only a cache.
 
-Ctrl-C stops it.
+Press Ctrl-C to stop.
 
 ";
 
 /// Says how to get a credential: the collector's token file holds only hashes, so there is no token to copy.
 const CREDENTIAL: &str = "
-`outrigger token new NAME --scope ingest,query > FILE-WITH-TOKEN` makes a TOKEN, and says what to add to security.token_file.
+`outrigger token new NAME --scope ingest,query > FILE-WITH-TOKEN` creates a TOKEN and prints what to add to security.token_file.
 ";
 
 /// With an identity provider alone, the commands that are suggested otherwise would be refused.
-const ONLY_PEOPLE: &str = "\
-Senders on this machine need no token. Commands, Grafana and Prometheus need one: see `outrigger token new --help`.
+const ONLY_PEOPLE: &str =
+    "Senders on this machine need no token. The CLI, Grafana and Prometheus need one: see `outrigger token new --help`.
 ";
 
 impl StartFacts {
@@ -90,15 +92,14 @@ impl StartFacts {
     pub(crate) fn text(&self) -> String {
         let version = crate::VERSION;
         let mode = if self.reader.is_some() { ", read-only" } else { "" };
-        let mut text = format!("Outrigger {version} is running{mode}.\n\n");
-        for (name, value, key) in self.rows() {
-            text.push_str(&format!("  {name:<16} {value:<36} {key}\n"));
-        }
-        let configuration = &self.configuration;
-        text.push_str(&format!("  configuration    {configuration} (outrigger config default prints all)\n"));
+        let rows = self.rows();
+        let table = Table::new(rows.iter().map(|(name, value, key)| [*name, value.as_str(), *key])).indent(2);
+        let mut text = format!("Outrigger {version} is running{mode}.\n\n{table}");
         if let Some(reader) = &self.reader {
             let page = self.local_url(reader.web);
-            return format!("{text}\nOpen {page} in a browser. It shows all collectors of the bucket.\n{READ_ONLY}");
+            return format!(
+                "{text}\nOpen {page} in a browser. It shows data from all collectors in the bucket.\n{READ_ONLY}"
+            );
         }
         if let Some(collector) = &self.collector {
             let addresses = &collector.addresses;
@@ -113,17 +114,17 @@ impl StartFacts {
             if collector.oidc.is_some() && !self.has_tokens && !self.wants_certificates {
                 return text + ONLY_PEOPLE + LAST_LINE;
             }
-            text.push_str("Send a first record from another terminal, and find it:\n");
+            text.push_str("From another terminal, send your first log record and search for it:\n");
             text.push_str(&format!("  {}\n  {}\n", self.send_command(addresses), self.find_command(addresses)));
             if self.is_found_by_default(addresses) {
                 let program = &self.program;
-                text.push_str(&format!("Nothing to send yet? `{program} demo` sends the telemetry of a small shop.\n"));
+                text.push_str(&format!("Nothing to send yet? Run `{program} demo` for sample data.\n"));
             }
             if self.has_tokens {
                 text.push_str(CREDENTIAL);
             }
             let web = self.local_url(addresses.web);
-            text.push_str(&format!("\nPrometheus finds the metrics of all services at {web}/metrics/fleet\n"));
+            text.push_str(&format!("\nPrometheus can scrape the metrics of all services at {web}/metrics/fleet\n"));
         }
         text.push_str(LAST_LINE);
         text
@@ -135,17 +136,17 @@ impl StartFacts {
             let Addresses { otlp_grpc, otlp_http, web } = collector.addresses;
             rows.push(("OTLP gRPC", self.url(otlp_grpc), "collector.otlp.grpc.listen"));
             rows.push(("OTLP HTTP", self.url(otlp_http), "collector.otlp.http.listen"));
-            rows.push(("page, API", self.url(web), "collector.http.listen"));
+            rows.push(("web UI, API", self.url(web), "collector.http.listen"));
             if let Some((url, name)) = collector.bucket.clone() {
                 rows.push(("bucket", url, "collector.bucket.url"));
                 rows.push(("name in bucket", name, "collector.bucket.name"));
             }
         }
         if let Some(ReaderFacts { web, bucket_url, cache_bytes }) = &self.reader {
-            rows.push(("page, API", self.url(*web), "collector.http.listen"));
+            rows.push(("web UI, API", self.url(*web), "collector.http.listen"));
             rows.push(("bucket", bucket_url.clone(), "collector.bucket.url"));
             rows.push((
-                "fetched files",
+                "bucket cache",
                 format!("at most {}", basics::ByteSize(*cache_bytes).rounded()),
                 "collector.bucket.cache_size",
             ));
@@ -162,23 +163,22 @@ impl StartFacts {
         rows.push(("memory", self.memory(), "memory.budget"));
         if let Some((bytes, when_full)) = self.embedded_cache.filter(|_| self.cache_proxy.is_some()) {
             let when_full = match when_full {
-                cache_proxy::WhenFull::Evict => "evicts; lists last, job queues never",
-                cache_proxy::WhenFull::Refuse => "refuses new data",
+                cache_proxy::WhenFull::Evict => "evict (lists last, job queues never)",
+                cache_proxy::WhenFull::Refuse => "refuse new data",
             };
-            rows.push(("cache keys", format!("at most {}", basics::ByteSize(bytes).rounded()), "cache.memory"));
-            rows.push(("a full cache", when_full.to_owned(), "cache.when_full"));
+            rows.push(("cache memory", format!("at most {}", basics::ByteSize(bytes).rounded()), "cache.memory"));
+            rows.push(("when cache full", when_full.to_owned(), "cache.when_full"));
         }
         if let Some(collector) = &self.collector {
             let own_logs = if collector.keeps_own_logs { "kept as tenant _self" } else { "not kept" };
             let at_most = |bytes| format!("at most {}", basics::ByteSize(bytes).rounded());
             rows.push(("write-ahead log", at_most(collector.wal_budget_bytes), "collector.wal.budget"));
-            rows.push(("one request", at_most(collector.request_bytes_max), "collector.otlp.request_size"));
-            rows.push(("own log records", own_logs.to_owned(), "telemetry.self_logs"));
+            rows.push(("request size", at_most(collector.request_bytes_max), "collector.otlp.request_size"));
+            rows.push(("own logs", own_logs.to_owned(), "telemetry.self_logs"));
             let days_left = collector.storage_left_days;
-            rows.extend(
-                days_left.map(|days| ("space for parts", storage_left(days), "collector.logs.retention_bytes")),
-            );
+            rows.extend(days_left.map(|days| ("storage left", storage_left(days), "collector.logs.retention_bytes")));
         }
+        rows.push(("configuration", self.configuration.clone(), "see `outrigger config default`"));
         rows
     }
 
@@ -250,10 +250,10 @@ impl StartFacts {
 fn storage_left(days: f64) -> String {
     let hours = days * 24.0;
     match days {
-        days if days > 3_650.0 => "for years at this rate".to_owned(),
-        days if days >= 2.0 => format!("for about {days:.0} days at this rate"),
-        _ if hours >= 1.0 => format!("for about {hours:.0} hours at this rate"),
-        _ => "for less than an hour at this rate".to_owned(),
+        days if days > 3_650.0 => "years at this rate".to_owned(),
+        days if days >= 2.0 => format!("about {days:.0} days at this rate"),
+        _ if hours >= 1.0 => format!("about {} at this rate", counted(hours.round(), "hour")),
+        _ => "less than an hour at this rate".to_owned(),
     }
 }
 

@@ -3,3 +3,4 @@
 mod documented_commands;
 pub(crate) mod fixtures;
 mod promised_names;
+mod reference_pages;

@@ -14,13 +14,13 @@ use std::path::Path;
 /// What the token is for.
 #[derive(Debug, Args)]
 pub(crate) struct NewTokenArgs {
-    /// The holder's name, shown in logs; it must be unique in the token file
+    /// Name of the token, shown in logs; must be unique in the token file
     #[arg(default_value = "sender")]
     name: String,
-    /// What it may do: ingest, query, queue, cache, alerts, admin
+    /// Comma-separated scopes to grant: ingest, query, queue, cache, alerts, admin
     #[arg(long = "scope", value_delimiter = ',', default_value = "ingest")]
     scopes: Vec<Scope>,
-    /// The tenants it may act for; the first is the default when a request names none, and '*' means every tenant
+    /// Comma-separated tenants that the token may access; the first is the default, and '*' allows every tenant
     #[arg(long = "tenant", value_delimiter = ',', default_value = "default")]
     tenants: Vec<String>,
 }
@@ -30,7 +30,7 @@ pub(crate) fn run(args: NewTokenArgs) -> Result<(), Failure> {
     let made = new_token(&request(args)?);
     eprint!("{}", explanation(&made));
     if std::io::stdout().is_terminal() {
-        eprintln!("The token, which is shown only once:");
+        eprintln!("Your token (shown only once):");
     }
     crate::print(&format!("{}\n", made.token.expose()))
 }
@@ -55,9 +55,7 @@ pub(crate) fn create_file(path: &Path) -> Result<(), Failure> {
 fn request(args: NewTokenArgs) -> Result<TokenRequest, Failure> {
     let NewTokenArgs { name, scopes, tenants } = args;
     if name.is_empty() || name.chars().count() > 64 || name.chars().any(service::escape::is_dangerous) {
-        return Err(Failure::usage(
-            "the name of a token has 1 to 64 characters, none of them a control character".into(),
-        ));
+        return Err(Failure::usage("a token name must be 1 to 64 characters long, without control characters".into()));
     }
     for tenant in tenants.iter().filter(|tenant| *tenant != "*" && *tenant != TenantName::self_tenant().as_str()) {
         let parsed: Result<TenantName, _> = tenant.parse();
@@ -69,10 +67,11 @@ fn request(args: NewTokenArgs) -> Result<TokenRequest, Failure> {
 /// Instructions for using the token, never the token itself. The whole text is a valid token file.
 fn explanation(made: &NewToken) -> String {
     format!(
-        "# Add this to the token file, which the configuration names as security.token_file; only a hash is stored there.\n\
-         # A running process reads the file again within seconds.\n\n\
-         tokens:\n{}\n\
-         # Its holder sends:  authorization: Bearer TOKEN\n\
+        "# Add this entry to your token file (security.token_file). It contains only a hash of the token.\n\
+         # A running process reloads the file within seconds.\n\n\
+         tokens:\n\
+         {}\n\
+         # Send the header:   authorization: Bearer TOKEN\n\
          # For an SDK, set:   OTEL_EXPORTER_OTLP_HEADERS=authorization=Bearer%20TOKEN\n\n",
         made.entry
     )

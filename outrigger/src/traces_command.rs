@@ -12,7 +12,9 @@ use crate::findings_command::quoted;
 use crate::logs_command::client::{ApiClient, decode, encoded};
 use crate::logs_command::view::{escaped, json_line};
 use crate::logs_command::{follow, note, nothing, terminal_columns};
-use crate::query_command::{self, shown};
+use crate::plural::counted;
+use crate::query_command::shown;
+use crate::table::Table;
 use api_types::completeness::Completeness;
 use api_types::no_results::Nothing;
 use api_types::search::{QueryResponse, SearchResponse};
@@ -23,12 +25,13 @@ use api_types::traces::{ClockSkew, TraceSummary, Traces};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use std::io::{self, IsTerminal};
+use std::ops::Range;
 
 /// Find traces by any of their spans: 'service:cart duration>250ms status:error'.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TracesArgs {
-    /// The query that a span of the trace must match. With pipes, the answer is a table of spans: '* | stats
-    /// p95(duration) by service, name'
+    /// The query that at least one span must match. With pipes, the result is a table: '* | stats p95(duration) by
+    /// service, name'
     #[arg(default_value = "")]
     query: String,
     #[command(flatten)]
@@ -36,10 +39,10 @@ pub(crate) struct TracesArgs {
     /// Show the traces with the slowest matching spans in the range, instead of the newest
     #[arg(long)]
     slowest: bool,
-    /// Maximum number of traces, 20 by default, or of table rows
+    /// Maximum number of traces or table rows [default: 20 traces]
     #[arg(short = 'n', long)]
     limit: Option<usize>,
-    /// Print the answer as JSON
+    /// Print the response as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -49,13 +52,13 @@ pub(crate) struct TracesArgs {
 /// The time range.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TimesArgs {
-    /// How far back to look, for example 15m, 6h, 7d
+    /// How far back to look, such as 15m, 6h or 7d
     #[arg(long, default_value = "1h", conflicts_with_all = ["start", "end"])]
     since: String,
-    /// Start of the range, inclusive: RFC 3339 or -2h
+    /// Start of the time range (inclusive): RFC 3339, or relative such as -2h
     #[arg(long, allow_hyphen_values = true)]
     start: Option<String>,
-    /// End of the range, exclusive
+    /// End of the time range (exclusive), in the same format as --start
     #[arg(long, allow_hyphen_values = true)]
     end: Option<String>,
 }
@@ -77,12 +80,12 @@ impl TimesArgs {
 /// Show one trace: who called whom, how long each step took, and what was logged meanwhile.
 #[derive(Debug, clap::Args)]
 pub(crate) struct TraceArgs {
-    /// The trace id, as shown in records and spans
+    /// The trace ID, as shown in logs and spans
     trace_id: String,
     /// Show the path of the request through services, caches and queues, with each one's share of the time
     #[arg(long)]
     journey: bool,
-    /// Print the answer as JSON
+    /// Print the response as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -94,12 +97,12 @@ pub(crate) struct TraceArgs {
 pub(crate) struct ServicesArgs {
     /// Show the operations of this service
     service: Option<String>,
-    /// Who calls whom, databases, caches and queues included
+    /// Show calls between services, including databases, caches and queues
     #[arg(long, conflicts_with = "service")]
     calls: bool,
     #[command(flatten)]
     times: TimesArgs,
-    /// Print the answer as JSON
+    /// Print the response as JSON
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -115,7 +118,7 @@ pub(crate) async fn traces(args: TracesArgs) -> Result<(), Failure> {
         if let Some(limit) = args.limit {
             body["limit"] = json!(limit.to_string());
         }
-        let json = ApiClient::of(&connection, "/api/v1/spans/query")?.ask(&body, &args.query).await?;
+        let json = ApiClient::of(&connection, "/api/v1/spans/query")?.post(&body, &args.query).await?;
         let response: QueryResponse = decode(&json)?;
         // A `|` may also be inside quotes. Then the query has no pipe, and the user wants traces after all.
         if !matches!(response, QueryResponse::WithoutPipes(_)) {
@@ -130,20 +133,20 @@ pub(crate) async fn traces(args: TracesArgs) -> Result<(), Failure> {
     }
     let json = get(&connection, "/api/v1/traces/search", &parameters, &args.query).await?;
     let response: Traces<'_> = decode(&json)?;
-    print(&json, args.json, |_| table(&TRACES, response.traces.iter().map(trace_cells)))?;
+    print(&json, args.json, |_| table(&TRACES, 2..5, response.traces.iter().map(trace_cells)))?;
     let shown = response.traces.len();
     if shown == 0 && response.effort.cut_short.reason().is_none() {
-        // Ask why no span matched, since a trace is found by any of its spans.
+        // Find out why no span matched, since a trace is found by any of its spans.
         let found = why_nothing(&connection, &args.times, &args.query).await?;
         let reasons = nothing::reasons(found.as_ref());
         match reasons.as_slice() {
-            [] => note("no trace matches; widen --since, or see what came in with `outrigger services`"),
+            [] => note("no trace matches; widen --since, or list active services with `outrigger services`"),
             reasons => eprintln!("no trace matches\n{}", reasons.join("\n")),
         }
     }
     if shown == args.limit.unwrap_or(TRACES_DEFAULT) {
         let which = if args.slowest { "slowest" } else { "newest" };
-        note(&format!("these are the {shown} {which}; there may be more: a larger -n shows them"));
+        note(&format!("showing the {which} {}; raise -n to look for more", counted(shown, "trace")));
     }
     Ok(())
 }
@@ -191,9 +194,9 @@ pub(crate) async fn services(args: ServicesArgs) -> Result<(), Failure> {
             }
         }
         note(match args.service {
-            Some(_) => "no spans of that service came in that time; `outrigger services` lists those that sent some",
-            None if args.calls => "no service called another in that time, according to the spans",
-            None => "no spans came in that time; docs/traces.md says how services send them",
+            Some(_) => "no spans from that service in this time range; list active services with `outrigger services`",
+            None if args.calls => "no calls between services in this time range",
+            None => "no spans in this time range; see docs/sending-data.md for how to send them",
         });
     }
     Ok(())
@@ -207,11 +210,11 @@ fn proxy_lines(rows: &[FiguresRow]) -> String {
     if lines.is_empty() { lines } else { format!("\nsidecars and gateways\n{lines}") }
 }
 
-/// Asks why no span matches.
+/// Finds out why no span matches.
 async fn why_nothing(connection: &Connection, times: &TimesArgs, query: &str) -> Result<Option<Nothing>, Failure> {
     let why = [("limit", "1".to_owned()), ("why", "true".to_owned()), ("q", query.to_owned())];
-    let asked: Vec<_> = times.parameters().into_iter().chain(why).collect();
-    let response: SearchResponse = decode(get(connection, "/api/v1/spans/search", &asked, query).await?)?;
+    let parameters: Vec<_> = times.parameters().into_iter().chain(why).collect();
+    let response: SearchResponse = decode(get(connection, "/api/v1/spans/search", &parameters, query).await?)?;
     Ok(response.summary.nothing)
 }
 
@@ -222,7 +225,7 @@ fn near_services(nothing: Option<&Nothing>) -> Option<String> {
     let near: Vec<String> = near.collect();
     let first = near.first()?;
     Some(format!(
-        "no spans of that service came in that time; similar names: {}; try: outrigger services {}",
+        "no spans from that service in this time range; similar names: {}; try: outrigger services {}",
         near.join(", "),
         quoted(first)
     ))
@@ -244,8 +247,8 @@ pub(crate) async fn get(
     query: &str,
 ) -> Result<Value, Failure> {
     let parameters: Vec<String> = parameters.iter().map(|(name, value)| format!("{name}={}", encoded(value))).collect();
-    let question = if parameters.is_empty() { String::new() } else { format!("?{}", parameters.join("&")) };
-    ApiClient::of(connection, &format!("{path}{question}"))?.get(query).await
+    let query_string = if parameters.is_empty() { String::new() } else { format!("?{}", parameters.join("&")) };
+    ApiClient::of(connection, &format!("{path}{query_string}"))?.get(query).await
 }
 
 pub(crate) fn print(response: &Value, as_json: bool, render: impl FnOnce(&Value) -> String) -> Result<(), Failure> {
@@ -261,8 +264,8 @@ pub(crate) fn list<'a>(response: &'a Value, key: &str) -> &'a [Value] {
     response[key].as_array().map_or(&[], Vec::as_slice)
 }
 
-const TRACES: [&str; 7] = ["trace", "begun", "took", "spans", "errors", "service", "name"];
-const FIGURES: [&str; 6] = ["requests", "a second", "errors", "p50", "p95", "p99"];
+const TRACES: [&str; 7] = ["trace", "start", "duration", "spans", "errors", "service", "name"];
+const FIGURES: [&str; 6] = ["requests", "req/s", "errors", "p50", "p95", "p99"];
 
 fn trace_cells(trace: &TraceSummary<'_>) -> Vec<String> {
     vec![
@@ -306,7 +309,7 @@ fn figures_table(names: &[&str], rows: &[FiguresRow]) -> String {
         let percentiles = [figures.p50_nano, figures.p95_nano, figures.p99_nano].map(duration);
         names.iter().cloned().chain(counts).chain(percentiles).collect()
     };
-    table(&[names, &FIGURES].concat(), rows.iter().map(cells))
+    table(&[names, &FIGURES].concat(), names.len()..names.len() + FIGURES.len(), rows.iter().map(cells))
 }
 
 /// How many failed, and their share.
@@ -316,7 +319,7 @@ fn errors(figures: &RequestFigures) -> String {
         return errors.to_string();
     }
     // Counts of spans are far below 2^53.
-    format!("{errors} ({:.1} %)", errors as f64 * 100.0 / requests as f64)
+    format!("{errors} ({:.1}%)", errors as f64 * 100.0 / requests as f64)
 }
 
 /// A line for each wrong clock of a trace.
@@ -351,12 +354,11 @@ pub(crate) fn duration(nanos: impl Into<Option<i64>>) -> String {
     format!("{}{unit}", rounded as f64 / size as f64)
 }
 
-fn table(names: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
-    let rows: Vec<Vec<Value>> = rows.map(|row| row.into_iter().map(Value::from).collect()).collect();
-    if rows.is_empty() {
+fn table(names: &[&str], numeric: Range<usize>, rows: impl ExactSizeIterator<Item = Vec<String>>) -> String {
+    if rows.len() == 0 {
         return String::new();
     }
-    query_command::table(names, &rows, columns())
+    Table::new(rows).header(names).align_right(numeric).fit(columns()).to_string()
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use service::CollectError;
 use service::api_error::{ErrorBody, ErrorDetails};
 
 /// The message that callers get when the disk fails.
-const DISK_FAILED: &str = "the queue cannot use its disk at the moment";
+const DISK_FAILED: &str = "the queue's disk is temporarily unavailable";
 
 /// A failed request. It has the error body of all our APIs, and the queue's own statuses.
 #[derive(Debug)]

@@ -60,7 +60,7 @@ impl Service<Request<Body>> for HttpApp {
             let status = pages.status(request.uri().path()).await;
             let response = match status {
                 Some(page) => page,
-                None => pages.api.answer(request).await,
+                None => pages.api.respond(request).await,
             };
             pages.metrics.note(response.status(), response.headers(), begun.elapsed());
             Ok(response)

@@ -35,8 +35,8 @@ impl WholeBody {
         if self.memory.try_grow_to(total) { Ok(()) } else { Err(CollectError::Memory { limit_bytes }.into()) }
     }
 
-    /// Answers within the request's reservation: completed work must not be refused for lack of memory.
-    pub(crate) async fn answer(self, value: impl Serialize + Send + 'static) -> Result<Response, ApiError> {
+    /// Responds within the request's reservation: completed work must not be refused for lack of memory.
+    pub(crate) async fn respond(self, value: impl Serialize + Send + 'static) -> Result<Response, ApiError> {
         let mut memory = self.memory;
         let text = off_loop(memory.bytes() / COPIES, move || serde_json::to_vec(&value)).await?.map_err(unwritable)?;
         memory.shrink_to(text.capacity() as u64);
@@ -78,5 +78,5 @@ pub(crate) fn json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, ApiError> {
 
 #[expect(clippy::needless_pass_by_value, reason = "it maps an error")]
 pub(crate) fn misunderstood(error: serde_json::Error) -> ApiError {
-    ApiError::invalid(format!("the body cannot be understood: {error}"))
+    ApiError::invalid(format!("invalid request body: {error}"))
 }

@@ -28,7 +28,7 @@ impl<'de, T: Deserialize<'de>, const MAX: usize> Visitor<'de> for List<T, MAX> {
     fn visit_seq<A: SeqAccess<'de>>(mut self, mut entries: A) -> Result<Self, A::Error> {
         while let Some(entry) = entries.next_element()? {
             if self.0.len() == MAX {
-                return Err(A::Error::custom(format!("one request takes at most {MAX} messages")));
+                return Err(A::Error::custom(format!("a request may contain at most {MAX} messages")));
             }
             self.0.push(entry);
         }

@@ -12,21 +12,22 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::openapi::Operation;
 
-#[derive(Debug, Serialize, JsonSchema)]
-struct RouteList {
-    routes: Vec<RouteStatus>,
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct RouteList<R = RouteStatus> {
+    pub routes: Vec<R>,
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = Operation::get("/api/v1/queue/routes", "Routes to and from RabbitMQ")
-        .json::<RouteList>(200, "What each route moved, what was refused, and what it waits for.");
+    let operation = Operation::get("/api/v1/queue/routes", "List RabbitMQ routes")
+        .json::<RouteList>(200, "The status and message counts of each route.");
     routes.add(operation, list);
 
-    let operation = Operation::post("/api/v1/queue/routes/retake", "Retries the parked messages of a RabbitMQ queue")
-        .description("Answers 404 if no route reads this queue.")
+    let operation = Operation::post("/api/v1/queue/routes/retake", "Retry the parked messages of a RabbitMQ queue")
+        .description("Returns 404 if no route reads this queue.")
         .body::<QueueBody>()
         .body_example(r#"{"queue": "orders"}"#)
-        .json::<Retaken>(200, "They are offered to their topic again.");
+        .json::<Retaken>(200, "The messages were offered to their topic again.");
     routes.add(operation.errors(&[400, 404, 413, 503]), retake);
 }
 
@@ -43,9 +44,10 @@ struct QueueBody {
 }
 
 /// How many messages were retried.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Retaken {
-    count: u64,
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Retaken {
+    pub count: u64,
 }
 
 /// `POST …/routes/retake`.
@@ -57,7 +59,7 @@ async fn retake(
     let whole = body::read(request.into_body(), &state.budget).await?;
     let QueueBody { queue } = body::json(&whole.bytes)?;
     if !state.broker_routes.reads(&tenant, &queue) {
-        let message = format!("no queue {queue:?} of RabbitMQ is read into a topic; queue.rabbitmq.consume names them");
+        let message = format!("no route consumes the RabbitMQ queue {queue:?}; see queue.rabbitmq.consume");
         return Err(ApiError::new(ErrorClass::NotFound, "route_not_found", message));
     }
     let count = rabbitmq::retake(&state, &queue).await?;

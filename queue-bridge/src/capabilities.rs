@@ -1,4 +1,4 @@
-//! The capabilities of the embedded queue and of RabbitMQ. The table in docs/queue-bridge.md is generated from this.
+//! The capabilities of the embedded queue and of RabbitMQ. The table in docs/reference/queue.md is generated from this.
 //!
 //! Every broker sits behind a topic, so the topic emulates most of what a broker lacks. Unsupported features are listed
 //! too.
@@ -40,7 +40,7 @@ pub enum Capability {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Manner {
     /// By the backend; the text adds details.
-    Itself(&'static str),
+    Native(&'static str),
     /// By Outrigger; the text says how.
     Emulated(&'static str),
     /// Not supported; the text names the alternative.
@@ -126,7 +126,7 @@ fn embedded(capability: Capability) -> Manner {
         | Capability::Filter
         | Capability::Retries
         | Capability::DeadLetters
-        | Capability::Replay => Manner::Itself(""),
+        | Capability::Replay => Manner::Native(""),
         Capability::Priority => Manner::Refused("use a topic for each priority"),
         Capability::Bindings => Manner::Refused("use a subscription with a filter"),
         Capability::Transactions => Manner::Refused("each message of a batch has its own result"),
@@ -135,22 +135,22 @@ fn embedded(capability: Capability) -> Manner {
 
 fn rabbitmq(capability: Capability) -> Manner {
     match capability {
-        Capability::DurableAck => Manner::Itself("quorum queues and confirms"),
-        Capability::Order => Manner::Itself("a lost connection can duplicate messages"),
+        Capability::DurableAck => Manner::Native("quorum queues and confirms"),
+        Capability::Order => Manner::Native("a lost connection can duplicate messages"),
         Capability::OrderingKey => {
             Manner::Emulated("one message of a key is forwarded at a time, and the key travels as a header")
         }
         Capability::Delay => Manner::Emulated("the message waits in the topic"),
-        Capability::Expiry => Manner::Itself("the remaining time becomes `expiration`"),
+        Capability::Expiry => Manner::Native("the remaining time becomes `expiration`"),
         Capability::IdempotencyKey => Manner::Emulated("the topic stores a repeated message once"),
         Capability::Filter => Manner::Emulated("set it on the subscription of the route"),
         Capability::Retries => Manner::Emulated("consume the queue into a topic"),
         Capability::DeadLetters => Manner::Emulated("unroutable messages stay with the subscription of the route"),
         Capability::Replay => Manner::Emulated("seek the subscription of the route"),
         Capability::Priority => {
-            Manner::Itself("`amqp-priority` becomes the property, which classic queues with `x-max-priority` obey")
+            Manner::Native("`amqp-priority` becomes the property, which classic queues with `x-max-priority` obey")
         }
-        Capability::Bindings => Manner::Itself("you make them; Outrigger never does"),
+        Capability::Bindings => Manner::Native("you make them; Outrigger never does"),
         Capability::Transactions => Manner::Refused("each message is confirmed alone"),
     }
 }
@@ -158,9 +158,9 @@ fn rabbitmq(capability: Capability) -> Manner {
 impl Manner {
     fn text(self) -> String {
         let (word, note) = match self {
-            Manner::Itself(note) => ("itself", note),
-            Manner::Emulated(note) => ("by emulation", note),
-            Manner::Refused(note) => ("refused", note),
+            Manner::Native(note) => ("native", note),
+            Manner::Emulated(note) => ("emulated", note),
+            Manner::Refused(note) => ("not supported", note),
         };
         if note.is_empty() { word.to_owned() } else { format!("{word}: {note}") }
     }

@@ -58,7 +58,7 @@ pub(crate) fn attributes_of(headers: &HeaderMap) -> Result<BTreeMap<String, Stri
         let Some(name) = name.as_str().strip_prefix(PREFIX) else { continue };
         let text = decoded(value.as_bytes());
         let text =
-            text.ok_or_else(|| ApiError::invalid(format!("the header ce-{name} is not UTF-8 once it is decoded")))?;
+            text.ok_or_else(|| ApiError::invalid(format!("the header ce-{name} is not UTF-8 after decoding")))?;
         attributes.insert(name.to_owned(), text);
     }
     if !attributes.is_empty() {
@@ -99,10 +99,10 @@ fn check(attributes: &BTreeMap<String, String>) -> Result<(), ApiError> {
 
 /// Reads an event in structured form.
 pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
-    let refused = |error: serde_json::Error| ApiError::invalid(format!("the event cannot be understood: {error}"));
+    let refused = |error: serde_json::Error| ApiError::invalid(format!("invalid CloudEvent: {error}"));
     let Object::<&RawValue, HEADERS_MAX>(mut fields) = serde_json::from_str(json).map_err(refused)?;
     if fields.len() > HEADERS_MAX {
-        return Err(ApiError::invalid(format!("an event has at most {HEADERS_MAX} attributes")));
+        return Err(ApiError::invalid(format!("an event may have at most {HEADERS_MAX} attributes")));
     }
     let (data, data_base64) = (fields.remove("data"), fields.remove("data_base64"));
     let mut attributes = BTreeMap::new();
@@ -122,7 +122,7 @@ pub(crate) fn from_structured(json: &str) -> Result<BinaryEvent, ApiError> {
     check(&attributes)?;
     let content_type = attributes.remove("datacontenttype").unwrap_or_else(|| "application/json".to_owned());
     let data = match (data, data_base64) {
-        (Some(_), Some(_)) => return Err(ApiError::invalid("an event has data or data_base64, not both")),
+        (Some(_), Some(_)) => return Err(ApiError::invalid("an event may have data or data_base64, not both")),
         (None, None) => Bytes::new(),
         (None, Some(raw)) => {
             let text: String = serde_json::from_str(raw.get()).map_err(refused)?;

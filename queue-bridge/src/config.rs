@@ -10,47 +10,48 @@ use std::path::Path;
 
 pub(crate) const HTTP_KEY: &str = "queue.http.listen";
 
-/// The queue-bridge: one address for the messages of every service.
+/// The queue-bridge: a durable message queue with an HTTP API, optionally connected to RabbitMQ.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct QueueBridgeConfig {
-    /// HTTP: the API, health and metrics.
+    /// The HTTP listener, which serves the API, health checks and metrics.
     pub http: HttpConfig,
-    /// Disk space that the messages of all topics may take. Settled messages that are kept for replay are deleted first;
-    /// then publishes are refused.
+    /// Disk space limit for the messages of all topics. At the limit, settled messages kept for replay are deleted
+    /// first; then publishes are refused.
     #[schemars(extend("x-least" = "64MiB"))]
     pub storage: ConfigSize,
-    /// Memory that recent messages may take until they are moved from the write-ahead log to parts. Never above a quarter of the memory budget.
+    /// Memory limit for recent messages that have not yet moved from the write-ahead log to parts. Capped at a quarter
+    /// of memory.budget.
     #[schemars(extend("x-least" = "16MiB"))]
     pub memory: ConfigSize,
-    /// The write-ahead log: a message is durable in it before its publish is acknowledged.
+    /// The write-ahead log, which makes each message durable before it is acknowledged.
     pub wal: WalConfig,
-    /// Webhooks, to which subscriptions push messages.
+    /// Webhook delivery for push subscriptions.
     pub webhooks: WebhooksConfig,
-    /// RabbitMQ, when a team runs it: its queues and exchanges, connected to topics.
+    /// Routes between topics and RabbitMQ queues or exchanges.
     pub rabbitmq: RabbitMqConfig,
 }
 
-/// RabbitMQ: queues that are read into topics, and topics that are forwarded.
+/// Routes between topics and RabbitMQ queues or exchanges.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RabbitMqConfig {
     /// The broker's URL, such as amqp://user:${env:PASSWORD}@rabbitmq.example:5672/%2f or amqps://... Needed for routes.
     pub url: String,
-    /// Queues whose messages go into topics. A missing queue is created.
+    /// RabbitMQ queues to consume into topics. Missing queues are created.
     pub consume: Vec<ConsumeConfig>,
-    /// Topics whose messages go to RabbitMQ. While it is unreachable they wait in the topic.
+    /// Topics to forward to RabbitMQ. While the broker is unreachable, messages wait in the topic.
     pub publish: Vec<PublishConfig>,
 }
 
-/// A queue of RabbitMQ that is read into a topic.
+/// A RabbitMQ queue that is consumed into a topic.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ConsumeConfig {
-    /// The queue. Messages that can never be accepted are parked in the queue NAME.refused.
+    /// The queue to consume. Messages that can never be accepted are parked in the queue NAME.refused.
     #[schemars(length(min = 1, max = 247))]
     pub queue: String,
-    /// The topic.
+    /// The topic to publish the messages to.
     #[schemars(length(min = 1))]
     pub topic: String,
     /// The tenant of the topic.
@@ -62,19 +63,20 @@ pub struct ConsumeConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PublishConfig {
-    /// The topic.
+    /// The topic to forward.
     #[schemars(length(min = 1))]
     pub topic: String,
     /// The tenant of the topic.
     #[serde(default = "default_tenant")]
     pub tenant: String,
-    /// The exchange; empty for the default one, which leads to the queue that the routing key names.
+    /// The exchange to publish to. Leave it empty for the default exchange, which routes to the queue named by the
+    /// routing key.
     #[serde(default)]
     pub exchange: String,
-    /// The routing key.
+    /// The routing key of forwarded messages.
     #[schemars(length(min = 1, max = 255))]
     pub routing_key: String,
-    /// The subscription that remembers what was forwarded.
+    /// The subscription that tracks what was forwarded.
     #[serde(default = "default_subscription")]
     pub subscription: String,
 }
@@ -87,20 +89,20 @@ fn default_subscription() -> String {
     "rabbitmq".to_owned()
 }
 
-/// Webhooks, to which subscriptions push messages.
+/// Webhook delivery for push subscriptions.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WebhooksConfig {
-    /// True lets subscriptions push to private networks and to this machine. Any caller that can set a subscription can then
-    /// reach whatever this process can.
+    /// Allow webhooks to private networks and localhost. Any client that can configure a subscription can then reach
+    /// every address that this process can.
     pub allow_private: bool,
 }
 
-/// The listener for HTTP.
+/// The HTTP listener.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct HttpConfig {
-    /// Address and port; port 0 lets the system choose.
+    /// Address and port to listen on. Port 0 picks a free port.
     pub listen: ListenAddress,
 }
 
@@ -108,7 +110,8 @@ pub struct HttpConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WalConfig {
-    /// Space on disk. Publishes are refused with a retry hint when three quarters are used; the rest is reserved for settling.
+    /// Disk space limit. Publishes are refused with a retry hint when three quarters are used; the rest is reserved for
+    /// settling.
     #[schemars(extend("x-least" = "256MiB"))]
     pub budget: ConfigSize,
 }
@@ -152,7 +155,7 @@ impl QueueBridgeConfig {
         let is_unused = routes.url.is_empty() && routes.consume.is_empty() && routes.publish.is_empty();
         if !is_amqp && !is_unused {
             let allowed = "amqp://USER:PASSWORD@HOST:5672/%2f or amqps://...";
-            check.refuse(&["queue.rabbitmq.url"], "routes to RabbitMQ need its URL", allowed);
+            check.refuse(&["queue.rabbitmq.url"], "RabbitMQ routes require a broker URL", allowed);
         }
         if routes.consume.iter().any(|route| !(1..=QUEUE_NAME_MAX).contains(&route.queue.len())) {
             let allowed = "names of 1 to 247 bytes, so that .refused can be appended";

@@ -4,7 +4,7 @@ use crate::api_error::ApiError;
 use crate::body;
 use crate::durable::{blocking, durable_off_loop};
 use crate::limits::PAGE_BYTES_MAX;
-use crate::message_json::{MessageBody, MessageSchema};
+use crate::message_json::{MessageBody, MessageFields};
 use crate::responses;
 use crate::routes::{ApiState, READ_ERRORS, Routes, Target, WRITE_ERRORS, on_subscription};
 use crate::topics::{PageParams, Params};
@@ -12,63 +12,65 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use http::Method;
-use queue_engine::{DeadLetter, DeadReason, PageSize, Redriven, Selected};
+use queue_engine::{DeadLetter, DeadReason, Message, PageSize, Redriven, Selected};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 
 /// A page of dead letters.
-#[derive(Serialize, JsonSchema)]
-struct DeadLetters {
-    #[schemars(with = "Vec<DeadLetterBody<'static>>")]
-    #[serde(serialize_with = "show_all")]
-    dead_letters: Vec<DeadLetter>,
-    /// `from` of the next page; absent on the last one.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct DeadLetters<L = DeadLetterBody> {
+    pub dead_letters: Vec<L>,
+    /// The `from` value for the next page; absent on the last page.
     #[serde(skip_serializing_if = "Option::is_none")]
-    next: Option<u64>,
+    pub next: Option<u64>,
 }
 
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "DeadLetter")]
-struct DeadLetterBody<'l> {
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct DeadLetterBody<M = MessageFields> {
     #[schemars(extend("enum" = DeadReason::ALL.map(DeadReason::name)))]
-    reason: &'static str,
-    /// What the last consumer reported.
-    error: &'l str,
-    attempts: u32,
+    pub reason: Cow<'static, str>,
+    /// The error that the last consumer reported.
+    pub error: String,
+    pub attempts: u32,
     #[schemars(extend("format" = "date-time"))]
-    dead_since: String,
-    #[schemars(with = "MessageSchema")]
+    pub dead_since: String,
     #[serde(flatten)]
-    message: MessageBody<'l>,
+    pub message: M,
 }
 
-fn show_all<S: Serializer>(letters: &[DeadLetter], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(letters.iter().map(|letter| DeadLetterBody {
-        reason: letter.reason.name(),
-        error: &letter.error,
+fn body_of(letter: DeadLetter) -> DeadLetterBody<MessageBody<Message>> {
+    DeadLetterBody {
+        reason: letter.reason.name().into(),
+        error: letter.error,
         attempts: letter.attempts,
         dead_since: letter.dead_since.to_string(),
-        message: MessageBody(&letter.message),
-    }))
+        message: MessageBody(letter.message),
+    }
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = on_subscription(Method::GET, "/dead-letters", "Lists dead letters")
+    let operation = on_subscription(Method::GET, "/dead-letters", "List dead letters")
         .query::<PageParams>()
         .json::<DeadLetters>(200, "The dead letters, by sequence.");
     routes.add(operation.errors(READ_ERRORS), list);
 
-    let operation = on_subscription(Method::POST, "/dead-letters/redrive", "Delivers dead letters again")
-        .description("Their attempts start again from 1, and they no longer expire.")
+    let operation = on_subscription(Method::POST, "/dead-letters/redrive", "Redrive dead letters")
+        .description(
+            "Returns dead letters to the subscription. Their attempt count is reset, and they no longer expire.",
+        )
         .body::<SelectedBody>()
         .body_example(r#"{"sequences": [2]}"#)
-        .json::<Changed>(200, "They are back in the subscription.");
+        .json::<Changed>(200, "The dead letters were returned to the subscription.");
     routes.add(operation.errors(WRITE_ERRORS), redrive);
 
-    let operation = on_subscription(Method::POST, "/dead-letters/delete", "Deletes dead letters")
+    let operation = on_subscription(Method::POST, "/dead-letters/delete", "Delete dead letters")
         .body::<SelectedBody>()
         .body_example(r#"{"all": true}"#)
-        .json::<Changed>(200, "They are deleted.");
+        .json::<Changed>(200, "The dead letters were deleted.");
     routes.add(operation.errors(WRITE_ERRORS), delete);
 }
 
@@ -81,7 +83,8 @@ async fn list(State(state): State<ApiState>, target: Target, params: Params) -> 
     let turn = share.page_turn().await;
     let (dead_letters, next) = blocking(move || engine.dead_letters(target.subscription(), from, most)).await?;
     let bytes = dead_letters.iter().map(|letter| letter.message.stored_len() as u64).sum();
-    let response = responses::json(&share.answers, bytes, DeadLetters { dead_letters, next }).await;
+    let dead_letters = dead_letters.into_iter().map(body_of).collect();
+    let response = responses::json(&share.responses, bytes, DeadLetters { dead_letters, next }).await;
     drop(turn);
     response
 }
@@ -104,22 +107,24 @@ impl SelectedBody {
             SelectedBody { all: false, reason: Some(name), sequences: None } => {
                 let found = DeadReason::ALL.into_iter().find(|reason| reason.name() == name);
                 let names = DeadReason::ALL.map(DeadReason::name).join(", ");
-                found.map(Selected::Reason).ok_or_else(|| ApiError::invalid(format!("reason is one of {names}")))
+                found.map(Selected::Reason).ok_or_else(|| ApiError::invalid(format!("reason must be one of {names}")))
             }
             SelectedBody { .. } => Err(ApiError::invalid(
-                "say which dead letters are meant: {\"all\": true}, {\"sequences\": [7, 9]} or {\"reason\": \"rejected\"}",
+                "select dead letters with one of {\"all\": true}, {\"sequences\": [7, 9]} or {\"reason\": \
+                 \"rejected\"}",
             )),
         }
     }
 }
 
 /// How many dead letters were selected.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Changed {
-    count: usize,
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Changed {
+    pub count: usize,
     /// For a redrive: how many of them had a time to live, which no longer applies.
     #[serde(skip_serializing_if = "Option::is_none")]
-    ttl_removed: Option<usize>,
+    pub ttl_removed: Option<usize>,
 }
 
 async fn selected(state: &ApiState, request: Request) -> Result<Selected, ApiError> {

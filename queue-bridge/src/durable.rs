@@ -38,7 +38,7 @@ pub(crate) async fn wait_for<T>(receiver: oneshot::Receiver<Result<T, QueueError
         Ok(Err(_)) | Err(_) => Err(ApiError::new(
             ErrorClass::Unavailable,
             "outcome_unknown",
-            "the disk has not confirmed this yet; it is safe to repeat with the same idempotency key",
+            "the write has not been confirmed yet; it is safe to retry with the same idempotency key",
         )),
     }
 }

@@ -5,6 +5,7 @@
 //! Start at [`QueueBridge::prepare`] for start-up, at `routes` for the API.
 
 mod api_error;
+pub mod api_types;
 mod app;
 mod body;
 mod bounded_json;

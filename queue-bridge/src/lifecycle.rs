@@ -1,6 +1,6 @@
 //! Starts and stops the queue-bridge.
 //!
-//! Start: bind the port, recover the data on disk, start the threads, serve. Stop: answer waiting pulls, then stop the
+//! Start: bind the port, recover the data on disk, start the threads, serve. Stop: complete waiting pulls, then stop the
 //! listener, maintenance and the log.
 
 use crate::app::{self, HttpApp, Pages};
@@ -35,7 +35,7 @@ pub struct Addresses {
 }
 
 /// A queue-bridge whose port is bound and whose threads run. Clients that connect wait until it serves.
-#[must_use = "a prepared queue-bridge answers no request until it is served"]
+#[must_use = "a prepared queue-bridge handles no request until it is served"]
 pub struct Prepared {
     http: Listener,
     state: ApiState,
@@ -124,11 +124,11 @@ impl Prepared {
         let api = Api::new(self.state.clone());
         Arc::new(move |request| {
             let api = api.clone();
-            Box::pin(async move { api.answer(request).await })
+            Box::pin(async move { api.respond(request).await })
         })
     }
 
-    /// Begins to answer; nothing can fail any more. Must be called inside a runtime.
+    /// Starts serving; nothing can fail any more. Must be called inside a runtime.
     pub fn serve(self) -> QueueBridge {
         let addresses = self.addresses();
         let Prepared { http, state, threads, environment, lock } = self;
@@ -157,6 +157,6 @@ fn say_opened(report: &OpenReport) {
         tracing::error!(lost_entries, "the write-ahead log of the queue is damaged, acknowledged entries are lost");
     }
     for part in damaged_parts {
-        tracing::error!(part = part.as_str(), "a part of the queue is missing or short; its messages are skipped");
+        tracing::error!(part = part.as_str(), "a part of the queue is missing or truncated; its messages are skipped");
     }
 }

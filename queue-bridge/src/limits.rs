@@ -11,7 +11,7 @@ pub(crate) const SETTLE_BYTES_MAX: u64 = 16 * MIB;
 pub(crate) const SETTINGS_BYTES_MAX: u64 = 160 * KIB;
 /// Longest error message. It may quote the request, so the rest is cut.
 pub(crate) const ERROR_BYTES_MAX: usize = 1024;
-/// Requests and answers up to this length are processed on the event loop, in well under a millisecond. Longer ones use
+/// Requests and responses up to this length are processed on the event loop, in well under a millisecond. Longer ones use
 /// a blocking thread.
 pub(crate) const INLINE_BYTES_MAX: u64 = 64 * KIB;
 /// Receipts per request that are settled on the event loop. More use a blocking thread.

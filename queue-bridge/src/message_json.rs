@@ -10,40 +10,42 @@ use base64::display::Base64Display;
 use base64::engine::general_purpose::STANDARD;
 use queue_engine::{HeaderValue, Message};
 use schemars::JsonSchema;
+use serde::Deserialize;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
+use std::borrow::Borrow;
 
-/// A message to show.
+/// Writes an owned or borrowed message with the fields of [`MessageFields`].
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct MessageBody<'m>(pub(crate) &'m Message);
+pub(crate) struct MessageBody<M>(pub(crate) M);
 
 /// A message of a topic.
-#[derive(JsonSchema)]
+#[derive(Deserialize, JsonSchema)]
 #[schemars(rename = "Message")]
-#[expect(dead_code, reason = "describes what `MessageBody` writes")]
-pub(crate) struct MessageSchema {
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct MessageFields {
     /// The publisher's idempotency key or CloudEvent id, or else a UUID.
-    id: String,
-    /// Its position in the topic.
-    sequence: u64,
+    pub id: String,
+    /// The message's position in the topic.
+    pub sequence: u64,
     #[schemars(extend("format" = "date-time"))]
-    published_at: String,
+    pub published_at: String,
     /// The media type of the payload.
-    content_type: String,
+    pub content_type: String,
     /// Messages with the same key are in flight one at a time.
     #[serde(skip_serializing_if = "Option::is_none")]
-    ordering_key: Option<String>,
+    pub ordering_key: Option<String>,
     /// `traceparent`, CloudEvents attributes as `ce-…`, and the publisher's own headers. An AMQP value that is not text is an
     /// object with `amqp_type`, `base64` and, if JSON can express it, `value`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    headers: Option<Map<String, Value>>,
+    pub headers: Option<Map<String, Value>>,
     /// The payload: JSON as it was sent, or text.
     #[serde(skip_serializing_if = "Option::is_none")]
-    data: Option<Value>,
+    pub data: Option<Value>,
     /// The payload, if it is neither JSON nor text.
     #[serde(skip_serializing_if = "Option::is_none")]
-    data_base64: Option<String>,
+    pub data_base64: Option<String>,
 }
 
 /// Writes a payload as `data` or `data_base64`, as in CloudEvents.
@@ -80,9 +82,9 @@ pub(crate) fn is_json(content_type: &str) -> bool {
     kind == "application/json" || kind == "text/json" || kind.ends_with("+json")
 }
 
-impl Serialize for MessageBody<'_> {
+impl<M: Borrow<Message>> Serialize for MessageBody<M> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let message = self.0;
+        let message: &Message = self.0.borrow();
         let mut map = serializer.serialize_map(None)?;
         map.serialize_entry("id", message.id())?;
         map.serialize_entry("sequence", &message.sequence())?;

@@ -1,4 +1,4 @@
-//! What the queue-bridge shows at `/metrics`, in one list. docs/operations/metrics.md is written from it.
+//! What the queue-bridge shows at `/metrics`, in one list. docs/reference/metrics.md is written from it.
 //!
 //! The engine counts anyway; its counts are read on each scrape.
 
@@ -71,7 +71,7 @@ pub enum Metric {
 }
 
 impl Metric {
-    /// All of them, in the order of the page.
+    /// All of them, in the order of the metrics reference.
     pub const ALL: [Metric; 28] = [
         Metric::PublishedMessages,
         Metric::DuplicateMessages,
@@ -140,10 +140,9 @@ impl Metric {
     const fn words(self) -> (&'static str, &'static str) {
         match self {
             Metric::PublishedMessages => ("outrigger_queue_published_messages_total", "Messages stored."),
-            Metric::DuplicateMessages => (
-                "outrigger_queue_duplicate_messages_total",
-                "Messages that were stored before under their idempotency key.",
-            ),
+            Metric::DuplicateMessages => {
+                ("outrigger_queue_duplicate_messages_total", "Publishes deduplicated by idempotency key.")
+            }
             Metric::RefusedPublishes => {
                 ("outrigger_queue_refused_publishes_total", "Publishes refused because disk, log or memory were full.")
             }
@@ -165,13 +164,15 @@ impl Metric {
             Metric::InFlightMessages => {
                 ("outrigger_queue_in_flight_messages", "Messages that are leased to consumers.")
             }
-            Metric::DeadLetters => ("outrigger_queue_dead_letters", "Dead letters at the moment."),
-            Metric::DeliveredMessages => ("outrigger_queue_delivered_messages_total", "Messages handed out."),
+            Metric::DeadLetters => ("outrigger_queue_dead_letters", "Current number of dead letters."),
+            Metric::DeliveredMessages => {
+                ("outrigger_queue_delivered_messages_total", "Messages delivered to consumers.")
+            }
             Metric::RedeliveredMessages => (
                 "outrigger_queue_redelivered_messages_total",
-                "Messages handed out again after a failure or a lease that ended.",
+                "Messages redelivered after a failure or an expired lease.",
             ),
-            Metric::DoneMessages => ("outrigger_queue_done_messages_total", "Messages that consumers settled as done."),
+            Metric::DoneMessages => ("outrigger_queue_done_messages_total", "Messages acknowledged by consumers."),
             Metric::DeadLetteredMessages => {
                 ("outrigger_queue_dead_lettered_messages_total", "Messages that became dead letters.")
             }
@@ -186,28 +187,27 @@ impl Metric {
                 "outrigger_queue_pushes_total",
                 "Messages sent to webhooks, by outcome: taken, failed, refused or unreachable.",
             ),
-            Metric::BrokerMessages => {
-                ("outrigger_queue_broker_messages_total", "Messages that a route to RabbitMQ moved, either way.")
-            }
+            Metric::BrokerMessages => (
+                "outrigger_queue_broker_messages_total",
+                "Messages transferred by a RabbitMQ route, in either direction.",
+            ),
             Metric::BrokerRefusedMessages => (
                 "outrigger_queue_broker_refused_messages_total",
                 "Messages that a route to RabbitMQ can never deliver. They are kept as dead letters, or in a .refused queue.",
             ),
             Metric::BrokerParkedMessages => {
-                ("outrigger_queue_broker_parked_messages", "Messages in the queue .refused of a route from RabbitMQ.")
+                ("outrigger_queue_broker_parked_messages", "Messages parked in the .refused queue of a RabbitMQ route.")
             }
             Metric::BrokerExpiredMessages => (
                 "outrigger_queue_broker_expired_messages_total",
-                "Messages that left a queue .refused without a retake: they expired, or were removed at the broker.",
+                "Messages that left a .refused queue without a retake: they expired, or were removed at the broker.",
             ),
             Metric::BrokerLoopedMessages => (
                 "outrigger_queue_broker_looped_messages_total",
                 "Messages that RabbitMQ returned to the topic that forwarded them. They are not stored again.",
             ),
-            Metric::BrokerConnected => {
-                ("outrigger_queue_broker_connected", "1 while a route to RabbitMQ can move messages.")
-            }
-            Metric::WaitingPulls => ("outrigger_queue_waiting_pulls", "Pulls that wait for messages."),
+            Metric::BrokerConnected => ("outrigger_queue_broker_connected", "1 if the RabbitMQ route is up."),
+            Metric::WaitingPulls => ("outrigger_queue_waiting_pulls", "Pull requests waiting for messages."),
             Metric::WalUsedBytes => {
                 ("outrigger_queue_wal_used_bytes", "Disk space of the live segments of the queue's write-ahead log.")
             }
@@ -215,10 +215,10 @@ impl Metric {
                 "outrigger_queue_wal_limit_bytes",
                 "Disk space limit of the queue's write-ahead log; publishes are refused at three quarters.",
             ),
-            Metric::WalSyncs => {
-                ("outrigger_queue_wal_syncs_total", "Syncs; each makes all entries that waited for it durable.")
+            Metric::WalSyncs => ("outrigger_queue_wal_syncs_total", "Syncs of the queue's write-ahead log."),
+            Metric::WalFailures => {
+                ("outrigger_queue_wal_failures_total", "Failed writes and syncs of the queue's write-ahead log.")
             }
-            Metric::WalFailures => ("outrigger_queue_wal_failures_total", "Writes and syncs that failed."),
         }
     }
 }

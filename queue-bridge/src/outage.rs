@@ -10,7 +10,7 @@ use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// What one webhook has answered recently.
+/// What one webhook has returned recently.
 #[derive(Debug, Default)]
 pub(crate) struct OutageDetector {
     /// The sequences of messages that have failed and are tried again, with `success_count` at their first failure.

@@ -47,16 +47,17 @@ const HEADER_BYTES: usize = 64;
 const SCANNED_HEADERS_MAX: usize = 12;
 
 /// A message that was stored.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Stored {
-    id: String,
-    /// Its position in the topic.
-    sequence: u64,
-    /// It was stored before, under the same idempotency key.
-    duplicate: bool,
-    /// It waits here because RabbitMQ is unreachable; absent otherwise.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    spooled: bool,
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Stored {
+    pub id: String,
+    /// The message's position in the topic.
+    pub sequence: u64,
+    /// Whether a message with the same idempotency key was already stored.
+    pub duplicate: bool,
+    /// True if the message is held because RabbitMQ is unreachable; absent otherwise.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub spooled: bool,
 }
 
 /// The result for one message of a batch.
@@ -75,7 +76,7 @@ struct Outcomes {
 
 #[derive(JsonSchema)]
 #[schemars(untagged, inline)]
-#[expect(dead_code, reason = "describes the two answers of `one` with status 200")]
+#[expect(dead_code, reason = "describes the two responses of `one` with status 200")]
 enum RepeatedOrBatch {
     Repeated(Stored),
     Batch(Outcomes),
@@ -88,25 +89,28 @@ enum PublishContent {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = on_topic(Method::POST, PATH, "Publishes a message")
+    let operation = on_topic(Method::POST, PATH, "Publish a message")
         .description("The body is the payload. With `ce-…` headers it is a CloudEvent in binary form.")
         .header("idempotency-key", "A second message with this key within ten minutes is a duplicate.")
         .header("outrigger-ordering-key", "Messages with the same key are in flight one at a time.")
-        .header("outrigger-delay", "Delays its delivery, such as `30s`.")
-        .header("outrigger-deliver-at", "It is not delivered before this RFC 3339 time.")
-        .header("outrigger-ttl", "How long it can be delivered once it is due, such as `1h`.")
-        .header("outrigger-header-NAME", "Travels with the message as the header NAME.")
-        .header("traceparent", "Travels with the message, like `tracestate` and `baggage`.")
+        .header("outrigger-delay", "Delays delivery by this duration, such as `30s`.")
+        .header("outrigger-deliver-at", "The earliest delivery time, in RFC 3339 format.")
+        .header("outrigger-ttl", "Time to live once the message is due, such as `1h`.")
+        .header("outrigger-header-NAME", "Delivered with the message as the header NAME.")
+        .header("traceparent", "Delivered with the message, like `tracestate` and `baggage`.")
         .body_as::<Value>("*/*")
         .body_as::<Map<String, Value>>("application/cloudevents+json")
         .body_as::<Vec<Map<String, Value>>>("application/cloudevents-batch+json")
         .body_example(r#"{"order": 1017}"#)
-        .json::<Stored>(201, "It is on disk.")
-        .json::<Stored>(202, "It is on disk, and waits for RabbitMQ, which is unreachable.")
-        .json::<RepeatedOrBatch>(200, "It was stored before; or the results for a batch of CloudEvents.");
+        .json::<Stored>(201, "The message is stored durably.")
+        .json::<Stored>(202, "The message is stored durably, and will be forwarded once RabbitMQ is reachable.")
+        .json::<RepeatedOrBatch>(
+            200,
+            "The message is a duplicate. For a batch of CloudEvents, the result of each event.",
+        );
     routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), routed_one);
 
-    let operation = on_topic(Method::POST, "/messages/batch", "Publishes many messages at once")
+    let operation = on_topic(Method::POST, "/messages/batch", "Publish a batch of messages")
         .body::<Batch<'_>>()
         .body_example(r#"{"messages": [{"data": {"order": 1018}}, {"data": "plain", "content_type": "text/plain"}]}"#)
         .json::<Outcomes>(200, "Each message is stored or refused on its own.");
@@ -132,9 +136,9 @@ pub(crate) async fn one(
 ) -> Result<Response<ResponseBody>, ApiError> {
     let mut whole = body::read_long(incoming, &state.shares.of(&target.tenant).memory, BODY_BYTES_MAX).await?;
     let (now, work) = (state.clock.now(), parsing_work(&headers, &whole));
-    let read = move || PublishContent::read(&headers, &mut whole, now).map(|asked| (asked, whole));
-    let (asked, whole) = off_loop(work, read).await??;
-    let message = match asked {
+    let read = move || PublishContent::read(&headers, &mut whole, now).map(|content| (content, whole));
+    let (content, whole) = off_loop(work, read).await??;
+    let message = match content {
         PublishContent::Many(messages) => {
             return Box::pin(publish_many(state, &target, messages, whole)).await.map(boxed);
         }
@@ -272,7 +276,7 @@ struct Options {
 impl Options {
     fn apply(self, message: &mut NewMessage, now: Timestamp) -> Result<(), ApiError> {
         if self.delay.is_some() && self.deliver_at.is_some() {
-            return Err(ApiError::invalid("a message has a delay or a time, not both"));
+            return Err(ApiError::invalid("a message may have a delay or a time, not both"));
         }
         // A time to live begins when the message may be handed out.
         let (not_before, expires_at) = match (self.delay, self.deliver_at) {
@@ -290,7 +294,7 @@ impl Options {
 }
 
 fn time(name: &str, text: &str) -> Result<Timestamp, ApiError> {
-    let wrong = || ApiError::invalid(format!("{name} is a time such as 2026-12-24T18:00:00Z"));
+    let wrong = || ApiError::invalid(format!("{name} must be a time such as 2026-12-24T18:00:00Z"));
     Timestamp::parse_rfc3339(text).ok_or_else(wrong)
 }
 
@@ -348,11 +352,11 @@ struct BatchMessage<'b> {
     data: Option<&'b RawValue>,
     /// The payload, if it is neither JSON nor text.
     data_base64: Option<String>,
-    /// Delays its delivery.
+    /// Delays delivery by this many milliseconds.
     delay_ms: Option<u64>,
-    /// It is not delivered before this RFC 3339 time.
+    /// The earliest delivery time, in RFC 3339 format.
     deliver_at: Option<String>,
-    /// How long it can be delivered once it is due.
+    /// Time to live once the message is due.
     ttl_ms: Option<u64>,
 }
 
@@ -409,7 +413,7 @@ impl BatchMessage<'_> {
     fn payload(&self, body: &Bytes) -> Result<(String, Bytes), ApiError> {
         let given = |default: &str| self.content_type.clone().unwrap_or_else(|| default.to_owned());
         match (&self.data, &self.data_base64) {
-            (Some(_), Some(_)) => Err(ApiError::invalid("a message has data or data_base64, not both")),
+            (Some(_), Some(_)) => Err(ApiError::invalid("a message may have data or data_base64, not both")),
             (None, None) => Ok((given("application/octet-stream"), Bytes::new())),
             (None, Some(text)) => {
                 let bytes = STANDARD.decode(text);
@@ -442,7 +446,7 @@ async fn publish_many(
         }
         Err(error) => Outcome::Refused { id, error: ApiError::from(error).into_reason() },
     });
-    whole.answer(Outcomes { results: results.collect() }).await
+    whole.respond(Outcomes { results: results.collect() }).await
 }
 
 /// Publishes, and waits until the messages are durable.

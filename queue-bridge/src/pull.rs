@@ -2,10 +2,10 @@
 
 use crate::api_error::ApiError;
 use crate::body;
-use crate::cloud_events::{StructuredEvent, to_structured};
+use crate::cloud_events::to_structured;
 use crate::durable::blocking;
 use crate::limits::{DURABLE_DEADLINE, PULL_BYTES_MAX, PULL_MESSAGES, WAIT_MAX};
-use crate::message_json::{MessageBody, MessageSchema};
+use crate::message_json::{MessageBody, MessageFields};
 use crate::responses;
 use crate::routes::{ApiState, Routes, Target, WRITE_ERRORS, on_subscription};
 use axum::extract::{Request, State};
@@ -23,10 +23,10 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-/// What a consumer asks for.
+/// The parameters of a pull.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
-struct Asked {
+struct PullBody {
     /// Maximum number of messages, up to 1,000.
     #[schemars(extend("default" = PULL_MESSAGES))]
     max_messages: Option<usize>,
@@ -37,7 +37,7 @@ struct Asked {
     format: Format,
 }
 
-/// The form of the messages in the answer.
+/// The format of the messages in the response.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 enum Format {
@@ -47,41 +47,40 @@ enum Format {
     CloudEvents,
 }
 
-/// What a consumer gets.
-#[derive(Serialize, JsonSchema)]
-struct Deliveries {
-    #[schemars(with = "Vec<DeliveryBody<'static>>")]
-    messages: Shown,
+/// The messages leased by a pull.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Deliveries<L = Vec<DeliveryBody>> {
+    pub messages: L,
 }
 
 /// Deliveries, shown one by one as they are written.
-struct Shown {
+struct DeliveryList {
     deliveries: Vec<Delivery>,
     format: Format,
     topic: String,
 }
 
 /// A leased message. It has the fields of a message, or with `format: cloudevents` the field `event`.
-#[derive(Serialize, JsonSchema)]
+#[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Delivery")]
-struct DeliveryBody<'d> {
-    /// Settles the message.
-    receipt: String,
-    /// Counts from 1.
-    attempt: u32,
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct DeliveryBody<M = MessageFields, E = Map<String, Value>> {
+    /// The receipt to settle the message with.
+    pub receipt: String,
+    /// The delivery attempt, starting at 1.
+    pub attempt: u32,
     /// No other consumer gets the message before this time.
     #[schemars(extend("format" = "date-time"))]
-    lease_until: String,
-    #[schemars(with = "Option<MessageSchema>")]
+    pub lease_until: String,
     #[serde(flatten)]
-    message: Option<MessageBody<'d>>,
+    pub message: Option<M>,
     /// A CloudEvent in structured form.
-    #[schemars(with = "Option<Map<String, Value>>")]
     #[serde(skip_serializing_if = "Option::is_none")]
-    event: Option<StructuredEvent<'d>>,
+    pub event: Option<E>,
 }
 
-impl Serialize for Shown {
+impl Serialize for DeliveryList {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut list = serializer.serialize_seq(Some(self.deliveries.len()))?;
         for delivery in &self.deliveries {
@@ -99,11 +98,11 @@ impl Serialize for Shown {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = on_subscription(Method::POST, "/pull", "Leases messages to the caller")
-        .body::<Asked>()
+    let operation = on_subscription(Method::POST, "/pull", "Pull messages")
+        .body::<PullBody>()
         .body_is_optional()
         .body_example(r#"{"max_messages": 2, "wait_ms": 1000}"#)
-        .json::<Deliveries>(200, "The messages. They are the caller's until they are settled or their lease ends.");
+        .json::<Deliveries>(200, "The messages, leased to the caller until they are settled or the lease expires.");
     routes.add(operation.errors(WRITE_ERRORS), pull);
 }
 
@@ -111,24 +110,24 @@ pub(crate) fn declare(routes: &mut Routes) {
 async fn pull(State(state): State<ApiState>, target: Target, mut request: Request) -> Result<Response, ApiError> {
     let caller = request.extensions_mut().remove::<Caller>();
     let whole = body::read(request.into_body(), &state.budget).await?;
-    let asked: Asked = body::json(&whole.bytes)?;
+    let parameters: PullBody = body::json(&whole.bytes)?;
     drop(whole);
     let share = state.shares.of(&target.tenant);
     let request = PullRequest {
-        messages_max: asked.max_messages.unwrap_or(PULL_MESSAGES),
+        messages_max: parameters.max_messages.unwrap_or(PULL_MESSAGES),
         // A response that can never fit would be refused at every pull.
-        bytes_max: PULL_BYTES_MAX.min(share.answers.limit_bytes() / 8),
-        lease: asked.lease_ms.map(Duration::from_millis),
+        bytes_max: PULL_BYTES_MAX.min(share.responses.limit_bytes() / 8),
+        lease: parameters.lease_ms.map(Duration::from_millis),
     };
-    let wait = Duration::from_millis(asked.wait_ms).min(WAIT_MAX);
+    let wait = Duration::from_millis(parameters.wait_ms).min(WAIT_MAX);
     let subscription = state.engine.subscribe(target.subscription())?;
     let deliveries = messages_for_caller(&state, &target.tenant, subscription, request, wait).await?;
     let bytes = deliveries.iter().map(|delivery| delivery.message.stored_len() as u64).sum();
     let receipts: Vec<_> = deliveries.iter().map(|delivery| (delivery.receipt, Action::Release)).collect();
     state.traces.pulled(target.subscription(), &deliveries);
-    let shown = Shown { deliveries, format: asked.format, topic: target.topic.to_string() };
+    let shown = DeliveryList { deliveries, format: parameters.format, topic: target.topic.to_string() };
     let response = if caller.is_some_and(|caller| caller.may_still(Scope::Queue)) {
-        responses::json(&share.answers, bytes, Deliveries { messages: shown }).await
+        responses::json(&share.responses, bytes, Deliveries { messages: shown }).await
     } else {
         Err(ApiError::new(ErrorClass::Forbidden, "forbidden", "the token was revoked while this pull waited"))
     };
@@ -229,7 +228,7 @@ pub(crate) async fn pull_now(
             Pulled::Nothing { next_due } => return Ok(PullOutcome::Nothing(next_due)),
             Pulled::Unread(group) => {
                 drop(read.take());
-                let budget = state.shares.of(tenant).answers.clone();
+                let budget = state.shares.of(tenant).responses.clone();
                 let bytes_max = group.bytes().min(budget.limit_bytes() / 2);
                 read = Some(BodyLimits { budget, bytes_max }.reserve(bytes_max).await?);
                 let engine = state.engine.clone();
@@ -241,6 +240,6 @@ pub(crate) async fn pull_now(
 }
 
 fn late() -> ApiError {
-    let message = "the disk takes too long; the messages come back when their lease ends";
+    let message = "the disk write timed out; the messages will be redelivered when their lease expires";
     ApiError::new(ErrorClass::Unavailable, "disk_failed", message)
 }

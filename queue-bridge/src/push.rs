@@ -138,7 +138,7 @@ impl Pusher {
 /// The outcome of one push.
 enum Outcome {
     Taken,
-    /// The endpoint answered with a failure status.
+    /// The endpoint responded with a failure status.
     Failed {
         error: String,
         delay: Option<Duration>,
@@ -210,8 +210,8 @@ impl Push {
         let (receipt, sequence) = (delivery.receipt, delivery.message.sequence());
         let copies = if self.webhook.format == WebhookFormat::Structured { 3 } else { 1 };
         // A message that is too large for the share would otherwise never be sent.
-        let bytes = (delivery.message.stored_len() as u64 * copies).min(self.share.answers.limit_bytes() / 4 * 3);
-        let limits = BodyLimits { budget: self.share.answers.clone(), bytes_max: bytes };
+        let bytes = (delivery.message.stored_len() as u64 * copies).min(self.share.responses.limit_bytes() / 4 * 3);
+        let limits = BodyLimits { budget: self.share.responses.clone(), bytes_max: bytes };
         let Ok(memory) = limits.reserve(bytes).await else {
             // Others need the memory for the moment.
             let release = vec![(receipt, Action::Release)];
@@ -250,7 +250,7 @@ impl Push {
                 Action::Release
             }
             Outcome::Gone => {
-                self.hold(Some(GONE_PAUSE), "it answers 410: gone for good");
+                self.hold(Some(GONE_PAUSE), "the webhook returned 410 Gone");
                 Action::Release
             }
         };
@@ -287,7 +287,12 @@ impl Push {
     fn note_failure(&self, sequence: u64, sent: Instant, why: &str) {
         if self.outage().failed(sequence, sent) {
             let (topic, subscription) = (self.target.topic.as_str(), self.target.subscription.as_str());
-            tracing::warn!(topic, subscription, why, "a webhook fails every message; no attempts are counted");
+            tracing::warn!(
+                topic,
+                subscription,
+                why,
+                "a webhook is failing for every message; attempts are not counted"
+            );
         }
         if self.outage().is_throttled() {
             let mut pause = self.pause.lock();
@@ -319,7 +324,7 @@ impl Push {
         drop(held);
         let (topic, subscription) = (self.target.topic.as_str(), self.target.subscription.as_str());
         let pause_ms = u64::try_from(length.as_millis()).unwrap_or(u64::MAX);
-        tracing::warn!(topic, subscription, why, pause_ms, "a webhook cannot be reached; its messages wait");
+        tracing::warn!(topic, subscription, why, pause_ms, "a webhook is unreachable; its messages stay queued");
     }
 
     async fn send(self: &Arc<Self>, delivery: Delivery, trace: Option<TraceContext>) -> Outcome {
@@ -341,7 +346,9 @@ impl Push {
                 Outcome::Failed { error: error_chain(&error), delay: None }
             }
             Ok(Err(error)) => Outcome::Unreachable { error: error_chain(&error) },
-            Err(_) => Outcome::Failed { error: format!("no answer in {} ms", self.webhook.timeout_ms), delay: None },
+            Err(_) => {
+                Outcome::Failed { error: format!("no response within {} ms", self.webhook.timeout_ms), delay: None }
+            }
         }
     }
 
@@ -391,7 +398,7 @@ impl Push {
                 serde_json::to_vec(&to_structured(message, topic)).map_err(|error| error.to_string())?.into()
             }
         };
-        request.body(Full::new(body)).map_err(|error| format!("the message cannot be sent by HTTP: {error}"))
+        request.body(Full::new(body)).map_err(|error| format!("the message cannot be sent over HTTP: {error}"))
     }
 }
 

@@ -40,7 +40,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// Longest wait for one answer of the broker.
+/// Longest wait for one response from the broker.
 const BROKER_DEADLINE: Duration = Duration::from_secs(30);
 /// First pause after a connection failed. It doubles up to [`PAUSE_MAX`].
 const PAUSE_MIN: Duration = Duration::from_millis(500);
@@ -60,20 +60,20 @@ pub(crate) enum RouteError {
     /// The broker refused, or the connection broke.
     #[error("{0}")]
     Broker(#[from] lapin::Error),
-    /// The broker did not answer in time.
+    /// The broker did not respond in time.
     #[error("the broker did not {what} in time")]
     Late {
         /// What was waited for.
         what: &'static str,
     },
     /// The connection is gone.
-    #[error("the connection broke")]
+    #[error("the connection was lost")]
     Lost,
     /// The broker took a message, and did not keep it.
     #[error("the broker did not store a message in the queue {0:?}")]
     NotStored(String),
     /// The broker ended the consumer, as it does when its queue is deleted.
-    #[error("the broker ended the consumer; is the queue still there?")]
+    #[error("the broker cancelled the consumer; check that the queue still exists")]
     Cancelled,
     /// A message was unroutable because its queue no longer exists.
     #[error("the queue {0:?} is gone; it will be created again")]
@@ -107,7 +107,7 @@ async fn within_unless_blocked<T>(
             Ok(outcome) => return Ok(outcome?),
             Err(_) if connection.status().blocked() => {
                 tracing::warn!(
-                    "RabbitMQ is short of memory or disk space and takes no messages; they wait in their topics"
+                    "RabbitMQ is low on memory or disk space and is blocking publishes; messages wait in their topics"
                 );
             }
             Err(_) => return Err(RouteError::Late { what }),

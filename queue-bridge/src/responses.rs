@@ -1,4 +1,4 @@
-//! Answers that may be long: encoded off the event loop, and charged to the memory budget until they are written to the
+//! Responses that may be long: encoded off the event loop, and charged to the memory budget until they are written to the
 //! socket.
 //!
 //! Always true: a response's memory is reserved before it is encoded, and a client that does not read holds only that
@@ -40,7 +40,7 @@ pub(crate) async fn off_loop<T: Send + 'static>(
     done.map_err(|_| ApiError::new(ErrorClass::Internal, "internal", "internal error"))
 }
 
-/// Answers with JSON. `bytes` estimates its size.
+/// Responds with JSON. `bytes` estimates its size.
 pub(crate) async fn json<T: Serialize + Send + 'static>(
     budget: &MemoryBudget,
     bytes: u64,
@@ -64,7 +64,7 @@ pub(crate) async fn json<T: Serialize + Send + 'static>(
 
 #[expect(clippy::needless_pass_by_value, reason = "it maps an error")]
 pub(crate) fn unwritable(error: serde_json::Error) -> ApiError {
-    tracing::error!(error = error.to_string().as_str(), "an answer cannot be written as JSON");
+    tracing::error!(error = error.to_string().as_str(), "cannot serialise a response as JSON");
     ApiError::new(ErrorClass::Internal, "internal", "internal error")
 }
 

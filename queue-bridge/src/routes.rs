@@ -66,8 +66,8 @@ impl Api {
         Api { router: router.with_state(state.clone()), state }
     }
 
-    /// Answers one request; never fails, since every failure has a response.
-    pub(crate) async fn answer(&self, request: Request<Body>) -> Response<ResponseBody> {
+    /// Handles one request; never fails, since every failure has a response.
+    pub(crate) async fn respond(&self, request: Request<Body>) -> Response<ResponseBody> {
         // The router allocates and clones more than a publish itself does, so the most frequent request bypasses it.
         if let Some(target) = Target::of_publish(&request) {
             let (Parts { headers, .. }, body) = request.into_parts();
@@ -76,8 +76,8 @@ impl Api {
                 .unwrap_or_else(|error| boxed(error.into_response()));
         }
         // A router is a service that is always ready; its clone is a few counters.
-        let Ok(answer) = Box::pin(self.router.clone().call(request)).await;
-        boxed(answer)
+        let Ok(respond) = Box::pin(self.router.clone().call(request)).await;
+        boxed(respond)
     }
 }
 
@@ -90,7 +90,7 @@ pub(crate) fn boxed(response: axum::response::Response) -> Response<ResponseBody
 pub fn openapi_document() -> Value {
     let document = Document {
         title: "Outrigger queue-bridge",
-        description: "One address for the messages of every service.",
+        description: "Publish, pull and settle messages over HTTP.",
         error_description: "Why the request failed. 429, 503, 504 and 507 carry `Retry-After`. After 504 the change may have been stored.",
     };
     document.generate::<ErrorBody>(&table().into_parts().1)
@@ -121,13 +121,13 @@ pub(crate) fn on_subscription(method: Method, rest: &str, summary: &'static str)
 }
 
 async fn not_found() -> ApiError {
-    let message = "this is the queue-bridge, and there is nothing at this path; /api/v1/openapi.json lists what there is. \
-                   The web page is at the collector, on port 7070 unless collector.http.listen says otherwise";
+    let message = "no such path on the queue-bridge; see /api/v1/openapi.json for its API. The web UI is served by the \
+     collector, on port 7070 by default (collector.http.listen)";
     ApiError::new(ErrorClass::NotFound, "page_not_found", message)
 }
 
 async fn wrong_method() -> ApiError {
-    ApiError::invalid("this page does not take that method; /api/v1/openapi.json says which")
+    ApiError::invalid("method not allowed for this path; see /api/v1/openapi.json")
 }
 
 /// The tenant of a request, and the topic and subscription in its path.
@@ -149,7 +149,7 @@ impl Target {
 
     /// The subscription that the path names.
     pub(crate) fn subscription(&self) -> SubscriptionRef<'_> {
-        // Routes without one in their path do not ask for it.
+        // Routes without one in their path do not use it.
         let subscription = self.subscription.as_ref().unwrap_or(&self.topic);
         SubscriptionRef { tenant: &self.tenant, topic: &self.topic, subscription }
     }
@@ -164,7 +164,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Target {
             .await
             .map_err(|error| ApiError::invalid(error.body_text()))?;
         let name = |key: &str| names.get(key).map(|text| text.parse::<Name>()).transpose();
-        let topic = name("topic")?.ok_or_else(|| ApiError::invalid("the path names no topic"))?;
+        let topic = name("topic")?.ok_or_else(|| ApiError::invalid("the path is missing a topic"))?;
         Ok(Target { tenant, topic, subscription: name("subscription")? })
     }
 }
@@ -183,6 +183,6 @@ impl<S: Send + Sync> FromRequestParts<S> for Tenant {
 /// Refuses a request that carries no caller.
 fn tenant_of(parts: &Parts) -> Result<TenantName, ApiError> {
     let caller = parts.extensions.get::<Caller>();
-    let missing = || ApiError::new(ErrorClass::Forbidden, "forbidden", "credentials are needed");
+    let missing = || ApiError::new(ErrorClass::Forbidden, "forbidden", "authentication is required");
     caller.map(|caller| caller.tenant.clone()).ok_or_else(missing)
 }

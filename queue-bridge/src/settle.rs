@@ -15,6 +15,7 @@ use queue_engine::{Action, DeadReason, Receipt, Settled, WhenDurable};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service::api_error::ErrorDetails;
+use std::borrow::Cow;
 use std::time::Duration;
 
 /// The result and the error code for a receipt of another queue.
@@ -23,11 +24,11 @@ const FOREIGN_RECEIPT: &str = "foreign_receipt";
 /// A receipt, and what to do with its message.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-struct Asked {
-    /// From the pull.
+struct Settlement {
+    /// The receipt returned by the pull.
     receipt: String,
     action: ActionName,
-    /// For `nack`: the pause, instead of the subscription's backoff.
+    /// For `nack`: the redelivery delay, instead of the subscription's backoff.
     delay_ms: Option<u64>,
     /// For `extend`: the new lease, from now.
     lease_ms: Option<u64>,
@@ -52,23 +53,25 @@ enum ActionName {
 }
 
 /// One result for each receipt, in order.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Settled")]
-struct Results {
-    results: Vec<ResultBody>,
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Results {
+    pub results: Vec<ResultBody>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "SettledReceipt")]
-struct ResultBody {
-    receipt: String,
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct ResultBody {
+    pub receipt: String,
     /// `lease_lost`: the message was already settled or delivered again, and nothing changed. `foreign_receipt`: another
     /// queue-bridge handed the message out, and nothing changed.
     #[schemars(extend("enum" = ["done", "lease_lost", FOREIGN_RECEIPT]))]
-    result: &'static str,
+    pub result: Cow<'static, str>,
     /// With `foreign_receipt`: what to do about it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    error: Option<ErrorDetails>,
+    pub error: Option<ErrorDetails>,
 }
 
 impl ResultBody {
@@ -82,11 +85,11 @@ impl ResultBody {
                 (FOREIGN_RECEIPT, Some(ApiError::new(ErrorClass::Invalid, FOREIGN_RECEIPT, message).into_reason()))
             }
         };
-        ResultBody { receipt, result, error }
+        ResultBody { receipt, result: result.into(), error }
     }
 }
 
-impl Asked {
+impl Settlement {
     fn action(&self) -> Result<(Receipt, Action), ApiError> {
         let misplaced = match self.action {
             ActionName::Nack => self.lease_ms.map(|_| "lease_ms"),
@@ -97,7 +100,7 @@ impl Asked {
         };
         if let Some(name) = misplaced {
             return Err(ApiError::invalid(format!(
-                "{name} has no meaning here: delay_ms is for nack, lease_ms for extend"
+                "{name} does not apply to this action: delay_ms is for nack, lease_ms for extend"
             )));
         }
         let action = match self.action {
@@ -117,8 +120,8 @@ impl Asked {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = on_subscription(Method::POST, "/settle", "Acknowledges, retries, extends or rejects leased messages")
-        .body::<Vec<Asked>>()
+    let operation = on_subscription(Method::POST, "/settle", "Acknowledge, retry, extend or reject leased messages")
+        .body::<Vec<Settlement>>()
         .body_example(
             r#"[{"receipt": "1-1-1.9f3c5a1e7b20d846", "action": "ack"}, {"receipt": "1-2-1.9f3c5a1e7b20d846", "action": "reject", "error": "no such address"}]"#,
         )
@@ -134,16 +137,17 @@ async fn settle(State(state): State<ApiState>, target: Target, request: Request)
     let whole = body::read_long(request.into_body(), &budget, SETTLE_BYTES_MAX).await?;
     let bytes = whole.bytes.clone();
     let parse = move || {
-        let List::<Asked, RECEIPTS_MAX>(asked) = body::json(&bytes)?;
-        asked.iter().map(Asked::action).collect::<Result<Vec<_>, _>>().map(|actions| (asked, actions))
+        let List::<Settlement, RECEIPTS_MAX>(settlements) = body::json(&bytes)?;
+        settlements.iter().map(Settlement::action).collect::<Result<Vec<_>, _>>().map(|actions| (settlements, actions))
     };
-    let (asked, actions) = off_loop(whole.bytes.len() as u64, parse).await??;
+    let (settlements, actions) = off_loop(whole.bytes.len() as u64, parse).await??;
     let traced = if state.traces.are_idle() { Vec::new() } else { actions.clone() };
     let (engine, is_long) = (state.engine.clone(), actions.len() > INLINE_RECEIPTS_MAX);
     let settle = move |done: WhenDurable| engine.settle(target.subscription(), actions, done);
     let settled = if is_long { durable_off_loop(settle).await? } else { durable(settle).await? };
     let is_done = |(_, settled): &(_, &Settled)| **settled == Settled::Done;
     state.traces.settled(traced.iter().zip(&settled).filter(is_done).map(|((receipt, action), _)| (*receipt, action)));
-    let results = asked.into_iter().zip(settled).map(|(asked, settled)| ResultBody::new(asked.receipt, settled));
-    whole.answer(Results { results: results.collect() }).await
+    let results =
+        settlements.into_iter().zip(settled).map(|(settlement, settled)| ResultBody::new(settlement.receipt, settled));
+    whole.respond(Results { results: results.collect() }).await
 }

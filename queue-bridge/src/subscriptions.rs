@@ -18,43 +18,44 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A subscription.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Subscription")]
-pub(crate) struct SubscriptionBody {
-    name: String,
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct SubscriptionBody {
+    pub name: String,
     #[schemars(extend("format" = "date-time"))]
-    created_at: String,
+    pub created_at: String,
     /// Messages that are neither settled nor dead letters; with a filter, an upper bound.
-    depth: u64,
+    pub depth: u64,
     /// Messages that are leased to consumers.
-    in_flight: u64,
-    dead_letters: u64,
+    pub in_flight: u64,
+    pub dead_letters: u64,
     /// The age of the oldest message counted in `depth`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    oldest_age_ms: Option<u64>,
+    pub oldest_age_ms: Option<u64>,
     /// The first message that has not been examined.
-    next_sequence: u64,
+    pub next_sequence: u64,
     #[serde(flatten)]
     settings: SettingsBody,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 struct SettingsBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     filter: Option<FilterBody>,
-    /// How often a message is tried before it becomes a dead letter.
+    /// Maximum delivery attempts before a message becomes a dead letter.
     max_attempts: u32,
-    /// The lease of a pull that names none.
+    /// The default lease duration for pulls.
     lease_ms: u64,
-    /// The pause after the first failure, which doubles with each further one.
+    /// The retry delay after the first failure. It doubles with each further failure.
     backoff_min_ms: u64,
-    /// The longest pause.
+    /// The maximum retry delay.
     backoff_max_ms: u64,
     /// How long dead letters are kept before they are dropped and counted.
     dead_letter_retention_ms: u64,
     /// The size above which the oldest dead letters are dropped and counted.
     dead_letter_max_bytes: u64,
-    /// Without it, consumers pull.
+    /// The webhook to push messages to. If absent, consumers pull.
     #[serde(skip_serializing_if = "Option::is_none")]
     push: Option<Webhook>,
 }
@@ -66,13 +67,13 @@ struct ChangesBody {
     #[schemars(with = "Option<FilterBody>")]
     #[serde(deserialize_with = "named")]
     filter: Option<Option<FilterBody>>,
-    /// How often a message is tried before it becomes a dead letter; initially 10.
+    /// Maximum delivery attempts before a message becomes a dead letter; initially 10.
     max_attempts: Option<u32>,
-    /// The lease of a pull that names none; initially 30 seconds.
+    /// The default lease duration for pulls; initially 30 seconds.
     lease_ms: Option<u64>,
-    /// The pause after the first failure, which doubles with each further one; initially 1 second.
+    /// The retry delay after the first failure, which doubles with each further one; initially 1 second.
     backoff_min_ms: Option<u64>,
-    /// The longest pause; initially 10 minutes.
+    /// The maximum retry delay; initially 10 minutes.
     backoff_max_ms: Option<u64>,
     /// How long dead letters are kept before they are dropped and counted; initially 30 days.
     dead_letter_retention_ms: Option<u64>,
@@ -85,7 +86,7 @@ struct ChangesBody {
     start: Option<PlaceBody>,
 }
 
-/// A condition of the CloudEvents Subscriptions API. `exact`, `prefix` and `suffix` map attributes to texts.
+/// A condition of the CloudEvents Subscriptions API. `exact`, `prefix` and `suffix` map attributes to strings.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(rename = "Filter")]
@@ -187,7 +188,8 @@ impl PlaceBody {
             PlaceBody::Named(name) if name == "latest" => Ok(TopicPosition::Latest),
             PlaceBody::Named(text) => Timestamp::parse_rfc3339(&text).map(TopicPosition::Time).ok_or_else(|| {
                 ApiError::invalid(
-                    "a position in a topic is earliest, latest, a sequence, or a time such as 2026-12-24T18:00:00Z",
+                    "a position in a topic must be earliest, latest, a sequence, or a time such as \
+                     2026-12-24T18:00:00Z",
                 )
             }),
         }
@@ -211,24 +213,24 @@ impl SubscriptionBody {
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation =
-        on_subscription(Method::GET, "", "One subscription").json::<SubscriptionBody>(200, "The subscription.");
+        on_subscription(Method::GET, "", "Get a subscription").json::<SubscriptionBody>(200, "The subscription.");
     routes.add(operation.errors(READ_ERRORS), show);
 
-    let operation = on_subscription(Method::PUT, "", "Creates a subscription and its topic, or changes its settings")
-        .description("The first pull also creates both.")
+    let operation = on_subscription(Method::PUT, "", "Create or update a subscription")
+        .description("Creates the topic if needed. The first pull also creates both.")
         .body::<ChangesBody>()
         .body_is_optional()
         .body_example(r#"{"max_attempts": 3, "start": "earliest"}"#)
         .json::<SubscriptionBody>(200, "The subscription with its new settings.");
     routes.add(operation.errors(WRITE_ERRORS), set);
 
-    let operation = on_subscription(Method::DELETE, "", "Deletes a subscription")
+    let operation = on_subscription(Method::DELETE, "", "Delete a subscription")
         .description("A subscription with dead letters is refused with 409, unless `dead_letters=delete` is given.")
         .query::<DeleteParams>()
         .empty(204, "Deleted.");
     routes.add(operation.errors(WRITE_ERRORS).errors(&[409]), delete);
 
-    let operation = on_subscription(Method::POST, "/seek", "Moves a subscription, to replay or skip messages")
+    let operation = on_subscription(Method::POST, "/seek", "Seek a subscription to replay or skip messages")
         .description("Dead letters are kept.")
         .body::<SeekBody>()
         .body_example(r#"{"to": "earliest"}"#)
@@ -254,8 +256,8 @@ async fn set(
         webhook.check(state.allows_private_webhooks)?;
     }
     let start = changes.start.take().map_or(Ok(TopicPosition::Earliest), PlaceBody::read)?;
-    let (engine, asked) = (state.engine.clone(), target.clone());
-    let find = move || match engine.sequence_of(&asked.tenant, &asked.topic, start) {
+    let (engine, owned_target) = (state.engine.clone(), target.clone());
+    let find = move || match engine.sequence_of(&owned_target.tenant, &owned_target.topic, start) {
         // The topic is created with the subscription, and has no messages yet.
         Err(QueueError::NoTopic(_)) => Ok(1),
         found => found,
@@ -265,7 +267,7 @@ async fn set(
     show(State(state), target).await
 }
 
-/// What is to become of the dead letters of a subscription that is deleted.
+/// What to do with the dead letters of a deleted subscription.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct DeleteParams {
@@ -292,7 +294,8 @@ async fn delete(
             ErrorClass::Invalid,
             "has_dead_letters",
             format!(
-                "{dead} dead letters would be lost; send them back first, or repeat this with ?dead_letters=delete"
+                "the subscription has dead letters ({dead}) that would be lost; redrive them first, or retry \
+                 with ?dead_letters=delete"
             ),
         ));
     }
@@ -314,8 +317,8 @@ async fn seek(
 ) -> Result<Json<SubscriptionBody>, ApiError> {
     let whole = body::read(request.into_body(), &state.budget).await?;
     let place = body::json::<SeekBody>(&whole.bytes)?.to.read()?;
-    let (engine, asked) = (state.engine.clone(), target.clone());
-    let next = blocking(move || engine.sequence_of(&asked.tenant, &asked.topic, place)).await?;
+    let (engine, owned_target) = (state.engine.clone(), target.clone());
+    let next = blocking(move || engine.sequence_of(&owned_target.tenant, &owned_target.topic, place)).await?;
     durable(|done| state.engine.seek(target.subscription(), next, done)).await?;
     show(State(state), target).await
 }

@@ -2,7 +2,7 @@
 //!
 //! Always true:
 //! - incoming and outgoing messages leave half of the memory budget to the rest of the process;
-//! - no tenant can take all of any resource, and its unread answers leave memory for its own publishes.
+//! - no tenant can take all of any resource, and its unread responses leave memory for its own publishes.
 
 use crate::limits::{PAGES_AT_ONCE, PAGES_PER_TENANT};
 use basics::{MemoryBudget, TenantName};
@@ -24,10 +24,10 @@ pub(crate) struct TenantShares {
 
 /// The share of one tenant.
 pub(crate) struct TenantShare {
-    /// For request bodies and answers together.
+    /// For request bodies and responses together.
     pub(crate) memory: MemoryBudget,
     /// The part of it for data that callers and webhooks have not read yet.
-    pub(crate) answers: MemoryBudget,
+    pub(crate) responses: MemoryBudget,
     /// Counts requests to webhooks in place of bytes. Each takes a file descriptor.
     pub(crate) pushes: MemoryBudget,
     own_pages: Semaphore,
@@ -55,7 +55,7 @@ impl TenantShares {
         let three_quarters = |all: &MemoryBudget| all.fair_share().share(all.limit_bytes() * 3 / 4);
         let memory = three_quarters(&self.memory);
         let share = Arc::new(TenantShare {
-            answers: memory.fair_share(),
+            responses: memory.fair_share(),
             memory,
             pushes: three_quarters(&self.pushes),
             own_pages: Semaphore::new(PAGES_PER_TENANT),

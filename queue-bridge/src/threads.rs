@@ -62,7 +62,7 @@ fn maintain(engine: &Engine, health: &Health, lock: &MaintenanceLock, stopped: &
         if let Some(_no_backup) = lock.try_hold()
             && let Err(error) = engine.maintain()
         {
-            tracing::warn!(error = error_chain(&error).as_str(), "a checkpoint of the queue failed and is tried again");
+            tracing::warn!(error = error_chain(&error).as_str(), "a queue checkpoint failed and will be retried");
         }
         let log = engine.log_stats().state;
         match log {
@@ -83,7 +83,7 @@ fn maintain(engine: &Engine, health: &Health, lock: &MaintenanceLock, stopped: &
 fn tell_change(told: &mut Option<&'static str>, refuses_for: Option<&'static str>) {
     match (std::mem::replace(told, refuses_for), refuses_for) {
         (before, Some(reason)) if before != refuses_for => {
-            tracing::warn!(reason, "the queue refuses publishes until this changes; consumers can continue");
+            tracing::warn!(reason, "the queue is refusing publishes; consumers can continue");
         }
         (Some(reason), None) => tracing::info!(reason, "the queue accepts publishes again"),
         (_, _) => {}

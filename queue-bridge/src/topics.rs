@@ -4,7 +4,7 @@ use crate::api_error::ApiError;
 use crate::body;
 use crate::durable::{blocking, durable};
 use crate::limits::{PAGE_BYTES_MAX, PAGE_MESSAGES, PAGE_MESSAGES_MAX};
-use crate::message_json::{MessageBody, MessageSchema};
+use crate::message_json::{MessageBody, MessageFields};
 use crate::responses;
 use crate::routes::{ApiState, READ_ERRORS, Routes, Target, Tenant, WRITE_ERRORS, on_topic};
 use crate::subscriptions::SubscriptionBody;
@@ -14,36 +14,38 @@ use axum::response::Response;
 use basics::Timestamp;
 use http::{Method, StatusCode};
 use queue_engine::limits::DEFINITION_BYTES;
-use queue_engine::{Message, Overflow, Page, PageSize, TopicSettings, TopicView};
+use queue_engine::{Overflow, Page, PageSize, TopicSettings, TopicView};
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize};
 use service::openapi::Operation;
 use std::time::Duration;
 
-#[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Topics {
-    topics: Vec<TopicBody>,
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Topics<T = TopicBody> {
+    pub topics: Vec<T>,
 }
 
 /// A topic.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Topic")]
-pub(crate) struct TopicBody {
-    name: String,
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct TopicBody {
+    pub name: String,
     #[schemars(extend("format" = "date-time"))]
-    created_at: String,
+    pub created_at: String,
     /// Messages that are kept, including settled ones.
-    messages: u64,
-    /// Their size.
-    bytes: u64,
+    pub messages: u64,
+    /// The total size of the stored messages.
+    pub bytes: u64,
     /// The sequence of the next message.
-    next_sequence: u64,
+    pub next_sequence: u64,
     #[serde(flatten)]
     settings: SettingsBody,
-    subscriptions: Vec<SubscriptionBody>,
+    pub subscriptions: Vec<SubscriptionBody>,
 }
 
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
 struct SettingsBody {
     /// How long messages that every subscription has settled are kept for replay.
     retention_ms: u64,
@@ -71,7 +73,7 @@ pub(crate) fn named<'de, T: Deserialize<'de>, D: Deserializer<'de>>(value: D) ->
     Option::deserialize(value).map(Some)
 }
 
-/// What happens at `max_bytes`; a new topic refuses.
+/// What happens at `max_bytes`. The default is `refuse`.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "Overflow")]
@@ -125,14 +127,14 @@ impl TopicBody {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = Operation::get("/api/v1/queue/topics", "All topics, with their subscriptions")
+    let operation = Operation::get("/api/v1/queue/topics", "List topics and their subscriptions")
         .json::<Topics>(200, "The topics.");
     routes.add(operation.errors(&[503]), list);
 
-    let operation = on_topic(Method::GET, "", "One topic").json::<TopicBody>(200, "The topic.");
+    let operation = on_topic(Method::GET, "", "Get a topic").json::<TopicBody>(200, "The topic.");
     routes.add(operation.errors(READ_ERRORS), show);
 
-    let operation = on_topic(Method::PUT, "", "Creates a topic, or changes its settings")
+    let operation = on_topic(Method::PUT, "", "Create or update a topic")
         .description("The first publish or pull also creates a topic.")
         .body::<ChangesBody>()
         .body_is_optional()
@@ -141,10 +143,10 @@ pub(crate) fn declare(routes: &mut Routes) {
     routes.add(operation.errors(WRITE_ERRORS), set);
 
     let operation =
-        on_topic(Method::DELETE, "", "Deletes a topic with its messages and subscriptions").empty(204, "Deleted.");
+        on_topic(Method::DELETE, "", "Delete a topic with its messages and subscriptions").empty(204, "Deleted.");
     routes.add(operation.errors(WRITE_ERRORS), delete);
 
-    let operation = on_topic(Method::GET, "/messages", "Lists messages without consuming them")
+    let operation = on_topic(Method::GET, "/messages", "List messages without consuming them")
         .query::<PageParams>()
         .json::<Messages>(200, "The messages, oldest first.");
     routes.add(operation.errors(READ_ERRORS), browse);
@@ -159,7 +161,7 @@ async fn list(State(state): State<ApiState>, Tenant(tenant): Tenant) -> Result<R
         Ok(views.iter().map(|view| TopicBody::new(view, now)).collect::<Vec<TopicBody>>())
     });
     let topics = topics.await?;
-    responses::json(&share.answers, topics.iter().map(TopicBody::bytes).sum(), Topics { topics }).await
+    responses::json(&share.responses, topics.iter().map(TopicBody::bytes).sum(), Topics { topics }).await
 }
 
 /// `GET …/topics/{topic}`.
@@ -167,7 +169,7 @@ async fn show(State(state): State<ApiState>, target: Target) -> Result<Response,
     let share = state.shares.of(&target.tenant);
     let _turn = share.page_turn().await;
     let topic = TopicBody::new(&state.engine.topic(&target.tenant, &target.topic)?, state.clock.now());
-    responses::json(&share.answers, topic.bytes(), topic).await
+    responses::json(&share.responses, topic.bytes(), topic).await
 }
 
 /// `PUT …/topics/{topic}`.
@@ -188,7 +190,7 @@ async fn delete(State(state): State<ApiState>, target: Target) -> Result<StatusC
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct PageParams {
-    /// The first sequence.
+    /// The sequence number to start from.
     #[serde(default)]
     pub(crate) from: u64,
     /// Maximum number of entries in the page.
@@ -205,25 +207,20 @@ impl PageParams {
         let Query(PageParams { from, limit }) = params.map_err(|error| ApiError::invalid(error.body_text()))?;
         let limit = limit.unwrap_or(PAGE_MESSAGES);
         if !(1..=PAGE_MESSAGES_MAX).contains(&limit) {
-            return Err(ApiError::invalid(format!("limit is a whole number from 1 to {PAGE_MESSAGES_MAX}")));
+            return Err(ApiError::invalid(format!("limit must be an integer from 1 to {PAGE_MESSAGES_MAX}")));
         }
         Ok((from, limit))
     }
 }
 
 /// A page of the messages in a topic.
-#[derive(Serialize, JsonSchema)]
-struct Messages {
-    #[schemars(with = "Vec<MessageSchema>")]
-    #[serde(serialize_with = "show_all")]
-    messages: Vec<Message>,
-    /// `from` of the next page; absent on the last one.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Messages<M = MessageFields> {
+    pub messages: Vec<M>,
+    /// The `from` value for the next page; absent on the last page.
     #[serde(skip_serializing_if = "Option::is_none")]
-    next: Option<u64>,
-}
-
-fn show_all<S: Serializer>(messages: &[Message], serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.collect_seq(messages.iter().map(MessageBody))
+    pub next: Option<u64>,
 }
 
 /// `GET …/messages`.
@@ -235,7 +232,8 @@ async fn browse(State(state): State<ApiState>, target: Target, params: Params) -
     let turn = share.page_turn().await;
     let Page { messages, next } = blocking(move || engine.browse(&target.tenant, &target.topic, from, most)).await?;
     let bytes = messages.iter().map(|message| message.stored_len() as u64).sum();
-    let response = responses::json(&share.answers, bytes, Messages { messages, next }).await;
+    let messages = messages.into_iter().map(MessageBody).collect();
+    let response = responses::json(&share.responses, bytes, Messages { messages, next }).await;
     drop(turn);
     response
 }

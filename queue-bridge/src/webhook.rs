@@ -27,7 +27,7 @@ pub(crate) struct Webhook {
     #[schemars(range(min = 1, max = CONCURRENCY_MAX))]
     #[serde(default = "default_concurrency")]
     pub(crate) concurrency: usize,
-    /// How long to wait for an answer.
+    /// How long to wait for a response.
     #[serde(default = "default_timeout_ms")]
     pub(crate) timeout_ms: u64,
     /// Sent as the header `authorization`, and never shown. It is kept as long as `url` stays the same.
@@ -35,7 +35,7 @@ pub(crate) struct Webhook {
     pub(crate) authorization: Option<String>,
 }
 
-/// The form of the CloudEvents that are sent.
+/// The format of the CloudEvents that are sent.
 #[derive(Debug, Default, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum WebhookFormat {
@@ -59,16 +59,17 @@ impl Webhook {
     pub(crate) fn check(&self, allow_private: bool) -> Result<(), ApiError> {
         let uri: Option<Uri> = self.url.parse().ok();
         let is_http = |uri: &Uri| matches!(uri.scheme_str(), Some("http" | "https")) && normalised(uri).is_some();
-        let uri = uri.filter(is_http).ok_or_else(|| ApiError::invalid("push.url begins with http:// or https://"))?;
+        let uri =
+            uri.filter(is_http).ok_or_else(|| ApiError::invalid("push.url must start with http:// or https://"))?;
         check_path(&uri).map_err(|error| ApiError::invalid(format!("push.url: {error}")))?;
         if !may_lead_to(&uri, allow_private) {
             return Err(ApiError::invalid(REFUSED));
         }
         if !(1..=CONCURRENCY_MAX).contains(&self.concurrency) {
-            return Err(ApiError::invalid(format!("push.concurrency is a whole number from 1 to {CONCURRENCY_MAX}")));
+            return Err(ApiError::invalid(format!("push.concurrency must be an integer from 1 to {CONCURRENCY_MAX}")));
         }
         if self.timeout_ms == 0 || self.timeout() > TIMEOUT_MAX {
-            return Err(ApiError::invalid("push.timeout_ms is at least 1 and at most 600000"));
+            return Err(ApiError::invalid("push.timeout_ms must be between 1 and 600000"));
         }
         let is_fine = |text: &String| HeaderValue::from_str(text).is_ok();
         if self.authorization.as_ref().is_none_or(is_fine) {

@@ -17,7 +17,7 @@ use tokio::sync::Semaphore;
 
 /// The error message for a refused address.
 pub(crate) const REFUSED: &str =
-    "webhooks to addresses of private networks are refused; queue.webhooks.allow_private: true allows them";
+    "webhooks to private networks are refused; set queue.webhooks.allow_private: true to allow them";
 
 /// Cloud metadata addresses, which serve credentials or machine settings, that no range below covers: those of Azure
 /// and Alibaba, and the IPv6 ones of AWS, Google and Scaleway.

@@ -40,7 +40,7 @@ impl WebhookClients {
     pub(crate) fn new(resolver: GuardedResolver, idle_max: usize) -> WebhookClients {
         let tls = client_config(&ClientTlsFiles::default()).inspect_err(|error| {
             // There may be no webhooks at all; one that uses https reports this on each attempt.
-            tracing::debug!(error = error_chain(error).as_str(), "webhooks by https will fail");
+            tracing::debug!(error = error_chain(error).as_str(), "HTTPS webhooks will fail");
         });
         WebhookClients { resolver, tls: tls.ok(), idle: Mutex::default(), idle_max }
     }

@@ -1,4 +1,4 @@
-//! What the process tells its supervisor when it ends. docs/operations/exit-codes.md is the operator's view.
+//! What the process tells its supervisor when it ends. docs/reference/exit-codes.md is the operator's view.
 
 use basics::ErrorClass;
 

@@ -1,6 +1,7 @@
 //! Liveness (`/healthz`) and readiness (`/readyz`) of the process, with the reasons.
 
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -15,6 +16,33 @@ use crate::response_body::ResponseBody;
 #[derive(Debug, Clone, Default)]
 pub struct Health {
     waiting: Arc<Mutex<BTreeMap<&'static str, String>>>,
+}
+
+/// The body of a response to `/readyz`.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct ReadinessBody {
+    /// Problems that do not stop requests, by component.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub degraded: BTreeMap<String, String>,
+    /// The progress of a collector's replay.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replay: Option<ReplayStatus>,
+    /// `ready`, `degraded` or `waiting`.
+    pub status: String,
+    /// Why requests are refused, by component.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub waiting_for: BTreeMap<String, String>,
+}
+
+/// The progress of replaying a write-ahead log.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReplayStatus {
+    /// Entries to replay in total.
+    pub entries: u64,
+    /// Whether the replay is still running.
+    pub is_replaying: bool,
+    /// Entries replayed so far.
+    pub replayed_entries: u64,
 }
 
 impl Health {
@@ -58,10 +86,11 @@ impl Health {
     fn readiness(&self) -> Response<ResponseBody> {
         let reasons = self.reasons();
         if reasons.is_empty() {
-            return json(StatusCode::OK, &serde_json::json!({ "status": "ready" }));
+            let body = ReadinessBody { status: "ready".to_owned(), ..ReadinessBody::default() };
+            return json(StatusCode::OK, &body);
         }
-        let waiting: BTreeMap<_, _> = reasons.into_iter().collect();
-        let body = serde_json::json!({ "status": "waiting", "waiting_for": waiting });
+        let waiting_for = reasons.into_iter().map(|(part, reason)| (part.to_owned(), reason)).collect();
+        let body = ReadinessBody { status: "waiting".to_owned(), waiting_for, ..ReadinessBody::default() };
         let mut response = json(StatusCode::SERVICE_UNAVAILABLE, &body);
         response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from_static("1"));
         response
@@ -73,8 +102,8 @@ pub fn status_page(health: &Health, registry: &Registry, path: &str) -> Option<R
     if path == "/metrics" { Some(registry.answer()) } else { health.answer(path) }
 }
 
-fn json(status: StatusCode, body: &serde_json::Value) -> Response<ResponseBody> {
-    let mut response = Response::new(full(body.to_string()));
+fn json(status: StatusCode, body: &impl Serialize) -> Response<ResponseBody> {
+    let mut response = Response::new(full(serde_json::json!(body).to_string()));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static("application/json"));
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));

@@ -69,9 +69,9 @@ impl<'de> Deserialize<'de> for Time {
 }
 
 /// Labels or annotations, in the order of their names.
-pub type Labels<'a> = BTreeMap<&'a str, &'a str>;
+pub type Labels<'a> = BTreeMap<Cow<'a, str>, Cow<'a, str>>;
 
 /// Sorts pairs of a name and a value.
 pub fn labels_of<'a, S: AsRef<str> + 'a>(pairs: impl Iterator<Item = &'a (S, S)>) -> Labels<'a> {
-    pairs.map(|(name, value)| (name.as_ref(), value.as_ref())).collect()
+    pairs.map(|(name, value)| (name.as_ref().into(), value.as_ref().into())).collect()
 }

@@ -1,6 +1,6 @@
 //! Counters, gauges and histograms, and the page that Prometheus reads.
 //!
-//! Each crate lists its metrics as constants; the same list generates docs/operations/metrics.md ([`document`]). Values
+//! Each crate lists its metrics as constants; the same list generates docs/reference/metrics.md ([`document`]). Values
 //! that a component counts anyway are read on demand through a [`Registry::source`], so the hot path counts nothing
 //! twice.
 //!

@@ -9,7 +9,7 @@ use http::{HeaderMap, StatusCode};
 
 use crate::metrics::{Counter, Histogram, MetricDef, Registry, SECONDS_BOUNDS};
 
-/// Every metric of listeners and memory; docs/operations/metrics.md lists them.
+/// Every metric of listeners and memory; docs/reference/metrics.md lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Metric {
     /// Connections open.

@@ -1,6 +1,6 @@
 //! The reference for searches: decides whether a record matches a filter, slowly and plainly.
 //!
-//! It follows docs/search.md sentence by sentence and shares no code with what it checks, apart from the tables of the
+//! It follows docs/reference/query-language.md sentence by sentence and shares no code with what it checks, apart from the tables of the
 //! Unicode Character Database, [`Literal::number`] and [`Amount::parse`]. Where it and the product differ, one of them is wrong.
 //!
 //! Start at [`matches`].

@@ -168,10 +168,10 @@ impl OutriggerProcess {
         let mut process = OutriggerProcess { child, started, log_path, earlier_bytes, otlp_http, otlp_grpc, web };
         // The start text is written at once, and this is the only row that a read-only process has too.
         process.poll("printed its addresses", deadline, |process| {
-            Ok((process.address("page, API") != NOT_LISTENING || !process.is_running()).then_some(()))
+            Ok((process.address("web UI, API") != NOT_LISTENING || !process.is_running()).then_some(()))
         })?;
         [process.otlp_http, process.otlp_grpc, process.web] =
-            ["OTLP HTTP", "OTLP gRPC", "page, API"].map(|name| process.address(name));
+            ["OTLP HTTP", "OTLP gRPC", "web UI, API"].map(|name| process.address(name));
         Ok(process)
     }
 

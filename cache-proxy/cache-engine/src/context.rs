@@ -9,17 +9,19 @@ mod tracking;
 mod waiting;
 mod watches;
 
-use crate::ClientId;
-use crate::database::{DatabaseId, Entry};
-use crate::engine::{EngineSettings, EvictedWork, NamespaceSettings};
+use crate::caller::ClientId;
+use crate::database::Entry;
+use crate::database_id::DatabaseId;
 use crate::error::CommandError;
 use crate::journal::Journal;
 use crate::journal::record::Record;
 use crate::limits::{BORROWED_BYTES_FREE, DATABASES, DISCARDED_BYTES_MIN, DISCARDED_ELEMENTS_MIN, REPLY_FRAME_BYTES};
-use crate::rng::Rng;
+use crate::settings::{EngineSettings, NamespaceSettings};
 use crate::table::Table;
-use crate::value::{Value, Weigh};
+use crate::value::Value;
+use crate::weight::Weigh;
 use basics::{MemoryBudget, Reservation, Timestamp};
+use fastrand::Rng;
 pub(crate) use hub::Hub;
 pub use hub::{Channel, Subscriptions};
 pub(crate) use leases::Leases;
@@ -80,6 +82,15 @@ impl Class {
             Class::New => 'n',
         }
     }
+}
+
+/// Evicted keys that may have been work rather than cache: locks, and collections without an expiry time.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct EvictedWork {
+    /// How many there were.
+    pub count: u64,
+    /// The name of the last one.
+    pub last_key: Box<[u8]>,
 }
 
 /// Counters of an engine, or of one namespace.
@@ -193,7 +204,7 @@ impl EngineContext {
             memory_bytes_max: memory.bytes_max(),
             borrowed: 0,
             loan: None,
-            rng: Rng::new(*seed),
+            rng: Rng::with_seed(*seed),
             counts: Counts::default(),
             counts_before: Vec::new(),
             heaviest: 0,
@@ -399,11 +410,11 @@ impl EngineContext {
     }
 
     fn publish_event(&mut self, database: DatabaseId, key: &[u8], class: Class, event: &'static str) {
-        let asked = |sign: char| self.notices.contains(sign);
-        if !asked(class.flag()) && (class == Class::New || !asked('A')) {
+        let is_enabled = |sign: char| self.notices.contains(sign);
+        if !is_enabled(class.flag()) && (class == Class::New || !is_enabled('A')) {
             return;
         }
-        let (by_key, by_event) = (asked('K'), asked('E'));
+        let (by_key, by_event) = (is_enabled('K'), is_enabled('E'));
         let number = database.0;
         if by_key {
             let channel = [format!("__keyspace@{number}__:").as_bytes(), key].concat();

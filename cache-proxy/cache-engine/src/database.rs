@@ -11,22 +11,18 @@
 mod rewrite;
 
 use crate::context::{Class, EngineContext};
+use crate::database_id::DatabaseId;
 use crate::defragment::{Defragmenter, Remaining};
 use crate::error::CommandError;
 use crate::journal::record::{Key, Record};
 use crate::journal::{self, Recorded, Recorder, Undo};
-use crate::limits::{CLAIM_BYTES_MAX, SWEPT_FIELDS};
+use crate::limits::{CLAIM_BYTES_MAX, NEVER, SWEPT_FIELDS};
 use crate::table::Table;
-use crate::value::{Hash, Kind, Value, Weigh, allocated};
+use crate::value::{Hash, Kind, Value};
+use crate::weight::{Weigh, allocated};
 
-/// The expiry time of a key that does not expire.
-pub(crate) const NEVER: u64 = u64::MAX;
 /// The initial use count of a new key, so that it is not evicted first.
 const HITS_AT_FIRST: u8 = 5;
-
-/// Which database, as `SELECT` counts.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(crate) struct DatabaseId(pub(crate) usize);
 
 /// A key's value and what is known of it.
 #[derive(Debug)]
@@ -71,7 +67,7 @@ impl Entry {
             self.seen_s = ctx.now_s;
         }
         let above_first = u64::from(self.hits.saturating_sub(HITS_AT_FIRST));
-        if self.hits < u8::MAX && ctx.rng.next().is_multiple_of(above_first * 10 + 1) {
+        if self.hits < u8::MAX && ctx.rng.u64(..=above_first * 10) == 0 {
             self.hits += 1;
         }
     }

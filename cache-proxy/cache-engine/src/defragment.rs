@@ -16,7 +16,8 @@
 //! Start at [`Defragmenter`].
 
 use crate::limits::{DEFRAGMENT_STEP_EFFORT, FRAGMENTED_BYTES_MIN};
-use crate::value::{Kind, allocated};
+use crate::value::Kind;
+use crate::weight::allocated;
 use hashbrown::HashTable;
 use std::collections::VecDeque;
 

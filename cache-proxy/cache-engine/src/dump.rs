@@ -13,8 +13,7 @@ mod checksum;
 mod packed;
 mod streams;
 
-use crate::database::NEVER;
-use crate::limits::{ARGUMENT_FRAME_BYTES, FIELD_TIME_MS_MAX};
+use crate::limits::{ARGUMENT_FRAME_BYTES, FIELD_TIME_MS_MAX, NEVER};
 use crate::sorted_set::SortedSet;
 use crate::stream::Stream;
 use crate::value::{End, Hash, Kind, List, Set, Value};

@@ -9,69 +9,35 @@ mod wide;
 
 pub use durable::{Replay, Restored};
 pub use effort::LONG_EFFORT;
-pub use eviction::{Discarded, EvictedWork};
+pub use eviction::Discarded;
 pub use observers::HotKey;
 
+use crate::call::{Call, Stop};
+use crate::caller::{Caller, ClientId};
 use crate::commands::streams::reads;
-use crate::commands::{self, Call, Stop};
+use crate::commands::{self};
 use crate::context::{Counts, EngineContext, Namespace, PushMessage, Sign, Waiter};
-use crate::database::{Database, DatabaseId, NEVER};
+use crate::database::Database;
+use crate::database_id::DatabaseId;
 use crate::defragment::{Defragmenter, Freed, Progress};
 use crate::error::CommandError;
-use crate::limits::{DATABASES, SWEPT_KEYS};
+use crate::limits::{DATABASES, NEVER, SWEPT_KEYS};
 use crate::memory::{Share, SharedMemory};
+use crate::settings::EngineSettings;
 use crate::value::Value;
 use basics::{ErrorClass, MemoryBudget, Timestamp};
-use resp::{Command, Cut, Protocol, Reply, Request};
+use resp::{Command, Cut, Reply, Request};
 use std::time::Duration;
-
-/// Identifies a connection while it is open. 0 means none.
-pub type ClientId = u64;
-
-/// The client that runs a command.
-#[derive(Debug, Clone, Copy)]
-pub struct Caller {
-    /// The connection.
-    pub client: ClientId,
-    /// The number of the database that it has selected.
-    pub database: usize,
-    /// The protocol version of its replies.
-    pub protocol: Protocol,
-    /// Whether it is notified when a key that this command reads changes.
-    pub is_tracking: bool,
-    /// Whether it may block. Between `MULTI` and `EXEC` no command may.
-    pub may_wait: bool,
-}
 
 /// The outcome of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ran {
-    /// It is answered.
+    /// It succeeded.
     Done,
-    /// It is answered with an error.
+    /// It returned an error.
     Refused,
     /// Its reply comes as a [`PushMessage`], unless the caller stops waiting after this time ([`Engine::stop_waiting`]).
     Waits(Option<Duration>),
-}
-
-/// A group of keys that is counted apart: those that begin with its name and a colon.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct NamespaceSettings {
-    /// The prefix before the colon.
-    pub name: String,
-    /// Whether its keys survive a restart: their changes are in [`Engine::records`], and they are never evicted.
-    pub is_durable: bool,
-}
-
-/// Settings of an engine.
-#[derive(Debug, Clone)]
-pub struct EngineSettings {
-    /// The memory that it shares with the engines of other tenants.
-    pub memory: SharedMemory,
-    /// Groups of keys that are counted apart.
-    pub namespaces: Vec<NamespaceSettings>,
-    /// A secret seed for hashing keys.
-    pub seed: u64,
 }
 
 /// The databases of one tenant.
@@ -108,7 +74,7 @@ impl Engine {
 
     /// Runs a command whose arity is right, and writes its response.
     pub fn run(&mut self, caller: &Caller, command: Command, request: &Request<'_>, reply: &mut Reply<'_>) -> Ran {
-        let ran = self.answer(caller, command, request, reply);
+        let ran = self.respond(caller, command, request, reply);
         self.ctx.return_memory();
         if command.flags().grows() || caller.is_tracking {
             self.settle();
@@ -119,7 +85,7 @@ impl Engine {
         ran
     }
 
-    fn answer(&mut self, caller: &Caller, command: Command, request: &Request<'_>, reply: &mut Reply<'_>) -> Ran {
+    fn respond(&mut self, caller: &Caller, command: Command, request: &Request<'_>, reply: &mut Reply<'_>) -> Ran {
         let begun = reply.position();
         let most = self.ctx.reply_bytes_max();
         // Data that a write removes from the cache is always returned, and cannot exceed what was stored.
@@ -168,7 +134,7 @@ impl Engine {
     ) -> Result<(), Stop> {
         self.check_log(caller, command, request)?;
         let is_scripted = self.ctx.journal.begun_at.is_some();
-        // Job libraries add jobs by script, perhaps long before a worker asks for one.
+        // Job libraries add jobs by script, perhaps long before a worker requests one.
         if pops(command) || (is_scripted && matches!(command, Command::Lpush | Command::Rpush)) {
             self.note_queues(caller, command, request);
         }

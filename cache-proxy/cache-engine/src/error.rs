@@ -28,15 +28,13 @@ pub enum CommandError {
     #[error("OOM command not allowed when used memory > 'maxmemory'.")]
     OutOfMemory,
     /// The reply would repeat values until it is larger than all keys may be.
-    #[error("ERR the reply would be larger than cache.memory; ask for less at once")]
+    #[error("ERR the reply would be larger than cache.memory; request less data at a time")]
     ReplyTooLong,
     /// What the command needs while it runs, or its reply, does not fit into the memory of the process.
-    #[error("OOM the memory that is left (memory.budget) is not enough for this command; try again later")]
+    #[error("OOM not enough free memory (memory.budget) for this command; try again later")]
     NoMemory,
     /// The log of durable keys accepts no changes.
-    #[error(
-        "MISCONF durable keys cannot be changed while their log cannot be written; the log of the process says why"
-    )]
+    #[error("MISCONF durable keys cannot be changed while their log cannot be written; see the server log for details")]
     LogStalled,
     /// An invalid key count.
     #[error("ERR numkeys should be greater than 0")]
@@ -47,7 +45,8 @@ pub enum CommandError {
     /// The engine does not support this Redis command. The prefix is deliberately unknown to clients: phpredis turns an
     /// error that begins with `ERR` into `false`, which programs built on it treat as a stored job.
     #[error(
-        "UNSUPPORTED unknown command '{0}' of the embedded cache; a Redis or Valkey server behind this address has it: set cache.backend.url"
+        "UNSUPPORTED unknown command '{0}' in the embedded cache; to use it, set cache.backend.url to a Redis or \
+         Valkey server"
     )]
     Lacking(Cow<'static, str>),
     /// Anything else, prefix included.

@@ -14,7 +14,7 @@ pub fn check_pattern(pattern: &[u8]) -> Result<(), CommandError> {
     if pattern.len() <= PATTERN_BYTES_MAX {
         return Ok(());
     }
-    Err(CommandError::other(format!("ERR a pattern may have {PATTERN_BYTES_MAX} bytes")))
+    Err(CommandError::other(format!("ERR a pattern may have at most {PATTERN_BYTES_MAX} bytes")))
 }
 
 /// Tells whether a text matches a pattern.

@@ -6,12 +6,12 @@
 //!
 //! [`Database`](crate::database::Database) removes expired fields before a command sees the hash.
 
-use crate::database::NEVER;
 use crate::defragment::{Defragmenter, Remaining};
 use crate::journal::record::{put_bytes, take_array, take_bytes};
 use crate::journal::{Recorded, Recorder, write_outcome};
+use crate::limits::NEVER;
 use crate::table::Table;
-use crate::value::allocated;
+use crate::weight::allocated;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 

@@ -16,10 +16,12 @@ mod changes;
 pub(crate) mod fuzz;
 pub(crate) mod record;
 
-use crate::database::{DatabaseId, Entry};
+use crate::database::Entry;
+use crate::database_id::DatabaseId;
 use crate::limits::JOURNAL_BYTES_KEPT;
 use crate::table::Table;
-use crate::value::{Kind, Value, Weigh};
+use crate::value::{Kind, Value};
+use crate::weight::Weigh;
 pub(crate) use changes::{Element, note_insert, note_remove, write_outcome, write_text};
 use record::Record;
 use std::collections::BTreeSet;

@@ -13,9 +13,12 @@
 //!
 //! Start at [`Engine::run`]; `commands` has the commands, one family per file.
 
+mod call;
+mod caller;
 mod commands;
 mod context;
 mod database;
+mod database_id;
 mod defragment;
 mod dump;
 mod engine;
@@ -26,23 +29,23 @@ mod journal;
 pub mod limits;
 mod list;
 mod memory;
-mod rng;
 mod saved;
+mod settings;
 mod sorted_set;
 mod stream;
 mod table;
 mod value;
+mod weight;
 
-pub use context::{Channel, Counts, Namespace, PushMessage, Subscriptions, TrackingSettings};
+pub use caller::{Caller, ClientId};
+pub use context::{Channel, Counts, EvictedWork, Namespace, PushMessage, Subscriptions, TrackingSettings};
 pub use defragment::{Defragmenter, Progress};
 pub use dump::fuzz as fuzz_dump;
-pub use engine::{
-    Caller, ClientId, Discarded, Engine, EngineSettings, EvictedWork, HotKey, LONG_EFFORT, NamespaceSettings, Ran,
-    Replay, Restored,
-};
+pub use engine::{Discarded, Engine, HotKey, LONG_EFFORT, Ran, Replay, Restored};
 pub use error::CommandError;
 pub use glob::{check_pattern, matches as matches_pattern};
 pub use journal::fuzz::fuzz_records;
 pub use journal::record::record_of_whole_state;
 pub use memory::SharedMemory;
 pub use saved::fuzz as fuzz_saved;
+pub use settings::{EngineSettings, NamespaceSettings};

@@ -20,7 +20,7 @@ pub const SWEEP_INTERVAL: Duration = Duration::from_millis(100);
 pub const EVICTION_SAMPLES: usize = 8;
 /// Sampling rounds before a list is evicted, and again before new data is refused because nothing can be evicted.
 pub const EVICTION_ATTEMPTS: usize = 16;
-/// Random elements that may be asked for with repetitions. More are refused: a short request would fill the memory.
+/// Random elements that may be requested with repetitions. More are refused: a short request would fill the memory.
 pub const ELEMENTS_MAX: usize = 1_000_000;
 /// What a reply may take beyond the memory of all keys. Only one that repeats values can be longer, and is refused.
 pub const REPLY_FRAME_BYTES: u64 = 1024 * 1024;
@@ -78,3 +78,6 @@ pub const SWEPT_FIELDS: usize = 1_000;
 pub const DEFRAGMENT_STEP_EFFORT: usize = 40_000;
 /// Defragmentation looks at the keys only after this many bytes were freed, and moves them only if that returns as many.
 pub const FRAGMENTED_BYTES_MIN: usize = 4 * 1024 * 1024;
+
+/// The expiry time of a key that does not expire.
+pub(crate) const NEVER: u64 = u64::MAX;

@@ -8,7 +8,7 @@
 use crate::defragment::{Defragmenter, Remaining};
 use crate::journal::record::{put_bytes, put_count, take_array, take_byte, take_bytes, take_count};
 use crate::journal::{Recorded, Recorder};
-use crate::value::allocated;
+use crate::weight::allocated;
 use std::collections::VecDeque;
 use std::ops::Range;
 use xxhash_rust::xxh3::xxh3_64;

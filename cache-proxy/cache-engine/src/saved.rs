@@ -2,8 +2,8 @@
 //!
 //! docs/formats/cache-entry.md describes it.
 
-use crate::database::NEVER;
 use crate::journal::record::{put_bytes as put, take_bytes as take};
+use crate::limits::NEVER;
 use crate::sorted_set::SortedSet;
 use crate::stream::Stream;
 use crate::value::{End, Hash, Kind, List, Set, Value};

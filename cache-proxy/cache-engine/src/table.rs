@@ -9,8 +9,8 @@
 
 use crate::defragment::{Defragmenter, Remaining};
 use crate::journal::{self, Element, Recorder};
-use crate::rng::Rng;
-use crate::value::{Weigh, allocated};
+use crate::weight::{Weigh, allocated};
+use fastrand::Rng;
 use hashbrown::HashTable;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -239,12 +239,12 @@ impl<V: Weigh> Table<V> {
             return None;
         }
         let places = self.slots.len();
-        let mut place = rng.below(places);
+        let mut place = rng.usize(..places);
         for _ in 0..GUESSES {
             if matches!(self.slots.get(place), Some(Slot::Used { .. })) {
                 return u32::try_from(place).ok();
             }
-            place = rng.below(places);
+            place = rng.usize(..places);
         }
         // Hardly any slot is used: take the next one that is.
         let mut all = (place..places).chain(0..place);

@@ -6,23 +6,7 @@ pub(crate) use crate::list::{End, List};
 use crate::sorted_set::SortedSet;
 use crate::stream::Stream;
 use crate::table::Table;
-
-/// What an allocation of `bytes` takes: the allocator rounds up by about an eighth, and to 8 at least.
-pub(crate) fn allocated(bytes: usize) -> usize {
-    if bytes == 0 { 0 } else { (bytes + bytes / 8).next_multiple_of(8) }
-}
-
-/// Something whose memory is charged.
-pub(crate) trait Weigh {
-    /// Bytes outside of the value itself.
-    fn weight(&self) -> usize;
-}
-
-impl Weigh for () {
-    fn weight(&self) -> usize {
-        0
-    }
-}
+use crate::weight::{Weigh, allocated};
 
 impl Weigh for f64 {
     fn weight(&self) -> usize {
@@ -154,7 +138,7 @@ impl Value {
             Value::Text(_) => "raw",
             Value::Hash(hash) => {
                 let longest = hash.iter().take(SMALL_ENTRIES + 1).map(|(field, value)| field.len().max(value.len()));
-                let packed = if hash.first_time() == crate::database::NEVER { "listpack" } else { "listpackex" };
+                let packed = if hash.first_time() == crate::limits::NEVER { "listpack" } else { "listpackex" };
                 if is_small(hash.len(), longest.max()) { packed } else { "hashtable" }
             }
             Value::List(_) => "quicklist",

@@ -20,19 +20,19 @@ pub enum ScriptError {
     #[error("LIMIT a script may have at most {SOURCE_BYTES_MAX} bytes; pass data as arguments")]
     SourceTooLong,
     /// Loaded scripts fill the tenant's store.
-    #[error("OOM there is no room for another script; SCRIPT FLUSH removes those that were loaded")]
+    #[error("OOM the script cache is full; clear it with SCRIPT FLUSH")]
     StoreFull,
     /// `SCRIPT KILL` stopped it.
-    #[error("ERR Script killed by user with SCRIPT KILL; it has changed nothing")]
+    #[error("ERR Script killed by user with SCRIPT KILL; no changes were made")]
     Killed,
     /// It reached the limit of time.
-    #[error("LIMIT the script was stopped after {0:?} (cache.scripts.timeout); it has changed nothing")]
+    #[error("LIMIT the script was stopped after {0:?} (cache.scripts.timeout); no changes were made")]
     Timeout(Duration),
     /// It reached the limit of memory.
-    #[error("OOM the script needs more than {0} bytes (cache.scripts.memory); it has changed nothing")]
+    #[error("OOM the script needs more than {0} bytes (cache.scripts.memory); no changes were made")]
     TooLarge(usize),
     /// The process cannot spare the memory at the moment.
-    #[error("OOM the memory that is left (memory.budget) is not enough for this script; it has changed nothing")]
+    #[error("OOM not enough free memory (memory.budget) for this script; no changes were made")]
     NoMemory,
     /// A command was refused for lack of memory after the script had written. This is that refusal.
     #[error("{0}")]

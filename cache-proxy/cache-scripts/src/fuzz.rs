@@ -108,7 +108,7 @@ impl Clock for TickingClock {
     }
 }
 
-/// Answers every command with `OK`, and counts those that were committed.
+/// Replies to every command with `OK`, and counts those that were committed.
 #[derive(Debug, Default)]
 pub(crate) struct Recorder {
     pending: usize,

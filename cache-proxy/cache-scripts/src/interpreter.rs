@@ -9,7 +9,7 @@ use crate::arguments::Library;
 use crate::error::ScriptError;
 use crate::host::{Host, LogLine};
 use crate::libraries::random::Random;
-use crate::libraries::redis::{ASK_ONLY, Calls};
+use crate::libraries::redis::{CHECK_ONLY, Calls};
 use crate::libraries::{bit, cjson, cmsgpack, guards, random, redis, strings, structs};
 use crate::limits::{
     BYTES_PER_CHECK, IDLE_BYTES_MAX, IDLE_INTERPRETERS_MAX, INSTRUCTIONS_PER_CHECK, MESSAGE_BYTES_MAX,
@@ -131,7 +131,7 @@ impl Interpreter {
             libraries.raw_set(name, library.table)?;
         }
         let sandbox = lua.load(include_str!("sandbox.lua")).set_name("=sandbox");
-        let (environment, globals) = sandbox.call((&libraries, ASK_ONLY))?;
+        let (environment, globals) = sandbox.call((&libraries, CHECK_ONLY))?;
 
         let error_line = Rc::new(Cell::new(1));
         let noted = Rc::clone(&error_line);
@@ -180,7 +180,7 @@ impl Interpreter {
             (Some(stop), _) => stop,
             (None, Err(error)) => match guards::cause(&error) {
                 Error::MemoryError(_) | Error::StackError => Stop::Memory,
-                error => Stop::Final(ScriptError::invalid(format!("the script has changed nothing: {error}"))),
+                error => Stop::Final(ScriptError::invalid(format!("the script made no changes: {error}"))),
             },
         };
         out.truncate(begun);

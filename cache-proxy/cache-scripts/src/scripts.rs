@@ -1,4 +1,4 @@
-//! One tenant's scripts: answers `EVAL` and `SCRIPT`, and decides what each attempt to run a script may take.
+//! One tenant's scripts: handles `EVAL` and `SCRIPT`, and decides what each attempt to run a script may take.
 //!
 //! Lua's allocator cannot ask the budget for more, and most scripts need a few kilobytes. So a script starts with a small
 //! allowance. When it outgrows one, it is rolled back and runs again with the next; no client can observe the first attempt.
@@ -60,7 +60,7 @@ impl Scripts {
         Scripts { owner: Owner { clock, budget: budget.clone(), is_killed: Arc::default() }, state: Mutex::new(state) }
     }
 
-    /// Answers `EVAL`, `EVALSHA` or one of their read-only forms. The script's result, or its own error, is appended to `out`.
+    /// Handles `EVAL`, `EVALSHA` or one of their read-only forms. The script's result, or its own error, is appended to `out`.
     ///
     /// # Errors
     /// The script did not run or was stopped. Nothing has changed, and nothing was appended.
@@ -82,7 +82,7 @@ impl Scripts {
             (Declared::Writes, true) => {
                 return Err(ScriptError::invalid("Can not execute a script with write flag using *_ro command."));
             }
-            (declared, is_asked) => is_asked || declared == Declared::NoWrites,
+            (declared, is_requested) => is_requested || declared == Declared::NoWrites,
         };
         if pace == Pace::Short && script.is_long.load(Ordering::Relaxed) {
             return Err(ScriptError::Long);
@@ -170,7 +170,7 @@ impl Scripts {
         &lines[..count]
     }
 
-    /// Answers `SCRIPT` while no script runs.
+    /// Handles `SCRIPT` while no script runs.
     ///
     /// # Errors
     /// The request is refused, and nothing was written.
@@ -205,7 +205,7 @@ impl Scripts {
         Ok(())
     }
 
-    /// Answers `SCRIPT KILL`. A script that has written can be killed too, since it is rolled back.
+    /// Handles `SCRIPT KILL`. A script that has written can be killed too, since it is rolled back.
     pub fn kill(&self, reply: &mut Reply<'_>) {
         let state = self.lock();
         if state.running_since.is_none() {

@@ -1,7 +1,7 @@
 //! The list of all commands: name, arity, flags and key positions.
 //!
 //! It has the commands of Redis 7.0 without those of replication, and what Redis 8.8 and Valkey 9.1 have added for strings,
-//! hashes and streams. The embedded engine lists the ones it implements; a backend answers all.
+//! hashes and streams. The embedded engine lists the ones it implements; a backend handles all.
 //!
 //! Start at the list below; [`Command::find`] looks up a name.
 

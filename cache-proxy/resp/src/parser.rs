@@ -12,7 +12,7 @@ use crate::request::{Request, Span};
 /// The result of parsing the available bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Parsed {
-    /// The first `length` bytes are a request; see [`Parser::request`]. It may be empty, which asks for nothing.
+    /// The first `length` bytes are a request; see [`Parser::request`]. It may be empty, which is a no-op.
     Complete {
         /// Its bytes.
         length: usize,
@@ -249,7 +249,7 @@ impl Parser {
     }
 }
 
-/// A count of arguments; below zero asks for nothing, like zero.
+/// A count of arguments; below zero is a no-op, like zero.
 fn argument_count(count: Number, trust: Trust) -> Result<u64, ProtocolError> {
     match count {
         Number::BelowZero => Ok(0),

@@ -1,6 +1,6 @@
 //! Follows the address of a single server when DNS, a Kubernetes Service or a managed Redis points it at another one.
 //!
-//! Open connections stay with the old server, which may go on answering. So a new connection asks regularly which server has the
+//! Open connections stay with the old server, which may go on replying. So a new connection checks regularly which server has the
 //! address now.
 
 use super::client::RedisClient;
@@ -34,7 +34,7 @@ impl Backend {
                 known.take_if(|old| !old.client.is_reusable());
                 let is_another = known.as_ref().is_some_and(|old| old.run_id != found.run_id);
                 if is_another && found.is_primary {
-                    tracing::info!(backend = self.url.address, "the address of the backend leads to another primary");
+                    tracing::info!(backend = self.url.address, "the backend address resolves to a new primary");
                     self.note_failover();
                 }
                 if !is_another || found.is_primary {

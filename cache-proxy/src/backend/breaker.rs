@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 #[derive(Debug, Clone, Copy, Default)]
 enum State {
-    /// The node answered when it was last tried.
+    /// The node replied when it was last tried.
     #[default]
     Closed,
     /// The node failed, and is not tried before `until`.
@@ -53,7 +53,7 @@ impl Breaker {
         *state = State::Open { until: now + pause, pause };
     }
 
-    /// Notes a timeout: the next caller probes the node at once, and the others fail until it has answered.
+    /// Notes a timeout: the next caller probes the node at once, and the others fail until it has replied.
     pub(crate) fn doubt(&self, now: Instant) {
         let mut state = self.0.lock();
         if matches!(*state, State::Closed) {

@@ -180,7 +180,7 @@ impl Backend {
             return Err(CallError::NoMemory);
         }
         let replies = self.follow_redirects(node, call).await;
-        let counter = if replies.is_ok() { &self.answered } else { &self.failed };
+        let counter = if replies.is_ok() { &self.responses } else { &self.failed };
         counter.fetch_add(call.commands.len() as u64, Ordering::Relaxed);
         replies
     }
@@ -205,7 +205,7 @@ impl Backend {
                         target.node.note_timeout();
                     }
                     self.doubt_topology();
-                    return Err(CallError::Unavailable(outcome_unknown("did not answer in time")));
+                    return Err(CallError::Unavailable(outcome_unknown("did not respond in time")));
                 }
             };
             let error = replies.first_error(&["MOVED", "ASK"]);

@@ -40,7 +40,7 @@ struct Meter {
 }
 
 impl RedisClient {
-    /// Logs in and selects the database, if `login` asks for that.
+    /// Logs in and selects the database, if `login` requires that.
     pub(super) async fn open(wire: Stream, login: &RedisConnectionInfo) -> Result<RedisClient, BackendError> {
         let meter = Arc::<Mutex<Meter>>::default();
         let stream = MeteredStream { wire, meter: Arc::clone(&meter) };

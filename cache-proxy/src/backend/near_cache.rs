@@ -4,7 +4,7 @@
 //! order, and are handled in order. When many clients miss a value at once, one fetches it for all.
 //!
 //! Always true:
-//! - after a write through this process was answered, no client gets the previous value: the key is invalidated before
+//! - after a write through this process was acknowledged, no client gets the previous value: the key is invalidated before
 //!   the reply leaves, and fetches still in flight are not cached;
 //! - a value never outlives its key's expiry, nor the connection that would invalidate it, unless its namespace allows
 //!   stale values while the backend is down;
@@ -62,7 +62,7 @@ struct CachedReply {
     slot: SlotEpoch,
 }
 
-/// The slot of a key, and how often it had moved when the key was asked for.
+/// The slot of a key, and how often it had moved when the key was requested.
 #[derive(Debug, Clone, Copy)]
 struct SlotEpoch {
     slot: u16,
@@ -131,7 +131,7 @@ struct NearNamespace {
 pub(crate) enum ReadOutcome {
     Hit,
     Miss,
-    /// Answered by the fetch of another client.
+    /// Served by the fetch of another client.
     Joined,
     /// An old value, given out while the backend was down.
     Stale,
@@ -215,7 +215,7 @@ impl NearCache {
         self.namespace(key).is_some()
     }
 
-    /// The reply that is kept to a request that reads one key; `request` is what [`asked`] says of it.
+    /// The reply that is kept to a request that reads one key; `request` is what [`reply_key`] returns for it.
     pub(crate) fn get(&self, key: &[u8], request: &[u8], protocol: Protocol, now: Instant) -> Option<Arc<[u8]>> {
         let generation = self.generation.load(Ordering::Acquire);
         let mut shard = self.shard(key);
@@ -229,7 +229,7 @@ impl NearCache {
         Some(reply)
     }
 
-    /// Waits for such a reply. The first caller must fetch it, for all that ask meanwhile.
+    /// Waits for such a reply. The first caller must fetch it, for all that request it meanwhile.
     pub(crate) fn wait(&self, key: &[u8], request: &[u8], now: Instant, waiter: Waiter) -> Option<Fetch> {
         let mut shard = self.shard(key);
         let (key, id): (Arc<[u8]>, u64) = (key.into(), self.last_id.fetch_add(1, Ordering::Relaxed));
@@ -258,7 +258,7 @@ impl NearCache {
 
     /// Handles a reply of the backend: first the value, then its key's remaining time to live.
     pub(crate) fn deliver(&self, fetch: &Fetch, reply: &[u8]) {
-        self.note_answered();
+        self.note_response();
         let generation = self.generation.load(Ordering::Acquire);
         let mut shard = self.shard(&fetch.key);
         let Some(entry) = shard.entries.get_mut(&fetch.key) else { return };
@@ -269,7 +269,7 @@ impl NearCache {
             let waiters = std::mem::take(&mut flight.waiters);
             flight.reply = Some((reply.to_vec(), generation));
             drop(shard);
-            waiters.iter().for_each(|waiter| waiter.answer(reply));
+            waiters.iter().for_each(|waiter| waiter.respond(reply));
             return;
         }
         let flight = entry.flights.swap_remove(place);
@@ -306,7 +306,7 @@ impl NearCache {
             forget_if_empty(&mut shard, &fetch.key);
         }
         drop(shard);
-        late.iter().for_each(|waiter| waiter.answer(&value));
+        late.iter().for_each(|waiter| waiter.respond(&value));
     }
 
     fn keep(&self, shard: &mut Shard, key: &Arc<[u8]>, kept: CachedReply) {
@@ -412,8 +412,8 @@ impl NearCache {
         self.lost.lock().get_or_insert(now);
     }
 
-    /// The backend answers: old values are of no use any more.
-    fn note_answered(&self) {
+    /// The backend responds: old values are of no use any more.
+    fn note_response(&self) {
         let was_lost = self.lost.lock().take().is_some();
         if was_lost {
             self.forget_all();
@@ -438,7 +438,7 @@ impl NearCache {
             match &old {
                 Some(reply) => {
                     self.count(&fetch.key, ReadOutcome::Stale);
-                    waiter.answer(reply);
+                    waiter.respond(reply);
                 }
                 None => waiter.fail(error),
             }
@@ -457,10 +457,10 @@ impl NearCache {
     }
 }
 
-const NO_VALUE: &str = "the backend of the cache answered out of turn; try again";
+const NO_VALUE: &str = "the cache backend replied out of order; try again";
 
 /// Distinguishes the requests for one key: empty for `GET`, the most common one, and otherwise the whole raw request.
-pub(crate) fn asked(command: Option<Command>, request: &[u8]) -> &[u8] {
+pub(crate) fn reply_key(command: Option<Command>, request: &[u8]) -> &[u8] {
     if command == Some(Command::Get) { &[] } else { request }
 }
 
@@ -543,7 +543,7 @@ fn forget_if_empty(shard: &mut Shard, key: &[u8]) {
 }
 
 impl Waiter {
-    fn answer(&self, reply: &[u8]) {
+    fn respond(&self, reply: &[u8]) {
         match self.protocol {
             Protocol::Two => self.replies.deliver(self.number, &lowered(reply), true, Instant::now()),
             Protocol::Three => self.replies.deliver(self.number, reply, true, Instant::now()),

@@ -21,7 +21,7 @@ use tokio::time::Instant;
 /// Why a client cannot be served any longer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ReplyError {
-    #[error("a part of a reply has left, and the rest will not come")]
+    #[error("a reply was only partly sent and cannot be completed")]
     HalfReply,
     #[error("there is no memory for its replies")]
     NoMemory,
@@ -55,7 +55,7 @@ impl Expected {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct QueueStatus {
     /// The number of the first request without a reply.
-    pub(crate) answered: u64,
+    pub(crate) completed: u64,
     /// Requests whose replies are not ready to leave.
     pub(crate) pending: usize,
     /// Bytes that are ready to leave.
@@ -67,8 +67,8 @@ pub(crate) struct QueueStatus {
 }
 
 impl QueueStatus {
-    pub(crate) fn is_answered(self, number: u64) -> bool {
-        number < self.answered
+    pub(crate) fn has_reply(self, number: u64) -> bool {
+        number < self.completed
     }
 }
 
@@ -126,14 +126,14 @@ impl ReplyQueue {
         inner.first + inner.slots.len() as u64 - 1
     }
 
-    /// Answers the next request at once.
-    pub(crate) fn answer(&self, since: Instant, reply: &[u8], summary: Option<&RequestSummary>) {
+    /// Replies to the next request at once.
+    pub(crate) fn respond(&self, since: Instant, reply: &[u8], summary: Option<&RequestSummary>) {
         self.observe(summary, reply, since);
         self.append(since, reply);
     }
 
-    /// Like [`ReplyQueue::answer`], with a value from the near cache.
-    pub(crate) fn answer_near(&self, since: Instant, reply: &[u8], summary: Option<&RequestSummary>) {
+    /// Like [`ReplyQueue::respond`], with a value from the near cache.
+    pub(crate) fn respond_near(&self, since: Instant, reply: &[u8], summary: Option<&RequestSummary>) {
         if let (Some(sampler), Some(summary)) = (&self.sampler, summary) {
             sampler.count(Outcome::NearHit);
             sampler.note(summary, Outcome::NearHit, since, sampler.picks());
@@ -160,7 +160,7 @@ impl ReplyQueue {
         let rewritten;
         let piece = match &mut slot.expected.rewrite {
             None => piece,
-            // Such replies arrive whole, one from each node that was asked.
+            // Such replies arrive whole, one from each node that was queried.
             Some(rewrite) => {
                 *waiting_bytes -= rewrite.held_bytes();
                 let Some(reply) = rewrite.take(piece) else {
@@ -223,7 +223,7 @@ impl ReplyQueue {
         self.release(inner);
     }
 
-    /// Answers a request whose reply will not come with an error.
+    /// Replies to a request whose reply will not come with an error.
     pub(crate) fn fail(&self, number: u64, error: &str) {
         let mut inner = self.inner.lock();
         if let Some(index) = inner.index_of(number) {
@@ -270,9 +270,9 @@ impl ReplyQueue {
     #[inline]
     pub(crate) fn status(&self) -> QueueStatus {
         let inner = self.inner.lock();
-        let (answered, pending, has_long_replies) = (inner.first, inner.slots.len(), inner.has_long_replies);
+        let (completed, pending, has_long_replies) = (inner.first, inner.slots.len(), inner.has_long_replies);
         QueueStatus {
-            answered,
+            completed,
             pending,
             unsent_bytes: inner.out.len(),
             reply_bytes: inner.reply_bytes,

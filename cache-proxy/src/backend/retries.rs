@@ -1,4 +1,4 @@
-//! The retry budget: a tenth of the answered requests, so that a recovering server does not get twice its load.
+//! The retry budget: a tenth of the completed requests, so that a recovering server does not get twice its load.
 
 use crate::limits::{RETRIES_ALWAYS, RETRY_WINDOW};
 use parking_lot::Mutex;
@@ -7,8 +7,8 @@ use tokio::time::Instant;
 #[derive(Debug, Clone, Copy)]
 struct Window {
     since: Instant,
-    /// Requests that were answered before it.
-    answered: u64,
+    /// Requests that were completed before it.
+    responses: u64,
     retried: u64,
 }
 
@@ -16,14 +16,14 @@ struct Window {
 pub(crate) struct RetryBudget(Mutex<Option<Window>>);
 
 impl RetryBudget {
-    /// Takes one retry out of the budget, if there is one; `answered` is how many requests were answered ever.
-    pub(crate) fn take(&self, answered: u64, now: Instant) -> bool {
+    /// Takes one retry out of the budget, if there is one; `responses` is how many requests were completed ever.
+    pub(crate) fn take(&self, responses: u64, now: Instant) -> bool {
         let mut window = self.0.lock();
         let current = match *window {
             Some(current) if now < current.since + RETRY_WINDOW => current,
-            _ => Window { since: now, answered, retried: 0 },
+            _ => Window { since: now, responses, retried: 0 },
         };
-        let is_allowed = current.retried < RETRIES_ALWAYS + answered.saturating_sub(current.answered) / 10;
+        let is_allowed = current.retried < RETRIES_ALWAYS + responses.saturating_sub(current.responses) / 10;
         *window = Some(Window { retried: current.retried + u64::from(is_allowed), ..current });
         is_allowed
     }

@@ -89,7 +89,7 @@ impl Rewrite {
         }
     }
 
-    /// What it keeps until the other servers have answered.
+    /// What it keeps until the other servers have replied.
     pub(crate) fn held_bytes(&self) -> usize {
         match self {
             Rewrite::Join { items, first, .. } => items.len() + first.as_ref().map_or(0, Vec::len),
@@ -108,7 +108,7 @@ pub(crate) fn cursor_of(text: &[u8]) -> Option<(usize, u64)> {
 
 /// Adds the server's index to the cursor of a reply; when its scan ends, the next server's begins.
 fn scanned(reply: &[u8], place: usize, servers: usize) -> Vec<u8> {
-    const WRONG: &[u8] = b"-ERR a server of the cluster answered SCAN with a cursor that cannot be passed on\r\n";
+    const WRONG: &[u8] = b"-ERR a cluster node returned a SCAN cursor that cannot be forwarded\r\n";
     if reply.first() == Some(&b'-') {
         return reply.to_vec();
     }

@@ -1,4 +1,4 @@
-//! Asks Sentinels for the address of a primary. The first Sentinel that knows it decides.
+//! Queries Sentinels for the address of a primary. The first Sentinel that knows it decides.
 
 use super::client::RedisClient;
 use super::error::BackendError;
@@ -10,16 +10,16 @@ use tokio::time::timeout;
 /// Returns the address of the primary called `name`.
 pub(super) async fn primary(sentinels: &[String], name: &str) -> Option<String> {
     for sentinel in sentinels {
-        match timeout(SENTINEL_TIMEOUT, ask_one(sentinel, name)).await {
+        match timeout(SENTINEL_TIMEOUT, query_one(sentinel, name)).await {
             Ok(Ok(Some(address))) => return Some(address),
             Ok(Ok(None)) => tracing::warn!(sentinel = sentinel.as_str(), name, "a Sentinel does not know this name"),
-            Ok(Err(_)) | Err(_) => tracing::debug!(sentinel = sentinel.as_str(), "a Sentinel does not answer"),
+            Ok(Err(_)) | Err(_) => tracing::debug!(sentinel = sentinel.as_str(), "a Sentinel is not responding"),
         }
     }
     None
 }
 
-async fn ask_one(sentinel: &str, name: &str) -> Result<Option<String>, BackendError> {
+async fn query_one(sentinel: &str, name: &str) -> Result<Option<String>, BackendError> {
     let no_login = RedisConnectionInfo::default().set_skip_set_lib_name();
     let mut client = RedisClient::open(Stream::connect(sentinel, None).await?, &no_login).await?;
     let mut command = redis::cmd("SENTINEL");

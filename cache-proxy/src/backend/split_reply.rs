@@ -89,7 +89,7 @@ fn partial_failure(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
     let code = failed.first().map(|(_, error)| text(error)).unwrap_or_default();
     let (name, count, all) = (command.name().to_ascii_uppercase(), failed.len(), parts.len());
     let code = code.split(' ').next().unwrap_or("ERR");
-    let mut error = format!("-{code} {name} failed for {count} of its {all} keys, and was carried out for the others");
+    let mut error = format!("-{code} {name} failed for {count} of its {all} keys, and was executed for the others");
     failed.sort_by_key(|(_, error)| *error);
     let mut named = 0;
     for alike in failed.chunk_by(|left, right| left.1 == right.1) {
@@ -107,7 +107,7 @@ fn partial_failure(command: Command, parts: &[(&[u8], &[u8])]) -> Vec<u8> {
         }
     }
     if named < count {
-        error += &format!("; {} more keys are not named", count - named);
+        error += &format!("; and {} more", count - named);
     }
     (error + "\r\n").into_bytes()
 }

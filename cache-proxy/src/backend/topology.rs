@@ -1,7 +1,7 @@
 //! The topology of the backend: one server, or the primaries of a cluster with their slots.
 //!
-//! The server of the URL is asked which it is. A cluster is asked again after a redirect, after a failure, and periodically.
-//! Sentinels are asked periodically too, and so is the address of a single server (`address`).
+//! The server of the URL reports which it is. A cluster is queried again after a redirect, after a failure, and periodically.
+//! Sentinels are queried periodically too, and so is the address of a single server (`address`).
 //! A node whose circuit breaker is open gets health checks, so it counts as up again even while no client uses it.
 //!
 //! Start at [`Backend::monitor`].
@@ -23,9 +23,9 @@ use tokio::time::{sleep, timeout};
 /// The nodes of the backend.
 #[derive(Debug)]
 pub(crate) enum Topology {
-    /// The first answer is still to come.
+    /// The first reply is still to come.
     Unknown,
-    /// No node has answered yet, for this reason.
+    /// No node has replied yet, for this reason.
     Away(String),
     One(Arc<Node>),
     Cluster(Cluster),
@@ -72,14 +72,14 @@ impl Cluster {
     }
 
     /// Reads the reply to `CLUSTER SLOTS`. Known nodes keep their state. Returns `None` if no node has slots.
-    fn read(reply: &Value, asked: &str, known: &[Arc<Node>]) -> Option<Cluster> {
-        let host = asked.rsplit_once(':').map_or(asked, |(host, _)| host);
+    fn read(reply: &Value, queried_host: &str, known: &[Arc<Node>]) -> Option<Cluster> {
+        let host = queried_host.rsplit_once(':').map_or(queried_host, |(host, _)| host);
         let number = |value: &Value| from_redis_value_ref::<u16>(value).ok();
         let mut ranges = Vec::new();
         for range in reply.as_sequence()? {
             let Some([first, last, primary, ..]) = range.as_sequence() else { continue };
             let Some([name, port, ..]) = primary.as_sequence() else { continue };
-            // A node that does not know its own name is on the host that was asked.
+            // A node that does not know its own name is on the host that was queried.
             let name = from_redis_value_ref::<String>(name).ok().filter(|name| !name.is_empty() && name != "?");
             let port = number(port)?;
             let address = name.map_or_else(|| format!("{host}:{port}"), |name| join_address(&name, port));
@@ -132,7 +132,7 @@ impl Backend {
             .await
         {
             Ok(Ok(topology)) => Arc::clone(&topology),
-            Ok(Err(_)) | Err(_) => Arc::new(Topology::Away("it does not answer".to_owned())),
+            Ok(Err(_)) | Err(_) => Arc::new(Topology::Away("it is not responding".to_owned())),
         }
     }
 
@@ -225,7 +225,7 @@ impl Backend {
     fn update(&self, topology: &mut Arc<Topology>, found: Topology) -> bool {
         match (&**topology, &found, &self.near) {
             (Topology::Cluster(old), Topology::Cluster(new), _) if old.is_like(new) => return false,
-            // The last known topology holds until a node answers.
+            // The last known topology holds until a node responds.
             (Topology::Cluster(_), Topology::Away(_), _) => return false,
             (Topology::Cluster(old), Topology::Cluster(new), Some(near)) => {
                 new.moved_since(old).for_each(|slot| near.note_moved(slot));
@@ -247,7 +247,7 @@ impl Backend {
                 Ok(Value::ServerError(_)) if known.is_empty() => return Topology::One(Arc::default()),
                 Ok(reply) => match Cluster::read(&reply, address, &known) {
                     Some(cluster) => return Topology::Cluster(cluster),
-                    None => "no server of its cluster has slots".to_owned(),
+                    None => "no cluster node has any slots".to_owned(),
                 },
                 Err(error) => error.to_string(),
             };
@@ -256,7 +256,7 @@ impl Backend {
     }
 
     async fn slots(&self, address: &str, last: &mut LastAsked) -> Result<Value, BackendError> {
-        let mut client = match last.take_if(|(asked, _)| asked == address) {
+        let mut client = match last.take_if(|(queried_host, _)| queried_host == address) {
             Some((_, client)) => client,
             None => RedisClient::open(self.reach(Some(address)).await?.0, &self.login()).await?,
         };

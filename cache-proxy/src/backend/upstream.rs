@@ -3,9 +3,9 @@
 //! There is one kind of connection, [`BackendConnection`]. Most are multiplexed: the clients of a worker share them, so that one write
 //! carries many short requests. A client with state on the server owns one alone (`relay::dedicated`).
 //!
-//! A server answers the requests of a connection in order. So reads, writes and scripts are multiplexed separately, or a paused
+//! A server replies to the requests of a connection in order. So reads, writes and scripts are multiplexed separately, or a paused
 //! write or a busy script of one client would hold up the reads of all others. So are the reads of clients that are new or leaving:
-//! no reply slows their arrival, so they can ask for more than a connection carries.
+//! no reply slows their arrival, so they can request more than a connection carries.
 
 mod connection;
 mod multiplexed;
@@ -29,12 +29,12 @@ pub(crate) enum Class {
     LastRead,
     /// A read of a client that has not read before.
     FirstRead,
-    /// Answered even during `CLIENT PAUSE WRITE`.
+    /// Served even during `CLIENT PAUSE WRITE`.
     #[default]
     Read,
     /// May be held back by a pause.
     Write,
-    /// May run for any length of time, while the server answers its other connections with `BUSY`.
+    /// May run for any length of time, while the server replies to its other connections with `BUSY`.
     Script,
 }
 

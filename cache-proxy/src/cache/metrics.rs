@@ -51,7 +51,7 @@ fn read(cache: &Cache, samples: &mut Samples) {
         samples.count(&Metric::Invalidations.def(), &[], near.invalidations.load(Ordering::Relaxed));
     }
     if let Some(backend) = &cache.backend {
-        let outcomes = [("answered", &backend.answered), ("failed", &backend.failed)];
+        let outcomes = [("answered", &backend.responses), ("failed", &backend.failed)];
         for (outcome, count) in outcomes {
             samples.count(&Metric::BackendRequests.def(), &[outcome], count.load(Ordering::Relaxed));
         }

@@ -22,13 +22,13 @@ impl BackendUrl {
     pub(crate) fn parse(text: &str) -> Result<BackendUrl, &'static str> {
         let is_encrypted = text.starts_with("rediss://");
         let rest = text.strip_prefix("redis://").or_else(|| text.strip_prefix("rediss://"));
-        let rest = rest.ok_or("a backend begins with redis://, or with rediss:// for TLS")?;
+        let rest = rest.ok_or("the backend URL must start with redis://, or rediss:// for TLS")?;
         let (login, place) = rest.rsplit_once('@').map_or((None, rest), |(login, place)| (Some(login), place));
         let (address, database) = place.split_once('/').unwrap_or((place, ""));
         let database = if database.is_empty() { Ok(0) } else { database.parse() };
         let database = database.map_err(|_| "the path of a backend URL must be a database number")?;
         if address.is_empty() || address.starts_with(':') {
-            return Err("a backend has a host: redis://HOST:PORT");
+            return Err("the backend URL must have a host: redis://HOST:PORT");
         }
         let has_port = address.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
         let host = address.rsplit_once(':').filter(|_| has_port).map_or(address, |(host, _)| host).to_owned();

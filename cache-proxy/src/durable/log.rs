@@ -170,7 +170,7 @@ impl Log {
                     state.waits.retain(|(_, syncing)| syncing.0.number == open_number);
                 }
                 if std::mem::take(&mut state.is_failing) {
-                    tracing::info!("the log of durable cache keys is written again");
+                    tracing::info!("the log of durable cache keys is writable again");
                     self.is_stalled.store(state.is_full, Ordering::Relaxed);
                 }
                 self.write_next(&mut state);

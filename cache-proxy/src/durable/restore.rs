@@ -36,7 +36,7 @@ impl Replays {
         tracing::error!(
             %first,
             %last,
-            "entries in the log of durable cache keys are damaged; the keys that they changed lack those changes"
+            "entries in the log of durable cache keys are damaged; those changes are lost"
         );
         self.is_damaged = true;
         self.by_tenant.values_mut().for_each(Replay::note_damage);

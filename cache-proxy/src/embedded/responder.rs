@@ -1,4 +1,4 @@
-//! Answers one client's requests, in turns at its tenant's engine.
+//! Handles one client's requests, in turns at its tenant's engine.
 //!
 //! A turn runs on the connection's event loop while its commands are short. It stops before a long one, or after
 //! undoing a script that turned out long, and the connection moves the whole responder to another thread for it.
@@ -73,7 +73,7 @@ impl Responder {
         }
     }
 
-    /// Answers the requests that are there.
+    /// Handles the requests that are there.
     pub(crate) fn turn(&mut self, turn: &mut Turn<'_>) -> After {
         let pace = turn.pace;
         self.client.note_seen(turn.now);
@@ -102,7 +102,7 @@ impl Responder {
                 }
                 effort += own;
             }
-            Continue(match responder.answer(turn, incoming) {
+            Continue(match responder.respond(turn, incoming) {
                 // The next request may be short again.
                 Next::GoOn if pace == Pace::Long => Some(After::GoOn),
                 Next::GoOn => None,
@@ -118,8 +118,8 @@ impl Responder {
         after
     }
 
-    /// Answers requests of a client that has yet to log in. No engine is needed for that.
-    pub(crate) fn answer_anonymous(&mut self) -> After {
+    /// Handles requests of a client that has yet to log in. No engine is needed for that.
+    pub(crate) fn respond_anonymous(&mut self) -> After {
         // A mailbox that is left unread would wake this connection without end.
         if self.client.mailbox.empty_into(&mut Vec::new()).is_closed {
             return After::Close;
@@ -131,8 +131,8 @@ impl Responder {
         })
     }
 
-    /// Answers the requests that are there while another client's script holds the engine.
-    pub(crate) fn answer_busy(&mut self) -> After {
+    /// Handles the requests that are there while another client's script holds the engine.
+    pub(crate) fn respond_busy(&mut self) -> After {
         if self.out.take_mail(&self.client.mailbox).is_closed {
             return After::Close;
         }
@@ -141,12 +141,12 @@ impl Responder {
                 return Break(After::GoOn);
             }
             let is_closed = !request.is_empty()
-                && responder.session.answer_busy(command, &request, &mut responder.out) == Next::Close;
+                && responder.session.respond_busy(command, &request, &mut responder.out) == Next::Close;
             Continue(is_closed.then_some(After::Close))
         })
     }
 
-    /// Answers the login at the front of the requests.
+    /// Handles the login at the front of the requests.
     pub(crate) async fn log_in(&mut self) -> After {
         let Peeked::Request(Incoming { command, request, .. }) = self.reader.peek(self.session.trust()) else {
             return After::GoOn;
@@ -199,16 +199,16 @@ impl Responder {
         after
     }
 
-    /// Answers one request, reports it to the sampler, and delivers the push messages that it has caused.
-    fn answer(&mut self, turn: &mut Turn<'_>, Incoming { command, request, .. }: Incoming<'_>) -> Next {
+    /// Handles one request, reports it to the sampler, and delivers the push messages that it has caused.
+    fn respond(&mut self, turn: &mut Turn<'_>, Incoming { command, request, .. }: Incoming<'_>) -> Next {
         if request.is_empty() {
             return Next::GoOn;
         }
         let is_sampled = self.sampler.picks();
         // Reading the clock is a noticeable part of a short command.
-        let is_timed = is_sampled || self.sampler.is_asked() || command.is_some_and(may_take_long);
-        let (reply_begins, asked_at) = (self.out.len(), is_timed.then(Instant::now));
-        let next = self.session.answer(&self.cache, turn, command, &request, &mut self.out);
+        let is_timed = is_sampled || self.sampler.is_requested() || command.is_some_and(may_take_long);
+        let (reply_begins, started_at) = (self.out.len(), is_timed.then(Instant::now));
+        let next = self.session.respond(&self.cache, turn, command, &request, &mut self.out);
         if next == Next::Again {
             return next;
         }
@@ -217,7 +217,7 @@ impl Responder {
         if is_timed || matches!(outcome, Outcome::Error(_)) {
             let ended = Instant::now();
             self.sampler.note(
-                &RequestSummary::of(command, &request, asked_at.unwrap_or(ended)),
+                &RequestSummary::of(command, &request, started_at.unwrap_or(ended)),
                 outcome,
                 ended,
                 is_sampled,

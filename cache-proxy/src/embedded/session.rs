@@ -1,7 +1,7 @@
 //! One client's session state, and the dispatch of its commands: to the handlers for connection commands, into a
 //! transaction, or to the engine.
 //!
-//! Start at [`Session::answer`].
+//! Start at [`Session::respond`].
 
 mod catalogue;
 mod client_command;
@@ -152,8 +152,8 @@ impl Session {
         self.caller.protocol
     }
 
-    /// Answers a request; `command` is what its name stands for.
-    pub(crate) fn answer(
+    /// Handles a request; `command` is what its name stands for.
+    pub(crate) fn respond(
         &mut self,
         cache: &Cache,
         turn: &mut Turn<'_>,
@@ -190,7 +190,7 @@ impl Session {
         next
     }
 
-    /// Answers a request other than a login from an unauthenticated client.
+    /// Handles a request other than a login from an unauthenticated client.
     pub(crate) fn turn_away(&mut self, command: Option<Command>, request: &Request<'_>, out: &mut Output) -> Next {
         match self.admit(command, request) {
             Err(refusal) => self.refuse_request(&refusal, out),
@@ -243,7 +243,7 @@ impl Session {
         if self.transaction.is_some() && !transaction::runs_at_once(command) {
             return self.put_off(command, request, out);
         }
-        if let Some(words) = coverage::asked_help(command, request) {
+        if let Some(words) = coverage::requested_help(command, request) {
             coverage::write_help(command, words, &mut out.reply(self.caller.protocol));
             return Next::GoOn;
         }
@@ -385,10 +385,7 @@ fn unknown(request: &Request<'_>) -> Refusal {
     let name = request.arg(0);
     // A web page can make a browser send this; nothing that follows may be taken for commands.
     if name.eq_ignore_ascii_case(b"post") || name.eq_ignore_ascii_case(b"host:") {
-        return Refusal {
-            text: "ERR this port speaks the protocol of Redis, not HTTP".to_owned(),
-            ends_connection: true,
-        };
+        return Refusal { text: "ERR this port uses the Redis protocol, not HTTP".to_owned(), ends_connection: true };
     }
     if let Some(lacking) = coverage::unlisted(name) {
         return lacking.into();
@@ -409,7 +406,7 @@ fn check_size(command: Command, request: &Request<'_>) -> Result<(), Refusal> {
     if is_control(command) && (request.len() > CONTROL_ARGUMENTS_MAX || request.payload_bytes() > CONTROL_BYTES_MAX) {
         let name = command.name();
         return Err(Refusal::new(format!(
-            "LIMIT '{name}' takes at most {CONTROL_ARGUMENTS_MAX} arguments of {CONTROL_BYTES_MAX} bytes together"
+            "LIMIT '{name}' takes at most {CONTROL_ARGUMENTS_MAX} arguments of {CONTROL_BYTES_MAX} bytes in total"
         )));
     }
     Ok(())

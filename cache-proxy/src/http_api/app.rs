@@ -29,10 +29,10 @@ pub(crate) struct HttpApp {
 }
 
 impl HttpApp {
-    pub(crate) async fn answer(self, request: Request<Body>) -> Response<ResponseBody> {
+    pub(crate) async fn respond(self, request: Request<Body>) -> Response<ResponseBody> {
         match status_page(&self.health, &self.registry, request.uri().path()) {
             Some(page) => page,
-            None => self.api.answer(request).await,
+            None => self.api.respond(request).await,
         }
     }
 }
@@ -51,7 +51,7 @@ impl Service<Request<Body>> for HttpApp {
         Box::pin(async move {
             let begun = Instant::now();
             let metrics = app.metrics.clone();
-            let response = app.answer(request).await;
+            let response = app.respond(request).await;
             metrics.note(response.status(), response.headers(), begun.elapsed());
             Ok(response)
         })

@@ -6,7 +6,7 @@
 
 mod request;
 
-use super::batch_writer::{BatchResponse, BatchWriter};
+use super::batch_writer::{BatchResponse, BatchValue, BatchWriter};
 use super::context::{ApiResult, ApiState, RequestContext, duration, off_loop_if_long};
 use super::error::ApiError;
 use super::keys::{Batch, Entry, keys_of};
@@ -19,10 +19,10 @@ use resp::Command;
 use service::openapi::{Operation, Routes};
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
-    let operation = Operation::post("/v1/batch", "Set, delete and get many keys in one step")
-        .description("Keys are whole keys here, such as `user:7`. In a cluster they must be in one slot.")
+    let operation = Operation::post("/v1/batch", "Set, delete and get multiple keys at once")
+        .description("Use full keys, such as `user:7`. In a cluster, all keys must hash to the same slot.")
         .body::<BatchRequest>()
-        .json::<BatchResponse>(200, "The values of the keys to get.")
+        .json::<BatchResponse<BatchValue<'static>>>(200, "The values of the requested keys.")
         .errors(&[400, 409, 413, 429, 503]);
     routes.add(operation, batch);
 }
@@ -44,10 +44,10 @@ async fn batch(context: RequestContext, headers: HeaderMap, body: Body) -> ApiRe
 
 fn parse(body: &[u8]) -> Result<BatchRequest, ApiError> {
     let mut request: BatchRequest = serde_json::from_slice(body).map_err(|error| {
-        ApiError::invalid(format_args!("the body is not a batch of the lists get, put and delete: {error}"))
+        ApiError::invalid(format_args!("invalid batch: expected an object with the lists get, put and delete: {error}"))
     })?;
     if request.get.len() + request.put.len() + request.delete.len() > BATCH_KEYS_MAX {
-        return Err(ApiError::invalid(format_args!("a batch may have {BATCH_KEYS_MAX} keys")));
+        return Err(ApiError::invalid(format_args!("a batch may have at most {BATCH_KEYS_MAX} keys")));
     }
     request.get.sort_unstable();
     request.get.dedup();

@@ -8,18 +8,17 @@ use base64::engine::general_purpose::STANDARD;
 use basics::{MemoryBudget, Reservation};
 use http::header;
 use schemars::JsonSchema;
-use serde::{Serialize, Serializer};
+use serde::{Deserialize, Serialize, Serializer};
 use service::openapi::JSON;
 use service::paid;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 /// The values of a batch.
-#[derive(JsonSchema)]
-#[expect(dead_code, reason = "describes what BatchWriter streams, which never holds all values at once")]
-pub(super) struct BatchResponse {
+#[derive(Deserialize, JsonSchema)]
+pub struct BatchResponse<V> {
     /// Each value by its key; null if the key holds no string.
-    values: BTreeMap<String, Option<BatchValue<'static>>>,
+    pub values: BTreeMap<String, Option<V>>,
 }
 
 /// A value: a string if it is UTF-8, else its bytes in Base64.

@@ -81,7 +81,7 @@ impl RequestContext {
         match self.rules.as_ref().filter(|rules| rules.is_kept_to_some_keys()) {
             None => Ok(()),
             Some(rules) => Err(ApiError::NotAllowed(format!(
-                "NOPERM this shows all keys, and service `{}` is restricted to some (cache.services)",
+                "NOPERM this requires access to all keys, but service `{}` is restricted to some (cache.services)",
                 rules.name
             ))),
         }

@@ -13,25 +13,25 @@ pub(super) enum ApiError {
     /// The request is malformed. Built by [`ApiError::invalid`].
     #[error("{0}")]
     Invalid(String),
-    /// The engine or the backend answered with this Redis error.
+    /// The engine or the backend replied with this Redis error.
     #[error("{0}")]
     Refused(String),
-    #[error("there is no such key")]
+    #[error("key not found")]
     NotFound,
     #[error(
-        "this is the cache, and there is nothing at this path; /v1/openapi.json describes its API. The search for logs is at \
-         the collector, on port 7070 unless collector.http.listen says otherwise"
+        "no such path on the cache-proxy; see /v1/openapi.json for its API. Log search is served by the \
+         collector, on port 7070 by default (collector.http.listen)"
     )]
     NoRoute,
     #[error("the value has changed; read it again, and retry with its ETag")]
     Changed,
     #[error("this lease has ended: it expired, or the value was set or deleted in the meantime")]
     NoLease,
-    #[error("a body may have 16 MiB; use the Redis protocol for larger values")]
+    #[error("the body exceeds the limit of 16 MiB; use the Redis protocol for larger values")]
     TooLarge,
-    #[error("the values that this batch gets have more than 16 MiB together; ask for fewer at once")]
+    #[error("the values of this batch exceed the limit of 16 MiB; request fewer keys at a time")]
     LongBatch,
-    #[error("the memory of the cache or of the process is used up; try again later")]
+    #[error("the cache or the process is out of memory; try again later")]
     NoMemory,
     #[error("{0}")]
     Backend(String),
@@ -41,11 +41,11 @@ pub(super) enum ApiError {
     /// The caller is over a rate limit.
     #[error("{0}")]
     TooOften(String),
-    #[error("the change could not be made durable, and may be in memory; the log of the process says why")]
+    #[error("the change could not be made durable, and may be in memory; see the server log for details")]
     NotDurable,
-    #[error("this path does not take that method; /v1/openapi.json lists the methods of each path")]
+    #[error("method not allowed for this path; see /v1/openapi.json")]
     Method,
-    #[error("internal error; the log of the process says more")]
+    #[error("internal error; see the server log for details")]
     Internal,
 }
 

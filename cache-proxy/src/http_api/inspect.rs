@@ -12,7 +12,7 @@ use service::openapi::{Operation, Routes};
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct KeyParameters {
-    /// The whole key, such as `user:7`.
+    /// The full key, such as `user:7`.
     #[serde(default)]
     key: String,
 }
@@ -26,16 +26,16 @@ struct KeyResponse {
 }
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
-    let operation = Operation::get("/v1/key", "Describe one key, of any type")
+    let operation = Operation::get("/v1/key", "Inspect a key of any type")
         .query::<KeyParameters>()
-        .json::<KeyResponse>(200, "Its type, its remaining time, and the text of a string or the number of elements.")
+        .json::<KeyResponse>(200, "The key's type, time to live, and string value or element count.")
         .errors(&[400, 404, 429, 503]);
     routes.add(operation, describe);
 }
 
 async fn describe(context: RequestContext, Parameters(KeyParameters { key }): Parameters<KeyParameters>) -> ApiResult {
     if key.is_empty() {
-        return Err(ApiError::invalid("name the whole key: ?key=user:7"));
+        return Err(ApiError::invalid("the full key is required, as in ?key=user:7"));
     }
     let stored_key = context.admit(Command::Get, key.as_bytes())?;
     let description = keys_of(&context)?.describe(stored_key).await?.ok_or(ApiError::NotFound)?;

@@ -9,10 +9,10 @@ pub(super) const LAST_SHOWN_INDEX: &[u8] = b"65535";
 
 #[derive(Default, Serialize, JsonSchema)]
 pub(super) struct KeyDescription {
-    /// As `TYPE` names it.
+    /// The type, as returned by `TYPE`.
     #[serde(rename = "type")]
     pub(super) kind: String,
-    /// Absent if the key does not expire.
+    /// Remaining time to live. Absent if the key does not expire.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) ttl_ms: Option<u64>,
     /// The length of a string.

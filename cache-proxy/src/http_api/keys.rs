@@ -57,8 +57,8 @@ pub(super) fn keys_of(context: &RequestContext) -> Result<Box<dyn Keys + '_>, Ap
         return Ok(Box::new(RemoteKeys::new(context, backend)));
     }
     Err(ApiError::NotAllowed(format!(
-        "the keys of a backend belong to the tenant `default`, and this request is for `{}`; a token that may act for \
-         both names the first in X-Scope-OrgID",
+        "the keys of a backend belong to the tenant `default`, but this request is for `{}`; if the token allows \
+         it, set X-Scope-OrgID to `default`",
         context.caller.tenant.as_str()
     )))
 }

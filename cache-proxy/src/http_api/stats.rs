@@ -15,9 +15,10 @@ use service::openapi::{Operation, Routes};
 use std::sync::atomic::Ordering;
 
 /// The most used keys, in descending order.
-#[derive(Serialize, JsonSchema)]
-struct HotKeys {
-    keys: Vec<HotKey>,
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct HotKeys {
+    pub keys: Vec<HotKey>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -27,7 +28,7 @@ struct HotParameters {
     limit: Option<usize>,
 }
 
-/// All counts since the start. The difference between two responses gives rates and durations.
+/// All counters since start-up. Subtract two responses to get rates and latencies.
 #[derive(Serialize, JsonSchema)]
 struct Overview {
     #[serde(flatten)]
@@ -53,7 +54,7 @@ struct CommandCounts {
     refused: u64,
 }
 
-/// A histogram of the time to answer what a client sent at once.
+/// A latency histogram of pipelined command batches.
 #[derive(Serialize, JsonSchema)]
 struct Durations {
     bounds_seconds: Vec<f64>,
@@ -67,9 +68,9 @@ struct NearCounts {
     bytes: usize,
     hits: u64,
     misses: u64,
-    /// Reads that were answered by another client's fetch.
+    /// Reads that were served by another client's fetch.
     joined: u64,
-    /// Reads that got an old value while the backend was down.
+    /// Reads that got a stale value while the backend was down.
     stale: u64,
 }
 
@@ -83,12 +84,13 @@ struct BackendCounts {
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method) {
     let operation = |path, summary| Operation::new(method.clone(), path, summary).errors(&[503]);
-    let counts = operation("/v1/stats", "Get the size of the cache and its hits");
-    routes.add(counts.json::<Stats>(200, "Counts since the start."), stats);
-    let most_used = operation("/v1/hot", "List the most used keys").query::<HotParameters>().errors(&[400, 429]);
+    let counts = operation("/v1/stats", "Get memory usage and hit counts");
+    routes.add(counts.json::<Stats>(200, "Counters since start-up."), stats);
+    let most_used =
+        operation("/v1/hot", "List the most frequently used keys").query::<HotParameters>().errors(&[400, 429]);
     routes.add(most_used.json::<HotKeys>(200, "The keys."), hot);
-    let all = operation("/v1/overview", "Get all counts of this process, with namespaces and durations");
-    routes.add(all.json::<Overview>(200, "Counts since the start."), overview);
+    let all = operation("/v1/overview", "Get all counters, including namespaces and latencies");
+    routes.add(all.json::<Overview>(200, "Counters since start-up."), overview);
 }
 
 async fn stats(context: RequestContext) -> ApiResult {
@@ -100,7 +102,7 @@ async fn hot(context: RequestContext, Parameters(parameters): Parameters<HotPara
     context.admit_to_all_keys()?;
     let limit = parameters.limit.unwrap_or(10);
     if !(1..=HOT_KEYS_LISTED_MAX).contains(&limit) {
-        return Err(ApiError::invalid(format_args!("limit is 1 to {HOT_KEYS_LISTED_MAX}")));
+        return Err(ApiError::invalid(format_args!("limit must be between 1 and {HOT_KEYS_LISTED_MAX}")));
     }
     let keys = keys_of(&context)?.hot(limit).await?;
     context.json(&HotKeys { keys })
@@ -125,7 +127,7 @@ async fn overview(context: RequestContext, State(state): State<ApiState>) -> Api
         }),
         backend: backend.map(|backend| BackendCounts {
             up: backend.is_up(),
-            answered: backend.answered.load(Ordering::Relaxed),
+            answered: backend.responses.load(Ordering::Relaxed),
             failed: backend.failed.load(Ordering::Relaxed),
         }),
     })

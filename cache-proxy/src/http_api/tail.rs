@@ -1,4 +1,4 @@
-//! `/v1/tail`: commands as they are answered, one JSON object a line, until either side ends the response.
+//! `/v1/tail`: commands as they are completed, one JSON object a line, until either side ends the response.
 
 use super::context::{ApiResult, ApiState, Parameters, RequestContext};
 use super::error::ApiError;
@@ -19,20 +19,19 @@ const JSON_LINES: &str = "application/x-ndjson";
 struct TailParameters {
     /// Only commands of this service.
     service: Option<String>,
-    /// Only keys that begin with this name and a colon.
+    /// Only keys that start with `NAMESPACE:`.
     namespace: Option<String>,
     /// Only this command, such as `get`.
     command: Option<String>,
 }
 
 pub(super) fn add_routes(routes: &mut Routes<ApiState>, method: &Method) {
-    let lines = "One JSON object a line: time, service, command, key, outcome, took_us. left_out counts the commands that were \
-                 too many to show.";
-    let operation =
-        Operation::new(method.clone(), "/v1/tail", "Follow commands as they are answered, over both protocols")
-            .query::<TailParameters>()
-            .text(200, JSON_LINES, lines)
-            .errors(&[400, 429]);
+    let lines = "One JSON object per line: time, service, command, key, outcome, took_us. left_out counts the commands \
+     omitted by rate limiting.";
+    let operation = Operation::new(method.clone(), "/v1/tail", "Stream completed RESP and HTTP commands")
+        .query::<TailParameters>()
+        .text(200, JSON_LINES, lines)
+        .errors(&[400, 429]);
     routes.add(operation, tail);
 }
 
@@ -40,12 +39,12 @@ async fn tail(context: RequestContext, Parameters(parameters): Parameters<TailPa
     let given = |text: Option<String>| text.filter(|text| !text.is_empty());
     let command = given(parameters.command).map(|name| name.to_ascii_lowercase());
     if let Some(name) = command.as_ref().filter(|name| Command::find(name.as_bytes()).is_none()) {
-        return Err(ApiError::invalid(format_args!("{name:?} is not a command of Redis 7.0")));
+        return Err(ApiError::invalid(format_args!("{name:?} is not a Redis 7.0 command")));
     }
     context.admit_to_all_keys()?;
     let filter = Filter { service: given(parameters.service), namespace: given(parameters.namespace), command };
     let lines = context.cache.telemetry.tail.begin(&context.caller, filter);
     let lines =
-        lines.ok_or_else(|| ApiError::TooOften(format!("{TAILS_MAX} tails are open already; try again later")))?;
+        lines.ok_or_else(|| ApiError::TooOften(format!("{TAILS_MAX} tails are already open; try again later")))?;
     Ok(([(header::CONTENT_TYPE, JSON_LINES)], Body::new(lines)).into_response())
 }

@@ -4,21 +4,22 @@ use super::context::RequestContext;
 use crate::tenants::counters::Counters;
 use cache_engine::Counts;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-/// Counts of a group of keys since the start.
-#[derive(Default, Serialize, JsonSchema)]
-pub(super) struct KeyCounts {
+/// Counters for a group of keys since start-up.
+#[derive(Default, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct KeyCounts {
     /// Reads that found a value.
-    pub(super) hits: u64,
-    pub(super) misses: u64,
-    /// Memory in use. A backend does not report this and the next two by namespace.
+    pub hits: u64,
+    pub misses: u64,
+    /// Memory in use. With a backend, `bytes`, `expired` and `evicted` are not available per namespace.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) bytes: Option<u64>,
+    pub bytes: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) expired: Option<u64>,
+    pub expired: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) evicted: Option<u64>,
+    pub evicted: Option<u64>,
 }
 
 impl From<&Counts> for KeyCounts {
@@ -29,47 +30,51 @@ impl From<&Counts> for KeyCounts {
 }
 
 /// Counts of a configured namespace.
-#[derive(Serialize, JsonSchema)]
-pub(super) struct NamespaceCounts {
-    pub(super) name: String,
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct NamespaceCounts {
+    pub name: String,
     #[serde(flatten)]
-    pub(super) counts: KeyCounts,
+    pub counts: KeyCounts,
 }
 
 /// The size and use of the keys.
-#[derive(Serialize, JsonSchema)]
-pub(super) struct Usage {
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Usage {
     #[serde(flatten)]
-    pub(super) counts: KeyCounts,
-    pub(super) keys: u64,
+    pub counts: KeyCounts,
+    pub keys: u64,
     /// The memory that keys may use; 0 if a backend has no limit.
-    pub(super) limit_bytes: u64,
+    pub limit_bytes: u64,
     /// Open connections of Redis clients.
-    pub(super) clients: usize,
-    pub(super) namespaces: Vec<NamespaceCounts>,
+    pub clients: usize,
+    pub namespaces: Vec<NamespaceCounts>,
 }
 
-/// Counts since the start, of the embedded cache or of the backend.
-#[derive(Serialize, JsonSchema)]
-pub(super) struct Stats {
+/// Counters of the embedded cache or the backend since start-up.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct Stats {
     #[serde(flatten)]
-    pub(super) usage: Usage,
-    pub(super) commands: u64,
-    pub(super) refused: u64,
+    pub usage: Usage,
+    pub commands: u64,
+    pub refused: u64,
 }
 
 /// A frequently used key.
-#[derive(Serialize, JsonSchema)]
-pub(super) struct HotKey {
-    pub(super) key: String,
-    pub(super) database: usize,
-    /// Null if the backend does not report it.
+#[derive(Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct HotKey {
+    pub key: String,
+    pub database: usize,
+    /// The key's type. Null if the backend does not report it.
     #[serde(rename = "type")]
-    pub(super) kind: Option<String>,
+    pub kind: Option<String>,
     /// Higher for keys that are used more often.
-    pub(super) frequency: u64,
-    /// Null if the backend does not report it.
-    pub(super) bytes: Option<u64>,
+    pub frequency: u64,
+    /// Memory used by the key. Null if the backend does not report it.
+    pub bytes: Option<u64>,
 }
 
 /// Returns the counters of the embedded engines that the caller may see.

@@ -37,7 +37,7 @@ struct GetParameters {
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct PutParameters {
-    /// How long the value lives: 500ms, 30s, 5m, 1h. By default, until it is deleted or evicted.
+    /// Time to live, such as 500ms, 30s, 5m or 1h. By default the value does not expire.
     ttl: Option<String>,
 }
 
@@ -46,7 +46,7 @@ struct PutParameters {
 struct CountParameters {
     /// The amount to add; 1 by default.
     by: Option<i64>,
-    /// How long a new counter lives. An existing counter keeps its expiry.
+    /// Time to live of a new counter. An existing counter keeps its expiry.
     ttl: Option<String>,
 }
 
@@ -73,10 +73,10 @@ pub(super) fn add_routes(routes: &mut Routes<ApiState>) {
         .errors(&[413]);
     routes.add(putting, put);
     let deleting = conditional(Operation::delete(PATH, "Delete a key, whether or not it exists"));
-    routes.add(deleting.empty(204, "The key does not exist any more."), delete);
-    let counting = Operation::post(PATH, "Add to a counter")
+    routes.add(deleting.empty(204, "The key no longer exists."), delete);
+    let counting = Operation::post(PATH, "Increment a counter")
         .query::<CountParameters>()
-        .text(200, "text/plain", "The sum.")
+        .text(200, "text/plain", "The new value.")
         .errors(&[400, 409, 429, 503]);
     routes.add(counting, count);
 }
@@ -181,7 +181,8 @@ async fn count(
         let (key, keys) = (context.admit(Command::Incrby, &name)?, keys_of(&context)?);
         if !context.read_body(&headers, body).await?.is_empty() {
             return Err(ApiError::invalid(
-                "POST counts and takes no body; PUT stores a value. To add 5 to a counter: POST with ?by=5",
+                "POST increments a counter and takes no body; PUT stores a value. To add 5 to a counter: POST \
+                 with ?by=5",
             ));
         }
         let sum = keys.add(key, parameters.by.unwrap_or(1), duration("ttl", parameters.ttl.as_deref())?).await?;

@@ -108,7 +108,7 @@ pub(super) enum Plan {
     /// A new connection, because it ends or shows what other requests are waiting for.
     Urgent,
     /// This reply of the proxy.
-    Answer(Vec<u8>),
+    Reply(Vec<u8>),
     /// No reply at all.
     Silence,
     /// This reply of the proxy, and then the end of the connection.
@@ -194,7 +194,7 @@ impl ClientState {
                     2 => (b"default".as_slice(), request.arg(1)),
                     _ => (request.arg(1), request.arg(2)),
                 };
-                self.log_in(user, password).map_or_else(error, |()| Plan::Answer(OK.to_vec()))
+                self.log_in(user, password).map_or_else(error, |()| Plan::Reply(OK.to_vec()))
             }
             Command::Hello => self.plan_hello(request),
             Command::Script | Command::Function if is_word("kill") => Plan::Urgent,
@@ -209,7 +209,7 @@ impl ClientState {
             | Command::Punsubscribe
             | Command::Sunsubscribe
             | Command::Monitor => Plan::Subscribe,
-            Command::Script if is_word("debug") => error("ERR SCRIPT DEBUG is not passed on to a backend"),
+            Command::Script if is_word("debug") => error("ERR SCRIPT DEBUG is not supported with a backend"),
             Command::Set if request.len() > 5 && !self.server_state.in_multi && has_two_replies(request) => {
                 error(resp::BAD_DIGEST)
             }
@@ -227,7 +227,7 @@ impl ClientState {
                 }
                 Err(refusal) => error(&refusal),
             },
-            b"setinfo" => Plan::Answer(OK.to_vec()),
+            b"setinfo" => Plan::Reply(OK.to_vec()),
             // The notifications would name servers behind this address.
             b"maint_notifications" => error("ERR unknown subcommand 'MAINT_NOTIFICATIONS'. Try CLIENT HELP."),
             b"unpause" => Plan::Urgent,
@@ -244,7 +244,7 @@ impl ClientState {
             return Plan::Silence;
         }
         *mute = Mute::None;
-        if is_word("on") { Plan::Answer(OK.to_vec()) } else { error("ERR syntax error") }
+        if is_word("on") { Plan::Reply(OK.to_vec()) } else { error("ERR syntax error") }
     }
 
     /// Takes the name out of `HELLO`, and the password if it is a token of this process.
@@ -292,16 +292,14 @@ impl ClientState {
     /// A backend has one set of keys, which belongs to the tenant `default`.
     fn enter(&mut self, caller: service::Caller) -> Result<(), &'static str> {
         if caller.tenant != TenantName::default_tenant() {
-            return Err(
-                "NOPERM the keys of a backend belong to the tenant `default`, for which this token may not act",
-            );
+            return Err("NOPERM the keys of a backend belong to the tenant `default`, which this token may not access");
         }
         self.identity.enter(&self.cache, &self.client, caller)
     }
 }
 
 fn error(text: &str) -> Plan {
-    Plan::Answer(format!("-{text}\r\n").into_bytes())
+    Plan::Reply(format!("-{text}\r\n").into_bytes())
 }
 
 /// Plans commands that are not in the list: those of newer servers and of modules.
@@ -309,10 +307,10 @@ fn plan_unlisted(request: &Request<'_>) -> Plan {
     let is_name = |name: &str| request.arg(0).eq_ignore_ascii_case(name.as_bytes());
     if is_name("sync") || is_name("psync") || is_name("replconf") {
         // The server would send a copy of all data, which is no reply.
-        return error("ERR replicas are not served here; connect to the backend itself");
+        return error("ERR replication is not supported through the proxy; connect to the backend directly");
     }
     if is_name("post") || is_name("host:") {
-        return Plan::End(b"-ERR this port speaks the protocol of Redis, not HTTP\r\n");
+        return Plan::End(b"-ERR this port uses the Redis protocol, not HTTP\r\n");
     }
     if is_name("waitaof") { Plan::Stateful(None) } else { Plan::Stateless }
 }

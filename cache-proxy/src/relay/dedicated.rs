@@ -23,8 +23,8 @@ use crate::backend::{
 use crate::charge::Charge;
 use crate::command::OK;
 use crate::limits::{
-    ASKED_BYTES_MAX, ASKED_BYTES_PER_SENT_BYTE, DEDICATED_PIPELINE_MAX, DEDICATED_UNSENT_BYTES,
-    MULTIPLEXED_PIPELINE_MAX, RELAYED_BYTES,
+    DEDICATED_PIPELINE_MAX, DEDICATED_UNSENT_BYTES, MULTIPLEXED_PIPELINE_MAX, RELAYED_BYTES, REQUESTED_BYTES_MAX,
+    REQUESTED_BYTES_PER_SENT_BYTE,
 };
 use crate::rules::prefix::KeysIn;
 use basics::MemoryBudget;
@@ -36,14 +36,13 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 use tracking::Tracking;
 
-const MOVED: &[u8] = b"-TRYAGAIN this key is moving to another server of the cluster, or has just moved; try again\r\n";
-const APART: &[u8] =
-    b"-CROSSSLOT the keys of a transaction must be on one server of the cluster; give them a common {tag}\r\n";
+const MOVED: &[u8] = b"-TRYAGAIN this key is moving to another cluster node, or has just moved; try again\r\n";
+const APART: &[u8] = b"-CROSSSLOT the keys of a transaction must be on one cluster node; give them a common {tag}\r\n";
 const QUEUED: &[u8] = b"+QUEUED\r\n";
 const ABORTED: &[u8] = b"-EXECABORT Transaction discarded because of previous errors.\r\n";
 const ONLY_SUBSCRIPTIONS: &[u8] =
-    b"-ERR a client that listens to channels may say (P|S)SUBSCRIBE, (P|S)UNSUBSCRIBE, PING \
-                                    and QUIT; use another connection for the rest\r\n";
+    b"-ERR a subscribed client may only send (P|S)SUBSCRIBE, (P|S)UNSUBSCRIBE, PING and QUIT; use another \
+     connection for other commands\r\n";
 
 /// A client's dedicated connection, and what is in progress on it.
 #[derive(Default)]
@@ -55,7 +54,7 @@ pub(super) struct Dedicated {
     pub(super) is_subscribed: bool,
     /// The node has refused a write as a replica.
     is_demoted: bool,
-    /// In a cluster, `MULTI` is answered here and sent with the first request that needs a node.
+    /// In a cluster, `MULTI` is handled here and sent with the first request that needs a node.
     deferred_multi: Option<DeferredMulti>,
     /// Settings that apply once their request has succeeded, by the number of that request.
     settings: VecDeque<(u64, Setting)>,
@@ -67,7 +66,7 @@ pub(super) struct Dedicated {
     tracking: Option<Box<Tracking>>,
     /// The number of the latest request that went to several of them. Later ones wait for it.
     last_split: Option<u64>,
-    /// The number of the latest request that a node has answered with an error.
+    /// The number of the latest request that a node has failed with an error.
     last_error: Option<u64>,
     /// Bytes of requests since nothing was last in flight.
     burst_bytes: usize,
@@ -76,7 +75,7 @@ pub(super) struct Dedicated {
 
 #[derive(Default)]
 struct DeferredMulti {
-    /// Its commands so far, which were answered here too.
+    /// Its commands so far, which were handled here too.
     stores: Stores,
     /// A command of the transaction was refused.
     is_spoiled: bool,
@@ -88,13 +87,14 @@ impl Dedicated {
             && self.connection.as_ref().is_none_or(|connection| connection.unsent_bytes() < RELAYED_BYTES)
     }
 
-    /// Bounds the replies that a client has asked for and not read. The server builds them at once, while its other clients wait.
-    fn may_ask_for_more(&self, outgoing: &Outgoing<'_>) -> bool {
-        let QueueStatus { pending, answered, reply_bytes, .. } = outgoing.queue;
+    /// Bounds the replies that a client has requested and not read. The server builds them at once, while its other clients wait.
+    fn may_request_more(&self, outgoing: &Outgoing<'_>) -> bool {
+        let QueueStatus { pending, completed, reply_bytes, .. } = outgoing.queue;
         // Slow start: reads are assumed to have long replies, and less so with each reply that has arrived.
-        let window = usize::try_from(answered * 4).unwrap_or(usize::MAX).saturating_add(MULTIPLEXED_PIPELINE_MAX);
-        let reply_bytes = if outgoing.is_read() { reply_bytes.max(ASKED_BYTES_MAX / window) } else { reply_bytes };
-        let allowed_bytes = ASKED_BYTES_MAX.saturating_add(self.burst_bytes.saturating_mul(ASKED_BYTES_PER_SENT_BYTE));
+        let window = usize::try_from(completed * 4).unwrap_or(usize::MAX).saturating_add(MULTIPLEXED_PIPELINE_MAX);
+        let reply_bytes = if outgoing.is_read() { reply_bytes.max(REQUESTED_BYTES_MAX / window) } else { reply_bytes };
+        let allowed_bytes =
+            REQUESTED_BYTES_MAX.saturating_add(self.burst_bytes.saturating_mul(REQUESTED_BYTES_PER_SENT_BYTE));
         pending.saturating_mul(reply_bytes) <= allowed_bytes
     }
 
@@ -133,15 +133,15 @@ impl Relay {
         if outgoing.queue.pending == 0 {
             self.dedicated.burst_bytes = 0;
         } else if !self.dedicated.is_active
-            || !self.dedicated.may_ask_for_more(outgoing)
-            || self.dedicated.last_split.is_some_and(|number| !outgoing.queue.is_answered(number))
+            || !self.dedicated.may_request_more(outgoing)
+            || self.dedicated.last_split.is_some_and(|number| !outgoing.queue.has_reply(number))
         {
             return Break(Next::Wait);
         }
         self.dedicated.is_active = true;
         let is_queued = self.state.server_state.in_multi;
         if is_queued && setting.is_some() && self.is_cluster() {
-            let error = "ERR a client of a cluster cannot change its connection's settings during a transaction";
+            let error = "ERR a cluster client cannot change its connection's settings during a transaction";
             return self.refuse(error, outgoing.arrived);
         }
         if self.is_cluster()
@@ -228,7 +228,7 @@ impl Relay {
         }
         if identity.prefix().is_some() && !outgoing.command.is_some_and(is_for_subscribers) {
             // Its reply could not be told from a message, so the prefix could not be removed.
-            return self.answered(ONLY_SUBSCRIPTIONS, outgoing.arrived);
+            return self.replied(ONLY_SUBSCRIPTIONS, outgoing.arrived);
         }
         if let Some(connection) = &mut self.dedicated.connection {
             connection.push_untracked(outgoing.raw);
@@ -238,7 +238,7 @@ impl Relay {
 
     /// Tells whether the client waits for something that may never come.
     pub(super) fn is_blocked(&self) -> bool {
-        let is_pending = |number| !self.replies.status().is_answered(number);
+        let is_pending = |number| !self.replies.status().has_reply(number);
         self.dedicated.is_subscribed || self.dedicated.last_blocking.is_some_and(is_pending)
     }
 
@@ -273,7 +273,7 @@ impl Relay {
         };
         let is_replaced = *is_demoted || connection.is_outdated();
         let closed = if is_replaced && !connection.is_reply_due() {
-            Closed::Broken("has another primary")
+            Closed::Broken("switched to a new primary")
         } else {
             let (backend, replies, state) = (&*self.backend, &*self.replies, &mut self.state);
             let wants_replies = self.out.len() + replies.status().unsent_bytes < DEDICATED_UNSENT_BYTES;
@@ -296,10 +296,10 @@ impl Relay {
         Poll::Ready(())
     }
 
-    /// Answers the requests of a closed connection. A client whose state was lost with it is disconnected, or it would not know.
+    /// Fails the requests of a closed connection. A client whose state was lost with it is disconnected, or it would not know.
     fn recover(&mut self, closed: &Closed) {
         let Some(mut connection) = self.dedicated.connection.take() else { return };
-        let error = fail_unanswered(&self.backend, &mut connection, closed);
+        let error = fail_pending(&self.backend, &mut connection, closed);
         self.dedicated.settings.clear();
         self.dedicated.is_demoted = false;
         match closed {
@@ -349,7 +349,7 @@ impl Relay {
         let (now, in_transaction) = (outgoing.arrived, self.state.server_state.in_transaction());
         if holds_for_one_node(outgoing) {
             let name = String::from_utf8_lossy(outgoing.request.arg(0)).to_ascii_uppercase();
-            let error = format!("ERR {name} is not passed on to a cluster: it would hold for one of its servers only");
+            let error = format!("ERR {name} is not supported with a cluster: it would apply to only one node");
             return Break(self.refuse(&error, now));
         }
         let slot = match outgoing.slot() {
@@ -422,7 +422,7 @@ impl Relay {
         }
         Some(match self.dedicated.deferred_multi.take_if(|_| !self.state.server_state.in_multi) {
             Some(multi) if reply.is_empty() => self.send_by_key(cluster, outgoing, &multi.stores.borrow()),
-            Some(_) | None => self.answered(reply, outgoing.arrived),
+            Some(_) | None => self.replied(reply, outgoing.arrived),
         })
     }
 
@@ -436,13 +436,13 @@ impl Relay {
     }
 }
 
-/// Answers the requests of a closed connection with an error, and returns its text.
-fn fail_unanswered(backend: &Backend, connection: &mut BackendConnection, closed: &Closed) -> String {
+/// Fails the requests of a closed connection with an error, and returns its text.
+fn fail_pending(backend: &Backend, connection: &mut BackendConnection, closed: &Closed) -> String {
     let error = match closed {
         Closed::NotConnected(error) => not_carried_out(error),
         Closed::TimedOut | Closed::Broken(_) => outcome_unknown(closed.event()),
     };
-    connection.unanswered().iter().for_each(|request| request.in_flight.fail(backend, &error));
+    connection.pending().iter().for_each(|request| request.in_flight.fail(backend, &error));
     error
 }
 
@@ -497,9 +497,7 @@ impl ConnectionUser for Owner<'_> {
                 }
             }
             (Message::Dropped, _) => {
-                return Err(Closed::Broken(
-                    "sent a message that does not fit into the memory that is left (memory.budget)",
-                ));
+                return Err(Closed::Broken("sent a message that does not fit in the remaining memory (memory.budget)"));
             }
         }
         Ok(())

@@ -1,4 +1,4 @@
-//! The one path of a request: admit, prefix, plan, and then answer it here or choose its connection.
+//! The one path of a request: admit, prefix, plan, and then handle it here or choose its connection.
 //!
 //! A client uses either multiplexed connections or its dedicated one, and changes only while it has no request in flight.
 //!
@@ -106,11 +106,11 @@ impl Relay {
         match plan {
             // A subscriber may change its node, and the transaction would not follow.
             Plan::Subscribe if self.state.server_state.in_transaction() && self.is_cluster() => {
-                self.refuse("ERR a client of a cluster cannot subscribe during a transaction", now)
+                self.refuse("ERR a cluster client cannot subscribe during a transaction", now)
             }
             Plan::Stateless => self.send_stateless(outgoing),
             Plan::Stateful(Some(Setting::Database(database))) if !is_dedicated && self.is_selected(&database) => {
-                self.answered(OK, now)
+                self.replied(OK, now)
             }
             Plan::Stateful(setting) => self.send_dedicated(outgoing, setting),
             Plan::Hello { version, named_request, .. } if is_dedicated => {
@@ -130,21 +130,21 @@ impl Relay {
             }
             Plan::SetName(name) => {
                 self.change_settings(Setting::Name(name));
-                self.answered(OK, now)
+                self.replied(OK, now)
             }
             Plan::Reset => {
                 self.state.reset();
                 self.router.reset();
                 self.dedicated = Default::default();
-                self.answered(b"+RESET\r\n", now)
+                self.replied(b"+RESET\r\n", now)
             }
             Plan::Urgent => Break(Next::CallUrgently(outgoing.request.to_owned())),
             Plan::Subscribe => self.subscribe(outgoing),
-            Plan::Answer(reply) => self.answered(&reply, now),
+            Plan::Reply(reply) => self.replied(&reply, now),
             Plan::Silence => Continue(()),
             Plan::End(reply) => {
                 self.is_ending = true;
-                self.answered(reply, now)
+                self.replied(reply, now)
             }
         }
     }
@@ -163,8 +163,8 @@ impl Relay {
         }
     }
 
-    /// Answers the current request without the backend.
-    pub(super) fn answer(&mut self, reply: &[u8], now: Instant) {
+    /// Replies to the current request without the backend.
+    pub(super) fn respond(&mut self, reply: &[u8], now: Instant) {
         // `CLIENT CACHING` holds for one command or transaction, even one that no server sees.
         if self.dedicated.is_tracking()
             && !self.state.server_state.in_multi
@@ -175,16 +175,16 @@ impl Relay {
         if self.state.take_mute() {
             self.replies.observe(self.current.as_ref(), reply, now);
         } else {
-            self.replies.answer(now, reply, self.current.as_ref());
+            self.replies.respond(now, reply, self.current.as_ref());
         }
     }
 
-    pub(super) fn answered(&mut self, reply: &[u8], now: Instant) -> Dispatched {
-        self.answer(reply, now);
+    pub(super) fn replied(&mut self, reply: &[u8], now: Instant) -> Dispatched {
+        self.respond(reply, now);
         Continue(())
     }
 
-    /// Answers the current request with an error, which also fails the transaction that it is part of.
+    /// Replies to the current request with an error, which also fails the transaction that it is part of.
     pub(super) fn refuse(&mut self, error: &str, now: Instant) -> Dispatched {
         if self.dedicated.is_subscribed {
             tracing::warn!(peer = %self.client.peer, refusal = error, "connection to the cache closed");
@@ -192,14 +192,14 @@ impl Relay {
             return Continue(());
         }
         self.spoil_transaction();
-        self.answered(format!("-{error}\r\n").as_bytes(), now)
+        self.replied(format!("-{error}\r\n").as_bytes(), now)
     }
 
     /// Deals with a request while the topology has no nodes.
     pub(super) fn without_nodes(&mut self, topology: &Topology, now: Instant) -> Dispatched {
         let Topology::Away(reason) = topology else { return Break(Next::LearnTopology) };
         self.backend.failed.fetch_add(1, Ordering::Relaxed);
-        // The rest of the transaction would run outside it as soon as a node answers.
+        // The rest of the transaction would run outside it as soon as a node responds.
         self.is_ending |=
             matches!(self.current.as_ref().and_then(RequestSummary::command), Some(Command::Multi | Command::Watch));
         self.refuse(&format!("UNAVAILABLE {}", not_carried_out(reason)), now)

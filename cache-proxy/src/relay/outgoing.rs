@@ -12,12 +12,12 @@ pub(super) enum Next {
     Read {
         at_least: usize,
     },
-    /// Earlier requests have to be sent or answered, or their replies read.
+    /// Earlier requests have to be sent or completed, or their replies read.
     Wait,
     LearnTopology,
-    /// A wrong password is answered only after a delay.
+    /// A wrong password is refused only after a delay.
     Punish(&'static str),
-    /// This request goes over a new connection, and is answered before the next one is looked at.
+    /// This request goes over a new connection, and is completed before the next one is looked at.
     CallUrgently(OwnedRequest),
 }
 

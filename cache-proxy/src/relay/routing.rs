@@ -8,7 +8,7 @@
 use super::Relay;
 use super::outgoing::{Dispatched, Next, Outgoing};
 use super::split::{Part, Parts, stride};
-use crate::backend::near_cache::{Invalidation, NearCache, Waiter, asked, is_kept};
+use crate::backend::near_cache::{Invalidation, NearCache, Waiter, is_kept, reply_key};
 use crate::backend::reply_queue::{Expected, QueueStatus};
 use crate::backend::rewrite::{Join, Rewrite, cursor_of};
 use crate::backend::upstream::{Class, InFlight, MultiplexedConnection, Multiplexer, Recipient};
@@ -22,9 +22,10 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-const TOO_MANY_CONNECTIONS: &str = "too many connections to the backend begin at once; the command was not carried out";
+const TOO_MANY_CONNECTIONS: &str =
+    "too many backend connections are being opened at once; the command was not executed";
 const TOO_MANY_LAST_READS: &str =
-    "UNAVAILABLE too many clients close their connection before their reply; the command was not carried out";
+    "UNAVAILABLE too many clients disconnected before their reply; the command was not executed";
 
 /// What one client has learned about its use of multiplexed connections.
 pub(super) struct Router {
@@ -95,7 +96,7 @@ impl Router {
     /// Requests in flight together use one class, so they run in order. A client that had to wait because it mixes classes has
     /// its later pipelines scanned, and each is sent whole in the highest class that it needs.
     fn choose_class(&mut self, needed: Class, rest: &[u8], queue: QueueStatus) -> Option<Class> {
-        match self.last_sent.filter(|(_, number)| !queue.is_answered(*number)) {
+        match self.last_sent.filter(|(_, number)| !queue.has_reply(*number)) {
             Some((class, _)) if class >= needed => Some(class),
             Some(_) => {
                 self.mixed_class = self.mixed_class.max(needed);
@@ -253,7 +254,7 @@ impl Relay {
         }
         let forget =
             self.backend.near.as_ref().and_then(|near| Invalidation::of(near, command, &request)).map(Box::new);
-        if forget.is_some() && self.router.last_near.is_some_and(|number| !queue.is_answered(number)) {
+        if forget.is_some() && self.router.last_near.is_some_and(|number| !queue.has_reply(number)) {
             // An earlier read of this client is in flight on the near cache's connection.
             return Break(Next::Wait);
         }
@@ -314,7 +315,7 @@ impl Relay {
     ) -> ControlFlow<Next, (u64, Class)> {
         let queue = outgoing.queue;
         // Slow start: a new client has few reads in flight until its replies have turned out to be short.
-        if outgoing.is_read() && queue.pending as u64 >= FIRST_READS_MAX + queue.answered {
+        if outgoing.is_read() && queue.pending as u64 >= FIRST_READS_MAX + queue.completed {
             return Break(Next::Wait);
         }
         let needed = Class::of(outgoing.command);
@@ -392,25 +393,25 @@ impl Relay {
         Continue(())
     }
 
-    /// Returns the near cache if it may answer this request. It may not while the client has a change in flight, which it must
+    /// Returns the near cache if it may serve this request. It may not while the client has a change in flight, which it must
     /// see, and not for other databases than the default one, because invalidations do not name a database.
     fn near_for(&self, outgoing: &Outgoing<'_>) -> Option<Arc<NearCache>> {
         let near = self.backend.near.as_ref()?;
-        let may_answer = outgoing.command.is_some_and(is_kept)
+        let may_serve = outgoing.command.is_some_and(is_kept)
             && near.keeps(outgoing.request.arg(1))
             && self.state.settings.database.is_none()
-            && self.router.last_change.is_none_or(|number| outgoing.queue.is_answered(number));
-        may_answer.then(|| Arc::clone(near))
+            && self.router.last_change.is_none_or(|number| outgoing.queue.has_reply(number));
+        may_serve.then(|| Arc::clone(near))
     }
 
-    /// Answers from the near cache, or waits for the one fetch that serves all clients that miss this value.
+    /// Replies from the near cache, or waits for the one fetch that serves all clients that miss this value.
     fn send_near(&mut self, near: &NearCache, index: usize, outgoing: &Outgoing<'_>) -> Dispatched {
         let Outgoing { command, request, raw, arrived, .. } = *outgoing;
-        let (key, asked) = (request.arg(1), asked(command, raw));
+        let (key, reply_key) = (request.arg(1), reply_key(command, raw));
         let protocol = if self.state.settings.hello.as_deref() == Some(b"3") { Protocol::Three } else { Protocol::Two };
         self.count_key(outgoing);
-        if let Some(reply) = near.get(key, asked, protocol, arrived) {
-            self.replies.answer_near(arrived, &reply, self.current.as_ref());
+        if let Some(reply) = near.get(key, reply_key, protocol, arrived) {
+            self.replies.respond_near(arrived, &reply, self.current.as_ref());
             return Continue(());
         }
         let tracking = ConnectionSettings { hello: Some(b"3".to_vec()), is_tracking: true, ..Default::default() };
@@ -422,7 +423,7 @@ impl Relay {
         let number = self.expect(Expected::at(arrived + NEAR_GRACE));
         self.router.last_near = Some(number);
         if let Some(fetch) =
-            near.wait(key, asked, arrived, Waiter { replies: Arc::clone(&self.replies), number, protocol })
+            near.wait(key, reply_key, arrived, Waiter { replies: Arc::clone(&self.replies), number, protocol })
         {
             let pttl = encode([b"PTTL".as_slice(), key]);
             for (fetch, request) in [(fetch.clone(), raw), (fetch.time(), &pttl)] {

@@ -67,11 +67,11 @@ impl Prefix {
             Some(Command::Subscribe | Command::Psubscribe)
                 if request.from(1).any(|name| name.starts_with(b"__key")) =>
             {
-                "subscribing to notifications of keys"
+                "subscribing to keyspace notifications"
             }
             _ => return Ok(()),
         };
-        Err(format!("NOPERM {what} is not for services that have a prefix (cache.services)"))
+        Err(format!("NOPERM {what} is not available to services that have a prefix (cache.services)"))
     }
 
     /// Puts the prefix before all keys and channels of a request; `None` when neither it nor its reply names any.

@@ -11,6 +11,7 @@ use basics::Clock;
 use bytes::Bytes;
 use http_body::{Body, Frame};
 use parking_lot::{Mutex, MutexGuard};
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 use service::{Caller, Scope};
 use std::convert::Infallible;
@@ -40,6 +41,29 @@ impl Filter {
                 key.strip_prefix(namespace.as_bytes()).is_some_and(|rest| rest.first() == Some(&b':'))
             })
     }
+}
+
+/// A completed command, as one line of `/v1/tail`.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub struct TailLine {
+    /// The command's name, in lower case.
+    pub command: String,
+    /// Whether the reply was an error.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_error: bool,
+    /// The command's first key.
+    pub key: String,
+    /// The number of commands omitted before this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub left_out: Option<u64>,
+    /// The outcome, such as `hit`.
+    pub outcome: String,
+    /// The client's service; empty if it is unknown.
+    pub service: String,
+    /// The time of completion, in RFC 3339 format.
+    pub time: String,
+    /// The duration in microseconds.
+    pub took_us: u64,
 }
 
 /// A client of the tail.
@@ -124,21 +148,17 @@ impl Tail {
     }
 
     fn line(&self, completed: &CompletedCommand<'_>, left_out: u64) -> Bytes {
-        let mut line = json!({
-            "time": self.clock.now().to_string(),
-            "service": completed.service,
-            "command": completed.summary.name(),
-            "key": String::from_utf8_lossy(completed.summary.key()),
-            "outcome": completed.outcome.name(),
-            "took_us": u64::try_from(completed.took.as_micros()).unwrap_or(u64::MAX),
-        });
-        if matches!(completed.outcome, Outcome::Error(_)) {
-            line["is_error"] = json!(true);
-        }
-        if left_out > 0 {
-            line["left_out"] = json!(left_out);
-        }
-        Bytes::from(line.to_string() + "\n")
+        let line = TailLine {
+            command: completed.summary.name().to_owned(),
+            is_error: matches!(completed.outcome, Outcome::Error(_)),
+            key: String::from_utf8_lossy(completed.summary.key()).into_owned(),
+            left_out: (left_out > 0).then_some(left_out),
+            outcome: completed.outcome.name().to_string(),
+            service: completed.service.to_string(),
+            time: self.clock.now().to_string(),
+            took_us: u64::try_from(completed.took.as_micros()).unwrap_or(u64::MAX),
+        };
+        Bytes::from(json!(line).to_string() + "\n")
     }
 }
 

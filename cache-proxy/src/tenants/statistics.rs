@@ -64,7 +64,7 @@ impl Default for Statistics {
 }
 
 impl Statistics {
-    /// Whether this call is timed. A low threshold of the slow log asks for the time of every call.
+    /// Whether this call is timed. A low threshold of the slow log requires the time of every call.
     pub(crate) fn times(&self, command: Command, request: &Request<'_>) -> bool {
         self.calls[command as usize].count.is_multiple_of(CALLS_PER_TIMING)
             || may_take_long(command)
@@ -134,8 +134,8 @@ impl Statistics {
         used.map(line).collect()
     }
 
-    /// Answers `SLOWLOG`.
-    pub(crate) fn answer(&mut self, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
+    /// Handles `SLOWLOG`.
+    pub(crate) fn respond(&mut self, request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
         match (request.arg(1).to_ascii_lowercase().as_slice(), request.len()) {
             (b"len", 2) => reply.count(self.slow.len()),
             (b"reset", 2) => {

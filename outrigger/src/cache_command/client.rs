@@ -16,7 +16,7 @@ const CACHE_PROXY: ServiceKind = ServiceKind {
     // The longest string that a cache holds, with its escapes.
     response_bytes_max: 1024 * 1024 * 1024,
 };
-/// Longest line of a streamed answer.
+/// Longest line of a streamed response.
 const LINE_BYTES_MAX: usize = 64 * 1024;
 
 /// A connection to one cache-proxy.
@@ -28,12 +28,12 @@ impl CacheClient {
     }
 
     /// Sends parameters to a path, and returns the response if the request succeeded.
-    pub(super) async fn ask(&self, path: &str, body: &Value) -> Result<Value, Failure> {
+    pub(super) async fn post(&self, path: &str, body: &Value) -> Result<Value, Failure> {
         let response = self.0.post(path, body.to_string()).await?;
         self.0.json(self.0.accepted(response).await?).await
     }
 
-    /// Reads a streamed answer line by line, until it ends or `take` stops it.
+    /// Reads a streamed response line by line, until it ends or `take` stops it.
     pub(super) async fn follow(
         &self,
         path: &str,
@@ -42,7 +42,8 @@ impl CacheClient {
         let response = self.0.accepted(self.0.post(path, "null").await?).await?;
         let (mut body, mut text) = (response.into_body(), Vec::new());
         while let Some(frame) = body.frame().await {
-            let frame = frame.map_err(|error| Failure::unavailable(format!("the answer broke off: {error}")))?;
+            let frame =
+                frame.map_err(|error| Failure::unavailable(format!("the response was interrupted: {error}")))?;
             text.extend_from_slice(frame.data_ref().map_or(&[], |data| data));
             while let Some(end) = text.iter().position(|byte| *byte == b'\n') {
                 let line: Vec<u8> = text.drain(..=end).collect();
@@ -55,6 +56,6 @@ impl CacheClient {
                 return Err(self.0.not_json(StatusCode::OK));
             }
         }
-        Err(Failure::unavailable(format!("{} has ended the answer; it may be stopping", self.0.host())))
+        Err(Failure::unavailable(format!("{} closed the stream; it may be shutting down", self.0.host())))
     }
 }

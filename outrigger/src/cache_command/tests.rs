@@ -7,24 +7,25 @@ fn the_state_of_a_cache_is_read_at_a_glance() {
         "hits": 75, "misses": 25, "expired": 3, "evicted": 0,
         "namespaces": [{ "name": "user", "bytes": 2_048, "hits": 0, "misses": 0 }],
     });
-    let want = "keys       12\nmemory     3.3MiB of 1GiB\nclients    2\ncommands   90, 1 of them refused\n\
-                reads      100, 75% hits\nexpired    3\nevicted    0\nuser       2KiB, none yet\n";
-    assert_eq!(stats_text(&stats), want);
+    let want = "keys      12\nmemory    3.3MiB of 1GiB\nclients   2\ncommands  90 (1 refused)\n\
+                reads     100 (75% hits)\nexpired   3\nevicted   0\nuser      2KiB, reads: none yet\n";
+    assert_eq!(stats_text(&decode(stats).unwrap()), want);
 }
 
 #[test]
 fn a_key_cannot_write_to_the_terminal_what_it_likes() {
-    let response = json!({ "keys": [{ "key": "a\u{1b}[2J", "type": "string", "frequency": 7, "bytes": 10 }] });
-    assert!(!hot_text(&response).contains('\u{1b}'));
+    let response =
+        json!({ "keys": [{ "key": "a\u{1b}[2J", "database": 0, "type": "string", "frequency": 7, "bytes": 10 }] });
+    assert!(!hot_text(&decode(response).unwrap()).contains('\u{1b}'));
 }
 
 #[test]
-fn a_command_that_was_answered_is_a_line() {
+fn a_completed_command_is_one_line() {
     let seen = json!({
         "time": "2026-12-22T20:31:05.123456789Z", "service": "shop", "command": "get", "key": "user:7", "outcome": "hit",
         "took_us": 250, "left_out": 12,
     });
     let want = "... 12 more\n20:31:05.123456  shop          GET       hit            0.250ms  user:7\n";
-    assert_eq!(tail_text(&seen), want);
-    assert!(!tail_text(&json!({ "key": "a\u{1b}[2J" })).contains('\u{1b}'));
+    assert_eq!(tail_text(&decode(seen).unwrap()), want);
+    assert!(!tail_text(&TailLine { key: "a\u{1b}[2J".to_owned(), ..TailLine::default() }).contains('\u{1b}'));
 }

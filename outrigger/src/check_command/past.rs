@@ -5,6 +5,8 @@ use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::escaped;
+use crate::plural::counted;
+use crate::table::Table;
 use api_types::backtest::{CheckedRule, RulesCheck};
 use serde_json::{Value, json};
 use service::config::ConfigDuration;
@@ -14,20 +16,20 @@ use std::time::Duration;
 /// The options of a run over stored data.
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct PastArgs {
-    /// Also run the rules over this much of what a running collector has stored, for example 30d, and print when each
-    /// alert would have fired. Nothing is sent or stored
+    /// Backtest the rules over this much of a running collector's data, such as 30d, and show when each alert would
+    /// have fired. Nothing is sent or stored
     #[arg(long, conflicts_with_all = ["start", "end"], group = "past")]
     since: Option<String>,
-    /// In place of --since, the start of the range: RFC 3339 or -2h
+    /// Start of the backtest, instead of --since: RFC 3339, or relative such as -2h
     #[arg(long, allow_hyphen_values = true, group = "past")]
     start: Option<String>,
-    /// The end of that range; now by default
+    /// End of the backtest [default: now]
     #[arg(long, allow_hyphen_values = true, requires = "start")]
     end: Option<String>,
-    /// Evaluate no more often than this, for example 10m: faster, but short alerts are missed
+    /// Minimum interval between evaluations, such as 10m. A larger step is faster, but can miss short alerts
     #[arg(long, requires = "past")]
     step: Option<String>,
-    /// Print what each rule would have done as a line of JSON
+    /// Print the backtest results as JSON, one rule per line
     #[arg(long, requires = "past")]
     json: bool,
     #[command(flatten)]
@@ -35,7 +37,7 @@ pub(super) struct PastArgs {
 }
 
 impl PastArgs {
-    pub(super) fn is_asked(&self) -> bool {
+    pub(super) fn is_requested(&self) -> bool {
         self.since.is_some() || self.start.is_some()
     }
 
@@ -43,8 +45,7 @@ impl PastArgs {
     pub(super) async fn run(&self, checked: &Checked) -> Result<(), Failure> {
         let (files, config) = (&checked.rule_files, checked.config.as_ref());
         if files.is_empty() {
-            let message =
-                "there are no rules to run; name their files, or a configuration that has collector.rules.files";
+            let message = "no rules to backtest; pass rule files, or a configuration that sets collector.rules.files";
             return Err(Failure::usage(message.to_owned()));
         }
         let connection = config.map_or_else(|| self.connection.resolve(), |config| self.connection.resolve_for(config));
@@ -61,7 +62,7 @@ impl PastArgs {
         text_only(&checked.text)?;
         let (mut totals, mut took_ms) = ([0; 4], 0.0);
         let range = loop {
-            let response: RulesCheck<Value> = decode(client.ask(&request, "").await?)?;
+            let response: RulesCheck<Value> = decode(client.post(&request, "").await?)?;
             if let Some(live) = live_tenant.take().filter(|live| response.tenant != **live) {
                 crate::logs_command::note(&format!(
                     "warning: this check reads the tenant `{}`, but the running rules read `{live}`; set collector.rules.tenant, \
@@ -90,7 +91,8 @@ impl PastArgs {
         ))?;
         if failed > 0 {
             return Err(Failure::unavailable(format!(
-                "{failed} of {rules} rules could not be run over the whole range"
+                "{failed} of {} could not be evaluated over the whole range",
+                counted(rules, "rule")
             )));
         }
         Ok(())
@@ -121,16 +123,16 @@ pub(super) fn shown(rule: &CheckedRule<'_>) -> String {
     if let Some(error) = &rule.error {
         out += &format!("  incomplete: {}\n", escaped(error));
     }
-    if !alerts.is_empty() {
-        out += &format!("  {:19}  {:19}  {:19}  alert\n", "pending", "fired", "ended");
-    }
-    for alert in alerts {
+    let rows = alerts.iter().map(|alert| {
         let labels = alert.labels.iter().filter(|(name, _)| *name != "alertname");
         let labels: Vec<_> = labels.map(|(name, value)| format!("{}=\"{}\"", escaped(name), escaped(value))).collect();
         let summary = Some(escaped(&alert.summary)).filter(|summary| !summary.is_empty());
         let summary = summary.unwrap_or_else(|| format!("value {}", escaped(&alert.value)));
         let [pending, fired, ended] = [Some(alert.pending_at), alert.fired_at, alert.ended_at].map(time);
-        out += &format!("  {pending:19}  {fired:19}  {ended:19}  {{{}}} {summary}\n", labels.join(", "));
+        [pending, fired, ended, format!("{{{}}} {summary}", labels.join(", "))]
+    });
+    if !alerts.is_empty() {
+        out += &Table::new(rows).header(["pending", "fired", "ended", "alert"]).indent(2).to_string();
     }
     let rest = (fired + only_pending).saturating_sub(alerts.len());
     out + &if rest > 0 { format!("  and {rest} more\n") } else { String::new() }

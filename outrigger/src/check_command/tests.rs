@@ -19,7 +19,7 @@ fn an_error_in_a_rule_fails_the_check_and_a_warning_does_not() {
 #[test]
 fn a_configuration_in_place_of_a_rule_file_gets_a_tip() {
     let message = checked("data_dir: here").unwrap_err().message;
-    assert!(message.contains("tip: name a configuration file with --config: outrigger check --config "), "{message}");
+    assert!(message.contains("tip: pass a configuration file with --config: outrigger check --config "), "{message}");
 }
 
 #[test]

@@ -67,7 +67,7 @@ fn the_other_commands_are_known() {
 }
 
 #[test]
-fn the_version_and_help_are_answers_and_no_errors() {
+fn version_and_help_are_not_errors() {
     for words in ["outrigger --version", "outrigger --help", "outrigger logs --help", "outrigger help token new"] {
         assert!(!parse(words).unwrap_err().use_stderr(), "{words}");
     }

@@ -1,4 +1,4 @@
-//! Adds tips to the parser's errors for common mistakes on the command line.
+//! Adds tips to the parser's errors for common errors on the command line.
 //!
 //! An argument that begins with a minus is always an option, so a mistyped option is refused rather than used as a
 //! negated term in a search or delete. A query that begins with a minus must therefore follow `--`, and this file says
@@ -20,8 +20,8 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
     if let Some(ContextValue::String(command)) = error.get(ContextKind::InvalidSubcommand) {
         if error.kind() == ErrorKind::ArgumentConflict && command != "help" {
             let tip = format!(
-                "options before a command apply only to a start; put the options of `{command}` after it: see outrigger \
-                 {command} --help"
+                "options before a command apply only when starting the server; put the options of `{command}` \
+                 after it: see outrigger {command} --help"
             );
             error.insert(ContextKind::Suggested, ContextValue::StyledStrs(vec![StyledStr::from(tip)]));
         }
@@ -50,7 +50,7 @@ pub(crate) fn explained(mut error: clap::Error, words: &[String]) -> clap::Error
         tips.push(format!("conditions belong in the query: {command} '{}:{value}'", condition_name(name)));
     } else if typed.starts_with('-') {
         tips.push(format!("a query that begins with a minus goes after the options and --: {command} -- '{typed}'"));
-        tips.push(format!("elsewhere in a query a minus needs no --: {command} 'timeout -retry'"));
+        tips.push(format!("elsewhere in a query a minus does not need --: {command} 'timeout -retry'"));
     } else {
         tips.push(format!("a query is one argument; put several words in quotes: {command} 'timeout checkout'"));
     }
@@ -70,7 +70,7 @@ fn time_tip(error: &clap::Error) -> Option<String> {
         .skip(1)
         .try_fold(CommandLine::command(), |command, word| command.find_subcommand(word).cloned())?;
     let has_end = command.get_arguments().any(|argument| argument.get_long() == Some("end"));
-    (is_end && has_end).then(|| format!("the end of a range is --end: {name} --start -2h --end -1h"))
+    (is_end && has_end).then(|| format!("use --end for the end of a range: {name} --start -2h --end -1h"))
 }
 
 /// Options of other tools that are conditions in our query language.
@@ -104,7 +104,7 @@ fn config_tip(error: &clap::Error) -> Option<String> {
     let (name, _) = command_of(error)?;
     let is_file = !file.starts_with('-') && (file.ends_with(".yaml") || file.ends_with(".yml"));
     (is_file && CONFIGURED.contains(&name.as_str()))
-        .then(|| format!("name a configuration file with --config: {name} --config {file}"))
+        .then(|| format!("pass a configuration file with --config: {name} --config {file}"))
 }
 
 /// Commands that read a configuration and take no other file. `check` takes rule files, and gives this tip itself.

@@ -12,7 +12,7 @@ fn read(text: &str) -> Result<OutriggerConfig, ValidationErrors> {
 /// Holds the errors of a text against beginnings of lines.
 #[track_caller]
 fn check(text: &str, wanted: &[&str]) {
-    let errors = read(text).expect_err("the text has mistakes").to_string();
+    let errors = read(text).expect_err("the text has errors").to_string();
     let found: Vec<&str> = errors.lines().collect();
     assert_eq!(found.len(), wanted.len(), "{errors}");
     for (found, wanted) in found.iter().zip(wanted) {
@@ -76,7 +76,7 @@ collector:
         text,
         &[
             "outrigger.yaml:1:11: data_dir: ",
-            "outrigger.yaml:2:11: memory.budget: 1MiB is too little; allowed: at least 64MiB",
+            "outrigger.yaml:2:11: memory.budget: 1MiB is too small; allowed: at least 64MiB",
             "outrigger.yaml:3:1: colector: unknown key, did you mean `collector`?; allowed: cache, collector, ",
             "outrigger.yaml:4:28: telemetry.log.level: \"loud\" is not one of the allowed values; allowed: error, warn, info",
             "outrigger.yaml:6:3: security.token_file: cannot read /does/not/exist: ",
@@ -99,7 +99,7 @@ fn a_listener_that_is_open_to_the_network_is_refused_with_the_line_to_add() {
     let lines: Vec<&str> = errors.lines().collect();
     assert_eq!(lines.len(), 2, "{errors}");
     assert!(
-        lines[0].starts_with("outrigger.yaml:3:13: collector.otlp.grpc.listen: 0.0.0.0:4317 can be reached"),
+        lines[0].starts_with("outrigger.yaml:3:13: collector.otlp.grpc.listen: 0.0.0.0:4317 is reachable"),
         "{errors}"
     );
     assert!(lines[0].contains("security: { token_file: /etc/outrigger/tokens.yaml }"), "{errors}");
@@ -114,11 +114,11 @@ fn halves_of_pairs_are_refused() {
     let file = file.display();
     check(
         &format!("tls: {{ certificate_file: {file} }}"),
-        &["outrigger.yaml:1:8: tls.certificate_file: half of a pair"],
+        &["outrigger.yaml:1:8: tls.certificate_file: TLS requires both a certificate and a key"],
     );
     check(
         &format!("tls: {{ client_authority_file: {file} }}"),
-        &["outrigger.yaml:1:8: tls.client_authority_file: without TLS"],
+        &["outrigger.yaml:1:8: tls.client_authority_file: client certificates require TLS"],
     );
     check(
         "security:\n  client_certificates: [{ subject: 'cn:x', scopes: [ingest], tenants: [Shop] }]\n",
@@ -184,7 +184,7 @@ fn the_schema_describes_every_key_of_the_defaults() {
 fn the_page_of_the_documentation_holds_every_key_with_its_default() {
     const BEGIN: &str = "<!-- defaults: begin -->\n";
     const END: &str = "<!-- defaults: end -->\n";
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operations/configuration.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/configuration.md");
     let page = std::fs::read_to_string(path).unwrap();
     let (before, rest) = page.split_once(BEGIN).unwrap();
     let (written, after) = rest.split_once(END).unwrap();
@@ -233,7 +233,7 @@ fn an_identity_provider_protects_the_page_and_no_other_listener() {
     let text = "collector:\n  http: { listen: \"0.0.0.0:7070\" }\n  otlp: { grpc: { listen: \"0.0.0.0:4317\" } }\n  \
                 sign_in: { oidc: { issuer: \"http://localhost:1\", client_id: c, public_url: \"https://o.example\", \
                 roles: [{ groups: [a], scopes: [query] }] } }\n";
-    check(text, &["outrigger.yaml:3:19: collector.otlp.grpc.listen: 0.0.0.0:4317 can be reached"]);
+    check(text, &["outrigger.yaml:3:19: collector.otlp.grpc.listen: 0.0.0.0:4317 is reachable"]);
 }
 
 #[test]

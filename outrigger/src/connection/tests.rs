@@ -26,16 +26,16 @@ fn options_for_tls_are_refused_without_it_and_variables_are_not() {
     ConnectionArgs::default().resolve_with(&said).refuse_tls_options().unwrap();
     let typed = ConnectionArgs { key_file: Some("key".into()), ..ConnectionArgs::default() };
     let told = typed.resolve_with(said).refuse_tls_options().unwrap_err().message;
-    assert_eq!(told, "--key-file is for a URL that begins with https://, and this is http://127.0.0.1:7070");
+    assert_eq!(told, "--key-file requires an https:// URL, but the URL is http://127.0.0.1:7070");
 }
 
 #[test]
 fn a_certificate_and_its_key_are_named_together() {
     let told = |args: ConnectionArgs| args.resolve_with(environment(&[])).tls().map(drop).unwrap_err().message;
     let certificate = ConnectionArgs { certificate_file: Some("c".into()), ..ConnectionArgs::default() };
-    assert_eq!(told(certificate), "a certificate was named without its key: --key-file FILE, or OUTRIGGER_KEY_FILE");
+    assert_eq!(told(certificate), "a certificate was given without its key: --key-file FILE, or OUTRIGGER_KEY_FILE");
     let key = ConnectionArgs { key_file: Some("k".into()), ..ConnectionArgs::default() };
-    let want = "a key was named without its certificate: --certificate-file FILE, or OUTRIGGER_CERTIFICATE_FILE";
+    let want = "a key was given without its certificate: --certificate-file FILE, or OUTRIGGER_CERTIFICATE_FILE";
     assert_eq!(told(key), want);
     let gone = ConnectionArgs { ca_file: Some("/nowhere/ca.pem".into()), ..ConnectionArgs::default() };
     assert!(told(gone).starts_with("cannot read an authority from /nowhere/ca.pem: "));

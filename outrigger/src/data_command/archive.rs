@@ -38,7 +38,7 @@ pub(super) fn write(entries: &[Entry], out: &mut dyn Write) -> io::Result<()> {
 pub(super) fn read(input: &mut dyn Read, to: &Path) -> io::Result<()> {
     let invalid = |reason: String| io::Error::new(io::ErrorKind::InvalidData, reason);
     // The library's message would quote the raw bytes of the header.
-    let unreadable = |_| invalid("it is cut short, damaged or compressed (unpack a compressed one first)".to_owned());
+    let unreadable = |_| invalid("it is truncated, damaged or compressed (decompress it first)".to_owned());
     let (mut archive, mut manifest, mut folders) = (Archive::new(input), FORMAT.to_owned(), vec![to.to_owned()]);
     for entry in archive.entries()? {
         let mut entry = entry.map_err(unreadable)?;
@@ -52,7 +52,7 @@ pub(super) fn read(input: &mut dyn Read, to: &Path) -> io::Result<()> {
             return folders.iter().try_for_each(|folder| files::sync(folder));
         }
         if !files::is_inside(&name) || !(kind.is_dir() || kind.is_file()) {
-            return Err(invalid(format!("{} is no file of a data directory", name.display())));
+            return Err(invalid(format!("{} does not belong in a data directory", name.display())));
         }
         let (target, mut contents) = (to.join(&name), Crc32cReader::new(&mut entry));
         let mut bytes = 0;

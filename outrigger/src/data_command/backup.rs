@@ -12,6 +12,7 @@ use super::{archive, data_dir, files};
 use crate::command_line::ConfigArgs;
 use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
+use crate::plural::counted;
 use basics::{Disk, OsDisk};
 use clap::Args;
 use collector::Telemetry;
@@ -25,9 +26,9 @@ use std::sync::Arc;
 /// The source and the target of a backup.
 #[derive(Debug, Args)]
 pub(crate) struct BackupArgs {
-    /// The directory to create, which must be missing or empty; `-` writes a tar archive to standard output
+    /// Directory to write the backup to, which must be new or empty; `-` writes a tar archive to standard output
     to: PathBuf,
-    /// The data directory; by default the configured one
+    /// Path to the data directory [default: `data_dir` in the configuration]
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
     #[command(flatten)]
@@ -45,7 +46,7 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
         refuse_among_data(&args.to, &data_dir)?;
     } else if io::stdout().is_terminal() {
         return Err(Failure::usage(
-            "an archive is not written to a terminal; add `> backup.tar`, and leave out `-t` after `exec`".to_owned(),
+            "refusing to write an archive to a terminal; add `> backup.tar`, and omit `-t` after `exec`".to_owned(),
         ));
     }
     let mut snapshots = vec![Snapshot::of_collector(&data_dir, &args).await?];
@@ -62,17 +63,17 @@ pub(crate) async fn backup(args: BackupArgs) -> Result<(), Failure> {
             || archive::write(&entries, &mut BufWriter::new(File::from(io::stdout().as_fd().try_clone_to_owned()?)));
         write().map_err(|error| Failure::unavailable(format!("cannot write the archive: {error}")))?;
         warn_of_evicted(snapshots[0].dir(), "on a restored copy");
-        eprintln!("backup of {}: {contents}; `outrigger data restore -` reads it", data_dir.display());
+        eprintln!("backed up {}: {contents}; restore with `outrigger data restore -`", data_dir.display());
         return Ok(());
     }
     write_directory(&entries, &args.to)?;
     let (from, to) = (data_dir.display(), args.to.display());
     warn_of_evicted(&args.to, &format!("on {to}"));
-    crate::print(&format!("backup in {to} of {from}: {contents}; `outrigger --data-dir {to}` starts on it\n"))
+    crate::print(&format!("backed up {from} to {to}: {contents}; to use the backup, run `outrigger --data-dir {to}`\n"))
 }
 
 fn cannot(to: &Path, error: &io::Error) -> Failure {
-    Failure::unavailable(format!("cannot make the backup in {}: {error}", to.display()))
+    Failure::unavailable(format!("cannot write the backup to {}: {error}", to.display()))
 }
 
 /// Says that a backup lacks the parts that are only in the bucket.
@@ -87,8 +88,9 @@ fn warn_of_evicted(collector_dir: &Path, place: &str) {
     let parts: usize = evicted.map(|parts| parts.len()).sum();
     if parts > 0 {
         eprintln!(
-            "warning: {parts} parts are only in the bucket, which deletes them when they are merged or expire; run \
-             `outrigger data fetch` {place} now to add them to the backup"
+            "warning: the backup lacks {} stored only in the bucket, where parts are deleted once they are \
+             merged or expire; run `outrigger data fetch` {place} now to complete the backup",
+            counted(parts, "part")
         );
     }
 }
@@ -99,7 +101,7 @@ fn refuse_among_data(to: &Path, data_dir: &Path) -> Result<(), Failure> {
     let (target, data_dir) = (absolute(to)?, absolute(data_dir)?);
     if target.strip_prefix(&data_dir).is_ok_and(|inner| files::is_inside(inner) && !inner.starts_with(files::BACKUPS)) {
         return Err(Failure::usage(format!(
-            "{} is among the live data; choose a place outside the data directory, or in {}",
+            "{} is inside the live data; choose a path outside the data directory, or in {}",
             to.display(),
             data_dir.join(files::BACKUPS).display()
         )));
@@ -111,9 +113,7 @@ fn refuse_used(to: &Path) -> Result<(), Failure> {
     match fs::read_dir(to) {
         Ok(mut entries) => match entries.next() {
             None => Ok(()),
-            Some(_) => {
-                Err(Failure::usage(format!("{} is not empty; a backup needs a directory of its own", to.display())))
-            }
+            Some(_) => Err(Failure::usage(format!("{} is not empty; choose a new or empty directory", to.display()))),
         },
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         Err(error) => Err(Failure::usage(format!("cannot use {}: {error}", to.display()))),

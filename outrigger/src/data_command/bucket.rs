@@ -7,6 +7,7 @@ use crate::connection::ConnectionArgs;
 use crate::failure::Failure;
 use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::escaped;
+use crate::plural::counted;
 use api_types::collectors::Adoption;
 use basics::{Disk, OsDisk};
 use clap::Args;
@@ -21,13 +22,14 @@ use std::sync::Arc;
 pub(crate) struct AdoptArgs {
     /// The collector's name in the bucket
     name: String,
-    /// Adopt it even while it runs, with a shorter retention, and without what it has not published or what cannot be read
+    /// Adopt the collector even if it is still running, the retention here is shorter, or some of its data is
+    /// unpublished or unreadable
     #[arg(long)]
     force: bool,
-    /// The empty data directory to restore it into; by default the configured one
+    /// Empty data directory to restore into [default: `data_dir` in the configuration]
     #[arg(long, value_name = "DIR", conflicts_with = "url")]
     data_dir: Option<PathBuf>,
-    /// The bucket, as s3://BUCKET/PREFIX; by default the configured one
+    /// URL of the bucket, as s3://BUCKET/PREFIX [default: `collector.bucket.url` in the configuration]
     #[arg(long, value_name = "URL", conflicts_with = "url")]
     bucket: Option<String>,
     #[command(flatten)]
@@ -39,9 +41,9 @@ pub(crate) struct AdoptArgs {
 /// The data directory to complete.
 #[derive(Debug, Args)]
 pub(crate) struct FetchArgs {
-    /// The data directory or backup; by default the configured one
+    /// Path to the data directory or backup [default: `data_dir` in the configuration]
     dir: Option<PathBuf>,
-    /// The bucket, as s3://BUCKET/PREFIX; by default the configured one
+    /// URL of the bucket, as s3://BUCKET/PREFIX [default: `collector.bucket.url` in the configuration]
     #[arg(long, value_name = "URL")]
     bucket: Option<String>,
     #[command(flatten)]
@@ -51,16 +53,18 @@ pub(crate) struct FetchArgs {
 /// Restores a collector into a data directory, or has a running collector host it.
 pub(crate) async fn adopt(args: AdoptArgs) -> Result<(), Failure> {
     let name = &args.name;
-    // Only an explicit `--url` asks a running collector; the variable may be meant for other calls.
+    // Only an explicit `--url` calls a running collector; the variable may be meant for other calls.
     if args.connection.url.is_some() {
         let connection = args.connection.resolve();
         let client = ApiClient::of(&connection, "/api/v1/collectors/adopt")?;
-        let response = client.ask(&json!({ "name": name, "force": args.force }), "").await?;
+        let response = client.post(&json!({ "name": name, "force": args.force }), "").await?;
         let Adoption { parts, requests, lost_since, lost_objects } = decode(response)?;
         let url = &connection.url;
         warn_of_loss(name, lost_since.map(|since| since.to_string()), lost_objects);
         return crate::print(&format!(
-            "{url} has adopted {name}: {parts} parts, and {requests} requests not yet in parts\n"
+            "{url} has adopted {name}: {}, and {} not yet in parts\n",
+            counted(parts, "part"),
+            counted(requests, "request")
         ));
     }
     let bucket = bucket_config(args.bucket.as_deref(), &args.config)?;
@@ -73,8 +77,10 @@ pub(crate) async fn adopt(args: AdoptArgs) -> Result<(), Failure> {
     let Adopted { parts, requests, lost_since, lost_objects } = adopted;
     warn_of_loss(name, lost_since.map(|since| since.to_string()), lost_objects);
     crate::print(&format!(
-        "{} is now {name}: {parts} parts in the bucket, and {requests} requests not yet in parts; start it with the same bucket\n",
-        dir.display()
+        "{} is now {name}: {} in the bucket, and {} not yet in parts; start it with the same bucket\n",
+        dir.display(),
+        counted(parts, "part"),
+        counted(requests, "request")
     ))
 }
 
@@ -85,12 +91,12 @@ pub(crate) async fn fetch(args: FetchArgs) -> Result<(), Failure> {
     let (_lock, disk) = lock(&dir)?;
     let (Fetched { files, bytes, missing }, others) =
         collector::fetch_evicted(&bucket, &disk, &dir).await.map_err(failure)?;
-    crate::print(&format!("fetched {files} files with {bytes} bytes\n"))?;
+    crate::print(&format!("fetched {} ({bytes} bytes)\n", counted(files, "file")))?;
     if let Some(first) = missing.first() {
         return Err(Failure::corrupt(format!(
-            "{} files are missing from the bucket, such as {first}; check collector.bucket.url; to start without them, remove \
-             the file `published` from the data directory",
-            missing.len()
+            "the bucket is missing {}, such as {first}; check collector.bucket.url; to start without them, \
+             remove the file `published` from the data directory",
+            counted(missing.len(), "file")
         )));
     }
     if !others.is_empty() {
@@ -102,10 +108,13 @@ pub(crate) async fn fetch(args: FetchArgs) -> Result<(), Failure> {
 
 fn warn_of_loss(name: &str, since: Option<String>, objects: u64) {
     if let Some(since) = since {
-        eprintln!("warning: what {name} acknowledged after {since} may not have reached the bucket, and is then lost");
+        eprintln!("warning: data that {name} acknowledged after {since} is lost unless it reached the bucket");
     }
     if objects > 0 {
-        eprintln!("warning: {objects} log objects of {name} could not be read, and their requests are not included");
+        eprintln!(
+            "warning: {} of {name} could not be read; those requests are not included",
+            counted(objects, "log object")
+        );
     }
 }
 
@@ -114,9 +123,9 @@ fn bucket_config(url: Option<&str>, config: &ConfigArgs) -> Result<BucketConfig,
         (Some(configured), Some(url)) => Ok(BucketConfig { url: url.to_owned(), ..configured }),
         (Some(configured), None) => Ok(configured),
         (None, Some(url)) => Ok(BucketConfig::new(url)),
-        (None, None) => {
-            Err(Failure::usage("name the bucket with --bucket s3://BUCKET/PREFIX or collector.bucket.url".to_owned()))
-        }
+        (None, None) => Err(Failure::usage(
+            "no bucket is configured; pass --bucket s3://BUCKET/PREFIX or set collector.bucket.url".to_owned(),
+        )),
     }
 }
 

@@ -21,12 +21,13 @@ use std::path::{Path, PathBuf};
 /// The source and the target of a restore.
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
-    /// The archive that `outrigger data backup -` wrote; `-` reads it from standard input
+    /// Archive created by `outrigger data backup -`; `-` reads it from standard input
     from: PathBuf,
-    /// The data directory; by default the configured one
+    /// Path to the data directory [default: `data_dir` in the configuration]
     #[arg(long, value_name = "DIR")]
     data_dir: Option<PathBuf>,
-    /// Restore into a directory that has data. The data of the archive's services moves into its folder `backups`
+    /// Restore even if the directory contains data. Existing data of the restored services is moved to its `backups`
+    /// subdirectory
     #[arg(long)]
     replace: bool,
     #[command(flatten)]
@@ -50,13 +51,13 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let _locks = locks.collect::<Result<Vec<_>, _>>().map_err(|error| Failure::of(error.class(), &error))?;
     let failed = |error: io::Error| match error.kind() {
         io::ErrorKind::InvalidData => {
-            Failure::corrupt(format!("the archive is not a whole backup: {error}; nothing was restored"))
+            Failure::corrupt(format!("the archive is not a complete backup: {error}; nothing was restored"))
         }
         _ => Failure::unavailable(format!("cannot restore into {}: {error}", dir.display())),
     };
     if !args.replace && !data_names(&dir).map_err(failed)?.is_empty() {
         let message = format!(
-            "{} has data; add --replace to move it aside, or name another directory with --data-dir",
+            "{} already contains data; add --replace to move it aside, or choose another directory with --data-dir",
             dir.display()
         );
         return Err(Failure::usage(message));
@@ -65,20 +66,20 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<(), Failure> {
     let restored = unpack(&mut *input, &unpacked).and_then(|contents| Ok((contents, install(&unpacked, &dir)?)));
     basics::ignore_error(fs::remove_dir_all(&unpacked), "the next restore empties it");
     let (contents, replaced) = restored.map_err(failed)?;
-    let replaced = replaced.map(|path| format!("; the earlier data is in {}", path.display())).unwrap_or_default();
+    let replaced = replaced.map(|path| format!("; the previous data is in {}", path.display())).unwrap_or_default();
     crate::print(&format!("restored into {}: {contents}{replaced}\n", dir.display()))
 }
 
 fn open(from: &Path) -> Result<Box<dyn Read>, Failure> {
     if from == Path::new("-") {
         if io::stdin().is_terminal() {
-            return Err(Failure::usage("an archive is not read from a terminal; add `< backup.tar`".to_owned()));
+            return Err(Failure::usage("refusing to read an archive from a terminal; add `< backup.tar`".to_owned()));
         }
         return Ok(Box::new(io::stdin().lock()));
     }
     if from.is_dir() {
         return Err(Failure::usage(format!(
-            "{} is a directory; start on it with --data-dir, or copy it with `cp -a`",
+            "{} is a directory; use it directly with --data-dir, or copy it with `cp -a`",
             from.display()
         )));
     }

@@ -8,7 +8,7 @@ fn sound() -> StoreCheck {
 fn a_sound_store_ends_with_zero_and_says_what_was_read() {
     assert_eq!(
         report(Telemetry::Logs, &sound()),
-        "logs: 3 parts with 7 records in 100 bytes\nlogs: every checksum is right\n"
+        "logs: 3 parts with 7 records in 100 bytes\nlogs: all checksums match\n"
     );
     assert!(verdict(&sound()).is_ok());
 }
@@ -22,13 +22,13 @@ fn damage_is_named_and_ends_with_65() {
         text.contains("logs: part 5 is damaged: a byte\n") && text.contains("d/parts/9 belongs to no part"),
         "{text}"
     );
-    assert!(!text.contains("every checksum"), "{text}");
+    assert!(!text.contains("all checksums"), "{text}");
     let failure = verdict(&found).unwrap_err();
-    assert_eq!((failure.exit_code, failure.message.as_str()), (65, "1 of 3 parts are damaged"));
+    assert_eq!((failure.exit_code, failure.message.as_str()), (65, "found damage in 1 of 3 parts"));
 }
 
 #[test]
-fn a_disk_that_does_not_answer_is_no_damage() {
+fn an_unreadable_disk_is_not_reported_as_damage() {
     let unread: Vec<_> = [(collector::PartId(5), "no".to_owned())].into();
     assert_eq!(verdict(&StoreCheck { unread, ..sound() }).unwrap_err().exit_code, 69);
     let quarantined: Vec<_> = [(collector::PartId(5), "no".to_owned())].into();

@@ -21,7 +21,7 @@ fn data_of_the_same_or_an_older_version_is_used() {
 #[test]
 fn data_of_a_later_patch_release_is_used_only_on_request() {
     let want = "the data in DIR was written by version 0.1.1 of Outrigger, and this is 0.1.0; use that version, or a backup from \
-                before the upgrade; both have the same formats, so a start with --allow-downgrade is safe too";
+                before the upgrade; both use the same formats, so it is also safe to start with --allow-downgrade";
     assert_eq!(refusal_of("0.1.1", "0.1.0", Downgrade::Refused).as_deref(), Some(want));
     assert_eq!(refusal_of("0.1.1", "0.1.0", Downgrade::Allowed), None);
 }

@@ -38,11 +38,11 @@ fn a_count_that_is_too_low_is_no_response() {
     let dry_run = |fields| response(completed(json!({ "deleted": 0, "dry_run": true }), fields));
     let whole = dry_run(json!({ "matched": 3, "oldest": TIME, "newest": "2026-12-22T11:00:00Z" }));
     assert_eq!(
-        counted(&whole).unwrap(),
-        format!("3 records match, from {TIME} to 2026-12-22T11:00:00Z; nothing was deleted\n")
+        dry_run_text(&whole).unwrap(),
+        format!("3 records matched, from {TIME} to 2026-12-22T11:00:00Z; nothing was deleted\n")
     );
     assert!(is_whole(&whole));
     let cut = dry_run(json!({ "matched": 3, "cut_short": "deadline" }));
-    assert!(counted(&cut).unwrap_err().message.starts_with("at least 3 records match"));
+    assert!(dry_run_text(&cut).unwrap_err().message.starts_with("at least 3 records matched"));
     assert!(!is_whole(&cut) && !is_whole(&dry_run(json!({ "has_more": true, "cut_short": null }))));
 }

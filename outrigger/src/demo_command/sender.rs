@@ -92,8 +92,7 @@ impl Sender {
                     sleep(pause).await;
                 }
                 _ => {
-                    let advice =
-                        format!("\n  --otlp is the address for OTLP over HTTP, usually {}", super::OTLP_DEFAULT);
+                    let advice = format!("\n  --otlp must be the OTLP/HTTP endpoint, usually {}", super::OTLP_DEFAULT);
                     let advice = if status == StatusCode::NOT_FOUND { &advice } else { "" };
                     return Err(self.0.refusal(status, &self.0.json(response).await.unwrap_or_default(), advice));
                 }

@@ -1,4 +1,4 @@
-//! The text printed after the last hour is sent: where to see each incident, on the page and in the terminal.
+//! The text printed after the last hour is sent: where to see each incident, in the web UI and in the terminal.
 
 use super::shop::incident::{Incident, Incidents, MINUTE};
 use crate::findings_command::quoted;
@@ -10,7 +10,7 @@ use std::time::Duration;
 pub(super) struct Tour<'a> {
     /// When the shop opened.
     pub(super) opened: Timestamp,
-    /// The URL of the page.
+    /// The URL of the web UI.
     pub(super) url: &'a str,
     /// The URL, if it was given as an option; the printed commands then need it too.
     pub(super) typed_url: Option<&'a str>,
@@ -31,7 +31,7 @@ const BEFORE: Duration = Duration::from_secs(300);
 fn stop_at(incident: Incident) -> TourStop {
     match incident {
         Incident::SlowDatabase => TourStop {
-            title: "Pages take a second",
+            title: "Pages load slowly",
             spans: "service:stock duration>500ms db.system.name:postgresql",
             records: "service:stock level:warn took",
         },
@@ -41,12 +41,12 @@ fn stop_at(incident: Incident) -> TourStop {
             records: "service:payment level:error charge",
         },
         Incident::RetryStorm => TourStop {
-            title: "Carts do not open",
+            title: "Carts fail to load",
             spans: "service:gateway name=\"GET /cart\" status:error",
             records: "service:cart level:error",
         },
         Incident::SlowTenant => TourStop {
-            title: "One customer waits for invoices",
+            title: "Invoices are slow for one customer",
             spans: "service:checkout name=\"GET /invoices\" duration>1s",
             records: "service:checkout level:warn \"slow query\"",
         },

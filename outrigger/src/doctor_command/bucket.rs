@@ -3,22 +3,23 @@
 use super::Finding;
 use crate::connection::Connection;
 use crate::endpoint::Endpoint;
-use crate::logs_command::client::COLLECTOR;
+use crate::logs_command::client::{COLLECTOR, decode};
 use crate::logs_command::view::escaped;
 use bytes::Bytes;
-use serde_json::Value;
+use service::health::ReadinessBody;
 
-/// Nothing when no collector answers, or its readiness does not mention the bucket.
+/// Nothing when no collector responds, or its readiness does not mention the bucket.
 pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
     let readiness = readiness(connection).await.unwrap_or_default();
-    let reason = ["waiting_for", "degraded"].iter().find_map(|section| readiness[section]["bucket"].as_str());
-    let advice = "check the store and the way to it; the collector catches up by itself, and `outrigger_unpublished_bytes` shows how far";
-    reason.map(|reason| Finding::bad(escaped(reason), advice)).into_iter().collect()
+    let reason = readiness.waiting_for.get("bucket").or_else(|| readiness.degraded.get("bucket"));
+    let advice = "check the object store and the network; the collector catches up automatically, and \
+     `outrigger_unpublished_bytes` shows the backlog";
+    reason.map(|reason| Finding::fail(escaped(reason), advice)).into_iter().collect()
 }
 
 /// The body is the same with status 503.
-async fn readiness(connection: &Connection) -> Option<Value> {
+async fn readiness(connection: &Connection) -> Option<ReadinessBody> {
     let endpoint = Endpoint::new(&COLLECTOR, connection).ok()?;
     let response = endpoint.send(endpoint.request("GET", "/readyz"), Bytes::new()).await.ok()?;
-    endpoint.json(response).await.ok()
+    endpoint.json(response).await.and_then(decode).ok()
 }

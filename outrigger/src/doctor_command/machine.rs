@@ -2,6 +2,7 @@
 
 use super::Finding;
 use crate::config::OutriggerConfig;
+use crate::plural::counted;
 use basics::{ByteSize, Disk, GIB, OpenMode, OsDisk};
 use http::Uri;
 use rustix::process::{Resource, getrlimit};
@@ -23,22 +24,24 @@ pub(super) fn check(config: &OutriggerConfig) -> Vec<Finding> {
     let memory = service::machine::memory_bytes();
     let budget = config.memory.budget.bytes(memory);
     let processors = std::thread::available_parallelism().map_or(0, usize::from);
-    let mut found = vec![Finding::good(format!(
-        "{processors} processors, {} of memory, of which Outrigger takes {} at most",
+    let mut found = vec![Finding::ok(format!(
+        "{}, {} of memory, of which Outrigger uses at most {}",
+        counted(processors, "CPU"),
         ByteSize(memory).rounded(),
         ByteSize(budget).rounded()
     ))];
     // The start raises the soft limit to this one.
     let files = getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX);
     found.push(if files >= FILES_LEAST {
-        Finding::good(format!(
-            "{} files may be open",
-            if files == u64::MAX { "any number of".to_owned() } else { files.to_string() }
+        Finding::ok(format!(
+            "open file limit: {}",
+            if files == u64::MAX { "unlimited".to_owned() } else { files.to_string() }
         ))
     } else {
-        Finding::weak(
-            format!("{files} files may be open, which is few for many senders"),
-            "ulimit -Hn 65536 before the start, LimitNOFILE=65536 in the unit of systemd, or --ulimit nofile=65536 for a container",
+        Finding::warn(
+            format!("open file limit: {files}, which is too low for many senders"),
+            "raise it with `ulimit -Hn 65536`, LimitNOFILE=65536 in the systemd unit, or --ulimit nofile=65536 \
+             for a container",
         )
     });
     found.extend(disk(&config.data_dir));
@@ -51,22 +54,27 @@ fn disk(data_dir: &Path) -> Vec<Finding> {
     let mut found = Vec::new();
     let shown = data_dir.display();
     match OsDisk.free_bytes(there) {
-        Ok(free) if free >= FREE_LEAST => found.push(Finding::good(format!("{shown}: {} are free", ByteSize(free).rounded()))),
-        Ok(free) => found.push(Finding::weak(
-            format!("{shown}: only {} are free", ByteSize(free).rounded()),
-            "without space for the write-ahead log senders are refused; set retention_bytes for logs, traces and metrics, or use a larger disk",
+        Ok(free) if free >= FREE_LEAST => {
+            found.push(Finding::ok(format!("{shown}: {} free", ByteSize(free).rounded())))
+        }
+        Ok(free) => found.push(Finding::warn(
+            format!("{shown}: only {} free", ByteSize(free).rounded()),
+            "ingestion stops when the write-ahead log runs out of space; set retention_bytes for logs, traces \
+             and metrics, or use a larger disk",
         )),
-        Err(error) => found.push(Finding::bad(format!("{shown}: {error}"), "choose a data_dir that this user may use")),
+        Err(error) => {
+            found.push(Finding::fail(format!("{shown}: {error}"), "choose a data_dir that this user can access"))
+        }
     }
     match sync_time(there) {
-        Ok(time) if time < SYNC_SLOW => found.push(Finding::good(format!("{shown}: a sync takes {}", millis(time)))),
-        Ok(time) => found.push(Finding::weak(
-            format!("{shown}: a sync takes {}, and each sender waits for one", millis(time)),
-            "a disk of its own or an SSD helps; requests that come together share a sync",
+        Ok(time) if time < SYNC_SLOW => found.push(Finding::ok(format!("{shown}: fsync takes {}", millis(time)))),
+        Ok(time) => found.push(Finding::warn(
+            format!("{shown}: fsync takes {}, which delays every write", millis(time)),
+            "use an SSD or a dedicated disk; concurrent requests share one fsync",
         )),
-        Err(error) => found.push(Finding::bad(
-            format!("{shown}: nothing can be written: {error}"),
-            "choose a data_dir that this user may write to",
+        Err(error) => found.push(Finding::fail(
+            format!("{shown}: not writable: {error}"),
+            "choose a data_dir that this user can write to",
         )),
     }
     found
@@ -118,11 +126,11 @@ pub(super) fn addresses(config: &OutriggerConfig) -> Vec<Finding> {
 /// Checks whether an address is free, or in use, perhaps by a running Outrigger.
 fn listener(key: &str, address: &str) -> Finding {
     match TcpListener::bind(address) {
-        Ok(_) => Finding::good(format!("{address} is free for {key}")),
+        Ok(_) => Finding::ok(format!("{address} is free for {key}")),
         Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
-            Finding::good(format!("{address} is in use: if not by a running Outrigger, set {key}"))
+            Finding::ok(format!("{address} is in use; unless Outrigger is already running there, change {key}"))
         }
-        Err(error) => Finding::bad(
+        Err(error) => Finding::fail(
             format!("{address} cannot be used for {key}: {error}"),
             format!("set {key} to an address of this machine"),
         ),
@@ -132,7 +140,7 @@ fn listener(key: &str, address: &str) -> Finding {
 fn backend(key: &str, url: &str, usual_port: u16) -> Finding {
     // The URL may hold a password, so it is never printed.
     let Some(uri) = url.parse::<Uri>().ok().filter(|uri| uri.host().is_some()) else {
-        return Finding::bad(format!("{key} is not a URL"), "outrigger check says what is allowed");
+        return Finding::fail(format!("{key} is not a URL"), "run `outrigger check` to see the expected format");
     };
     let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(usual_port));
     let target = (host.trim_matches(['[', ']']), port);
@@ -141,9 +149,9 @@ fn backend(key: &str, url: &str, usual_port: u16) -> Finding {
         TcpStream::connect_timeout(&address, CONNECT_DEADLINE)
     });
     match connected {
-        Ok(_) => Finding::good(format!("{host}:{port} answers ({key})")),
-        Err(error) => Finding::bad(
-            format!("{host}:{port} does not answer ({key}): {error}"),
+        Ok(_) => Finding::ok(format!("{host}:{port} is reachable ({key})")),
+        Err(error) => Finding::fail(
+            format!("{host}:{port} is unreachable ({key}): {error}"),
             "start it, or correct the address; until then requests that need it are refused or spooled",
         ),
     }

@@ -7,14 +7,14 @@ use crate::logs_command::view::escaped;
 use crate::traces_command::get;
 use api_types::ingestion::{IngestPage, Retention};
 
-/// One line for each rule, in the order in which they apply. None when no collector answers.
+/// One line for each rule, in the order in which they apply. None when no collector responds.
 pub(super) async fn check(connection: &Connection) -> Vec<Finding> {
     let Ok(IngestPage { retention, .. }) = get(connection, "/api/v1/ingest", &[], "").await.and_then(decode) else {
         return Vec::new();
     };
     let of_signal = |signal: &'static str| {
         let rules = retention.get(signal).map_or(&[][..], Vec::as_slice);
-        rules.iter().map(move |rule| Finding::good(format!("{signal}: {}", describe(rule, rules.len() == 1))))
+        rules.iter().map(move |rule| Finding::ok(format!("{signal}: {}", describe(rule, rules.len() == 1))))
     };
     ["logs", "spans", "metrics"].into_iter().flat_map(of_signal).collect()
 }

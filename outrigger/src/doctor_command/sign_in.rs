@@ -10,34 +10,37 @@ pub(super) async fn check(config: &OutriggerConfig) -> Vec<Finding> {
     let (name, mut found) = (oidc.shown_name(), Vec::new());
     match collector::probe_provider(oidc).await {
         Ok(report) if report.key_count == 0 => {
-            found.push(Finding::bad(format!("{name} publishes no keys"), "give the provider a signing key"));
+            found.push(Finding::fail(format!("{name} publishes no keys"), "configure a signing key at the provider"));
         }
         Ok(report) => {
-            found
-                .push(Finding::good(format!("{name} answers; it must allow the redirect URI {}", oidc.redirect_uri())));
+            found.push(Finding::ok(format!(
+                "{name} is reachable; it must allow the redirect URI {}",
+                oidc.redirect_uri()
+            )));
             let advice = "compare collector.sign_in.oidc with the client's settings at the provider";
             found.extend(
-                report.missing.iter().map(|what| Finding::weak(format!("{name} does not list {what}"), advice)),
+                report.missing.iter().map(|what| Finding::warn(format!("{name} does not list {what}"), advice)),
             );
         }
         Err(error) => {
             let advice = "check issuer and ca_file in collector.sign_in.oidc; no one can sign in with it now";
-            found.push(Finding::bad(escaped(&error.to_string()), advice));
+            found.push(Finding::fail(escaped(&error.to_string()), advice));
         }
     }
     let is_local = matches!(oidc.public_host().as_deref(), Some("localhost" | "127.0.0.1" | "[::1]"));
     if !oidc.public_origin().starts_with("https://") && !is_local {
-        let advice = "serve the page by https, here or at a proxy, and change collector.sign_in.oidc.public_url";
-        found.push(Finding::weak("session cookies cross the network unencrypted", advice));
+        let advice =
+            "serve the web UI over HTTPS, directly or behind a proxy, and change collector.sign_in.oidc.public_url";
+        found.push(Finding::warn("session cookies are sent unencrypted", advice));
     }
     if config.security.token_file.is_none() {
-        let advice = "set security.token_file; commands, Grafana and Prometheus need a token too";
-        found.push(Finding::weak("no one can sign in while the provider is away", advice));
+        let advice = "set security.token_file; the CLI, Grafana and Prometheus need a token too";
+        found.push(Finding::warn("no one can sign in while the provider is unavailable", advice));
     }
     let bridges = config.collector.bridges.caches.iter().chain(&config.collector.bridges.queues);
     found.extend(bridges.filter(|bridge| bridge.token_file.is_none()).map(|bridge| {
-        let what = format!("people who sign in with {name} have no token for the bridge {}", bridge.name);
-        Finding::weak(what, "set token_file in its entry of collector.bridges")
+        let what = format!("users who sign in with {name} have no token for the bridge {}", bridge.name);
+        Finding::warn(what, "set token_file in its entry of collector.bridges")
     }));
     found
 }

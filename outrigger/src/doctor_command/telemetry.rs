@@ -4,6 +4,7 @@ use super::Finding;
 use crate::connection::Connection;
 use crate::logs_command::client::{ApiClient, decode};
 use crate::logs_command::view::escaped;
+use crate::plural::counted;
 use crate::traces_command::{get, list};
 use api_types::completeness::MISSING;
 use api_types::ingestion::{Advice, AdviceList, IngestPage};
@@ -18,7 +19,10 @@ pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> 
     let all = match counts(connection, "/api/v1/logs/query", since).await {
         Ok(all) => all,
         Err(problem) => {
-            return vec![Finding::weak(problem, "these checks need a running collector: --url names another one")];
+            return vec![Finding::warn(
+                problem,
+                "these checks need a running collector; start one, or pass its address with --url",
+            )];
         }
     };
     let spans = counts(connection, "/api/v1/spans/query", since).await.unwrap_or_default();
@@ -29,18 +33,15 @@ pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> 
     if all.is_empty() && spans.is_empty() {
         found.insert(
             0,
-            Finding::weak(
-                format!("nothing arrived within {since}"),
-                "the page /ui/welcome has the lines to copy for each kind of sender",
+            Finding::warn(
+                format!("no telemetry received in the last {since}"),
+                "open /ui/welcome in the web UI for setup instructions",
             ),
         );
     }
     if found.is_empty() {
         let count = all.keys().chain(spans.keys()).collect::<std::collections::BTreeSet<_>>().len();
-        found.push(Finding::good(format!(
-            "{count} {}, and no problems found",
-            if count == 1 { "service" } else { "services" }
-        )));
+        found.push(Finding::ok(format!("{}, no problems found", counted(count, "service"))));
     }
     found
 }
@@ -49,7 +50,7 @@ pub(super) async fn check(connection: &Connection, since: &str) -> Vec<Finding> 
 async fn counts(connection: &Connection, path: &str, since: &str) -> Result<BTreeMap<String, u64>, String> {
     let query = "* | stats count() as records by service";
     let client = ApiClient::of(connection, path).map_err(|failure| failure.message)?;
-    let response = client.ask(&json!({ "q": query, "since": since }), query).await;
+    let response = client.post(&json!({ "q": query, "since": since }), query).await;
     let table: QueryTable = response.and_then(decode).map_err(|failure| failure.message)?;
     let row = |row: &Vec<Value>| Some((row.first()?.as_str().unwrap_or("").to_owned(), row.get(1)?.as_u64()?));
     Ok(table.rows.iter().filter_map(row).collect())
@@ -60,17 +61,17 @@ async fn advice(connection: &Connection, since: &str) -> Vec<Finding> {
     let response = get(connection, "/api/v1/ingest/advice", &[("since", since.to_owned())], "").await;
     let AdviceList { advice, cut_short } = match response.and_then(decode) {
         Ok(list) => list,
-        Err(failure) => return vec![Finding::weak(failure.message, "the senders could not be checked; try again")],
+        Err(failure) => return vec![Finding::warn(failure.message, "the senders could not be checked; try again")],
     };
-    let finding = |one: &Advice| Finding::weak(escaped(&one.message), escaped(&one.remedy));
+    let finding = |one: &Advice| Finding::warn(escaped(&one.message), escaped(&one.remedy));
     let mut found: Vec<Finding> = advice.iter().map(finding).collect();
     if cut_short.reason() == Some(MISSING) {
-        found.push(Finding::weak(
-            "the senders of a collector that is away could not be checked",
+        found.push(Finding::warn(
+            "the senders of an unavailable collector could not be checked",
             "start it, or adopt it",
         ));
     } else if cut_short.reason().is_some() {
-        found.push(Finding::weak("not all senders could be checked", "give a shorter --since"));
+        found.push(Finding::warn("not all senders could be checked", "use a shorter --since"));
     }
     found
 }
@@ -85,9 +86,9 @@ async fn overflow(connection: &Connection) -> Vec<Finding> {
         .iter()
         .map(|series| escaped(series["metric"]["job"].as_str().unwrap_or("a service")));
     let finding = |job| {
-        Finding::weak(
-            format!("{job}: its SDK folds metrics with very many values of a label into one series"),
-            "drop that label by a view of the SDK, or raise its cardinality limit",
+        Finding::warn(
+            format!("{job}: a metric exceeded the SDK's cardinality limit, so some of its series were merged"),
+            "drop the high-cardinality label with an SDK view, or raise the cardinality limit",
         )
     };
     jobs.map(finding).collect()
@@ -105,14 +106,14 @@ async fn stalls(connection: &Connection, since: &str) -> Vec<Finding> {
 fn stall(series: &Value, since: &str) -> Finding {
     let label = |name: &str, unknown: &str| escaped(series["metric"][name].as_str().unwrap_or(unknown));
     let seconds: f64 = series["value"][1].as_str().and_then(|text| text.parse().ok()).unwrap_or_default();
-    Finding::weak(
+    Finding::warn(
         format!(
-            "the event loop `{}` of {} stalled for {seconds:.1} s within {since}; its connections waited",
+            "the event loop `{}` of {} stalled for {seconds:.1} s in the last {since}, which delayed its connections",
             label("loop", "main"),
             label("job", "outrigger"),
         ),
-        "give the process more processors, or reduce the other load on them; on an idle machine it is a fault of ours: please \
-         report it with the records `event loop stalled` of the tenant _self and those around them",
+        "give the process more CPUs, or reduce other load; on an idle machine this is a bug: please report it \
+         with the `event loop stalled` records of tenant _self and the records around them",
     )
 }
 
@@ -126,14 +127,14 @@ async fn ledger(connection: &Connection) -> Vec<Finding> {
         let signal = escaped(&account.signal);
         for (reason, count) in &account.rejected {
             let advice = match reason.as_str() {
-                "clock_ahead" => "the clock of a sender is ahead; run an NTP client there",
-                "too_old" => "they are older than the retention: clocks that are behind, or a backlog",
-                _ => "the page Ingest and docs/operations/otlp.md say what each reason means",
+                "clock_ahead" => "a sender's clock is ahead; synchronise it with NTP",
+                "too_old" => {
+                    "the data is older than the retention period; check the sender for a slow clock or a backlog"
+                }
+                _ => "see the Ingest page or docs/reference/otlp.md for what each reason means",
             };
-            found.push(Finding::weak(
-                format!("{count} {signal} were rejected since the start: {}", escaped(reason)),
-                advice,
-            ));
+            found
+                .push(Finding::warn(format!("{signal}: {count} rejected since start-up: {}", escaped(reason)), advice));
         }
     }
     found

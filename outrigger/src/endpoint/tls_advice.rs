@@ -30,32 +30,35 @@ fn against(error: &rustls::Error) -> &'static str {
             | AlertDescription::CertificateExpired
             | AlertDescription::CertificateUnknown
             | AlertDescription::DecryptError,
-        ) => "it requires a certificate from an authority that it trusts: --certificate-file FILE --key-file FILE",
-        rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) => {
-            "it requires a certificate (--certificate-file FILE --key-file FILE), or shares no cipher suite with this program"
+        ) => {
+            "the server requires a client certificate from a CA that it trusts: --certificate-file FILE --key-file FILE"
         }
-        rustls::Error::InvalidMessage(_) => "if it does not use TLS there, the URL begins with http://",
-        _ => "it must speak TLS 1.2 or 1.3",
+        rustls::Error::AlertReceived(AlertDescription::HandshakeFailure) => {
+            "the server requires a client certificate (--certificate-file FILE --key-file FILE), or shares no \
+             cipher suite with this client"
+        }
+        rustls::Error::InvalidMessage(_) => "if the server does not use TLS, use an http:// URL",
+        _ => "the server must support TLS 1.2 or 1.3",
     }
 }
 
 fn against_certificate(error: &CertificateError) -> &'static str {
     match error {
         CertificateError::UnknownIssuer => {
-            "name a file with the authority that its certificate comes from: --ca-file FILE, or OUTRIGGER_CA_FILE"
+            "pass the CA that issued the server's certificate: --ca-file FILE, or OUTRIGGER_CA_FILE"
         }
         CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => {
-            "use a host name that is in its certificate"
+            "use a host name that is in the server's certificate"
         }
         CertificateError::Expired
         | CertificateError::ExpiredContext { .. }
         | CertificateError::NotValidYet
         | CertificateError::NotValidYetContext { .. } => {
-            "its certificate, or the clock of this machine, is out of date"
+            "the server's certificate has expired or is not yet valid; check it, and the system clock"
         }
         _ => {
-            "its certificate is not a server certificate: one of version 3 is needed, from an authority in --ca-file, and with CA:FALSE \
-             (openssl makes them with CA:TRUE unless it is told -addext basicConstraints=critical,CA:FALSE)"
+            "the certificate is not a server certificate: it must be X.509 v3, be issued by a CA in --ca-file, \
+             and have CA:FALSE (with openssl, add -addext basicConstraints=critical,CA:FALSE)"
         }
     }
 }

@@ -2,7 +2,7 @@ use super::*;
 use crate::tests::fixtures::response;
 use serde_json::{Value, json};
 
-fn answer() -> Value {
+fn findings() -> Value {
     json!({
         "range": { "start": "2026-12-22T02:46:00Z", "end": "2026-12-22T03:16:00Z" },
         "compared_with": { "start": "2026-12-22T01:46:00Z", "end": "2026-12-22T02:46:00Z" },
@@ -29,62 +29,70 @@ fn answer() -> Value {
 #[test]
 fn a_finding_says_where_since_when_and_what_is_usual_and_ends_with_its_command() {
     let wanted = "\
-payment fails since 2026-12-22T03:07:12Z
-  POST /charges: 376 of 400 failed; before, 1 of 2000 failed
-  version 2.14.0 was deployed 24 s earlier
-  affects checkout, gateway
-  in common: host.name=payment-2
+payment has been failing since 2026-12-22T03:07:12Z
+  POST /charges: 376 of 400 failed; previously 1 of 2000 failed
+  version 2.14.0 was deployed 24s earlier
+  also affects checkout, gateway
+  common attributes: host.name=payment-2
   outrigger traces --start 2026-12-22T03:07:12.250Z --end 2026-12-22T03:16:00Z 'service=payment name=\"it'\\''s\" status:error'
 ";
-    let text = shown(&response(answer()), "");
+    let text = shown(&response(findings()), "");
     assert!(text.starts_with(wanted), "{text}");
     assert!(text.ends_with("\npayment 2.14.0 was deployed at 2026-12-22T03:06:48Z\n"), "{text}");
 }
 
 #[test]
-fn what_has_ended_is_asked_for_to_its_last_record() {
-    let text = shown(&response(answer()), " --url 'http://10.0.0.1:7070'");
+fn the_command_of_an_ended_finding_includes_its_last_record() {
+    let text = shown(&response(findings()), " --url 'http://10.0.0.1:7070'");
     let wanted = "--end 2026-12-22T03:10:00.000000001Z --url 'http://10.0.0.1:7070' 'service=payment'";
     assert!(text.contains(wanted), "{text}");
     assert!(!text.contains('\u{1b}'), "{text:?}");
 }
 
 #[test]
+fn an_ended_fault_is_in_the_past_tense() {
+    let mut found = findings();
+    found["faults"][0]["until"] = json!("2026-12-22T03:10:00Z");
+    let text = shown(&response(found), "");
+    assert!(text.starts_with("payment failed from 2026-12-22T03:07:12Z to 2026-12-22T03:10:00Z\n"), "{text}");
+}
+
+#[test]
 fn slow_calls_name_what_is_called() {
-    let mut found = answer();
+    let mut found = findings();
     let fault = &mut found["faults"][0];
     (fault["kind"], fault["calls"]) = (json!("delay"), json!({ "name": "postgresql/stock", "kind": "database" }));
     (fault["slow_from_nano"], fault["during"]["slow"]) = (json!(64_000_000), json!(200));
     let text = shown(&response(found.clone()), "");
-    assert!(text.starts_with("payment: calls to postgresql/stock are slow since"), "{text}");
-    assert!(text.contains("200 of 400 took 64ms or more; before, 0 of 2000"), "{text}");
-    assert!(text.contains("95 % took up to 1.73s; before, 142ms"), "{text}");
+    assert!(text.starts_with("payment: calls to postgresql/stock have been slow since"), "{text}");
+    assert!(text.contains("200 of 400 took 64ms or more; previously 0 of 2000"), "{text}");
+    assert!(text.contains("p95 1.73s, was 142ms"), "{text}");
 }
 
 #[test]
 fn a_fault_of_one_value_names_it_and_says_how_the_others_did() {
-    let mut found = answer();
+    let mut found = findings();
     let fault = &mut found["faults"][0];
     fault["only"] =
         json!({ "field": "tenant.id", "value": "coral", "others": { "spans": 9_000, "errors": 2, "slow": 0 } });
     (fault["episodes"], fault["before"]["spans"]) = (json!(3), json!(0));
     let wanted = "\
-payment fails for tenant.id=coral since 2026-12-22T03:07:12Z, in 3 bursts
-  POST /charges: 376 of 400 failed; there were none before
-  of the others, 2 of 9000 failed
+payment has been failing for tenant.id=coral since 2026-12-22T03:07:12Z, in 3 bursts
+  POST /charges: 376 of 400 failed; no earlier data
+  the rest: 2 of 9000 failed
 ";
     let text = shown(&response(found.clone()), "");
     assert!(text.starts_with(wanted), "{text}");
 }
 
 #[test]
-fn calls_that_a_breaker_refuses_are_told_of_the_service_they_were_meant_for() {
-    let mut found = answer();
+fn calls_that_a_breaker_refuses_are_attributed_to_the_service_they_were_meant_for() {
+    let mut found = findings();
     let fault = &mut found["faults"][0];
     (fault["service"], fault["caller"]) = (json!("stock"), json!({ "name": "checkout", "refused": true }));
     let text = shown(&response(found.clone()), "");
-    assert!(text.starts_with("stock: calls from checkout fail since"), "{text}");
-    assert!(text.contains("refused with 503 on their way: a circuit breaker is open"), "{text}");
+    assert!(text.starts_with("stock: calls from checkout have been failing since"), "{text}");
+    assert!(text.contains("refused by a proxy with 503: a circuit breaker is open"), "{text}");
     found["faults"][0]["refusal"] = json!("rate_limit");
     let text = shown(&response(found.clone()), "");
     assert!(text.contains("  refused by the proxy: rate limit exceeded\n") && !text.contains("503"), "{text}");

@@ -11,9 +11,9 @@ use serde_json::Value;
 /// How a report is printed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
-    /// For a person
+    /// Plain text
     Text,
-    /// As annotations of a GitHub Actions job
+    /// GitHub Actions annotations
     Github,
 }
 
@@ -63,7 +63,7 @@ impl Report {
     fn of(changes: &[Change], summary: String, sources: [Source<'_>; 2]) -> Report {
         let sides = ["new", "old"].into_iter().zip(sources).map(|(name, (side, _))| {
             let [start, end] = [side.range.start, side.range.end].map(crate::findings_command::second);
-            format!("{name}: {}, {start} to {end}, {} observed", plain(&side.q), side.observations)
+            format!("{name}: {}, {start} to {end}, sample size {}", plain(&side.q), side.observations)
         });
         let changes = changes.iter().map(|change| {
             let (side, connection) = sources[usize::from(change.side == "old")];
@@ -85,7 +85,7 @@ impl Report {
                 lines.extend(
                     self.changes.iter().map(|it| format!("\n{:<9} {}\n{:9} {}", it.effect, it.text, "", it.link)),
                 );
-                lines.extend(self.has_more.then(|| "\nfurther changes are left out".to_owned()));
+                lines.extend(self.has_more.then(|| "\nmore changes are not shown".to_owned()));
             }
             Format::Github => {
                 let head = std::iter::once(&self.summary).chain(&self.sides).cloned().collect::<Vec<_>>().join("\n");

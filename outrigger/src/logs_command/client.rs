@@ -41,7 +41,7 @@ pub(crate) struct SearchCall<'a> {
     pub(crate) limit: usize,
     pub(crate) cursor: Option<&'a str>,
     pub(crate) is_explained: bool,
-    pub(crate) is_asked_why: bool,
+    pub(crate) explains_no_results: bool,
 }
 
 /// Records, newest first.
@@ -74,7 +74,8 @@ pub(crate) fn decode<'de, T: Deserialize<'de>>(json: impl Deserializer<'de>) -> 
         // The error may quote the response.
         let error = escaped(&error.to_string());
         Failure::unavailable(format!(
-            "cannot read the response: {error}\n  the server runs another version of Outrigger, or is not a collector"
+            "cannot read the response: {error}\n  the server runs another version of Outrigger, or is a \
+             different service"
         ))
     })
 }
@@ -104,21 +105,21 @@ impl ApiClient {
                 body[key] = json!(value);
             }
         }
-        for (key, flag) in [("explain", call.is_explained), ("why", call.is_asked_why)] {
+        for (key, flag) in [("explain", call.is_explained), ("why", call.explains_no_results)] {
             if flag {
                 body[key] = json!(true);
             }
         }
-        self.ask(&body, call.query).await.and_then(decode).map(page_of)
+        self.post(&body, call.query).await.and_then(decode).map(page_of)
     }
 
     /// Sends parameters, and returns the response if the request succeeded.
-    pub(crate) async fn ask(&self, body: &Value, query: &str) -> Result<Value, Failure> {
+    pub(crate) async fn post(&self, body: &Value, query: &str) -> Result<Value, Failure> {
         let response = self.endpoint.post(&self.path, body.to_string()).await?;
         self.endpoint.json(self.accepted(response, query).await?).await
     }
 
-    /// Opens a streamed answer.
+    /// Opens a streamed response.
     pub(crate) async fn open(&self, query: &str) -> Result<Incoming, Failure> {
         self.start_get(query).await.map(Response::into_body)
     }
@@ -146,8 +147,9 @@ impl ApiClient {
         if is_of_otlp(response) {
             let (host, scheme) = (self.endpoint.host(), self.endpoint.url().split(':').next().unwrap_or("http"));
             return Failure::usage(format!(
-                "{host} takes OTLP and answers no searches ({})\n  searches are answered where the collector has \
-                 collector.http.listen, 127.0.0.1:7070 unless configured: --url {scheme}://127.0.0.1:7070, or OUTRIGGER_URL",
+                "{host} is an OTLP endpoint and does not serve queries ({})\n  use the address in \
+                 collector.http.listen, 127.0.0.1:7070 by default: --url {scheme}://127.0.0.1:7070, or \
+                 OUTRIGGER_URL",
                 status.as_u16()
             ));
         }
@@ -161,7 +163,7 @@ impl ApiClient {
     }
 }
 
-/// The OTLP ports answer in the form of a gRPC status.
+/// The OTLP ports respond in the form of a gRPC status.
 fn is_of_otlp(response: &Value) -> bool {
     response["code"].is_u64() && response["message"].is_string() && response["error"].is_null()
 }

@@ -1,9 +1,10 @@
 //! `--explain`: describes what was skipped and what was read.
 
+use crate::plural::counted;
 use api_types::stats::Explanation;
 use std::fmt::Write;
 
-/// Adds up the explanations of two answers.
+/// Adds up the explanations of two responses.
 pub(super) fn sum(left: Option<Explanation>, right: Option<Explanation>) -> Option<Explanation> {
     match (left, right) {
         (Some(left), Some(right)) => Some(added(left, &right)),
@@ -34,14 +35,19 @@ pub(crate) fn describe(explained: &Explanation, scanned: u64, took_ms: f64) -> S
     let mut line = |text: std::fmt::Arguments<'_>| {
         out.write_fmt(format_args!("explain: {text}\n")).expect("writing to a String does not fail");
     };
-    line(format_args!("{scanned} records were tested in {took_ms:.1} ms"));
-    line(format_args!("in memory: {batches_in_memory} batches, all scanned"));
-    line(format_args!("on disk: {} parts, {} skipped by time", parts.all, parts.skipped_by_time));
+    line(format_args!("scanned {} in {took_ms:.1} ms", counted(scanned, "record")));
+    line(format_args!("batches in memory: {batches_in_memory}, all scanned"));
+    line(format_args!("on disk: {}, {} skipped by time", counted(parts.all, "part"), parts.skipped_by_time));
     line(format_args!(
-        "row groups of the others: {}, {} skipped by time, {} by their words, {} counted in advance, {} not reached",
+        "row groups in the remaining parts: {}, {} skipped by time, {} by the text index, {} precounted, {} not \
+         reached",
         groups.all, groups.skipped_by_time, groups.skipped_by_words, groups.counted_in_advance, groups.not_reached
     ));
-    line(format_args!("read: {} row groups, {} of them without their texts", groups.read, groups.read_without_texts));
+    line(format_args!(
+        "read: {}, {} without text columns",
+        counted(groups.read, "row group"),
+        groups.read_without_texts
+    ));
     line(format_args!(
         "read from files: {} of indexes, {} of records",
         basics::ByteSize(bytes_read.index).rounded(),

@@ -13,9 +13,9 @@ use std::io::{self, Write};
 /// The format of an export.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Format {
-    /// One record per line, as the API returns them.
+    /// One JSON record per line, as the API returns them.
     Ndjson,
-    /// A line with the names of the columns, then one record per line.
+    /// A header row, then one record per line.
     Csv,
 }
 
@@ -29,7 +29,7 @@ pub(super) async fn run(args: &LogsArgs, format: Format) -> Result<(), Failure> 
     let mut end = End::default();
     let mut stdout = io::stdout().lock();
     while let Some(frame) = body.frame().await {
-        let frame = frame.map_err(|error| Failure::unavailable(format!("the export broke off: {error}")))?;
+        let frame = frame.map_err(|error| Failure::unavailable(format!("the export was interrupted: {error}")))?;
         let Some(bytes) = frame.data_ref() else { continue };
         let shown = end.take(bytes, format);
         match stdout.write_all(&shown) {
@@ -98,7 +98,9 @@ impl End {
         let reason = match format {
             Format::Ndjson => {
                 let Ok(last) = serde_json::from_str::<Value>(&line) else {
-                    return Err(Failure::unavailable("the export broke off: its last line is missing".to_owned()));
+                    return Err(Failure::unavailable(
+                        "the export was interrupted: its last line is missing".to_owned(),
+                    ));
                 };
                 let SummaryLine::<ExportSummary> { summary } = decode(last)?;
                 summary.cut_short.map(|reason| cut_short_text(&reason, &summary.missing))

@@ -9,6 +9,7 @@ use super::events::{Event, Events};
 use super::{LogsArgs, Printer, note, view};
 use crate::connection::Connection;
 use crate::failure::Failure;
+use crate::plural::counted;
 use api_types::completeness::{Completeness, MissingCollector};
 use api_types::tail::{TailEnd, TailMissed, TailMissing};
 use http_body_util::BodyExt;
@@ -98,22 +99,25 @@ impl Follower {
             "missed" => {
                 let TailMissed { reason, records } = decode(data())?;
                 let note = match (records, reason.as_str()) {
-                    (None, "damaged") => "records may not be shown: a part is damaged".to_owned(),
+                    (None, "damaged") => "records may be missing: a part is damaged".to_owned(),
                     (None, "unreachable") => {
-                        "records may not be shown: a part could not be fetched from the bucket; search for them"
+                        "records may be missing: a part could not be fetched from the bucket; search for them"
                             .to_owned()
                     }
                     (Some(records), _) => format!(
-                        "{records} records are not shown: more arrives than can be read; narrow the terms, or search for them"
+                        "skipped {}: the output cannot keep up; narrow the query, or search without --follow",
+                        counted(records, "record")
                     ),
-                    (None, _) => "records are not shown: more arrives than can be scanned; narrow the terms".to_owned(),
+                    (None, _) => {
+                        "skipped some records: they arrive faster than they can be scanned; narrow the query".to_owned()
+                    }
                 };
                 EventOutput { record: None, note: Some(note) }
             }
             "missing" => {
                 let TailMissing { missing } = decode(data())?;
                 let note = match missing.as_slice() {
-                    [] => "all collectors are followed again".to_owned(),
+                    [] => "following all collectors again".to_owned(),
                     missing => cut_short_text("missing", missing),
                 };
                 EventOutput { record: None, note: Some(note) }
@@ -121,7 +125,7 @@ impl Follower {
             "end" => {
                 let TailEnd { reason } = decode(data())?;
                 let text = match reason.as_str() {
-                    "revoked" => "the collector no longer permits this with this token",
+                    "revoked" => "the token is no longer authorised for this request",
                     _ => "the collector is stopping; waiting for it to come back",
                 };
                 EventOutput { record: None, note: Some(text.to_owned()) }
@@ -154,18 +158,18 @@ pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> Stri
         view::escaped(&format!("; data of {whose}{since} may be missing"))
     });
     let advice = match reason {
-        "replaying" => "the collector is still reading its log after a restart; ask again in a moment",
-        "deadline" | "memory" => "the query is too broad; narrow the time or the terms",
-        "missing" => "another collector is away or behind",
-        "unreachable" => "some data could not be fetched from the bucket; ask again",
-        "revoked" => "the collector no longer permits it with this token",
+        "replaying" => "the collector is still replaying its write-ahead log after a restart; try again in a moment",
+        "deadline" | "memory" => "the query is too broad; narrow the time range or add filters",
+        "missing" => "another collector is unavailable or lagging",
+        "unreachable" => "some data could not be fetched from the bucket; try again",
+        "revoked" => "the token is no longer authorised for this request",
         "damaged" => {
-            "some data cannot be read from disk, and the collector's log names the files; `outrigger data rebuild-index` \
-             repairs an index, a backup has the records"
+            "some data cannot be read from disk; see the collector's log for the files, then repair indexes with \
+             `outrigger data rebuild-index` or restore records from a backup"
         }
-        _ => "ask again",
+        _ => "try again",
     };
-    format!("the answer is incomplete ({}): {advice}{}", view::escaped(reason), lacks.collect::<String>())
+    format!("the result is incomplete ({}): {advice}{}", view::escaped(reason), lacks.collect::<String>())
 }
 
 #[cfg(test)]

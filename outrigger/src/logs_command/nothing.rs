@@ -26,7 +26,7 @@ fn name_of(field: &UnknownField) -> String {
 pub(crate) fn describe(nothing: Option<&Nothing>) -> String {
     let lines = reasons(nothing);
     if lines.is_empty() {
-        return format!("{NOTHING}; widen --since, or see what came in at /api/v1/ingest\n");
+        return format!("{NOTHING}; widen --since, or check ingestion at /api/v1/ingest\n");
     }
     format!("{NOTHING}\n{}\n", lines.join("\n"))
 }
@@ -42,7 +42,7 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
             lines.push(format!("  nothing in this range matches {}", text(&condition.q)));
             if let Some(id) = trace_id_in(condition.q.as_deref().unwrap_or_default()) {
                 lines.push(format!(
-                    "  it is the id of a trace; try: outrigger trace {id}, or outrigger logs trace_id:{id}"
+                    "  this looks like a trace ID; try: outrigger trace {id}, or outrigger logs trace_id:{id}"
                 ));
             }
         }
@@ -67,14 +67,14 @@ pub(crate) fn reasons(nothing: Option<&Nothing>) -> Vec<String> {
             });
         }
         if let Some(time) = nothing.last_before {
-            lines.push(format!("  the last match before this range was at {time}; widen --since, or give --start"));
+            lines.push(format!("  the last match before this range was at {time}; widen --since, or use --start"));
         }
         if let Some(time) = nothing.first_after {
-            lines.push(format!("  the first match after this range was at {time}; give a later --end"));
+            lines.push(format!("  the first match after this range was at {time}; use a later --end"));
         }
         lines.extend(nothing.advice.iter().map(|one| format!("  {}; {}", escaped(&one.message), escaped(&one.remedy))));
         if nothing.cut_short.0.is_some() {
-            lines.push("  not all of this could be checked in time".to_owned());
+            lines.push("some of these checks timed out".to_owned());
         }
     }
     lines

@@ -1,6 +1,8 @@
 //! Draws curves in a terminal with Braille characters, each of which holds two columns and four rows of dots.
 
+use crate::table::Table;
 use std::fmt::Write;
+use std::iter::once;
 
 /// A series to draw.
 #[derive(Debug, Clone, PartialEq)]
@@ -19,8 +21,6 @@ const SCALE: usize = 9;
 /// Each dot of a character, by column and row.
 const DOTS: [[u32; 4]; 2] = [[0x01, 0x02, 0x04, 0x40], [0x08, 0x10, 0x20, 0x80]];
 const BLANK: u32 = 0x2800;
-/// The width of each figure after a name.
-const FIGURE: usize = 11;
 
 /// Draws all lines on one scale, and lists them with their figures.
 pub(super) fn drawn(lines: &[Line], columns: usize) -> String {
@@ -28,7 +28,7 @@ pub(super) fn drawn(lines: &[Line], columns: usize) -> String {
         let values = || samples.iter().map(|sample| sample.1);
         (name.clone(), [values().next_back(), values().reduce(f64::min), values().reduce(f64::max)])
     });
-    curves(lines, columns) + &table("", ["last", "lowest", "highest"], rows, columns)
+    curves(lines, columns) + &table("series", ["last", "min", "max"], rows, columns)
 }
 
 /// Draws all lines on one scale; nothing if they have no samples.
@@ -66,21 +66,9 @@ pub(super) fn table<const N: usize>(
     rows: impl Iterator<Item = (String, [Option<f64>; N])>,
     columns: usize,
 ) -> String {
-    let available = columns.saturating_sub(N * FIGURE).max(20);
-    let mut text = format!("{title:available$}{}\n", heads.map(|head| format!("{head:>FIGURE$}")).concat());
-    for (name, figures) in rows {
-        let name: String = if name.chars().count() > available {
-            name.chars().take(available - 1).chain(['…']).collect()
-        } else {
-            name
-        };
-        push(&mut text, format_args!("{name:available$}"));
-        for value in figures {
-            push(&mut text, format_args!("{:>FIGURE$}", value.map_or_else(|| "-".to_owned(), figure)));
-        }
-        text.push('\n');
-    }
-    text
+    let cell = |value: Option<f64>| value.map_or_else(|| "-".to_owned(), figure);
+    let rows = rows.map(|(name, values)| once(name).chain(values.map(cell)));
+    Table::new(rows).header(once(title).chain(heads)).align_right(1..=N).fit(Some(columns)).to_string()
 }
 
 /// A scale of round numbers.

@@ -16,13 +16,13 @@ pub(super) fn is_one(series: &Value) -> bool {
     series["histograms"].is_array()
 }
 
-/// The server calculates the percentiles, so they are those of boards and rules. The query may end with a comment.
+/// The server calculates the percentiles, so they are those of dashboards and rules. The query may end with a comment.
 pub(super) fn percentiles_query(query: &str) -> String {
     let named = format!("label_join({query}\n, '{NAME_LABEL}', '', '__name__')");
     format!("histogram_quantiles({named}, '{SHARE_LABEL}', {})", SHARES.join(", "))
 }
 
-/// `percentiles` is the response to [`percentiles_query`]. Empty if `answer` has no histograms.
+/// `percentiles` is the response to [`percentiles_query`]. Empty if `response` has no histograms.
 pub(super) fn drawn(response: &Value, percentiles: &Value, columns: usize) -> String {
     let (mut lines, mut rows) = (Vec::<Line>::new(), Vec::new());
     let all: Vec<&Value> = list(&response["data"], "result").iter().filter(|series| is_one(series)).collect();

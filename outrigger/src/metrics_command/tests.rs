@@ -84,7 +84,7 @@ fn rows_have_the_labels_that_differ_and_the_others_are_printed_once() {
     let text = drawn(&json!({ "data": { "result": [bucket("0.1"), bucket("0.2")] } }), 80);
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[16].starts_with("{le=\"0.1\"} ") && lines[17].starts_with("{le=\"0.2\"} "), "{text}");
-    assert_eq!(lines[18], format!("all with instance=\"{instance}\", job=\"pay\""));
+    assert_eq!(lines[18], format!("common labels: instance=\"{instance}\", job=\"pay\""));
 }
 
 #[test]

@@ -1,9 +1,10 @@
 use super::*;
+use crate::logs_command::view::fitted;
 use crate::tests::fixtures::{no_results, response};
 
 #[track_caller]
-fn check(answer: Value, columns: Option<usize>, want: &[&str]) {
-    let text = shown(&response(answer), columns);
+fn check(json: Value, columns: Option<usize>, want: &[&str]) {
+    let text = shown(&response(json), columns);
     assert_eq!(text.lines().collect::<Vec<_>>(), want);
 }
 
@@ -34,31 +35,27 @@ fn a_table_without_values_is_followed_by_the_reason() {
 
 #[test]
 fn a_table_fits_the_terminal() {
-    let answer = json!({ "columns": ["pattern", "count"], "rows": [["x".repeat(50), 1]] });
-    check(answer.clone(), Some(20), &["pattern        count", "xxxxxxxxxxxx…      1"]);
-    assert_eq!(
-        shown(&response(answer.clone()), None).lines().nth(1).map(str::len),
-        Some(57),
-        "elsewhere nothing is cut"
-    );
+    let json = json!({ "columns": ["pattern", "count"], "rows": [["x".repeat(50), 1]] });
+    check(json.clone(), Some(20), &["pattern        count", "xxxxxxxxxxxx…      1"]);
+    assert_eq!(shown(&response(json.clone()), None).lines().nth(1).map(str::len), Some(57), "elsewhere nothing is cut");
 }
 
 #[test]
 fn a_cell_of_any_length_is_shown_whole_or_fits() {
     let long = "x".repeat(400_000);
-    let answer = json!({ "columns": ["body", "n"], "rows": [[long, 1], ["short", 2]] });
-    let text = shown(&response(answer.clone()), None);
+    let json = json!({ "columns": ["body", "n"], "rows": [[long, 1], ["short", 2]] });
+    let text = shown(&response(json.clone()), None);
     let lines: Vec<&str> = text.lines().collect();
     assert!(lines[1] == format!("{long}  1") && lines[2].len() < 300, "{} {}", lines[1].len(), lines[2].len());
-    assert!(shown(&response(answer.clone()), Some(80)).lines().all(|line| line.chars().count() <= 80));
+    assert!(shown(&response(json.clone()), Some(80)).lines().all(|line| line.chars().count() <= 80));
     assert_eq!(fitted("a", 100_000).len(), 100_000);
 }
 
 #[test]
 fn what_a_sender_wrote_cannot_command_the_terminal_in_a_table() {
-    let answer = json!({ "columns": ["a\u{1b}[2J"], "rows": [["\u{202e}x\ny"]] });
-    check(answer.clone(), None, &["a\\u{1b}[2J", "\\u{202e}x\\ny"]);
-    let lines = json_lines(&response(answer.clone()), true);
+    let json = json!({ "columns": ["a\u{1b}[2J"], "rows": [["\u{202e}x\ny"]] });
+    check(json.clone(), None, &["a\\u{1b}[2J", "\\u{202e}x\\ny"]);
+    let lines = json_lines(&response(json.clone()), true);
     assert!(lines.lines().count() == 1 && !lines.contains(['\u{1b}', '\u{202e}']), "{lines:?}");
 }
 

@@ -3,6 +3,8 @@
 use crate::connection::Connection;
 use crate::endpoint::{Endpoint, ServiceKind};
 use crate::failure::Failure;
+use crate::logs_command::client::decode;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 const QUEUE_BRIDGE: ServiceKind = ServiceKind {
@@ -44,12 +46,12 @@ impl QueueClient {
     }
 
     /// Sends a request, and returns the response if it succeeded.
-    pub(super) async fn call(&self, call: Call<'_>) -> Result<Value, Failure> {
+    pub(super) async fn call<T: DeserializeOwned>(&self, call: Call<'_>) -> Result<T, Failure> {
         let mut request = self.0.request(call.method, &format!("{PREFIX}{}", call.path));
         for (name, text) in call.headers {
             request = request.header(name, text);
         }
         let response = self.0.send(request, call.body.into()).await?;
-        self.0.json(self.0.accepted(response).await?).await
+        self.0.json(self.0.accepted(response).await?).await.and_then(decode)
     }
 }

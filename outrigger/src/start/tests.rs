@@ -1,6 +1,6 @@
 use service::metrics::document;
 
-/// The metrics of every crate that has some, in the order of the page.
+/// The metrics of every crate that has some, in the order of the metrics reference.
 fn metrics_page() -> String {
     document(&[
         ("cache-proxy", &cache_proxy::Metric::ALL.map(cache_proxy::Metric::def)),
@@ -13,7 +13,7 @@ fn metrics_page() -> String {
 
 #[test]
 fn the_page_of_the_documentation_lists_every_metric() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operations/metrics.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/metrics.md");
     if std::env::var_os("UPDATE_EXPECT").is_some() {
         std::fs::write(path, metrics_page()).unwrap();
     }

@@ -24,7 +24,7 @@ fn facts() -> StartFacts {
         embedded_cache: Some((2 * basics::GIB, cache_proxy::WhenFull::Evict)),
         queue_bridge: Some(queue_bridge::Addresses { http: "127.0.0.1:7072".parse().unwrap() }),
         data_dir: "/home/kim/outrigger-data".to_owned(),
-        configuration: "the defaults; there is no ./outrigger.yaml".to_owned(),
+        configuration: "built-in defaults (no ./outrigger.yaml)".to_owned(),
         memory_budget_bytes: 12_455_405_158,
         memory_budget_written: "50%".to_owned(),
         has_tls: false,
@@ -40,30 +40,30 @@ fn a_newcomer_reads_where_things_are_and_what_to_try() {
     let want = format!(
         r#"Outrigger {version} is running.
 
-  OTLP gRPC        http://127.0.0.1:4317                collector.otlp.grpc.listen
-  OTLP HTTP        http://127.0.0.1:4318                collector.otlp.http.listen
-  page, API        http://127.0.0.1:7070                collector.http.listen
-  cache, Redis     redis://127.0.0.1:6380               cache.resp.listen
-  cache HTTP       http://127.0.0.1:7071                cache.http.listen
-  queue HTTP       http://127.0.0.1:7072                queue.http.listen
-  data             /home/kim/outrigger-data             data_dir
-  memory           at most 11.6GiB, 50% of the machine  memory.budget
-  cache keys       at most 2GiB                         cache.memory
-  a full cache     evicts; lists last, job queues never cache.when_full
-  write-ahead log  at most 4GiB                         collector.wal.budget
-  one request      at most 64MiB                        collector.otlp.request_size
-  own log records  kept as tenant _self                 telemetry.self_logs
-  configuration    the defaults; there is no ./outrigger.yaml (outrigger config default prints all)
+  OTLP gRPC        http://127.0.0.1:4317                    collector.otlp.grpc.listen
+  OTLP HTTP        http://127.0.0.1:4318                    collector.otlp.http.listen
+  web UI, API      http://127.0.0.1:7070                    collector.http.listen
+  cache, Redis     redis://127.0.0.1:6380                   cache.resp.listen
+  cache HTTP       http://127.0.0.1:7071                    cache.http.listen
+  queue HTTP       http://127.0.0.1:7072                    queue.http.listen
+  data             /home/kim/outrigger-data                 data_dir
+  memory           at most 11.6GiB, 50% of the machine      memory.budget
+  cache memory     at most 2GiB                             cache.memory
+  when cache full  evict (lists last, job queues never)     cache.when_full
+  write-ahead log  at most 4GiB                             collector.wal.budget
+  request size     at most 64MiB                            collector.otlp.request_size
+  own logs         kept as tenant _self                     telemetry.self_logs
+  configuration    built-in defaults (no ./outrigger.yaml)  see `outrigger config default`
 
 Open http://127.0.0.1:7070 in a browser.
-Send a first record from another terminal, and find it:
+From another terminal, send your first log record and search for it:
   curl -sS http://127.0.0.1:4318/v1/logs -H 'content-type: application/json' -d '{FIRST_RECORD}'
   target/release/outrigger logs hello
-Nothing to send yet? `target/release/outrigger demo` sends the telemetry of a small shop.
+Nothing to send yet? Run `target/release/outrigger demo` for sample data.
 
-Prometheus finds the metrics of all services at http://127.0.0.1:7070/metrics/fleet
+Prometheus can scrape the metrics of all services at http://127.0.0.1:7070/metrics/fleet
 
-Ctrl-C stops it. Acknowledged data is kept for the next start.
+Press Ctrl-C to stop. Acknowledged data is kept across restarts.
 
 "#
     );
@@ -85,11 +85,11 @@ fn how_long_the_space_lasts_is_shown_where_it_ends() {
             facts().collector.map(|collector| CollectorFacts { storage_left_days: Some(days), ..collector });
         StartFacts { collector, ..facts() }
     };
-    let row = "  space for parts  for about 12 days at this rate       collector.logs.retention_bytes";
+    let row = "  storage left     about 12 days at this rate               collector.logs.retention_bytes";
     check(&told(12.4), &[row]);
-    check(&told(1.5), &["for about 36 hours at this rate"]);
-    check(&told(0.01), &["for less than an hour at this rate"]);
-    check(&told(40_000.0), &["for years at this rate"]);
+    check(&told(1.5), &["about 36 hours at this rate"]);
+    check(&told(0.01), &["less than an hour at this rate"]);
+    check(&told(40_000.0), &["years at this rate"]);
 }
 
 #[test]
@@ -107,14 +107,14 @@ fn the_commands_fit_other_ports_and_other_addresses() {
 }
 
 #[test]
-fn whoever_needs_a_credential_or_tls_reads_commands_with_them() {
+fn example_commands_include_credentials_and_tls_options() {
     let mut facts = StartFacts { has_tokens: true, ..facts() };
     check(
         &facts,
         &[
             "-H 'authorization: Bearer TOKEN' -H 'content-type",
             "logs hello --token-file FILE-WITH-TOKEN\n",
-            "--token-file FILE-WITH-TOKEN\n\n`outrigger token new NAME --scope ingest,query > FILE-WITH-TOKEN` makes a TOKEN",
+            "--token-file FILE-WITH-TOKEN\n\n`outrigger token new NAME --scope ingest,query > FILE-WITH-TOKEN` creates a TOKEN",
         ],
     );
     facts.has_tls = true;
@@ -135,7 +135,7 @@ fn whoever_needs_a_credential_or_tls_reads_commands_with_them() {
         ],
     );
     facts.has_tokens = false;
-    check(&facts, &["--key KEY.pem -H 'content-type", "--key-file KEY.pem\n\nPrometheus finds"]);
+    check(&facts, &["--key KEY.pem -H 'content-type", "--key-file KEY.pem\n\nPrometheus can scrape"]);
 }
 
 #[test]
@@ -156,8 +156,8 @@ fn a_program_is_named_as_it_was_called_when_a_shell_reads_that_as_one_word() {
 fn a_collector_with_a_bucket_shows_it_and_its_name_there() {
     let mut facts = facts();
     facts.collector.as_mut().unwrap().bucket = Some(("s3://telemetry/shop".to_owned(), "a".to_owned()));
-    let want = "  bucket           s3://telemetry/shop                  collector.bucket.url
-  name in bucket   a                                    collector.bucket.name
+    let want = "  bucket           s3://telemetry/shop                      collector.bucket.url
+  name in bucket   a                                        collector.bucket.name
 ";
     assert!(facts.text().contains(want), "{}", facts.text());
 }

@@ -1,11 +1,13 @@
-//! Tests that each `outrigger` command in an `sh` block of the documentation parses, including blocks that no test can run.
+//! Tests that each `outrigger` command in an `sh` block of the documentation parses, including blocks that no test can run,
+//! and that each example of the configuration is valid.
 
 use crate::command_line::CommandLine;
+use crate::config::OutriggerConfig;
 use clap::Parser;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-const FOLDERS: [&str; 4] = [".", "docs", "docs/operations", "kubernetes"];
+const FOLDERS: [&str; 4] = [".", "docs", "docs/operations", "docs/reference"];
 
 /// Splits a script into the words of its commands. It knows quotes, comments, continued lines and redirections, and expands nothing.
 fn shell_commands(script: &str) -> Vec<Vec<String>> {
@@ -30,20 +32,24 @@ fn shell_commands(script: &str) -> Vec<Vec<String>> {
     commands
 }
 
-fn scripts(page: &str) -> impl Iterator<Item = &str> {
+/// The code blocks of a page in one language.
+fn blocks<'a>(page: &'a str, language: &str) -> impl Iterator<Item = &'a str> {
     let blocks = page.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'));
-    blocks.filter(|(mark, _)| matches!(*mark, "sh" | "sh scenario" | "sh norun")).map(|(_, script)| script)
+    blocks.filter(move |(mark, _)| mark.split(' ').next() == Some(language)).map(|(_, text)| text)
+}
+
+fn pages() -> impl Iterator<Item = PathBuf> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let paths = FOLDERS.iter().flat_map(move |folder| fs::read_dir(root.join(folder)).unwrap());
+    paths.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_some_and(|end| end == "md"))
 }
 
 #[test]
 fn every_command_line_of_the_documentation_parses() {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let paths = FOLDERS.iter().flat_map(|folder| fs::read_dir(root.join(folder)).unwrap());
-    let pages = paths.map(|entry| entry.unwrap().path()).filter(|path| path.extension().is_some_and(|end| end == "md"));
     let mut parsed_count = 0;
     let mut errors = Vec::new();
-    for page in pages {
-        for words in scripts(&fs::read_to_string(&page).unwrap()).flat_map(shell_commands) {
+    for page in pages() {
+        for words in blocks(&fs::read_to_string(&page).unwrap(), "sh").flat_map(shell_commands) {
             let words: Vec<&String> = words.iter().skip_while(|word| word.contains('=') || *word == "sudo").collect();
             if words.first().is_none_or(|program| *program != "outrigger") {
                 continue;
@@ -62,4 +68,20 @@ fn every_command_line_of_the_documentation_parses() {
 fn a_script_is_split_as_a_shell_would() {
     let commands = shell_commands("a 'b | c' \\\n  d=\"e f\" > g  # it's h\ni '' | j");
     assert_eq!(commands, [&["a", "b | c", "d=e f"][..], &["g"], &["i", ""], &["j"]]);
+}
+
+#[test]
+fn every_configuration_of_the_documentation_is_valid() {
+    const SECTIONS: [&str; 8] = ["cache", "collector", "data_dir", "memory", "queue", "security", "telemetry", "tls"];
+    let variable = |name: &str| Some(if name == "BUCKET_URL" { "s3://telemetry" } else { "secret" }.to_owned());
+    let (mut count, mut errors) = (0, Vec::new());
+    for page in pages() {
+        let text = fs::read_to_string(&page).unwrap();
+        for block in blocks(&text, "yaml").filter(|block| SECTIONS.contains(&block.split(':').next().unwrap())) {
+            count += 1;
+            let parsed = service::config::parse::<OutriggerConfig>(&page.display().to_string(), block, &variable);
+            errors.extend(parsed.err().map(|error| error.to_string()));
+        }
+    }
+    assert!(errors.is_empty() && count >= 40, "of {count} examples:\n{}", errors.join("\n"));
 }

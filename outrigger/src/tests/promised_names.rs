@@ -12,11 +12,11 @@ use std::path::Path;
 
 type Names = BTreeMap<String, BTreeSet<String>>;
 
-fn members(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+pub(super) fn members(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
     object.as_object().into_iter().flatten()
 }
 
-fn items(array: &Value) -> impl Iterator<Item = &Value> {
+pub(super) fn items(array: &Value) -> impl Iterator<Item = &Value> {
     array.as_array().into_iter().flatten()
 }
 
@@ -113,7 +113,7 @@ fn api() -> Names {
 
 /// Reads the page of metrics, which another test keeps equal to the code.
 fn metrics() -> Names {
-    let rows = include_str!("../../../docs/operations/metrics.md").lines().filter_map(|line| line.strip_prefix("| `"));
+    let rows = include_str!("../../../docs/reference/metrics.md").lines().filter_map(|line| line.strip_prefix("| `"));
     let metric = |row: &str| {
         let cells: Vec<&str> = row.split('|').map(|cell| cell.trim_matches([' ', '`'])).collect();
         let labels = cells[2].split([',', ' ']).filter(|label| !label.is_empty()).map(str::to_owned);

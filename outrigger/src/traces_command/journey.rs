@@ -2,6 +2,8 @@
 
 use super::{duration, proxies};
 use crate::logs_command::view::escaped;
+use crate::plural::counted;
+use crate::table::Table;
 use api_types::journey::{Journey, JourneyStep, Relation};
 use std::fmt::Write;
 
@@ -12,8 +14,8 @@ pub(super) fn drawn(response: &Journey) -> String {
     let mut text = String::new();
     for trace in &response.traces {
         let relation = match trace.relation {
-            Relation::Before => ", which came before",
-            Relation::After => ", which followed",
+            Relation::Before => " (upstream)",
+            Relation::After => " (downstream)",
             Relation::Asked => "",
         };
         push(
@@ -21,21 +23,18 @@ pub(super) fn drawn(response: &Journey) -> String {
             format_args!("trace {}{relation}, {}\n", escaped(&trace.trace_id), duration(trace.duration_nano)),
         );
         text.push_str(&super::clock_lines(trace.clock_skews.as_deref()));
-        for step in &trace.steps {
-            push(&mut text, format_args!("{}\n", line(step)));
-        }
-        text.push('\n');
+        push(&mut text, format_args!("{}\n", Table::new(trace.steps.iter().map(row)).align_right(0..2).indent(2)));
     }
     text
 }
 
 // A share is at most 1, so the bar is at most its width.
 #[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss)]
-fn line(step: &JourneyStep) -> String {
+fn row(step: &JourneyStep) -> [String; 4] {
     let share = step.share.clamp(0.0, 1.0);
     let bar = "▇".repeat((share * BAR as f64).round() as usize);
     let what = match step.kind.as_str() {
-        "waiting" => format!("waits in the queue {}", escaped(&step.name)),
+        "waiting" => format!("waiting in queue {}", escaped(&step.name)),
         "service" => format!("{}: {}", escaped(&step.name), escaped(&step.work)),
         kind => format!("{} {}: {}", escaped(kind), escaped(&step.name), escaped(&step.work)),
     };
@@ -56,10 +55,10 @@ fn line(step: &JourneyStep) -> String {
         );
     }
     if step.warnings > 0 {
-        facts.push(format!("{} warnings or errors in its logs", step.warnings));
+        facts.push(format!("{} at warn or above", counted(step.warnings, "log record")));
     }
     let facts = if facts.is_empty() { String::new() } else { format!("  ({})", facts.join(", ")) };
-    format!("{:>4.0} %  {:>8}  {bar:BAR$}  {indent}{what}{facts}", share * 100.0, duration(step.own_nano))
+    [format!("{:.0}%", share * 100.0), duration(step.own_nano), bar, format!("{indent}{what}{facts}")]
 }
 
 fn push(out: &mut String, text: std::fmt::Arguments<'_>) {

@@ -1,6 +1,7 @@
 //! Sidecars and gateways in plain words.
 
 use super::duration;
+use crate::plural::counted;
 use api_types::services::ProxyLayer;
 use serde_json::Value;
 
@@ -37,7 +38,7 @@ pub(super) fn retries(count: u64) -> Option<String> {
 
 /// What the proxy of a service or of a call did, in one line.
 pub(super) fn summary(proxy: &ProxyLayer) -> String {
-    let mut facts = vec![format!("{} requests", proxy.requests)];
+    let mut facts = vec![format!("{}", counted(proxy.requests, "request"))];
     if proxy.p50_nano.is_some() {
         facts.push(format!("p50 {} and p95 {} in the proxy", duration(proxy.p50_nano), duration(proxy.p95_nano)));
     }

@@ -3,6 +3,7 @@
 
 use super::{duration, proxies, text};
 use crate::logs_command::view::{Palette, View, fitted};
+use crate::plural::counted;
 use api_types::traces::Trace;
 use serde_json::Value;
 use std::collections::HashMap;
@@ -32,17 +33,17 @@ pub(super) fn drawn(response: &Trace, columns: usize) -> String {
     }
     drawing.view.logs_of(drawing.logs.get("").map_or(&[], Vec::as_slice), 0, &mut out);
     if response.end.has_more_spans {
-        out.push_str("the trace is longer than one answer: its root, its errors and its longest spans are shown\n");
+        out.push_str("the trace is truncated: showing its root, errors and longest spans\n");
     }
     if response.end.has_more_logs {
-        out.push_str("the trace is longer than one answer: its oldest log records are missing\n");
+        out.push_str("the trace is truncated: its oldest log records are omitted\n");
     }
     out
 }
 
 fn headline(response: &Trace, logs: usize) -> String {
     let Some(trace) = &response.trace else {
-        return format!("{} of this trace, and no span\n", counted(logs as u64, "log record"));
+        return format!("{} for this trace, but no spans\n", counted(logs, "log record"));
     };
     format!(
         "{} {}  {}  {}, {} failed, {}  {}  {}\n",
@@ -51,15 +52,10 @@ fn headline(response: &Trace, logs: usize) -> String {
         duration(trace.duration_nano),
         counted(trace.spans, "span"),
         trace.errors,
-        counted(logs as u64, "log record"),
+        counted(logs, "log record"),
         trace.time,
         text(&trace.trace_id),
     )
-}
-
-fn counted(count: u64, what: &str) -> String {
-    let end = if count == 1 { "" } else { "s" };
-    format!("{count} {what}{end}")
 }
 
 struct Drawing<'a> {

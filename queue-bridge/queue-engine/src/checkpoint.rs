@@ -355,7 +355,7 @@ impl EngineShared {
     fn mark(self: &Arc<Self>, state: &mut QueueState) -> Result<Mark, QueueError> {
         let (sender, receiver) = sync_channel(1);
         let done = Box::new(move |outcome: Result<Position, WalError>| {
-            ignore_error(sender.send(outcome).map_err(|_| "gone"), "the checkpoint was given up");
+            ignore_error(sender.send(outcome).map_err(|_| "gone"), "the checkpoint was aborted");
         });
         self.log(state, NewEntry { kind: ENTRY_MARK, slices: Vec::new() }, done)?;
         Ok(receiver)

@@ -81,7 +81,7 @@ impl Engine {
         Ok((letters, None))
     }
 
-    /// Redelivers dead letters as if they had never been tried. They no longer expire, since a redrive asks for their
+    /// Redelivers dead letters as if they had never been tried. They no longer expire, since a redrive requests their
     /// delivery. Blocks if there are many.
     ///
     /// # Errors
@@ -133,7 +133,7 @@ impl Engine {
     ) -> Result<(), QueueError> {
         let wanted: Option<BTreeSet<u64>> = match which {
             Selected::Sequences(sequences) if sequences.len() > SELECTED_MAX => {
-                return Err(QueueError::Invalid(format!("one request names at most {SELECTED_MAX} dead letters")));
+                return Err(QueueError::Invalid(format!("a request may select at most {SELECTED_MAX} dead letters")));
             }
             Selected::Sequences(sequences) => Some(sequences.iter().copied().collect()),
             Selected::All | Selected::Reason(_) => None,

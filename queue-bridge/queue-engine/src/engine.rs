@@ -1,8 +1,8 @@
-//! The engine: operations are decided under one lock and are durable before they are answered.
+//! The engine: operations are decided under one lock and are durable before they are acknowledged.
 //!
 //! An operation decides under the lock, and applies and logs its edits in the same step, so the log holds them in the
-//! order in which they took effect. A callback answers the caller once they are durable. Anything a later operation has
-//! seen is therefore durable before its own answer.
+//! order in which they took effect. A callback notifies the caller once they are durable. Anything a later operation has
+//! seen is therefore durable before its own response.
 //!
 //! Always true:
 //! - no file is touched under the lock, only the log's queue;

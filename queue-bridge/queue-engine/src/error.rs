@@ -10,13 +10,13 @@ use wal::WalError;
 #[derive(Debug, thiserror::Error)]
 pub enum QueueError {
     /// There is no such topic.
-    #[error("there is no topic {0:?}; the first publish or pull creates it")]
+    #[error("topic {0:?} does not exist; the first publish or pull creates it")]
     NoTopic(String),
     /// There is no such subscription.
     #[error("the topic has no subscription {0:?}; the first pull creates it")]
     NoSubscription(String),
     /// There is no such message.
-    #[error("there is no such message, or it is settled")]
+    #[error("the message does not exist or is already settled")]
     NoMessage,
     /// The request contradicts itself or a rule.
     #[error("{0}")]
@@ -30,7 +30,7 @@ pub enum QueueError {
         limit_bytes: u64,
     },
     /// The idempotency key was used for another message.
-    #[error("this idempotency key was used for a message with another body; use a new key for a new message")]
+    #[error("this idempotency key was used for a message with a different body; use a new key for a new message")]
     IdReused,
     /// A table is full.
     #[error("{what} are at their limit of {limit}; delete some that are not needed")]
@@ -51,7 +51,7 @@ pub enum QueueError {
         key: &'static str,
     },
     /// Too little disk space is free for publishes. Settling goes on.
-    #[error("the disk is nearly full; publishes are refused until space is free, settling goes on")]
+    #[error("the disk is nearly full; publishes are refused until space is free, but messages can still be settled")]
     DiskFull,
     /// Messages are being published faster than the disk can write them.
     #[error("recent messages are at their memory limit while the disk catches up; try again")]
@@ -71,7 +71,7 @@ pub enum QueueError {
         reason: &'static str,
     },
     /// Written by a newer program.
-    #[error("{} has format {version}, which this program does not read; use the version that wrote it", path.display())]
+    #[error("{} has format {version}, which this version cannot read; use the version that wrote it", path.display())]
     TooNew {
         /// The file.
         path: PathBuf,

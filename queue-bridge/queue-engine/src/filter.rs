@@ -60,8 +60,8 @@ impl Filter {
             return Ok(());
         }
         Err(QueueError::Invalid(format!(
-            "a filter has at most {FILTER_NODES_MAX} conditions, {FILTER_DEPTH_MAX} levels, texts of {FIELD_BYTES_MAX} bytes \
-             and {FILTER_BYTES_MAX} bytes in all"
+            "a filter may have at most {FILTER_NODES_MAX} conditions, {FILTER_DEPTH_MAX} levels, strings of \
+             {FIELD_BYTES_MAX} bytes and {FILTER_BYTES_MAX} bytes in total"
         )))
     }
 

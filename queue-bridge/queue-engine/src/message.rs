@@ -106,10 +106,10 @@ impl NewMessage {
             return Err(QueueError::Invalid(format!("the {what} is longer than {FIELD_BYTES_MAX} bytes")));
         }
         if self.id.is_empty() {
-            return Err(QueueError::Invalid("the id is empty; leave it out to be given one".to_owned()));
+            return Err(QueueError::Invalid("the id is empty; omit it to have one generated".to_owned()));
         }
         if self.headers.len() > HEADERS_MAX {
-            return Err(QueueError::Invalid(format!("a message has at most {HEADERS_MAX} headers")));
+            return Err(QueueError::Invalid(format!("a message may have at most {HEADERS_MAX} headers")));
         }
         let headers: usize = self.headers.iter().map(|(name, value)| 8 + name.len() + value.bytes().len()).sum();
         if headers as u64 > HEADERS_BYTES_MAX {

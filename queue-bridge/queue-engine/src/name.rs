@@ -27,8 +27,8 @@ impl FromStr for Name {
         }
         let shown: String = text.chars().take(40).collect();
         Err(QueueError::Invalid(format!(
-            "{shown:?} is no name of a topic or subscription: use 1 to {NAME_BYTES_MAX} letters, digits, `.`, `_` and `-`, \
-             beginning with a letter or digit"
+            "{shown:?} is not a valid topic or subscription name: use 1 to {NAME_BYTES_MAX} letters, digits, \
+             `.`, `_` and `-`, beginning with a letter or digit"
         )))
     }
 }

@@ -61,7 +61,7 @@ impl Engine {
     ) -> Result<(), QueueError> {
         let now = self.shared.now();
         if messages.len() > PUBLISH_MESSAGES_MAX {
-            return Err(QueueError::Invalid(format!("one publish takes at most {PUBLISH_MESSAGES_MAX} messages")));
+            return Err(QueueError::Invalid(format!("a batch may contain at most {PUBLISH_MESSAGES_MAX} messages")));
         }
         let mut bytes = 0u64;
         let unplaced = Published { sequence: 0, is_duplicate: false };

@@ -26,7 +26,7 @@ use crate::subscription::Subscription;
 use basics::Timestamp;
 use std::time::Duration;
 
-/// What a consumer asks for.
+/// The parameters of a pull.
 #[derive(Debug, Clone, Copy)]
 pub struct PullRequest {
     /// Maximum number of messages.

@@ -110,7 +110,7 @@ impl SubscriptionSettings {
             return refused("a lease must be between 1 ms and 12 hours");
         }
         if self.backoff_min > self.backoff_max || self.backoff_max > LEASE_MAX * 2 {
-            return refused("the shortest backoff must not exceed the longest, which may be at most a day");
+            return refused("the minimum backoff must not exceed the maximum, which must be at most one day");
         }
         if self.note.len() > NOTE_BYTES_MAX {
             return refused("the settings of this subscription are too long");

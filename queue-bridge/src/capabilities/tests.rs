@@ -7,7 +7,7 @@ const END: &str = "<!-- end -->\n";
 
 #[test]
 fn the_page_of_the_documentation_has_the_table_of_capabilities() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/queue-bridge.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/queue.md");
     let page = std::fs::read_to_string(path).unwrap();
     let (before, rest) = page.split_once(BEGIN).unwrap();
     let (written, after) = rest.split_once(END).unwrap();

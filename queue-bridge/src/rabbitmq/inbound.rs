@@ -114,10 +114,10 @@ impl Inbound<'_> {
     /// Moves messages until another prefetch is better, which is returned; `None` at shutdown.
     async fn consume(&mut self, queue: &str, prefetch: u16) -> Result<Option<u16>, RouteError> {
         let channel = within("open a channel", self.connection.create_channel()).await?;
-        within("take the prefetch", channel.basic_qos(prefetch, BasicQosOptions::default())).await?;
+        within("set the prefetch count", channel.basic_qos(prefetch, BasicQosOptions::default())).await?;
         let (options, arguments) = (BasicConsumeOptions::default(), FieldTable::default());
         let consume = channel.basic_consume(queue.into(), CONSUMER.into(), options, arguments);
-        let mut consumer = within("begin to deliver", consume).await?;
+        let mut consumer = within("start the consumer", consume).await?;
         self.route.reporter.open(true);
         let stop = self.route.state.waiters.stop.clone();
         let mut better = None;
@@ -137,7 +137,7 @@ impl Inbound<'_> {
             let tags: Vec<u64> = batch.iter().map(|delivery| delivery.delivery_tag).collect();
             let Some(moved) = self.store(batch).await? else { return Ok(None) };
             for tag in tags {
-                within("take an acknowledgement", channel.basic_ack(tag, BasicAckOptions::default())).await?;
+                within("accept an acknowledgement", channel.basic_ack(tag, BasicAckOptions::default())).await?;
             }
             self.route.reporter.moved(moved);
             if has_ended {
@@ -150,7 +150,7 @@ impl Inbound<'_> {
             if better.is_none() && (wanted / 2 >= prefetch || wanted <= prefetch / 2) {
                 better = Some(wanted);
                 let cancel = channel.basic_cancel(CONSUMER.into(), BasicCancelOptions::default());
-                within("end the delivery", cancel).await?;
+                within("cancel the consumer", cancel).await?;
             }
         }
     }

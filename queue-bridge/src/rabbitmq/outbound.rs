@@ -138,7 +138,7 @@ pub(super) async fn run(route: &Route, config: &PublishConfig, connection: &Conn
         // No message is at fault, so none becomes a dead letter: most likely the queue is full.
         let this_pause = pause.filter(|_| done == 0).map_or(PAUSE_MIN, |pause| (pause * 2).min(PAUSE_MAX));
         pause = Some(this_pause);
-        route.reporter.waiting_for(Some("the broker does not store every message; is the queue full?".to_owned()));
+        route.reporter.waiting_for(Some("the broker rejected some messages; is the queue full?".to_owned()));
         if suspects == 0 {
             tokio::time::sleep(this_pause).await;
         }
@@ -214,7 +214,7 @@ async fn forward(
     for (message, looked) in sending.into_iter().zip(looked) {
         confirms.push(match looked {
             Poll::Ready(confirm) => confirm?,
-            Poll::Pending => within_unless_blocked("take a message", connection, message).await?,
+            Poll::Pending => within_unless_blocked("accept a message", connection, message).await?,
         });
     }
     let (mut returned, mut is_stored) = (HashSet::new(), Vec::with_capacity(confirms.len()));

@@ -15,7 +15,7 @@ use lapin::types::{AMQPValue, FieldTable, ShortString};
 use lapin::{BasicProperties, Channel, Confirmation, Connection};
 
 /// Limits of a new parking queue, equal to those for dead letters. Beyond them the broker drops the oldest.
-const CEILINGS: [(&str, i64); 2] = [("x-max-length-bytes", 1 << 30), ("x-message-ttl", 30 * 86_400_000)];
+const LIMITS: [(&str, i64); 2] = [("x-max-length-bytes", 1 << 30), ("x-message-ttl", 30 * 86_400_000)];
 /// Says why a message is parked.
 const REASON: &str = "outrigger-refused";
 /// Headers with which a publisher names additional queues. The broker has already applied them.
@@ -77,7 +77,7 @@ impl<'c> Parking<'c> {
 
     async fn try_park(&self, properties: BasicProperties, payload: &[u8]) -> Result<(), RouteError> {
         let mut arguments = FieldTable::default();
-        for (name, value) in CEILINGS {
+        for (name, value) in LIMITS {
             arguments.insert(name.into(), AMQPValue::LongLongInt(value));
         }
         ensure_queue_with(self.connection, &self.queue, arguments).await?;
@@ -103,11 +103,11 @@ async fn retake_over(connection: &Connection, routes: &BrokerRoutes, queue: &str
     let there = message_count(connection, &parking).await?.unwrap_or(0);
     for taken in 0..there {
         let get = channel.basic_get(parking.as_str().into(), BasicGetOptions::default());
-        let Some(message) = within("give a parked message", get).await? else { return Ok(taken) };
+        let Some(message) = within("return a parked message", get).await? else { return Ok(taken) };
         let properties = parked(&message.delivery.properties, None);
         publish(connection, &channel, queue, &message.delivery.data, properties).await?;
         let ack = channel.basic_ack(message.delivery.delivery_tag, BasicAckOptions::default());
-        within("take an acknowledgement", ack).await?;
+        within("accept an acknowledgement", ack).await?;
         routes.retaken(queue);
     }
     Ok(there)
@@ -129,7 +129,7 @@ async fn publish(
 ) -> Result<(), RouteError> {
     let options = BasicPublishOptions { mandatory: true, ..BasicPublishOptions::default() };
     let sending = channel.basic_publish("".into(), queue.into(), options, payload, properties);
-    let confirm = within_unless_blocked("take a message", connection, sending).await?;
+    let confirm = within_unless_blocked("accept a message", connection, sending).await?;
     match within_unless_blocked("confirm a message", connection, confirm).await? {
         Confirmation::Ack(None) => Ok(()),
         Confirmation::Ack(Some(_)) | Confirmation::Nack(_) | Confirmation::NotRequested => {

@@ -8,7 +8,8 @@ use basics::TenantName;
 use parking_lot::RwLock;
 use queue_engine::Name;
 use schemars::JsonSchema;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
+use std::borrow::Cow;
 use std::sync::Arc;
 
 /// All routes, in the order of the configuration.
@@ -20,43 +21,44 @@ pub(crate) struct BrokerRoutes {
 }
 
 /// A route between a topic and RabbitMQ.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct RouteStatus {
-    /// Its name in logs and metrics.
-    route: String,
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[expect(missing_docs, reason = "JSON fields are documented only where their names do not suffice")]
+pub struct RouteStatus {
+    /// The route's name in logs and metrics.
+    pub route: String,
     /// `consume` from RabbitMQ, or `publish` to it.
     #[schemars(extend("enum" = ["consume", "publish"]))]
-    direction: &'static str,
+    pub direction: Cow<'static, str>,
     #[serde(skip)]
     tenant: String,
-    topic: String,
+    pub topic: String,
     /// The queue that is read.
     #[serde(skip_serializing_if = "Option::is_none")]
-    queue: Option<String>,
-    /// The subscription that remembers what was forwarded, and keeps what was refused as dead letters.
+    pub queue: Option<String>,
+    /// The subscription that tracks what was forwarded, and keeps what was refused as dead letters.
     #[serde(skip_serializing_if = "Option::is_none")]
-    subscription: Option<String>,
-    /// Whether messages can move.
-    open: bool,
-    /// Why some or all messages wait.
+    pub subscription: Option<String>,
+    /// Whether the route is up.
+    pub open: bool,
+    /// Why some or all messages are waiting.
     #[serde(skip_serializing_if = "Option::is_none")]
-    waiting_for: Option<String>,
-    /// Messages moved since the start.
-    moved: u64,
-    /// Messages that the other side can never take, since the start.
-    refused: u64,
+    pub waiting_for: Option<String>,
+    /// Messages transferred since start-up.
+    pub moved: u64,
+    /// Messages permanently refused by the destination since start-up.
+    pub refused: u64,
     /// The RabbitMQ queue that keeps refused messages.
     #[serde(skip_serializing_if = "Option::is_none")]
-    parked_in: Option<String>,
+    pub parked_in: Option<String>,
     /// How many messages are parked there.
-    parked: u64,
+    pub parked: u64,
 }
 
 impl RouteStatus {
     fn of_queue(route: &ConsumeConfig) -> RouteStatus {
         RouteStatus {
             route: consume_name(route),
-            direction: "consume",
+            direction: "consume".into(),
             tenant: route.tenant.clone(),
             topic: route.topic.clone(),
             queue: Some(route.queue.clone()),
@@ -73,7 +75,7 @@ impl RouteStatus {
     fn of_topic(route: &PublishConfig) -> RouteStatus {
         RouteStatus {
             route: publish_name(route),
-            direction: "publish",
+            direction: "publish".into(),
             tenant: route.tenant.clone(),
             topic: route.topic.clone(),
             queue: None,

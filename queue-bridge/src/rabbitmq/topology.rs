@@ -25,7 +25,7 @@ pub(super) async fn message_count(connection: &Connection, name: &str) -> Result
     // On a channel of its own, since a refusal closes it.
     let channel = within("open a channel", connection.create_channel()).await?;
     let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
-    match within("look for the queue", channel.queue_declare(name.into(), passive, FieldTable::default())).await {
+    match within("look up the queue", channel.queue_declare(name.into(), passive, FieldTable::default())).await {
         Ok(queue) => Ok(Some(queue.message_count().into())),
         Err(RouteError::Broker(_)) if connection.status().connected() => Ok(None),
         Err(error) => Err(error),
@@ -55,5 +55,5 @@ pub(super) async fn verify_exchange(connection: &Connection, name: &str) -> Resu
     let channel = within("open a channel", connection.create_channel()).await?;
     let passive = ExchangeDeclareOptions { passive: true, ..ExchangeDeclareOptions::default() };
     let looked = channel.exchange_declare(name.into(), ExchangeKind::Direct, passive, FieldTable::default());
-    within("look for the exchange", looked).await
+    within("look up the exchange", looked).await
 }

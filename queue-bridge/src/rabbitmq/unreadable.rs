@@ -17,7 +17,7 @@ const PROPERTIES: &str = "outrigger-properties";
 /// Longer ones are cut: the header has to fit into a frame.
 const PROPERTIES_BYTES_MAX: usize = 120 * 1024;
 const REASON: &str =
-    "its properties or routing key cannot be read: a text is not UTF-8, or headers are nested too deeply";
+    "its properties or routing key cannot be read: a string is not UTF-8, or headers are nested too deeply";
 
 /// Tells whether the events of a connection say that it ended at such a message.
 pub(super) async fn is_reported(events: impl Stream<Item = Event>) -> bool {

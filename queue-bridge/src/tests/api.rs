@@ -82,7 +82,7 @@ fn headers_say_when_a_message_is_handed_out_and_what_travels_with_it() {
     assert_eq!(messages.len(), 1, "{messages:#?}");
     assert_eq!(messages[0]["headers"], json!({ "traceparent": trace.1, "region": "eu" }));
     assert_eq!(messages[0]["ordering_key"], "shop-7");
-    let view = bridge.ask("", Value::Null);
+    let view = bridge.call("", Value::Null);
     assert_eq!((&view["depth"], &view["in_flight"]), (&json!(3), &json!(1)));
 }
 
@@ -123,11 +123,11 @@ fn an_error_of_the_caller_is_told_with_what_to_do() {
         ("POST", "/subscriptions/billing/pull", vec![], r#"{"max":1}"#, 400, "unknown field `max`"),
         ("POST", "/subscriptions/b/l/pull", vec![], "", 404, "openapi.json"),
         ("POST", "/subscriptions/billing/settle", vec![], r#"[{"receipt":"x","action":"ack"}]"#, 400, "not a receipt"),
-        ("POST", "/subscriptions/billing/dead-letters/delete", vec![], "", 400, "say which dead letters"),
+        ("POST", "/subscriptions/billing/dead-letters/delete", vec![], "", 400, "select dead letters"),
         ("POST", "/subscriptions/billing/seek", vec![], r#"{"to":"soon"}"#, 400, "earliest, latest"),
         ("GET", "/subscriptions/nobody", vec![], "", 404, "the first pull creates it"),
         ("GET", "/messages?limit=0", vec![], "", 400, "from 1 to 1000"),
-        ("DELETE", "/messages", vec![], "", 400, "does not take that method"),
+        ("DELETE", "/messages", vec![], "", 400, "method not allowed for this path"),
     ] {
         let response = bridge.request(method, &format!("{of_topic}{path}"), &headers, body.as_bytes());
         let message = response.json().unwrap()["error"]["message"].as_str().unwrap_or_default().to_owned();
@@ -162,11 +162,11 @@ fn failed_messages_become_dead_letters_and_are_sent_back() {
     assert_eq!(bridge.request("PUT", path, &[], br#"{"max_attempts":1}"#).status, 200);
     let message = bridge.pull(json!({})).remove(0);
     let settle = json!([{ "receipt": message["receipt"], "action": "nack", "error": "card declined" }]);
-    assert_eq!(bridge.ask("/settle", settle)["results"][0]["result"], "done");
-    let dead = bridge.ask("/dead-letters", Value::Null)["dead_letters"][0].clone();
+    assert_eq!(bridge.call("/settle", settle)["results"][0]["result"], "done");
+    let dead = bridge.call("/dead-letters", Value::Null)["dead_letters"][0].clone();
     assert_eq!((&dead["reason"], &dead["error"]), (&json!("max_attempts"), &json!("card declined")));
     assert_eq!(dead["data"], json!({ "order": 1 }));
-    assert_eq!(bridge.ask("/dead-letters/redrive", json!({ "all": true }))["count"], 1);
+    assert_eq!(bridge.call("/dead-letters/redrive", json!({ "all": true }))["count"], 1);
     assert_eq!(bridge.pull(json!({})).len(), 1);
 }
 
@@ -257,7 +257,7 @@ fn sending_a_dead_letter_back_says_that_its_time_to_live_is_removed() {
     bridge.publish(&[("outrigger-ttl", "1h")], "a");
     let message = bridge.pull(json!({})).remove(0);
     assert_eq!(bridge.settle(&message, "reject"), "done");
-    let response = bridge.ask("/dead-letters/redrive", json!({ "all": true }));
+    let response = bridge.call("/dead-letters/redrive", json!({ "all": true }));
     assert_eq!(response, json!({ "count": 1, "ttl_removed": 1 }));
     assert_eq!(bridge.pull(json!({}))[0]["data"], "a");
 }
@@ -297,7 +297,7 @@ fn a_receipt_of_another_replica_is_refused_and_one_from_before_a_restart_is_not(
         bridge.publish(&[], "order");
         bridge.pull(json!({})).remove(0)
     });
-    let response = other.ask("/settle", json!([{ "receipt": foreign["receipt"], "action": "ack" }]));
+    let response = other.call("/settle", json!([{ "receipt": foreign["receipt"], "action": "ack" }]));
     let result = &response["results"][0];
     assert!(result["result"] == "foreign_receipt" && result["error"]["message"].is_string(), "{response}");
     assert_eq!(other.restarted().settle(&own, "ack"), "done");

@@ -86,9 +86,9 @@ impl Harness {
         self.request("POST", "/api/v1/queue/topics/orders/messages", headers, body.as_bytes())
     }
 
-    /// Asks something of the subscription `billing` of `orders`.
+    /// Calls an endpoint of the subscription `billing` of `orders`.
     #[track_caller]
-    pub(super) fn ask(&self, what: &str, body: Value) -> Value {
+    pub(super) fn call(&self, what: &str, body: Value) -> Value {
         let path = format!("/api/v1/queue/topics/orders/subscriptions/billing{what}");
         let method = if body.is_null() { "GET" } else { "POST" };
         let text = if body.is_null() { String::new() } else { body.to_string() };
@@ -100,12 +100,12 @@ impl Harness {
     /// The messages of a pull.
     #[track_caller]
     pub(super) fn pull(&self, body: Value) -> Vec<Value> {
-        self.ask("/pull", body)["messages"].as_array().unwrap().clone()
+        self.call("/pull", body)["messages"].as_array().unwrap().clone()
     }
 
     #[track_caller]
     pub(super) fn settle(&self, message: &Value, action: &str) -> Value {
-        self.ask("/settle", json!([{ "receipt": message["receipt"], "action": action }]))["results"][0]["result"]
+        self.call("/settle", json!([{ "receipt": message["receipt"], "action": action }]))["results"][0]["result"]
             .clone()
     }
 }

@@ -1,4 +1,4 @@
-//! The OpenAPI document: every operation is called with its example, and each answer must fit its schema.
+//! The OpenAPI document: every operation is called with its example, and each response must fit its schema.
 
 use super::harness::Harness;
 use serde_json::{Value, json};
@@ -34,7 +34,7 @@ const STEPS: &[(&str, &str, &str, u16)] = &[
     ("get", "/api/v1/openapi.json", "", 200),
 ];
 
-/// Calls an operation, with its example unless `body` is given, and checks request and answer against the document.
+/// Calls an operation, with its example unless `body` is given, and checks request and response against the document.
 #[track_caller]
 fn check(bridge: &Harness, document: &Value, (method, path): (&str, &str), body: Option<&Value>, status: u16) {
     let (operation, place) = (&document["paths"][path][method], format!("{method} {path}"));
@@ -47,18 +47,18 @@ fn check(bridge: &Harness, document: &Value, (method, path): (&str, &str), body:
     });
     let target = path.replace("{topic}", "orders").replace("{subscription}", "billing");
     let headers = [("content-type", "application/json"), ("idempotency-key", "order-1017")];
-    let answer = bridge.request(&method.to_uppercase(), &target, &headers, text.as_bytes());
-    assert_eq!(answer.status, status, "{place}: {}", answer.text());
+    let received = bridge.request(&method.to_uppercase(), &target, &headers, text.as_bytes());
+    assert_eq!(received.status, status, "{place}: {}", received.text());
     let response = resolved(document, &operation["responses"][status.to_string()]);
     assert!(response.is_object(), "{place} does not declare {status}");
     match &response["content"]["application/json"]["schema"] {
-        Value::Null => assert_eq!(answer.text(), "", "{place}"),
-        schema => assert_eq!(errors(document, schema, &answer.json().unwrap(), &place), [""; 0]),
+        Value::Null => assert_eq!(received.text(), "", "{place}"),
+        schema => assert_eq!(errors(document, schema, &received.json().unwrap(), &place), [""; 0]),
     }
 }
 
 #[test]
-fn every_operation_of_the_document_answers_as_it_says() {
+fn every_operation_responds_as_documented() {
     let bridge = Harness::new();
     let document = bridge.request("GET", "/api/v1/openapi.json", &[], &[]).json().unwrap();
     let mut untried = BTreeSet::new();

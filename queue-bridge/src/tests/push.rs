@@ -24,13 +24,13 @@ impl Received {
     }
 }
 
-/// A service that answers each request with the next of these answers, and the last of them from then on.
+/// A service that serves the next of these responses to each request, and the last of them from then on.
 fn service(responses: &'static [&'static str]) -> (SocketAddr, Receiver<Received>) {
     let mut rest = responses.iter();
     service_with(move |_| rest.next().or(responses.last()).unwrap())
 }
 
-/// A service that answers each request as `answer` says.
+/// A service that responds to each request as `response` says.
 fn service_with(
     mut response: impl FnMut(&Received) -> &'static str + Send + 'static,
 ) -> (SocketAddr, Receiver<Received>) {
@@ -39,7 +39,7 @@ fn service_with(
     let (sender, receiver) = sync_channel(10_000);
     std::thread::spawn(move || {
         for stream in listener.incoming() {
-            if answer_one(stream.unwrap(), &mut response, &sender).is_none() {
+            if respond_once(stream.unwrap(), &mut response, &sender).is_none() {
                 return;
             }
         }
@@ -47,7 +47,7 @@ fn service_with(
     (address, receiver)
 }
 
-fn answer_one(
+fn respond_once(
     stream: TcpStream,
     response: &mut dyn FnMut(&Received) -> &'static str,
     sender: &SyncSender<Received>,
@@ -68,8 +68,8 @@ fn answer_one(
     received.body = vec![0; length];
     reader.read_exact(&mut received.body).ok()?;
     let response = response(&received);
-    let answered = reader.get_mut().write_all(format!("HTTP/1.1 {response}\r\nconnection: close\r\n\r\n").as_bytes());
-    basics::ignore_error(answered, "the bridge has gone");
+    let written = reader.get_mut().write_all(format!("HTTP/1.1 {response}\r\nconnection: close\r\n\r\n").as_bytes());
+    basics::ignore_error(written, "the bridge has gone");
     sender.send(received).ok()
 }
 
@@ -87,7 +87,7 @@ fn subscribe(bridge: &Harness, settings: &Value) -> u16 {
 #[track_caller]
 fn wait_for(bridge: &Harness, wanted: impl Fn(&Value) -> bool) -> Value {
     eventually("the subscription is as wanted", || {
-        let view = bridge.ask("", Value::Null);
+        let view = bridge.call("", Value::Null);
         if wanted(&view) { Ok(view) } else { Err(view) }
     })
 }
@@ -133,7 +133,7 @@ fn a_failed_push_is_tried_again_and_a_refused_one_is_a_dead_letter() {
     }
     bridge.publish(&[], "b");
     wait_for(&bridge, |view| view["dead_letters"] == 1);
-    let dead = bridge.ask("/dead-letters", Value::Null)["dead_letters"][0].clone();
+    let dead = bridge.call("/dead-letters", Value::Null)["dead_letters"][0].clone();
     assert_eq!((&dead["data"], &dead["reason"], &dead["error"]), (&json!("b"), &json!("rejected"), &json!("HTTP 415")));
 }
 
@@ -147,7 +147,7 @@ fn a_service_that_is_away_costs_no_attempts() {
     eventually("two pushes have failed", || {
         bridge.metric("outrigger_queue_pushes_total{outcome=\"unreachable\"}") >= Some(2)
     });
-    let view = bridge.ask("", Value::Null);
+    let view = bridge.call("", Value::Null);
     assert_eq!((&view["depth"], &view["dead_letters"]), (&json!(1), &json!(0)));
 }
 
@@ -215,7 +215,7 @@ fn a_service_that_stalls_within_its_response_does_not_hold_up_the_next_message()
     let push = json!({ "url": format!("http://{address}"), "concurrency": 1, "timeout_ms": 2_000 });
     assert_eq!(subscribe(&bridge, &json!({ "push": push, "max_attempts": 1 })), 200);
     wait_for(&bridge, |view| view["dead_letters"] == 2);
-    let dead = bridge.ask("/dead-letters", Value::Null)["dead_letters"][1].clone();
+    let dead = bridge.call("/dead-letters", Value::Null)["dead_letters"][1].clone();
     assert_eq!((&dead["data"], &dead["error"]), (&json!("b"), &json!("HTTP 500: no stock")));
 }
 

@@ -36,7 +36,7 @@ fn on_channel<T>(broker: &Broker, work: impl AsyncFnOnce(lapin::Channel) -> T) -
     };
     let result = runtime.block_on(async { tokio::time::timeout(DEADLINE, working).await });
     runtime.shutdown_background();
-    result.expect("the broker answers")
+    result.expect("the broker responds")
 }
 
 fn count(broker: &Broker, queue: &str) -> u32 {

@@ -50,11 +50,11 @@ fn each_of_many_waiting_pulls_gets_one_message_of_a_batch() {
     bridge.publish(&[], "first");
     bridge.pull(json!({}));
     let (address, begun) = (bridge.address, Instant::now());
-    let ask = json!({ "wait_ms": 30_000, "max_messages": 1 });
+    let pull_body = json!({ "wait_ms": 30_000, "max_messages": 1 });
     let waiting: Vec<_> = (0..40)
         .map(|_| {
-            let ask = ask.clone();
-            std::thread::spawn(move || pull(address, &ask).len())
+            let pull_body = pull_body.clone();
+            std::thread::spawn(move || pull(address, &pull_body).len())
         })
         .collect();
     until_pulls_wait(&bridge, 40);
@@ -78,7 +78,7 @@ fn a_pull_that_waits_gets_a_message_whose_lease_ends() {
 }
 
 #[test]
-fn a_stop_answers_the_pulls_that_wait() {
+fn a_stop_completes_waiting_pulls() {
     let mut bridge = Harness::new();
     bridge.publish(&[], "a");
     bridge.pull(json!({}));

@@ -4,10 +4,10 @@ use super::*;
 
 #[test]
 fn the_documented_exit_codes_are_the_real_ones() {
-    let page = include_str!("../../../../docs/operations/exit-codes.md");
+    let page = include_str!("../../../../docs/reference/exit-codes.md");
     for code in ExitCode::ALL {
         let row = format!("| {} |", code.number());
-        assert!(page.contains(&row), "docs/operations/exit-codes.md has no row `{row}`");
+        assert!(page.contains(&row), "docs/reference/exit-codes.md has no row `{row}`");
     }
     let rows = page.lines().filter(|line| line.starts_with("| ") && line.as_bytes()[2].is_ascii_digit()).count();
     assert_eq!(rows, ExitCode::ALL.len(), "every row of the page is a code");

@@ -65,7 +65,7 @@ fn escape(text: &str, has_quotes: bool) -> String {
     if has_quotes { text.replace('"', "\\\"") } else { text }
 }
 
-/// The page docs/operations/metrics.md: every metric of every crate, in tables.
+/// The page docs/reference/metrics.md: every metric of every crate, in tables.
 pub fn document(crates: &[(&str, &[MetricDef])]) -> String {
     let mut out = String::from(
         "# Metrics\n\nWhat `/metrics` shows, crate by crate. This page is written by the lists in the code; a test holds the two together.\n",

@@ -7,7 +7,7 @@ use super::process;
 use super::repeats::Repeats;
 use crate::metrics::{Counter, MetricDef, Registry, Samples};
 
-/// Every metric of the process and its telemetry; docs/operations/metrics.md lists them.
+/// Every metric of the process and its telemetry; docs/reference/metrics.md lists them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Metric {
     /// Exports that arrived.

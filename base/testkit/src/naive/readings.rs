@@ -1,4 +1,4 @@
-//! What a text says as it stands, and once its escapes are resolved, which docs/search.md tells under "Escapes and colours".
+//! What a text says as it stands, and once its escapes are resolved, which docs/reference/query-language.md tells under "Escapes and colours".
 
 use super::is_word_character;
 use unicode_normalization::char::canonical_combining_class;

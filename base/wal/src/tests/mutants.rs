@@ -1,6 +1,6 @@
 //! The proofs proven: with any one protection taken away a proof fails.
 //!
-//! docs/operations/durability.md has these tests in a table; a test here holds the page and the list against each
+//! docs/formats/wal.md has these tests in a table; a test here holds the page and the list against each
 //! other.
 
 use super::oracle::Verdict;
@@ -86,7 +86,7 @@ mutants! {
 
 #[test]
 fn the_page_on_durability_lists_every_mutant() {
-    let page = include_str!("../../../../docs/operations/durability.md");
+    let page = include_str!("../../../../docs/formats/wal.md");
     for (protection, name, test) in MUTANTS {
         assert!(is_known(*protection));
         let row = page.lines().find(|line| line.contains(&format!("`{name}`")));

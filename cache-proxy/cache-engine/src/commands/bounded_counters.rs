@@ -2,10 +2,10 @@
 
 use super::counters::sum_of;
 use super::expiry::unit_of;
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::NEVER;
 use crate::error::CommandError;
+use crate::limits::NEVER;
 use resp::{Protocol, parse_float, parse_integer};
 
 /// `[BYINT|BYFLOAT step] [LBOUND low] [UBOUND high] [SATURATE] [EX|PX|EXAT|PXAT time|PERSIST] [ENX]`

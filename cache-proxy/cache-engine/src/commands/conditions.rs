@@ -1,7 +1,7 @@
 //! Commands that compare a string before they change it, and so replace the scripts of locks: `DELEX`, `DELIFEQ`, `DIGEST`,
 //! and the conditions of `SET`.
 
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::error::CommandError;
 use crate::value::Value;

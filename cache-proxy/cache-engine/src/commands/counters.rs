@@ -1,6 +1,6 @@
 //! Numeric strings: `INCR` and its family. They keep their expiry time.
 
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::error::CommandError;
 use resp::{parse_float, parse_integer};

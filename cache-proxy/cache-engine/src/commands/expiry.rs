@@ -1,9 +1,9 @@
 //! Expiry: `EXPIRE` and its family, and the times that `SET` and `GETEX` take.
 
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::NEVER;
 use crate::error::CommandError;
+use crate::limits::NEVER;
 
 /// How a time is written.
 #[derive(Debug, Clone, Copy)]

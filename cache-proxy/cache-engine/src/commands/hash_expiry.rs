@@ -2,11 +2,11 @@
 //! fields in the same step. All of them name their fields as `FIELDS count field ...`.
 
 use super::expiry::{AT_MILLIS, AT_SECONDS, MILLIS, SECONDS, Unit, invalid_time, unit_of};
-use super::{Call, Stop, quoted};
+use crate::call::{Call, Stop, quoted};
 use crate::context::Class;
-use crate::database::{Missing, NEVER};
+use crate::database::Missing;
 use crate::error::CommandError;
-use crate::limits::FIELD_TIME_MS_MAX;
+use crate::limits::{FIELD_TIME_MS_MAX, NEVER};
 use crate::value::Hash;
 use resp::parse_integer;
 use std::ops::Range;

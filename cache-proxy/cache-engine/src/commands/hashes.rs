@@ -1,7 +1,7 @@
 //! Hashes: `HSET`, `HGET` and related commands.
 
 use super::counters::sum_of;
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;

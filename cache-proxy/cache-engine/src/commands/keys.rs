@@ -1,11 +1,11 @@
 //! Keys, whatever they hold: `DEL`, `EXISTS`, `RENAME`, `KEYS` and what is known of a key.
 
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::dump::encode;
 use crate::error::CommandError;
 use crate::glob;
-use crate::value::{Weigh, allocated};
+use crate::weight::{Weigh, allocated};
 
 pub(super) fn del(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut removed = 0;

@@ -1,7 +1,7 @@
 //! Moving and blocking pops of list elements: `LMOVE`, `BLPOP` and their family.
 
 use super::set_algebra::counted_keys;
-use super::{Call, Stop, wait_time};
+use crate::call::{Call, Stop, wait_time};
 use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;
@@ -9,17 +9,17 @@ use crate::value::{End, List};
 
 pub(super) fn rpoplpush(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let is_moved = shift(call, End::Right, End::Left)?;
-    answer_nothing(call, is_moved)
+    reply_nothing(call, is_moved)
 }
 
 pub(super) fn lmove(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (from, to) = (end_at(call, 3)?, end_at(call, 4)?);
     let is_moved = shift(call, from, to)?;
-    answer_nothing(call, is_moved)
+    reply_nothing(call, is_moved)
 }
 
-fn answer_nothing(call: &mut Call<'_, '_, '_>, is_answered: bool) -> Result<(), Stop> {
-    if !is_answered {
+fn reply_nothing(call: &mut Call<'_, '_, '_>, has_reply: bool) -> Result<(), Stop> {
+    if !has_reply {
         call.reply.null();
     }
     Ok(())
@@ -46,7 +46,7 @@ fn end_at(call: &Call<'_, '_, '_>, place: usize) -> Result<End, CommandError> {
     }
 }
 
-/// Takes an element from the list of the first key, puts it to that of the second, and answers it.
+/// Takes an element from the list of the first key, pushes it to that of the second, and returns it.
 fn shift(call: &mut Call<'_, '_, '_>, from: End, to: End) -> Result<bool, CommandError> {
     let (source, target) = (call.arg(1), call.arg(2));
     if call.db.read::<List>(call.ctx, source)?.is_none() {

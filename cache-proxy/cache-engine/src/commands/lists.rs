@@ -1,6 +1,7 @@
 //! Lists: `LPUSH`, `LRANGE` and related commands.
 
-use super::{Call, Stop, ranges};
+use super::ranges;
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;

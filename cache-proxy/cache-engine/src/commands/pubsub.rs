@@ -1,6 +1,6 @@
 //! Publish and subscribe: `PUBLISH`, `SUBSCRIBE` and their family.
 
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Channel;
 use crate::error::CommandError;
 use crate::glob;

@@ -1,11 +1,12 @@
 //! Incremental scans: `SCAN`, `HSCAN`, `SSCAN`, `ZSCAN`. Every entry that exists throughout a scan is returned.
 
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::error::CommandError;
 use crate::glob;
 use crate::sorted_set::SortedSet;
 use crate::table::Table;
-use crate::value::{Hash, Set, Weigh};
+use crate::value::{Hash, Set};
+use crate::weight::Weigh;
 use resp::{parse_integer, parse_unsigned};
 
 /// Redis packs a collection of up to this many entries, and returns a packed one whole whatever `COUNT` says.
@@ -86,7 +87,7 @@ fn is_packed<V: Weigh>(table: &Table<V>, value_bytes: impl Fn(&V) -> usize) -> b
 }
 
 /// Scans one step of a collection, or all of a packed one; `write` writes each entry.
-fn answer<V: Weigh>(
+fn respond<V: Weigh>(
     table: Option<&Table<V>>,
     is_packed: impl Fn(&Table<V>) -> bool,
     step: &ScanStep,
@@ -118,7 +119,7 @@ fn answer<V: Weigh>(
 pub(super) fn hscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2, Some("novalues"))?;
     let hash = call.db.read::<Hash>(call.ctx, call.request.arg(1))?;
-    answer(
+    respond(
         hash.map(|hash| &**hash),
         |hash| is_packed(hash, |value| value.len()),
         &step,
@@ -134,7 +135,7 @@ pub(super) fn sscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let set = call.db.read::<Set>(call.ctx, call.request.arg(1))?;
     let has_only_integers =
         |set: &Set| set.len() <= PACKED_INTEGERS_MAX && set.keys().all(|member| parse_integer(member).is_some());
-    answer(set, |set| is_packed(set, |()| 0) || has_only_integers(set), &step, call.reply, 1, |_, ()| {});
+    respond(set, |set| is_packed(set, |()| 0) || has_only_integers(set), &step, call.reply, 1, |_, ()| {});
     Ok(())
 }
 
@@ -142,7 +143,7 @@ pub(super) fn zscan(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let step = step(call, 2, Some("noscores"))?;
     let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?.map(SortedSet::members);
     // A score is text here in both protocols.
-    answer(
+    respond(
         set,
         |set| is_packed(set, |_| 0),
         &step,

@@ -1,6 +1,7 @@
 //! Set operations: `SUNION`, `SINTER`, `SDIFF`, and their `STORE` forms.
 
-use super::{Call, Stop, ranges};
+use super::ranges;
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::error::CommandError;
 use crate::value::{Kind, Set};
@@ -15,15 +16,15 @@ enum SetOperation {
 }
 
 pub(super) fn sunion(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, SetOperation::Union)
+    respond(call, SetOperation::Union)
 }
 
 pub(super) fn sinter(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, SetOperation::Intersection)
+    respond(call, SetOperation::Intersection)
 }
 
 pub(super) fn sdiff(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, SetOperation::Difference)
+    respond(call, SetOperation::Difference)
 }
 
 pub(super) fn sunionstore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
@@ -38,7 +39,7 @@ pub(super) fn sdiffstore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     store(call, SetOperation::Difference, "sdiffstore")
 }
 
-fn answer(call: &mut Call<'_, '_, '_>, way: SetOperation) -> Result<(), Stop> {
+fn respond(call: &mut Call<'_, '_, '_>, way: SetOperation) -> Result<(), Stop> {
     let keys: Vec<&[u8]> = call.request.from(1).collect();
     let set = together(call, &keys, way)?;
     call.reply.set(set.len());
@@ -52,7 +53,7 @@ fn store(call: &mut Call<'_, '_, '_>, way: SetOperation, event: &'static str) ->
     let set = together(call, &keys, way)?;
     let count = set.len();
     if count > 0 {
-        call.db.put(call.ctx, target, set.wrap(), crate::database::NEVER);
+        call.db.put(call.ctx, target, set.wrap(), crate::limits::NEVER);
         call.changed(target, Class::Set, event);
     } else if call.db.remove(call.ctx, target) {
         call.changed(target, Class::Generic, "del");

@@ -1,13 +1,15 @@
 //! Sets: `SADD`, `SPOP` and related commands.
 
-use super::{Call, Stop, ranges};
+use super::ranges;
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;
 use crate::limits::ELEMENTS_MAX;
-use crate::rng::Rng;
 use crate::table::Table;
-use crate::value::{Set, Weigh};
+use crate::value::Set;
+use crate::weight::Weigh;
+use fastrand::Rng;
 
 pub(super) fn sadd(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let (key, request) = (call.key(), call.request);
@@ -173,7 +175,7 @@ pub(super) fn some_places<V: Weigh>(table: &Table<V>, wanted: i64, rng: &mut Rng
     if count < places.len() {
         // The first `count` of a shuffle.
         for place in 0..count {
-            let other = place + rng.below(places.len() - place);
+            let other = rng.usize(place..places.len());
             places.swap(place, other);
         }
         places.truncate(count);

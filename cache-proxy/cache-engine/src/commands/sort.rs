@@ -1,10 +1,12 @@
 //! `SORT`: sorts the elements of a list or set, optionally by the values of other keys.
 
-use super::{Call, Stop, ranges};
+use super::ranges;
+use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::NEVER;
 use crate::error::CommandError;
-use crate::value::{End, Kind, List, Value, Weigh};
+use crate::limits::NEVER;
+use crate::value::{End, Kind, List, Value};
+use crate::weight::Weigh;
 use resp::{Command, parse_float};
 use std::cmp::Ordering;
 
@@ -84,7 +86,7 @@ pub(super) fn sort(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     }
     let (offset, most) = query.limit.unwrap_or((0, usize::MAX));
     let elements: Vec<Vec<u8>> = elements.into_iter().skip(offset).take(most).collect();
-    let response = answers(call, &query, elements)?;
+    let response = replies(call, &query, elements)?;
     match query.store {
         None => {
             call.reply.array(response.len());
@@ -99,8 +101,8 @@ pub(super) fn sort(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// What is answered for each element: itself, or what the patterns name for it.
-fn answers(
+/// The reply for each element: itself, or what the patterns name for it.
+fn replies(
     call: &mut Call<'_, '_, '_>,
     query: &Query<'_>,
     elements: Vec<Vec<u8>>,
@@ -111,15 +113,15 @@ fn answers(
     let mut left = call.ctx.reply_bytes_max();
     let count = elements.len().saturating_mul(query.get.len());
     call.ctx.borrow_memory(count.saturating_mul(size_of::<Option<Vec<u8>>>()))?;
-    let mut answers = Vec::with_capacity(count);
+    let mut replies = Vec::with_capacity(count);
     for element in &elements {
         for pattern in &query.get {
             let found = look_up(call, pattern, element);
             left = less(call, left, found.as_deref())?;
-            answers.push(found);
+            replies.push(found);
         }
     }
-    Ok(answers)
+    Ok(replies)
 }
 
 /// What is left of the memory that a command may take while it runs. Many elements may name the same long text.

@@ -3,10 +3,11 @@
 use super::set_algebra::{count_limit, counted_keys};
 use super::sorted_ranges::store;
 use super::sorted_sets::write_members;
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::error::CommandError;
 use crate::sorted_set::SortedSet;
-use crate::value::{Value, Weigh};
+use crate::value::Value;
+use crate::weight::Weigh;
 use resp::parse_float;
 use std::collections::BTreeMap;
 
@@ -39,7 +40,7 @@ impl Sum {
     }
 }
 
-/// What is asked for.
+/// The parsed arguments.
 struct Query<'r> {
     keys: Vec<&'r [u8]>,
     weights: Vec<f64>,
@@ -137,7 +138,7 @@ fn together(call: &mut Call<'_, '_, '_>, query: &Query<'_>, way: SetOperation) -
     Ok(set)
 }
 
-fn answer(call: &mut Call<'_, '_, '_>, way: SetOperation) -> Result<(), Stop> {
+fn respond(call: &mut Call<'_, '_, '_>, way: SetOperation) -> Result<(), Stop> {
     let query = query(call, 1, way)?;
     let set = together(call, &query, way)?;
     write_members(call.reply, &set.iter().collect::<Vec<_>>(), query.with_scores);
@@ -152,15 +153,15 @@ fn keep(call: &mut Call<'_, '_, '_>, way: SetOperation, event: &'static str) -> 
 }
 
 pub(super) fn zunion(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, SetOperation::Union)
+    respond(call, SetOperation::Union)
 }
 
 pub(super) fn zinter(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, SetOperation::Intersection)
+    respond(call, SetOperation::Intersection)
 }
 
 pub(super) fn zdiff(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
-    answer(call, SetOperation::Difference)
+    respond(call, SetOperation::Difference)
 }
 
 pub(super) fn zunionstore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {

@@ -1,8 +1,9 @@
 //! Blocking and non-blocking pops of the lowest or highest scores: `ZPOPMIN`, `BZPOPMIN` and their family.
 
 use super::list_moves::count_option;
+use super::ranges;
 use super::set_algebra::counted_keys;
-use super::{Call, Stop, ranges, wait_time};
+use crate::call::{Call, Stop, wait_time};
 use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;

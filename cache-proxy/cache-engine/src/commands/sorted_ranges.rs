@@ -1,12 +1,15 @@
 //! Members between two ranks, two scores or two names: `ZRANGE` and its older forms.
 
+use super::ranges;
 use super::sorted_sets::{score_bound, write_members};
-use super::{Call, Stop, ranges};
+use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::{Missing, NEVER};
+use crate::database::Missing;
 use crate::error::CommandError;
+use crate::limits::NEVER;
 use crate::sorted_set::SortedSet;
-use crate::value::{Kind, Weigh};
+use crate::value::Kind;
+use crate::weight::Weigh;
 
 /// Where a range begins and ends.
 #[derive(Debug, Clone)]
@@ -25,7 +28,7 @@ enum NameBound<'a> {
     At { name: &'a [u8], is_open: bool },
 }
 
-/// What is asked of a range.
+/// The arguments of a range query.
 #[derive(Debug, Clone)]
 struct Query<'a> {
     span: Span<'a>,
@@ -100,7 +103,7 @@ fn ranks(set: &SortedSet, span: &Span<'_>, is_reversed: bool) -> (usize, usize) 
     }
 }
 
-/// The members that a query asks for, in the order it asks for.
+/// The members that a query selects, in the requested order.
 fn members<'s>(set: &'s SortedSet, query: &Query<'_>) -> Vec<(&'s [u8], f64)> {
     let (begin, end) = ranks(set, &query.span, query.is_reversed);
     let (offset, most) = query.limit;
@@ -132,7 +135,7 @@ fn options(call: &Call<'_, '_, '_>, place: usize, query: &mut Query<'_>) -> Resu
     Ok(())
 }
 
-fn answer(call: &mut Call<'_, '_, '_>, query: &Query<'_>) -> Result<(), Stop> {
+fn respond(call: &mut Call<'_, '_, '_>, query: &Query<'_>) -> Result<(), Stop> {
     let set = call.db.read::<SortedSet>(call.ctx, call.request.arg(1))?;
     let found = set.map(|set| members(set, query)).unwrap_or_default();
     write_members(call.reply, &found, query.with_scores);
@@ -183,7 +186,7 @@ fn modern<'r>(call: &Call<'_, 'r, '_>, place: usize) -> Result<Query<'r>, Comman
 
 pub(super) fn zrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let query = modern(call, 2)?;
-    answer(call, &query)
+    respond(call, &query)
 }
 
 pub(super) fn zrangestore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
@@ -202,7 +205,7 @@ pub(super) fn zrangestore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Puts a sorted set under a key and answers how many members it has; an empty one leaves no key.
+/// Puts a sorted set under a key and returns how many members it has; an empty one leaves no key.
 pub(super) fn store(call: &mut Call<'_, '_, '_>, target: &[u8], set: SortedSet, event: &'static str) {
     let count = set.len();
     if count > 0 {
@@ -222,20 +225,20 @@ pub(super) fn zrevrange(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
         5 if call.is_word(4, "withscores") => query.with_scores = true,
         _ => return Err(CommandError::Syntax.into()),
     }
-    answer(call, &query)
+    respond(call, &query)
 }
 
 pub(super) fn zrangebyscore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut query = Query::of(scores(call.arg(2), call.arg(3))?);
     options(call, 4, &mut query)?;
-    answer(call, &query)
+    respond(call, &query)
 }
 
 pub(super) fn zrevrangebyscore(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     let mut query = Query::of(scores(call.arg(3), call.arg(2))?);
     query.is_reversed = true;
     options(call, 4, &mut query)?;
-    answer(call, &query)
+    respond(call, &query)
 }
 
 pub(super) fn zrangebylex(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
@@ -254,7 +257,7 @@ fn by_names(call: &mut Call<'_, '_, '_>, is_reversed: bool) -> Result<(), Stop> 
     if query.with_scores {
         return Err(CommandError::Syntax.into());
     }
-    answer(call, &query)
+    respond(call, &query)
 }
 
 pub(super) fn zcount(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {

@@ -1,6 +1,6 @@
 //! Sorted sets: `ZADD`, `ZSCORE` and related commands.
 
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::database::Missing;
 use crate::error::CommandError;

@@ -9,7 +9,7 @@ pub(super) mod info;
 pub(crate) mod reads;
 pub(crate) mod removal;
 
-use super::{Call, Stop, quoted};
+use crate::call::{Call, Stop, quoted};
 use crate::context::{Class, EngineContext};
 use crate::database::Missing;
 use crate::error::CommandError;
@@ -86,7 +86,7 @@ fn group_of<'s>(
 /// The name of a group or a consumer that may be new.
 fn new_name(name: &[u8]) -> Result<Name, CommandError> {
     if name.len() > STREAM_NAME_BYTES_MAX {
-        let text = format!("ERR the name of a group or a consumer may have at most {STREAM_NAME_BYTES_MAX} bytes");
+        let text = format!("ERR a group or consumer name must be at most {STREAM_NAME_BYTES_MAX} bytes");
         return Err(CommandError::other(text));
     }
     Ok(name.into())
@@ -129,7 +129,7 @@ fn write_entries<'s>(reply: &mut Reply<'_>, entries: impl Iterator<Item = Entry<
     }
 }
 
-/// The ID that `XADD` is asked for.
+/// The ID argument of `XADD`.
 #[derive(Debug, Clone, Copy)]
 enum NewId {
     Now,

@@ -2,11 +2,10 @@
 
 use super::conditions::Condition;
 use super::expiry::{MILLIS, SECONDS, Unit, unit_of};
-use super::{Call, Stop};
+use crate::call::{Call, Stop};
 use crate::context::Class;
-use crate::database::NEVER;
 use crate::error::CommandError;
-use crate::limits::TEXT_BYTES_MAX;
+use crate::limits::{NEVER, TEXT_BYTES_MAX};
 use crate::value::Value;
 use resp::Command;
 
@@ -351,7 +350,7 @@ pub(super) fn lcs(call: &mut Call<'_, '_, '_>) -> Result<(), Stop> {
     call.ctx.borrow_memory(pairs * size_of::<u32>() + length + other)?;
     let first = call.db.read::<Vec<u8>>(call.ctx, first)?.cloned().unwrap_or_default();
     let second = call.db.read::<Vec<u8>>(call.ctx, second)?.cloned().unwrap_or_default();
-    answer_lcs(call, &first, &second, options);
+    reply_lcs(call, &first, &second, options);
     Ok(())
 }
 
@@ -371,7 +370,7 @@ struct CommonPiece {
     length: usize,
 }
 
-fn answer_lcs(call: &mut Call<'_, '_, '_>, first: &[u8], second: &[u8], options: LcsOptions) {
+fn reply_lcs(call: &mut Call<'_, '_, '_>, first: &[u8], second: &[u8], options: LcsOptions) {
     let (common, pieces) = longest_common(first, second);
     if options.only_length {
         return call.reply.count(common.len());

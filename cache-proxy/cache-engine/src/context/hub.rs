@@ -1,7 +1,7 @@
 //! Channels, patterns and their subscribers.
 
 use super::Outbox;
-use crate::ClientId;
+use crate::caller::ClientId;
 use crate::glob;
 use resp::Protocol;
 use std::collections::{BTreeMap, BTreeSet, HashMap};

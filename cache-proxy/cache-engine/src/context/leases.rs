@@ -2,7 +2,7 @@
 //!
 //! A lease ends when its key changes in any way, so a value computed from stale data never overwrites newer data.
 
-use crate::database::DatabaseId;
+use crate::database_id::DatabaseId;
 use crate::limits::LEASES_BYTES_MAX;
 use std::collections::HashMap;
 

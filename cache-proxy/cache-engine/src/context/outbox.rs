@@ -6,7 +6,7 @@
 //! subscribers that read too slowly.
 
 use super::PushMessage;
-use crate::ClientId;
+use crate::caller::ClientId;
 use crate::limits::BORROWED_BYTES_FREE;
 use basics::{MemoryBudget, Reservation};
 use resp::{Protocol, Reply};

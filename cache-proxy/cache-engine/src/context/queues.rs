@@ -3,7 +3,7 @@
 //!
 //! They are never evicted, even while no client is waiting.
 
-use crate::database::DatabaseId;
+use crate::database_id::DatabaseId;
 use crate::limits::QUEUE_NAMES_BYTES_MAX;
 use std::collections::{HashMap, HashSet};
 

@@ -4,7 +4,7 @@
 //! In broadcast mode the keys that one command or transaction changes are sent together, in one message for each prefix.
 
 use super::{Gone, Hub, Outbox};
-use crate::ClientId;
+use crate::caller::ClientId;
 use crate::limits::{ARGUMENT_FRAME_BYTES, BROADCAST_BYTES_MAX, TRACKED_BYTES_MAX, TRACKED_KEYS_MAX};
 use resp::Protocol;
 use std::collections::{BTreeMap, HashMap, VecDeque};

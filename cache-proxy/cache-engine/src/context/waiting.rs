@@ -1,8 +1,8 @@
 //! Clients that wait for an element of a list, a sorted set or a stream. Per key they are served in the order they came.
 
-use crate::database::DatabaseId;
+use crate::caller::{Caller, ClientId};
+use crate::database_id::DatabaseId;
 use crate::limits::{ARGUMENT_FRAME_BYTES, LARGE_WAIT_BYTES};
-use crate::{Caller, ClientId};
 use resp::{Command, OwnedRequest};
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 

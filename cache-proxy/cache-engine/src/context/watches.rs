@@ -1,7 +1,7 @@
 //! Keys that clients watch for a transaction, and clients whose transaction must not run.
 
-use crate::ClientId;
-use crate::database::DatabaseId;
+use crate::caller::ClientId;
+use crate::database_id::DatabaseId;
 use std::collections::{HashMap, HashSet};
 
 /// A key of a database.

@@ -7,7 +7,7 @@ use super::Database;
 use crate::context::EngineContext;
 use crate::journal::record::{self, Record};
 use crate::limits::COPIED_KEYS;
-use crate::value::Weigh;
+use crate::weight::Weigh;
 use crate::{journal, saved};
 use std::collections::BTreeSet;
 

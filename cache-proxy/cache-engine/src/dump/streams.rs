@@ -10,7 +10,7 @@ use crate::stream::{
     Activity, CONSUMER_BYTES, Counters, Delivery, Fields, GROUP_BYTES, Group, Id, Name, PENDING_BYTES, Position,
     Stream, StreamChange,
 };
-use crate::value::allocated;
+use crate::weight::allocated;
 use resp::parse_integer;
 
 /// The types of Redis 5.0, 7.0 (counters), 7.2 (times of activity), 8.6 (`IDMP`) and 8.8 (`XNACK`).

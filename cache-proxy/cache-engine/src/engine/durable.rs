@@ -5,9 +5,11 @@
 //! Always true: replaying the records gives the durable keys as they are in memory, from any record on that came before
 //! the start of a completed rewrite. An edit of a key whose value was trimmed is skipped; the rewrite supplies the key.
 
-use super::{Caller, Engine};
-use crate::ClientId;
-use crate::database::{Database, DatabaseId};
+use super::Engine;
+use crate::caller::Caller;
+use crate::caller::ClientId;
+use crate::database::Database;
+use crate::database_id::DatabaseId;
 use crate::error::CommandError;
 use crate::journal::record::{Key, Record};
 use crate::journal::{self, Named};

@@ -6,12 +6,14 @@
 
 mod streams;
 
-use super::{Caller, ClientId, Engine};
+use super::Engine;
+use crate::caller::{Caller, ClientId};
 use crate::database::{Database, Entry};
 use crate::limits::ARGUMENT_FRAME_BYTES;
 use crate::list::SINGLY_REMOVED_MAX;
 use crate::sorted_set::SortedSet;
-use crate::value::{End, Hash, Kind, List, Value, Weigh};
+use crate::value::{End, Hash, Kind, List, Value};
+use crate::weight::Weigh;
 use resp::{Command, Group, Request, parse_integer};
 
 /// From this effort on a command takes a millisecond or more. One step is an element that is looked at, or some hundred bytes
@@ -254,7 +256,7 @@ fn is_short(command: Command) -> bool {
     match command {
         Command::Get | Command::Getdel | Command::Getex | Command::Getset | Command::Mget | Command::Append => false,
         Command::Digest | Command::Delex | Command::Delifeq | Command::Increx => false,
-        // An older value may be answered.
+        // An older value may be returned.
         Command::Set | Command::Mset | Command::Setex | Command::Psetex => true,
         Command::Del | Command::Unlink | Command::Rename | Command::Renamenx | Command::Move => true,
         Command::Lset | Command::Type | Command::Object | Command::Memory => true,

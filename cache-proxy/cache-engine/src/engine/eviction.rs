@@ -6,16 +6,19 @@
 //! - locks and other keys that may hold jobs are evicted only when no cached string is left; see [`eviction_order`];
 //! - the eviction of a key that may be work is reported; see [`Engine::take_evicted_work`].
 
-use super::{Caller, Engine};
-use crate::context::{Class, EngineContext, Gone};
-use crate::database::{Database, DatabaseId, Entry, NEVER};
+use super::Engine;
+use crate::caller::Caller;
+use crate::context::{Class, EngineContext, EvictedWork, Gone};
+use crate::database::{Database, Entry};
+use crate::database_id::DatabaseId;
 use crate::error::CommandError;
 use crate::limits::{
-    ARGUMENT_FRAME_BYTES, EVICTION_ATTEMPTS, EVICTION_SAMPLES, MOVED_BYTES_FREE, NOTED_BYTES_FREE, PAID_KEYS,
+    ARGUMENT_FRAME_BYTES, EVICTION_ATTEMPTS, EVICTION_SAMPLES, MOVED_BYTES_FREE, NEVER, NOTED_BYTES_FREE, PAID_KEYS,
     TEXT_BYTES_MAX,
 };
 use crate::stream::GROUP_BYTES;
-use crate::value::{Value, Weigh};
+use crate::value::Value;
+use crate::weight::Weigh;
 use basics::{KIB, MIB, Reservation};
 use resp::{Command, Request, parse_integer};
 
@@ -32,15 +35,6 @@ fn slack(needed: u64) -> u64 {
 pub struct Discarded {
     _values: Vec<Gone>,
     _memory: Reservation,
-}
-
-/// Evicted keys that may have been work rather than cache: locks, and collections without an expiry time.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct EvictedWork {
-    /// How many there were.
-    pub count: u64,
-    /// The name of the last one.
-    pub last_key: Box<[u8]>,
 }
 
 /// In which order keys are evicted.
@@ -227,7 +221,7 @@ impl Engine {
             return None;
         }
         // A database is chosen in proportion to its number of keys.
-        let mut choice = self.ctx.rng.below(total);
+        let mut choice = self.ctx.rng.usize(..total);
         let database = self.databases.iter().find(|database| {
             let count = database.keys().len();
             let is_it = choice < count;

@@ -1,11 +1,14 @@
 //! Per-connection state in the engine: watches, tracking, subscriptions, and their cleanup.
 
-use super::{Caller, ClientId, Engine};
+use super::Engine;
+use crate::caller::{Caller, ClientId};
 use crate::context::{Subscriptions, TrackingSettings};
-use crate::database::{DatabaseId, Entry};
+use crate::database::Entry;
+use crate::database_id::DatabaseId;
 use crate::error::CommandError;
 use crate::limits::HOT_KEYS_LOOKED_AT;
-use crate::value::{Value, Weigh};
+use crate::value::Value;
+use crate::weight::Weigh;
 use resp::{Protocol, Request};
 use std::time::Duration;
 

@@ -7,8 +7,10 @@ mod streams;
 
 use super::*;
 use crate::context::TrackingSettings;
+use crate::settings::NamespaceSettings;
 use basics::MemoryBudget;
 use resp::OwnedRequest;
+use resp::Protocol;
 
 const CALLER: Caller = Caller { client: 1, database: 0, protocol: Protocol::Two, is_tracking: false, may_wait: true };
 
@@ -132,7 +134,7 @@ fn a_command_for_another_kind_of_value_is_refused() {
          get l => -WRONGTYPE Operation against a key holding the wrong kind of value
          hset l f 1 => -WRONGTYPE Operation against a key holding the wrong kind of value
          zadd l 1 a => -WRONGTYPE Operation against a key holding the wrong kind of value
-         geoadd l 1 1 a => -UNSUPPORTED unknown command 'geoadd' of the embedded cache; a Redis or Valkey server behind this address has it: set cache.backend.url",
+         geoadd l 1 1 a => -UNSUPPORTED unknown command 'geoadd' in the embedded cache; to use it, set cache.backend.url to a Redis or Valkey server",
     );
 }
 
@@ -164,7 +166,7 @@ fn collections_come_and_go_with_their_elements() {
 }
 
 #[test]
-fn sorted_sets_answer_by_rank_score_and_name() {
+fn sorted_sets_are_read_by_rank_score_and_name() {
     check(
         "zadd z 1 a 2 b 3 c => :3
          zadd z xx ch 5 a 9 new => :1
@@ -247,7 +249,7 @@ fn without_eviction_new_data_is_refused() {
 }
 
 #[test]
-fn expired_keys_are_swept_without_anybody_asking() {
+fn expired_keys_are_swept_without_being_read() {
     let mut table = Table::new(1 << 30);
     (0..10_000).for_each(|number| {
         table.say(1, &format!("set {number} x px 100"));
@@ -273,7 +275,7 @@ fn durable_keys_are_never_evicted() {
 
 #[test]
 fn a_short_request_cannot_fill_the_memory_with_its_reply() {
-    let too_long = "-ERR the reply would be larger than cache.memory; ask for less at once";
+    let too_long = "-ERR the reply would be larger than cache.memory; request less data at a time";
     let mut table = Table::new(4 << 20);
     table.say(1, &format!("set big {}", "x".repeat(1 << 20)));
     table.say(1, "sadd many a b c d e f g h");
@@ -288,7 +290,7 @@ fn a_short_request_cannot_fill_the_memory_with_its_reply() {
         assert_eq!(table.say(1, command), "-ERR value is out of range", "{command}");
     }
     assert!(table.say(1, "srandmember many -1000").starts_with("*1000 "));
-    assert!(table.say(1, "get big-a").starts_with("$1048576 x"), "one that repeats nothing is always answered");
+    assert!(table.say(1, "get big-a").starts_with("$1048576 x"), "one that repeats nothing is always served");
 }
 
 #[test]
@@ -471,7 +473,7 @@ fn what_a_command_needs_while_it_runs_is_reserved() {
         });
     }
     let others = process.try_reserve(process.limit_bytes() - process.used_bytes() - (1 << 20)).unwrap();
-    assert!(table.say(1, "sunion a b").starts_with("-OOM the memory that is left"));
+    assert!(table.say(1, "sunion a b").starts_with("-OOM not enough free memory"));
     drop(others);
     assert!(table.say(1, "sunion a b").starts_with("*20000"));
 }

@@ -1,13 +1,14 @@
 //! Commands that need more than one database, or an unpredictable amount of memory: `FLUSHALL`, `FLUSHDB`, `SWAPDB`,
 //! `MOVE`, `COPY`, `RESTORE`; and unsupported commands.
 
-use super::{Caller, Engine};
-use crate::commands::Stop;
+use super::Engine;
+use crate::call::Stop;
+use crate::caller::Caller;
 use crate::context::Class;
-use crate::database::{DatabaseId, NEVER};
+use crate::database_id::DatabaseId;
 use crate::dump;
 use crate::error::CommandError;
-use crate::limits::DATABASES;
+use crate::limits::{DATABASES, NEVER};
 use resp::{Command, Reply, Request, parse_integer};
 
 impl Engine {

@@ -7,7 +7,8 @@ use super::{Recorded, Recorder};
 use crate::limits::TEXT_BYTES_MAX;
 use crate::sorted_set::SortedSet;
 use crate::table::Table;
-use crate::value::{Kind, Weigh};
+use crate::value::Kind;
+use crate::weight::Weigh;
 
 const INSERT: u8 = 1;
 const REMOVE: u8 = 2;

@@ -1,7 +1,8 @@
 //! For libFuzzer and the ordinary tests: no records cause a panic, and the keys that they leave can be logged again.
 
 use super::record::Record;
-use crate::{Engine, EngineSettings, Replay, SharedMemory, limits::DATABASES};
+use crate::settings::EngineSettings;
+use crate::{Engine, Replay, SharedMemory, limits::DATABASES};
 use basics::{MIB, MemoryBudget};
 
 fn restore(records: &[u8]) -> (Engine, bool) {

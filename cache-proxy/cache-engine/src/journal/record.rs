@@ -2,7 +2,7 @@
 //!
 //! docs/formats/cache-entry.md draws them.
 
-use crate::database::DatabaseId;
+use crate::database_id::DatabaseId;
 use crate::limits::DATABASES;
 use crate::saved;
 use crate::value::Value;

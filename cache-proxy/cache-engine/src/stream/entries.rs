@@ -9,7 +9,7 @@
 use super::Id;
 use crate::defragment::{Defragmenter, Remaining};
 use crate::limits::{STREAM_BLOCK_BYTES, STREAM_BLOCK_ENTRIES};
-use crate::value::allocated;
+use crate::weight::allocated;
 use std::collections::VecDeque;
 use std::ops::Range;
 

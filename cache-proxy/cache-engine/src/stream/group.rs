@@ -3,7 +3,7 @@
 //! Always true: a pending entry is listed by the consumer that it names, and by no other.
 
 use super::Id;
-use crate::value::allocated;
+use crate::weight::allocated;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ pub(crate) struct Position {
     pub(crate) read: Option<u64>,
 }
 
-/// When a consumer last asked for entries, and when it last got one.
+/// When a consumer last requested entries, and when it last got one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Activity {
     pub(crate) seen_ms: u64,

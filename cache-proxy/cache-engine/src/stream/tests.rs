@@ -1,8 +1,9 @@
 use super::*;
 use crate::journal::Recorded;
-use crate::rng::Rng;
-use crate::value::{Kind, Weigh};
+use crate::value::Kind;
+use crate::weight::Weigh;
 use crate::{dump, limits};
+use fastrand::Rng;
 
 type Model = BTreeMap<Id, Vec<Vec<u8>>>;
 
@@ -17,33 +18,34 @@ fn encoded(stream: &Stream) -> Vec<u8> {
 }
 
 fn any_id(rng: &mut Rng) -> Id {
-    Id { ms: 1 + rng.below(400) as u64, sequence: [0, 1, u64::MAX][rng.below(3)] }
+    Id { ms: 1 + rng.usize(..400) as u64, sequence: [0, 1, u64::MAX][rng.usize(..3)] }
 }
 
 /// A change that may or may not fit the stream. The model follows those of entries.
 fn any_change(rng: &mut Rng, model: &mut Model) -> StreamChange {
-    let (id, group, consumer) = (any_id(rng), Name::from(&b"gh"[rng.below(2)..]), Name::from(&b"ab"[rng.below(2)..]));
-    match rng.below(200) {
+    let (id, group, consumer) =
+        (any_id(rng), Name::from(&b"gh"[rng.usize(..2)..]), Name::from(&b"ab"[rng.usize(..2)..]));
+    match rng.usize(..200) {
         0 => {
             let last = Id { ms: id.ms / 4, ..id };
             model.retain(|other, _| *other > last);
             StreamChange::Trim(last)
         }
-        1..3 => StreamChange::Group(group, (rng.below(4) > 0).then(Box::default)),
+        1..3 => StreamChange::Group(group, (rng.usize(..4) > 0).then(Box::default)),
         3..12 => {
             StreamChange::Consumer { group, consumer, activity: Some(Activity { seen_ms: 5, active_ms: Some(5) }) }
         }
         12..60 => {
             let delivery = Delivery { consumer: Some(consumer), at_ms: id.ms, count: 2 };
-            StreamChange::Pending { group, id, delivery: (rng.below(4) > 0).then_some(delivery) }
+            StreamChange::Pending { group, id, delivery: (rng.usize(..4) > 0).then_some(delivery) }
         }
         60..90 => {
             model.remove(&id);
             StreamChange::Remove(id)
         }
         _ => {
-            let pair = [vec![b'f'; rng.below(2)], vec![b'7'; [0, 1, 9, 9, 9, 9, 70, 200, 5_000][rng.below(9)]]];
-            let words: Vec<Vec<u8>> = pair.iter().cycle().take(2 + 2 * rng.below(2)).cloned().collect();
+            let pair = [vec![b'f'; rng.usize(..2)], vec![b'7'; [0, 1, 9, 9, 9, 9, 70, 200, 5_000][rng.usize(..9)]]];
+            let words: Vec<Vec<u8>> = pair.iter().cycle().take(2 + 2 * rng.usize(..2)).cloned().collect();
             let fields = Fields::of(words.iter().map(Vec::as_slice));
             model.entry(id).or_insert(words);
             StreamChange::Insert(id, fields)
@@ -63,7 +65,7 @@ fn any_stream(rng: &mut Rng) -> (Stream, Model) {
 #[test]
 fn entries_are_found_in_both_directions_wherever_they_were_inserted() {
     for seed in 1..20 {
-        let rng = &mut Rng::new(seed);
+        let rng = &mut Rng::with_seed(seed);
         let ((stream, model), id) = (any_stream(rng), any_id(rng));
         let owned = |(id, words): (&Id, &Vec<Vec<u8>>)| (*id, words.clone());
         assert_eq!(contents(stream.entries().from(id)), model.range(id..).map(owned).collect::<Vec<_>>());
@@ -75,7 +77,7 @@ fn entries_are_found_in_both_directions_wherever_they_were_inserted() {
 #[test]
 fn inverses_undo_changes_and_leave_no_memory_behind() {
     for seed in 1..20 {
-        let (rng, mut stream) = (&mut Rng::new(seed), Stream::default());
+        let (rng, mut stream) = (&mut Rng::with_seed(seed), Stream::default());
         let inverses: Vec<_> = (0..1_500).filter_map(|_| stream.apply(any_change(rng, &mut Model::new()))).collect();
         inverses.into_iter().rev().for_each(|inverse| assert!(stream.apply(inverse).is_some(), "seed {seed}"));
         assert_eq!((encoded(&stream), stream.bytes()), (encoded(&Stream::default()), 0), "seed {seed}");
@@ -85,7 +87,7 @@ fn inverses_undo_changes_and_leave_no_memory_behind() {
 #[test]
 fn a_stream_that_changes_while_it_is_copied_in_pieces_arrives_whole() {
     for seed in 1..20 {
-        let rng = &mut Rng::new(seed);
+        let rng = &mut Rng::with_seed(seed);
         let (mut stream, mut model) = any_stream(rng);
         let (mut copy, mut log, mut cursor) = (stream.begin_copy(), Vec::new(), Some(0));
         while let Some(at) = cursor {
@@ -106,7 +108,7 @@ fn a_stream_that_changes_while_it_is_copied_in_pieces_arrives_whole() {
 #[test]
 fn a_dump_is_restored_within_its_measure_and_a_damaged_one_causes_no_panic() {
     for seed in 1..8 {
-        let rng = &mut Rng::new(seed);
+        let rng = &mut Rng::with_seed(seed);
         let (stream, _) = any_stream(rng);
         let (bytes, payload) = (encoded(&stream), dump::encode(&stream.wrap()));
         let body = dump::checked(&payload).unwrap();
@@ -114,8 +116,8 @@ fn a_dump_is_restored_within_its_measure_and_a_damaged_one_causes_no_panic() {
         assert!(encoded(Stream::of(&restored).unwrap()) == bytes, "seed {seed}");
         assert!(restored.weight() < dump::measure(body).unwrap() * 11 / 10, "seed {seed}");
         for _ in 0..20 {
-            let (mut damaged, place) = (body.to_vec(), rng.below(400));
-            damaged[if place % 2 == 0 { place } else { body.len() - place }] ^= 1 << rng.below(8);
+            let (mut damaged, place) = (body.to_vec(), rng.usize(..400));
+            damaged[if place % 2 == 0 { place } else { body.len() - place }] ^= 1 << rng.usize(..8);
             dump::fuzz(&damaged);
         }
     }

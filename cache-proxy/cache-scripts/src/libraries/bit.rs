@@ -41,7 +41,7 @@ fn bits(arguments: &Arguments<'_>, place: usize) -> Result<u32> {
     Ok(u32::from_le_bytes([a, b, c, d]))
 }
 
-/// A negative number of digits asks for capitals.
+/// A negative number of digits requests capitals.
 fn to_hex(arguments: &Arguments<'_>) -> Result<String> {
     let number = bits(arguments, 1)?;
     let digits = if arguments.len() < 2 { 8 } else { bits(arguments, 2)?.cast_signed() };

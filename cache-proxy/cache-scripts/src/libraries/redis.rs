@@ -16,8 +16,8 @@ use resp::{Command, Group, Protocol, Request, Span, parse_integer};
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 
-/// As the first argument of `redis.call`, it asks whether a command is permitted. Only `sandbox.lua` has it.
-pub(crate) const ASK_ONLY: Value = Value::LightUserData(LightUserData(std::ptr::dangling_mut()));
+/// As the first argument of `redis.call`, it checks whether a command is permitted. Only `sandbox.lua` has it.
+pub(crate) const CHECK_ONLY: Value = Value::LightUserData(LightUserData(std::ptr::dangling_mut()));
 
 const LOG_WARNING: i64 = 3;
 
@@ -145,23 +145,23 @@ impl Calls<'_> {
     /// `redis.call`.
     pub(crate) fn call(&mut self, lua: &Lua, mut values: MultiValue) -> Result<Value> {
         self.meter.check_stop()?;
-        let asks_only = values.pop_front_if(|first| first.is_light_userdata() && *first == ASK_ONLY).is_some();
+        let checks_only = values.pop_front_if(|first| first.is_light_userdata() && *first == CHECK_ONLY).is_some();
         let (bytes, spans) = self.request(lua, values)?;
-        let reply = self.answer(lua, Request::new(&bytes, &spans), asks_only);
+        let reply = self.respond(lua, Request::new(&bytes, &spans), checks_only);
         if bytes.capacity() + spans.capacity() * size_of::<Span>() <= SPARE_REQUEST_BYTES_MAX {
             self.state.spare.set((bytes, spans));
         }
         reply
     }
 
-    fn answer(&mut self, lua: &Lua, request: Request<'_>, asks_only: bool) -> Result<Value> {
+    fn respond(&mut self, lua: &Lua, request: Request<'_>, checks_only: bool) -> Result<Value> {
         let command = match Command::find(request.arg(0)) {
-            None if asks_only => return Err(raise("Invalid command passed to redis.acl_check_cmd()")),
+            None if checks_only => return Err(raise("Invalid command passed to redis.acl_check_cmd()")),
             None => return Err(raise("Unknown Redis command called from script")),
             Some(command) if command.takes(request.len()) => command,
             Some(_) => return Err(raise("Wrong number of args calling Redis command from script")),
         };
-        if asks_only {
+        if checks_only {
             return Ok(Value::Boolean(self.host.permits(command, &request)));
         }
         if !is_for_scripts(command) {

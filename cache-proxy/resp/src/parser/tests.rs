@@ -29,7 +29,7 @@ fn a_request_is_a_list_of_arguments_of_any_bytes() {
 }
 
 #[test]
-fn a_count_of_zero_or_less_asks_for_nothing() {
+fn a_count_of_zero_or_less_is_an_empty_request() {
     check(b"*0\r\n*-10\r\n*1\r\n$4\r\nPING\r\n", " ;  ; PING ; end");
 }
 

@@ -89,18 +89,18 @@ fn an_old_value_is_given_out_only_while_the_backend_is_down_and_not_for_long() {
     assert_eq!(reader.told(), "+one\r\n");
     near.note_lost(now);
     assert_eq!(get(&near, now), None, "nobody would tell of a change");
-    let ask = |after| {
+    let call = |after| {
         let fetch = near.wait(b"a:1", b"get", now, reader.waiter()).unwrap();
         near.fail(&fetch, "gone", now + Duration::from_secs(after));
         reader.told()
     };
-    assert_eq!(ask(1), "+one\r\n");
-    assert_eq!(ask(60), "-UNAVAILABLE gone\r\n");
+    assert_eq!(call(1), "+one\r\n");
+    assert_eq!(call(60), "-UNAVAILABLE gone\r\n");
     fetch(&near, &reader, "+two\r\n", ":-1\r\n");
     near.note_lost(now);
     assert_eq!(reader.told(), "+two\r\n");
     assert_eq!(
-        ask(1),
+        call(1),
         "-UNAVAILABLE gone\r\n",
         "what was there before the first failure is gone, and `two` came with the news of it"
     );

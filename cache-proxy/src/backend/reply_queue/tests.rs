@@ -17,7 +17,7 @@ fn told(replies: &ReplyQueue) -> String {
 fn replies_leave_in_the_order_of_the_requests() {
     let (replies, now) = (replies(), Instant::now());
     let numbers: Vec<u64> = (0..3).map(|_| replies.expect(Expected::at(now), None)).collect();
-    replies.answer(now, b"d", None);
+    replies.respond(now, b"d", None);
     replies.deliver(numbers[2], b"c", true, now);
     replies.deliver(numbers[1], b"b", false, now);
     assert_eq!(told(&replies), "");
@@ -59,7 +59,7 @@ fn replies_beyond_the_memory_are_refused() {
     assert_eq!(replies.poll(&mut context, &mut Vec::new()), Poll::Ready(Err(ReplyError::NoMemory)));
 }
 
-/// One server of a cluster may answer at length while the client still waits for another.
+/// One server of a cluster may reply at length while the client still waits for another.
 #[test]
 fn replies_that_wait_for_an_earlier_one_are_charged_until_they_leave() {
     let (replies, now) = (replies(), Instant::now());
@@ -80,7 +80,7 @@ fn replies_that_wait_for_an_earlier_one_are_charged_until_they_leave() {
 }
 
 #[test]
-fn what_some_servers_have_answered_is_charged_while_the_others_are_waited_for() {
+fn partial_replies_are_charged_while_other_nodes_are_pending() {
     let (replies, now) = (replies(), Instant::now());
     let list = |text: &str| format!("*1\r\n${}\r\n{text}\r\n", text.len());
     let number =

@@ -24,7 +24,7 @@ fn an_error_names_the_keys_that_were_not_written() {
     check(
         Command::Mset,
         &["-OOM full\r\n", "+OK\r\n", "", "-OOM full\r\n"],
-        "-OOM MSET failed for 3 of its 4 keys, and was carried out for the others; keys \"k0\\r\\n\" \"k3\\r\\n\": OOM full; \
+        "-OOM MSET failed for 3 of its 4 keys, and was executed for the others; keys \"k0\\r\\n\" \"k3\\r\\n\": OOM full; \
          keys \"k2\\r\\n\": UNAVAILABLE late\r\n",
     );
     check(Command::Mset, &["-OOM full\r\n", "-OOM full\r\n"], "-OOM full\r\n");
@@ -40,7 +40,6 @@ fn an_error_for_many_keys_is_bounded_and_counts_the_rest() {
     let error = String::from_utf8(split.joined(b"-UNAVAILABLE late\r\n")).unwrap();
     let named = error.matches("\"key:").count();
     assert!(
-        error.len() < SPLIT_NAMED_BYTES_MAX + 200
-            && error.ends_with(&format!("; {} more keys are not named\r\n", 49_999 - named))
+        error.len() < SPLIT_NAMED_BYTES_MAX + 200 && error.ends_with(&format!("; and {} more\r\n", 49_999 - named))
     );
 }

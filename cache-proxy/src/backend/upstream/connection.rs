@@ -24,8 +24,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWrite};
 use tokio::time::{Instant, Sleep, sleep};
 
-const NO_MEMORY: &str =
-    "the reply does not fit into the memory that is left (memory.budget); the command was carried out";
+const NO_MEMORY: &str = "the reply does not fit in the remaining memory (memory.budget); the command was executed";
 const CLOSED: Closed = Closed::Broken("closed the connection");
 
 /// Where a reply goes.
@@ -35,7 +34,7 @@ pub(crate) enum Recipient {
     Client(Arc<ReplyQueue>, u64),
     /// The near cache, for all clients that wait for the value.
     NearCache(Fetch),
-    /// The connection itself, which has asked whether its node is still a primary.
+    /// The connection itself, which is checking whether its node is still a primary.
     RoleCheck,
     /// The request only prepares the next one, and its reply is dropped.
     None,
@@ -95,7 +94,7 @@ impl InFlight {
         }
     }
 
-    /// Answers with an error of the proxy.
+    /// Replies with an error of the proxy.
     pub(crate) fn fail(&self, backend: &Backend, error: &str) {
         match (&self.recipient, &backend.near) {
             (Recipient::Client(replies, number), _) => {
@@ -111,7 +110,7 @@ impl InFlight {
     }
 }
 
-/// Something that the server sends without being asked.
+/// Something that the server sends without a request.
 pub(crate) enum Message<'m> {
     Whole(&'m [u8]),
     /// Only while [`ConnectionUser::streams_messages`].
@@ -125,7 +124,7 @@ pub(crate) enum Message<'m> {
 
 /// The user of a connection: the task of a multiplexed connection, or the one client of a dedicated one.
 pub(crate) trait ConnectionUser {
-    /// Whether requests are kept until they are answered, so that they can be sent again.
+    /// Whether requests are kept until they are completed, so that they can be sent again.
     const KEEPS_REQUESTS: bool;
 
     /// The settings for a new connection.
@@ -178,15 +177,15 @@ impl Closed {
     /// Completes "the backend of the cache ...".
     pub(crate) fn event(&self) -> &'static str {
         match self {
-            Closed::NotConnected(_) => "cannot be used",
-            Closed::TimedOut => "did not answer in time",
+            Closed::NotConnected(_) => "is unavailable",
+            Closed::TimedOut => "did not respond in time",
             Closed::Broken(event) => event,
         }
     }
 }
 
 /// A request that has no reply when its connection closes.
-pub(crate) struct Unanswered<'r> {
+pub(crate) struct PendingRequest<'r> {
     pub(crate) in_flight: InFlight,
     /// Empty unless [`ConnectionUser::KEEPS_REQUESTS`].
     pub(crate) request: &'r [u8],
@@ -206,7 +205,7 @@ enum State {
     Open(Stream, u64),
 }
 
-/// One connection. After [`Closed`], its user answers what is [`BackendConnection::unanswered`] and drops it.
+/// One connection. After [`Closed`], its user fails the requests in [`BackendConnection::pending`] and drops it.
 pub(crate) struct BackendConnection {
     backend: Arc<Backend>,
     pub(crate) node: Arc<Node>,
@@ -281,7 +280,7 @@ impl BackendConnection {
         self.in_flight.len()
     }
 
-    /// Tells whether the oldest request is one that the server answers without waiting.
+    /// Tells whether the oldest request is one that the server replies to without waiting.
     pub(crate) fn is_reply_due(&self) -> bool {
         self.in_flight.front().is_some_and(|first| !first.may_block)
     }
@@ -328,15 +327,15 @@ impl BackendConnection {
     }
 
     /// Takes out the requests without a reply, in order.
-    pub(crate) fn unanswered(&mut self) -> Vec<Unanswered<'_>> {
+    pub(crate) fn pending(&mut self) -> Vec<PendingRequest<'_>> {
         let (mut begin, mut is_begun) = (self.begin, !self.scanner.is_between_replies());
         let (output, written) = (&self.output, self.written);
-        let unanswered = self.in_flight.drain(..).map(|in_flight| {
+        let pending = self.in_flight.drain(..).map(|in_flight| {
             let (request, is_sent) = (&output[begin..begin + in_flight.bytes], in_flight.bytes == 0 || begin < written);
             begin += in_flight.bytes;
-            Unanswered { in_flight, request, is_sent, is_begun: std::mem::take(&mut is_begun) }
+            PendingRequest { in_flight, request, is_sent, is_begun: std::mem::take(&mut is_begun) }
         });
-        unanswered.collect()
+        pending.collect()
     }
 
     fn poll_connected(&mut self, context: &mut Context<'_>, user: &impl ConnectionUser) -> Poll<Result<(), Closed>> {
@@ -397,7 +396,7 @@ impl BackendConnection {
                 self.dispatch_reply(user, piece, scanned, now)?;
             }
         }
-        self.backend.answered.fetch_add((waiting - self.in_flight.len()) as u64, Ordering::Relaxed);
+        self.backend.responses.fetch_add((waiting - self.in_flight.len()) as u64, Ordering::Relaxed);
         self.silent_since = None;
         self.drop_finished_requests();
         input.clear();

@@ -1,10 +1,10 @@
 //! A connection that the clients of one worker share, run by a task of its own.
 //!
-//! Requests are kept until they are answered: a cluster may redirect them, and a read is sent again if the connection breaks.
+//! Requests are kept until they are completed: a cluster may redirect them, and a read is sent again if the connection breaks.
 //!
 //! Start at [`MultiplexedConnection::run`].
 
-use super::connection::Unanswered;
+use super::connection::PendingRequest;
 use super::{BackendConnection, Class, Closed, ConnectionUser, InFlight, Message, Multiplexer, Recipient, Reply};
 use crate::backend::{ConnectionSettings, Node, TOO_MANY_REDIRECTS, is_primary_role, not_carried_out, outcome_unknown};
 use crate::limits::{BACKLOG_BYTES, REDIRECTS_MAX};
@@ -37,7 +37,7 @@ struct Inbox {
     /// Bytes that the task has taken and could not write.
     backlog_bytes: usize,
     /// Requests that the task has taken and that have no reply yet.
-    unanswered: usize,
+    pending: usize,
     waker: Option<Waker>,
 }
 
@@ -65,7 +65,7 @@ impl MultiplexedConnection {
     /// Counts the requests that wait for a reply.
     pub(crate) fn waiting(&self) -> usize {
         let inbox = self.inbox.lock();
-        inbox.unanswered + inbox.in_flight.len()
+        inbox.pending + inbox.in_flight.len()
     }
 
     /// Relays requests over one connection after the other. Never returns.
@@ -78,7 +78,7 @@ impl MultiplexedConnection {
                 Task { handle: &self, multiplexer: &multiplexer, is_checking_role: false, is_demoted: false };
             let closed = poll_fn(|context| task.poll(&mut connection, context)).await;
             let mut old = std::mem::replace(&mut connection, open());
-            task.recover(&closed, old.unanswered(), &mut connection);
+            task.recover(&closed, old.pending(), &mut connection);
         }
     }
 
@@ -89,7 +89,7 @@ impl MultiplexedConnection {
             connection.append(&mut inbox.in_flight, &mut inbox.bytes);
             inbox.bytes.shrink_to(BACKLOG_BYTES);
         }
-        inbox.unanswered = connection.in_flight();
+        inbox.pending = connection.in_flight();
         if inbox.waker.is_none() {
             inbox.waker = Some(context.waker().clone());
         }
@@ -111,7 +111,7 @@ impl Task<'_> {
             if !connection.is_outdated() && !self.is_demoted {
                 self.handle.empty_inbox_into(connection, context);
             } else if connection.is_idle() {
-                return Poll::Ready(Closed::Broken("has another primary"));
+                return Poll::Ready(Closed::Broken("switched to a new primary"));
             }
             if let Err(closed) = std::task::ready!(connection.poll(context, self)) {
                 return Poll::Ready(closed);
@@ -119,12 +119,12 @@ impl Task<'_> {
         }
     }
 
-    /// Answers the requests of a closed connection. Reads move to the `next` one, once, while the retry budget lasts.
-    fn recover(&self, closed: &Closed, unanswered: Vec<Unanswered<'_>>, next: &mut BackendConnection) {
+    /// Fails the requests of a closed connection. Reads move to the `next` one, once, while the retry budget lasts.
+    fn recover(&self, closed: &Closed, pending: Vec<PendingRequest<'_>>, next: &mut BackendConnection) {
         let backend = &*self.multiplexer.backend;
         if let Closed::NotConnected(error) = closed {
             let text = not_carried_out(error);
-            return unanswered.iter().for_each(|request| request.in_flight.fail(backend, &text));
+            return pending.iter().for_each(|request| request.in_flight.fail(backend, &text));
         }
         // A healthy server may hold back writes and scripts, and may be flooded by clients that have left.
         if matches!(closed, Closed::TimedOut) && matches!(self.handle.class, Class::FirstRead | Class::Read) {
@@ -136,12 +136,11 @@ impl Task<'_> {
         backend.doubt_topology();
         let event = closed.event();
         let sent = outcome_unknown(event);
-        let unsent = format!(
-            "the backend of the cache {event} before the command was sent to it; the command was not carried out"
-        );
+        let unsent =
+            format!("the cache backend {event} before the command was sent to it; the command was not executed");
         // A read must not be repeated after a later write of its client, so the requests are visited from the last.
         let (mut failed_clients, mut retried) = (HashSet::new(), Vec::new());
-        for Unanswered { in_flight, request, is_sent, is_begun } in unanswered.into_iter().rev() {
+        for PendingRequest { in_flight, request, is_sent, is_begun } in pending.into_iter().rev() {
             let client = match &in_flight.recipient {
                 Recipient::Client(replies, _) => Some(Arc::as_ptr(replies)),
                 Recipient::NearCache(_) | Recipient::RoleCheck | Recipient::None => None,
@@ -211,7 +210,7 @@ impl ConnectionUser for Task<'_> {
         if reply.is_error {
             let is_read_only = reply.bytes.starts_with(b"-READONLY");
             self.is_demoted |= is_read_only && !backend.may_fail_over();
-            // The node is asked, because a script can return the same error.
+            // The node is queried, because a script can return the same error.
             if is_read_only && backend.may_fail_over() && !self.is_checking_role {
                 self.is_checking_role = true;
                 let check = InFlight { needs_whole_reply: true, ..InFlight::new(Recipient::RoleCheck, ROLE.len()) };

@@ -4,7 +4,7 @@ use super::coverage;
 use cache_engine::{check_pattern, matches_pattern};
 use resp::{Command, Group, OwnedRequest, Reply, Request};
 
-pub(super) fn answer(request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
+pub(super) fn respond(request: &Request<'_>, reply: &mut Reply<'_>) -> Result<(), String> {
     let named = || request.from(2).map(Command::find).collect::<Vec<_>>();
     match (request.arg(1).to_ascii_lowercase().as_slice(), request.len()) {
         (b"", _) => describe_all(reply),

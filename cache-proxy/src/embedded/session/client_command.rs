@@ -385,7 +385,7 @@ fn add_prefixes(settings: &mut TrackingSettings, before: Option<&TrackingSetting
     all.extend(before.iter().flat_map(|before| before.prefixes.iter().cloned()));
     if all.len() > CONTROL_ARGUMENTS_MAX || all.iter().map(Vec::len).sum::<usize>() > CONTROL_BYTES_MAX {
         return Err(format!(
-            "LIMIT a client tracks at most {CONTROL_ARGUMENTS_MAX} prefixes of {CONTROL_BYTES_MAX} bytes together"
+            "LIMIT a client tracks at most {CONTROL_ARGUMENTS_MAX} prefixes of {CONTROL_BYTES_MAX} bytes in total"
         ));
     }
     // In sorted order, a prefix that overlaps with any other overlaps with its neighbour.

@@ -66,8 +66,8 @@ fn find(words: &'static str, wanted: &[u8]) -> Option<&'static str> {
     words.split_whitespace().find(|word| word.as_bytes().eq_ignore_ascii_case(wanted))
 }
 
-/// The subcommands to list, if the request asks for `HELP`.
-pub(super) fn asked_help(command: Command, request: &Request<'_>) -> Option<&'static str> {
+/// The subcommands to list, if the request is `HELP`.
+pub(super) fn requested_help(command: Command, request: &Request<'_>) -> Option<&'static str> {
     let (here, _) = subcommands(command)?;
     (request.len() == 2 && request.arg(1).eq_ignore_ascii_case(b"help")).then_some(here)
 }
@@ -75,6 +75,9 @@ pub(super) fn asked_help(command: Command, request: &Request<'_>) -> Option<&'st
 pub(super) fn write_help(command: Command, words: &str, reply: &mut Reply<'_>) {
     let words = words.to_ascii_uppercase();
     reply.array(words.split(' ').count() + 1);
-    reply.simple(&format!("{} <subcommand> [<arg> ...]. The embedded cache has:", command.name().to_ascii_uppercase()));
+    reply.simple(&format!(
+        "{} <subcommand> [<arg> ...]. The embedded cache supports:",
+        command.name().to_ascii_uppercase()
+    ));
     words.split(' ').for_each(|word| reply.simple(word));
 }

@@ -6,7 +6,7 @@ use crate::tenants::Turn;
 use crate::tenants::counters::Counters;
 use cache_scripts::REDIS_VERSION;
 
-/// The asked sections; without any, all except `Commandstats`.
+/// The requested sections; without any, all except `Commandstats`.
 pub(super) fn text(cache: &Cache, turn: &Turn<'_>, database: usize, is_admin: bool, wanted: &[Vec<u8>]) -> String {
     let own = Counters::of(&turn.engine, turn.tally);
     let counters = if is_admin { cache.tenants.counters_beside(turn.tenant(), own) } else { own };

@@ -18,13 +18,13 @@ use std::sync::Arc;
 const NOT_CONFIGURED: &str = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?";
 const HELLO_FIRST: &str = "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time";
 
-/// Whether a command is answered by [`Session::log_in`], and not in a turn.
+/// Whether a command is handled by [`Session::log_in`], and not in a turn.
 pub(crate) fn is_login(command: Command) -> bool {
     matches!(command, Command::Auth | Command::Hello | Command::Reset)
 }
 
 impl Session {
-    /// Answers a command that is about who the client is.
+    /// Handles a command that is about who the client is.
     pub(crate) async fn log_in(
         &mut self,
         cache: &Cache,

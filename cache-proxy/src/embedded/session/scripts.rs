@@ -25,14 +25,14 @@ impl Session {
         out: &mut Output,
     ) -> Next {
         let (tenant, pace, caller) = (turn.tenant(), turn.pace, self.caller);
-        let answered = if command == Command::Script {
+        let handled = if command == Command::Script {
             tenant.scripts.manage(request, pace, &mut out.reply(caller.protocol))
         } else {
             let (replies, tally) = (Output::new(&tenant.budget), turn.tally);
             let mut host = ScriptHost { session: self, cache, turn, caller, tally, replies, effort: SCRIPT_EFFORT };
             tenant.scripts.evaluate(command, request, caller.protocol, pace, &mut host, &mut out.bytes)
         };
-        match answered {
+        match handled {
             Ok(()) => turn.tally.others += 1,
             Err(ScriptError::Long) => return Next::Again,
             Err(error) => {
@@ -44,8 +44,8 @@ impl Session {
         Next::GoOn
     }
 
-    /// Answers a request without the engine, which another client's script holds.
-    pub(crate) fn answer_busy(&mut self, command: Option<Command>, request: &Request<'_>, out: &mut Output) -> Next {
+    /// Handles a request without the engine, which another client's script holds.
+    pub(crate) fn respond_busy(&mut self, command: Option<Command>, request: &Request<'_>, out: &mut Output) -> Next {
         let begun = out.len();
         let admitted = self.admit(command, request);
         self.is_repeated = false;

@@ -18,7 +18,7 @@ impl Session {
     ) {
         let reply = &mut out.reply(self.caller.protocol);
         let begun = reply.position();
-        match self.answer_for_server(cache, turn, command, request, reply) {
+        match self.respond_for_server(cache, turn, command, request, reply) {
             Ok(()) => turn.tally.others += 1,
             Err(refusal) => {
                 turn.tally.refused += 1;
@@ -28,7 +28,7 @@ impl Session {
         }
     }
 
-    fn answer_for_server(
+    fn respond_for_server(
         &self,
         cache: &Cache,
         turn: &mut Turn<'_>,
@@ -42,8 +42,8 @@ impl Session {
                 let sections: Vec<Vec<u8>> = request.from(1).map(<[u8]>::to_ascii_lowercase).collect();
                 reply.verbatim(&info::text(cache, turn, self.caller.database, self.is_admin(), &sections));
             }
-            Command::Command => catalogue::answer(request, reply)?,
-            Command::Config => settings::answer(cache, turn, self.caller.database, request, reply)?,
+            Command::Command => catalogue::respond(request, reply)?,
+            Command::Config => settings::respond(cache, turn, self.caller.database, request, reply)?,
             Command::Time => {
                 let micros = cache.clock.now().0 / 1_000;
                 reply.array(2);
@@ -62,7 +62,7 @@ impl Session {
                 return Err("ERR This instance has cluster support disabled".to_owned());
             }
             Command::Acl if word == b"whoami" => reply.bulk(self.client.info().user.as_bytes()),
-            Command::Slowlog => turn.statistics.answer(request, reply)?,
+            Command::Slowlog => turn.statistics.respond(request, reply)?,
             Command::Latency if matches!(word.as_slice(), b"latest" | b"history") => reply.array(0),
             Command::Latency if word == b"reset" => reply.integer(0),
             // Test suites remove all functions between their cases. There never are any.

@@ -1,4 +1,4 @@
-//! `CONFIG`: the settings that clients and their tests ask for, by the names of Redis.
+//! `CONFIG`: the settings that clients and their tests read, by the names of Redis.
 //!
 //! Settings from the configuration file are read-only.
 
@@ -30,7 +30,7 @@ const FIXED: &[(&str, &str)] = &[
     ("zset-max-ziplist-value", "64"),
 ];
 
-pub(super) fn answer(
+pub(super) fn respond(
     cache: &Cache,
     turn: &mut Turn<'_>,
     database: usize,
@@ -122,9 +122,9 @@ fn check_unchanged(cache: &Cache, turn: &Turn<'_>, database: usize, name: &str, 
             Err(refusal(name, "it is set in the configuration file: cache.memory and cache.when_full"))
         }
         Some(_) if matches!(name, "appendonly" | "save") => {
-            Err(refusal(name, "keys are kept on disk by the configuration file: cache.durable_databases"))
+            Err(refusal(name, "persistence is set in the configuration file: cache.durable_databases"))
         }
-        Some(_) => Err(refusal(name, "the embedded cache has no such choice")),
+        Some(_) => Err(refusal(name, "the embedded cache does not support changing this setting")),
     }
 }
 

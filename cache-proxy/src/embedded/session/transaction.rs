@@ -11,9 +11,9 @@ use cache_engine::{Caller, LONG_EFFORT};
 use resp::{Command, Group, OwnedRequest, Reply, Request, Span};
 
 const NO_MEMORY_FOR_REPLIES: &str =
-    "OOM the transaction was carried out, but its replies do not fit into memory (memory.budget)";
-const CLIENT_LEFT: &str = "UNAVAILABLE the writes of the transaction were carried out, but not all of its reads, because the \
-                           client had closed its side of the connection";
+    "OOM the transaction was executed, but its replies do not fit into memory (memory.budget)";
+const CLIENT_LEFT: &str = "UNAVAILABLE the writes of the transaction were executed, but not all of its reads, because the client had \
+ closed its side of the connection";
 
 /// Commands that wait for `EXEC`.
 #[derive(Debug, Default)]
@@ -78,12 +78,12 @@ impl Session {
         if transaction.bytes > TRANSACTION_BYTES_MAX {
             transaction.is_spoiled = true;
             transaction.queue = Vec::new();
-            reply.error("ERR the commands of a transaction may take 64 MiB together");
+            reply.error("ERR the commands of a transaction must total at most 64 MiB");
             return Next::GoOn;
         }
         if !transaction.charge.grow_to(transaction.bytes, &self.tenant.budget) {
             *transaction = Transaction { is_spoiled: true, ..Transaction::default() };
-            reply.error("OOM the commands of this transaction do not fit into the memory that is left (memory.budget)");
+            reply.error("OOM the commands of this transaction do not fit in the remaining memory (memory.budget)");
             return Next::GoOn;
         }
         transaction.queue.push((command, request.to_owned()));

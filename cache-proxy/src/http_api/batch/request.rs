@@ -29,7 +29,7 @@ pub(super) struct Put {
     pub(super) key: String,
     #[schemars(with = "BatchValue<'static>")]
     pub(super) value: PutValue,
-    /// How long the value lives: 500ms, 30s, 5m, 1h.
+    /// Time to live, such as 500ms, 30s, 5m or 1h.
     pub(super) ttl: Option<String>,
 }
 
@@ -47,10 +47,11 @@ impl PutValue {
         match self {
             PutValue::Bytes(bytes) => Ok(bytes),
             PutValue::NoBase64(error) => {
-                Err(ApiError::invalid(format_args!("the value of {key:?} is no base64: {error}")))
+                Err(ApiError::invalid(format_args!("the value of {key:?} is not valid base64: {error}")))
             }
             PutValue::Other(kind) => Err(ApiError::invalid(format_args!(
-                "the value of {key:?} is {kind}, and a value is a text: \"value\": \"...\", or {{\"base64\": \"...\"}} for bytes"
+                "the value of {key:?} is {kind}; expected a string: \"value\": \"...\", or {{\"base64\": \
+                 \"...\"}} for bytes"
             ))),
         }
     }
@@ -68,7 +69,7 @@ impl<'de> Visitor<'de> for PutValueVisitor {
     type Value = PutValue;
 
     fn expecting(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str("a text")
+        out.write_str("a string")
     }
 
     fn visit_str<E: Error>(self, text: &str) -> Result<PutValue, E> {
@@ -80,7 +81,7 @@ impl<'de> Visitor<'de> for PutValueVisitor {
     }
 
     fn visit_bool<E: Error>(self, _: bool) -> Result<PutValue, E> {
-        Ok(PutValue::Other("true or false"))
+        Ok(PutValue::Other("a boolean"))
     }
 
     fn visit_i64<E: Error>(self, _: i64) -> Result<PutValue, E> {
@@ -132,7 +133,7 @@ impl<'de, T: Deserialize<'de>> Visitor<'de> for Bounded<T> {
         let mut elements = Vec::new();
         while let Some(element) = list.next_element()? {
             if elements.len() == BATCH_KEYS_MAX {
-                return Err(S::Error::custom(format!("a batch may have {BATCH_KEYS_MAX} keys")));
+                return Err(S::Error::custom(format!("a batch may have at most {BATCH_KEYS_MAX} keys")));
             }
             elements.push(element);
         }

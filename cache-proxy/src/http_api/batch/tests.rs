@@ -14,7 +14,7 @@ fn a_batch_holds_keys_and_values_and_nothing_else() {
     for (wrong, why) in [("1", "a number"), ("[[0, 0]]", "a list"), ("{}", "an object"), ("null", "null")] {
         assert!(value(wrong).unwrap_err().contains(why), "{wrong}");
     }
-    assert!(value(r#"{"base64": "?"}"#).unwrap_err().contains("no base64"));
+    assert!(value(r#"{"base64": "?"}"#).unwrap_err().contains("not valid base64"));
     let many = format!(r#"{{"get": [{}""]}}"#, "\"\",".repeat(BATCH_KEYS_MAX));
     assert!(parse(many.as_bytes()).unwrap_err().to_string().contains("a batch may have"));
 }

@@ -246,7 +246,7 @@ impl Keys for RemoteKeys<'_> {
                 namespaces: groups.collect(),
             };
             let refused = self.backend.failed.load(Ordering::Relaxed);
-            Ok(Stats { usage, commands: self.backend.answered.load(Ordering::Relaxed) + refused, refused })
+            Ok(Stats { usage, commands: self.backend.responses.load(Ordering::Relaxed) + refused, refused })
         })
     }
 

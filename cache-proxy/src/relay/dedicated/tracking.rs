@@ -28,8 +28,8 @@ use std::task::{Context, Poll};
 use tokio::sync::watch;
 
 const INVALIDATE_ALL: &[u8] = b">2\r\n$10\r\ninvalidate\r\n_\r\n";
-const NO_REDIRECT: &str = "ERR REDIRECT is not passed on to a cluster; connect with RESP3 (HELLO 3), which carries \
-                           invalidations on the same connection";
+const NO_REDIRECT: &str = "ERR REDIRECT is not supported with a cluster; connect with RESP3 (HELLO 3), which carries invalidations on the \
+ same connection";
 
 type LayoutChange = Pin<Box<dyn Future<Output = watch::Receiver<Arc<Topology>>> + Send>>;
 
@@ -37,9 +37,9 @@ type LayoutChange = Pin<Box<dyn Future<Output = watch::Receiver<Arc<Topology>>> 
 pub(super) struct Tracking {
     /// Its `CLIENT TRACKING ON` requests; later ones add prefixes.
     requests: Vec<SwitchOn>,
-    /// The number of the last of them, until all nodes have answered it.
+    /// The number of the last of them, until all nodes have replied to it.
     unsettled: Option<u64>,
-    /// A `CLIENT CACHING` that was answered here. It is sent with the next request, whose key chooses the node.
+    /// A `CLIENT CACHING` that was handled here. It is sent with the next request, whose key chooses the node.
     caching: Option<Vec<u8>>,
     /// The connections to the nodes other than the current one.
     others: Vec<BackendConnection>,
@@ -97,7 +97,7 @@ impl Relay {
             if matches!(setting, Some(Setting::Protocol(version)) if Some(version) != self.state.settings.hello.as_ref())
             {
                 return Some(
-                    self.refuse("ERR a client of a cluster cannot change its protocol while tracking is on", arrived),
+                    self.refuse("ERR a cluster client cannot change its protocol while tracking is on", arrived),
                 );
             }
             let is_caching = command == Some(Command::Client) && request.len() == 3 && is_word(1, "caching");
@@ -106,7 +106,7 @@ impl Relay {
                 && tracking.requests.last().and_then(|on| on.caching_word).is_some_and(|word| is_word(2, word))
             {
                 tracking.caching = Some(raw.to_vec());
-                return Some(self.answered(OK, arrived));
+                return Some(self.replied(OK, arrived));
             }
         }
         let (is_on, is_off) = (is_word(2, "on"), is_word(2, "off") && request.len() == 3);
@@ -117,13 +117,14 @@ impl Relay {
         let refusal = match () {
             () if !is_on && !is_off => Some("ERR syntax error"),
             () if self.state.server_state.in_transaction() => {
-                Some("ERR a client of a cluster cannot switch tracking during a transaction")
+                Some("ERR a cluster client cannot switch tracking during a transaction")
             }
             () if is_on && self.topology.nodes().is_empty() => Some(NO_SLOT),
             () if is_on && has_word("redirect") => Some(NO_REDIRECT),
-            () if is_on && (requests >= TRACKING_REQUESTS_MAX || raw.len() > crate::limits::CONTROL_BYTES_MAX) => {
-                Some("LIMIT too many or too long prefixes; switch tracking off, and on again with fewer")
-            }
+            () if is_on && (requests >= TRACKING_REQUESTS_MAX || raw.len() > crate::limits::CONTROL_BYTES_MAX) => Some(
+                "LIMIT the tracking prefixes exceed the limit; turn tracking off, then on again with fewer or \
+                 shorter prefixes",
+            ),
             () => None,
         };
         if let Some(refusal) = refusal {
@@ -135,7 +136,7 @@ impl Relay {
         self.state.server_state.note(command, &request);
         if is_off {
             self.dedicated.end_tracking();
-            return Some(self.answered(OK, arrived));
+            return Some(self.replied(OK, arrived));
         }
         let topology = Arc::clone(&self.topology);
         let topology_change = next_change(self.topologies.clone());
@@ -168,8 +169,8 @@ impl Relay {
     /// Forgets a `CLIENT TRACKING ON` that the nodes have refused, so the client keeps the mode that it had.
     pub(super) fn settle_tracking(&mut self) {
         let Some(tracking) = &mut self.dedicated.tracking else { return };
-        let answered = tracking.unsettled.take_if(|number| self.replies.status().is_answered(*number));
-        if answered.is_none() || answered != self.dedicated.last_error {
+        let replied = tracking.unsettled.take_if(|number| self.replies.status().has_reply(*number));
+        if replied.is_none() || replied != self.dedicated.last_error {
             return;
         }
         tracking.requests.pop();
@@ -263,14 +264,14 @@ impl Relay {
             let Poll::Ready(outcome) = connection.poll(context, &mut owner) else { return true };
             progress = Poll::Ready(());
             let Err(closed) = outcome else { return true };
-            super::fail_unanswered(&self.backend, connection, &closed);
+            super::fail_pending(&self.backend, connection, &closed);
             false
         });
         if tracking.others.len() < count {
             self.is_ending = true;
             // A blocked client would stay connected, and trust its values, for as long as it waits.
             if self.is_blocked() {
-                self.recover(&Closed::Broken("has lost a server that reports changes to this client"));
+                self.recover(&Closed::Broken("lost a node that sends invalidations to this client"));
             }
         }
         progress

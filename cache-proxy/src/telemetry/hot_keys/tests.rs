@@ -2,7 +2,7 @@ use super::*;
 use std::time::Duration;
 
 #[test]
-fn a_key_that_is_asked_for_often_is_found_among_any_number_of_others() {
+fn a_key_that_is_requested_often_is_found_among_any_number_of_others() {
     let (hot, now) = (HotKeys::default(), Instant::now());
     for round in 0..50_000u32 {
         hot.count(format!("rare:{round}").as_bytes(), now);

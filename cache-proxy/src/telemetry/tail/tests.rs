@@ -19,7 +19,7 @@ fn told(lines: &mut Lines) -> Vec<Value> {
 }
 
 #[test]
-fn whoever_looks_sees_the_commands_that_fit_and_may_see_them() {
+fn a_viewer_sees_only_matching_and_permitted_commands() {
     let tail = Tail::new(Arc::new(SystemClock::new()));
     let caller = Caller::local("127.0.0.1:1".parse().unwrap());
     let filter = |service: &str, namespace: &str, command: &str| {
@@ -45,7 +45,7 @@ fn whoever_looks_sees_the_commands_that_fit_and_may_see_them() {
 }
 
 #[test]
-fn what_nobody_could_read_is_left_out_and_counted() {
+fn excess_lines_are_omitted_and_counted() {
     let tail = Tail::new(Arc::new(SystemClock::new()));
     let mut lines = tail.begin(&Caller::local("127.0.0.1:1".parse().unwrap()), Filter::default()).unwrap();
     let tenant = TenantName::default_tenant();

@@ -27,7 +27,7 @@ fn an_unknown_option_is_no_word_to_leave_out() {
             let first = format!("error: unexpected argument '{option}' found");
             let tip =
                 format!("  tip: a query that begins with a minus goes after the options and --: {name} -- '{option}'");
-            let other = format!("  tip: elsewhere in a query a minus needs no --: {name} 'timeout -retry'");
+            let other = format!("  tip: elsewhere in a query a minus does not need --: {name} 'timeout -retry'");
             check(&format!("{command} {option}"), &[&first, &tip, &other]);
         }
     }
@@ -55,14 +55,14 @@ fn an_option_that_is_near_to_one_is_named_by_the_parser() {
 #[test]
 fn the_end_of_a_range_is_named_to_who_calls_it_otherwise() {
     for command in ["outrigger logs", "outrigger services", "outrigger delete logs"] {
-        let tip = format!("  tip: the end of a range is --end: {command} --start -2h --end -1h");
+        let tip = format!("  tip: use --end for the end of a range: {command} --start -2h --end -1h");
         check(&format!("{command} --until -5m"), &["error: unexpected argument '--until' found", &tip]);
     }
     assert!(!told("outrigger data check --until 5m").concat().contains("--end"));
 }
 
 #[test]
-fn whoever_forgets_the_quotes_is_told() {
+fn missing_quotes_get_a_tip() {
     check(
         "outrigger logs timeout checkout",
         &[
@@ -76,14 +76,14 @@ fn whoever_forgets_the_quotes_is_told() {
 #[test]
 fn a_configuration_file_stands_behind_its_option() {
     for command in ["outrigger cache-proxy", "outrigger collector"] {
-        let tip = format!("  tip: name a configuration file with --config: {command} --config my.yaml");
+        let tip = format!("  tip: pass a configuration file with --config: {command} --config my.yaml");
         check(&format!("{command} my.yaml"), &["error: unexpected argument 'my.yaml' found", &tip]);
     }
     check(
         "outrigger my.yaml",
         &[
             "error: unrecognized subcommand 'my.yaml'",
-            "  tip: name a configuration file with --config: outrigger --config my.yaml",
+            "  tip: pass a configuration file with --config: outrigger --config my.yaml",
         ],
     );
 }

@@ -47,15 +47,15 @@ impl Snapshot {
         };
         let url = &connection.url;
         let backup: Backup =
-            ApiClient::of(&connection, "/api/v1/backup")?.ask(&json!({}), "").await.and_then(decode)?;
+            ApiClient::of(&connection, "/api/v1/backup")?.post(&json!({}), "").await.and_then(decode)?;
         let made = Some(Path::new(&backup.directory)).filter(|path| files::is_inside(path)).ok_or_else(|| {
-            Failure::unavailable(format!("{url} answered without saying where the backup is; is it a collector?"))
+            Failure::unavailable(format!("{url} did not return the location of the backup; is it a collector?"))
         })?;
         let dir = data_dir.join(made);
         if !dir.is_dir() {
             return Err(Failure::usage(format!(
-                "the process at {url} made a backup in its own data directory, which is not {}; name the right one with --data-dir \
-                 or the right process with --url, and delete {} there",
+                "the process at {url} made a backup in its own data directory, which is not {}; pass the right \
+                 directory with --data-dir or the right process with --url, and delete {} there",
                 data_dir.display(),
                 made.display()
             )));
@@ -124,7 +124,7 @@ impl Drop for Snapshot {
 }
 
 fn cannot_back_up(dir: &Path, error: &io::Error) -> Failure {
-    Failure::unavailable(format!("cannot make the backup of {}: {error}", dir.display()))
+    Failure::unavailable(format!("cannot back up {}: {error}", dir.display()))
 }
 
 fn move_contents(from: &Path, to: &Path) -> io::Result<()> {
@@ -144,7 +144,7 @@ fn copy_running(live: &Path, folder: &str, to: &Path) -> io::Result<()> {
     }
     let inode = |metadata: io::Result<fs::Metadata>| metadata.ok().map(|metadata| metadata.ino());
     if state.and_then(|state| inode(state.metadata())) != inode(fs::metadata(live.join(STATE))) {
-        return Err(io::Error::other("a checkpoint ran meanwhile, although it was asked to wait; try again"));
+        return Err(io::Error::other("a checkpoint ran during the backup; try again"));
     }
     Ok(())
 }

@@ -51,7 +51,7 @@ fn a_backup_that_fails_half_way_leaves_nothing_and_an_interrupted_one_is_refused
     let entries = entries_in(&from);
     fs::remove_file(from.join("tenants")).unwrap();
     let error = write_directory(&entries, &to).unwrap_err();
-    assert!(error.message.contains("cannot make the backup"), "{}", error.message);
+    assert!(error.message.contains("cannot write the backup"), "{}", error.message);
     assert!(!to.exists());
     files::while_unfinished(&from, || Err(io::ErrorKind::Interrupted.into())).unwrap_err();
     assert!(files::refuse_unfinished(&from).unwrap_err().message.contains("incomplete"));

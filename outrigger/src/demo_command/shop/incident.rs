@@ -17,13 +17,13 @@ pub(in super::super) enum Incident {
     SlowDatabase,
     /// A release of the payment service cannot charge most cards, until it is fixed 8 minutes later
     FailingRelease,
-    /// The cache has no connection left, and retries keep it that way for 5 minutes
+    /// The cache runs out of connections, and retries keep it overloaded for 5 minutes
     RetryStorm,
-    /// One small tenant waits 3 seconds for its invoices, and still does
+    /// Invoices take 3 seconds to load for one small tenant (ongoing)
     SlowTenant,
     /// A release leaks memory, and its instances are killed every 9 minutes
     MemoryLeak,
-    /// One order fails in a queue consumer and is retried for ever
+    /// One order fails in a queue consumer and is retried forever
     PoisonMessage,
 }
 

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 const MIB: i64 = 1 << 20;
 /// A container that uses more memory is killed.
 pub(in super::super) const MEMORY_LIMIT_BYTES: i64 = 512 * MIB;
-/// The time from the kill of a container until it answers again.
+/// The time from the kill of a container until it responds again.
 const RESTART: i64 = 25 * SECOND;
 /// How long the first releases had been running when the shop opened.
 const RUNNING_BEFORE: i64 = 52 * HOUR;

@@ -31,7 +31,7 @@ type SpanIndex = usize;
 struct Route {
     to: Service,
     method: &'static str,
-    /// The name of the span that answers.
+    /// The name of the server span.
     name: &'static str,
     route: &'static str,
 }
@@ -147,13 +147,13 @@ impl<'s> Request<'s> {
     }
 
     pub(super) fn list_invoices(&mut self, at: i64) {
-        self.answer("GET /invoices", "/invoices", "GET /invoices", at, |own, root, at| {
+        self.serve("GET /invoices", "/invoices", "GET /invoices", at, |own, root, at| {
             own.call(root, &GET_INVOICES, at, |own, span, at| {
                 if !(own.tenant == Some(SLOW_TENANT) && own.incidents.is_on(Incident::SlowTenant, at)) {
-                    return Ended::well(own.ask(span, &READ_INVOICES, at, 19 * MILLISECOND) + LATENCY);
+                    return Ended::well(own.call_peer(span, &READ_INVOICES, at, 19 * MILLISECOND) + LATENCY);
                 }
                 let took = own.rng.i64(2_700..3_400) * MILLISECOND;
-                own.asked(span, &READ_INVOICES, at, at + took, None);
+                own.record_call(span, &READ_INVOICES, at, at + took, None);
                 let text = format!("slow query took {} ms: {INVOICES_QUERY}", milliseconds(took));
                 own.log(span, at + took, Severity::Warn, text, vec![("server.address", json!("orders-db"))]);
                 Ended::well(at + took + LATENCY)
@@ -163,7 +163,7 @@ impl<'s> Request<'s> {
 
     pub(super) fn look_at_product(&mut self, at: i64) {
         let sku = self.rng.u32(1_000..6_000);
-        self.answer("GET /products/{sku}", "/products/{sku}", &format!("GET /products/{sku}"), at, |own, root, at| {
+        self.serve("GET /products/{sku}", "/products/{sku}", &format!("GET /products/{sku}"), at, |own, root, at| {
             let read = own.call(root, &GET_PRODUCT, at, |own, span, at| own.read_stock(span, at, sku));
             if own.incidents.has(Incident::MemoryLeak) { own.fetch_thumbnail(root, read.at + LATENCY) } else { read }
         });
@@ -193,7 +193,7 @@ impl<'s> Request<'s> {
 
     pub(super) fn look_at_cart(&mut self, at: i64) {
         let cart = self.rng.u32(10_000..99_999);
-        self.answer("GET /cart", "/cart", "GET /cart", at, |own, root, at| {
+        self.serve("GET /cart", "/cart", "GET /cart", at, |own, root, at| {
             let mut at = at;
             for attempt in 1..=ATTEMPTS {
                 let ended = own.call(root, &GET_CART, at, |own, span, at| own.read_cart(span, at, cart));
@@ -216,7 +216,7 @@ impl<'s> Request<'s> {
         }
         let (cart, items) = (self.rng.u32(10_000..99_999), self.rng.u32(1..5));
         let price = format!("{},{:03} KRW", self.rng.u32(9..240), self.rng.u32(1..10) * 100);
-        self.answer("POST /checkout", "/checkout", "POST /checkout", at, |own, root, at| {
+        self.serve("POST /checkout", "/checkout", "POST /checkout", at, |own, root, at| {
             own.call(root, &CHECKOUT, at, |own, span, at| {
                 let about = || vec![("order.id", json!(order))];
                 own.log(span, at, Severity::Info, format!("order {order} opened with {items} items, {price}"), about());
@@ -238,7 +238,7 @@ impl<'s> Request<'s> {
                     own.log(span, ended.at, Severity::Error, format!("order {order} not placed: {why}"), about());
                     return ended;
                 }
-                let written = own.ask(span, &WRITE_ORDER, ended.at + LATENCY, 4 * MILLISECOND);
+                let written = own.call_peer(span, &WRITE_ORDER, ended.at + LATENCY, 4 * MILLISECOND);
                 let published = own.publish(span, written + LATENCY, order);
                 own.log(span, published, Severity::Info, format!("order {order} placed"), about());
                 Ended::well(published + LATENCY)
@@ -247,11 +247,11 @@ impl<'s> Request<'s> {
     }
 
     /// What the gateway does for every request.
-    fn answer(
+    fn serve(
         &mut self,
         name: &'static str,
         route: &'static str,
-        asked: &str,
+        request_line: &str,
         at: i64,
         work: impl FnOnce(&mut Self, SpanIndex, i64) -> Ended,
     ) {
@@ -263,7 +263,7 @@ impl<'s> Request<'s> {
         self.set(root, "http.response.status_code", status);
         self.set(root, "client.address", client.as_str());
         let severity = if ended.failed.is_some() { Severity::Error } else { Severity::Info };
-        let text = format!("{asked} answered {status} in {} ms to {client}", milliseconds(end - at));
+        let text = format!("{request_line} answered {status} in {} ms to {client}", milliseconds(end - at));
         self.log(root, end, severity, text, vec![("http.route", json!(route))]);
         self.close(root, end, ended.failed.map(|(_, why)| why));
     }
@@ -297,13 +297,13 @@ impl<'s> Request<'s> {
     }
 
     /// A service calls a dependency that sends no spans. Returns the time when the call ended.
-    fn ask(&mut self, parent: SpanIndex, peer: &Peer, at: i64, usual: i64) -> i64 {
+    fn call_peer(&mut self, parent: SpanIndex, peer: &Peer, at: i64, usual: i64) -> i64 {
         let end = at + self.about(usual);
-        self.asked(parent, peer, at, end, None);
+        self.record_call(parent, peer, at, end, None);
         end
     }
 
-    fn asked(&mut self, parent: SpanIndex, peer: &Peer, at: i64, end: i64, error: Option<String>) -> SpanIndex {
+    fn record_call(&mut self, parent: SpanIndex, peer: &Peer, at: i64, end: i64, error: Option<String>) -> SpanIndex {
         let service = self.emitted.spans[parent].service;
         let span = self.open(service, SpanKind::Client, peer.name, Some(parent), at);
         peer.attributes.iter().for_each(|(key, value)| self.set(span, key, *value));
@@ -332,9 +332,9 @@ impl<'s> Request<'s> {
         let database = usize::from(self.rng.bool());
         let is_slow = database == 1 && self.incidents.is_on(Incident::SlowDatabase, at);
         let took = if is_slow { self.rng.i64(900..1_400) * MILLISECOND } else { self.about(usual) };
-        let asked = self.asked(span, peer, at, at + took, None);
+        let call = self.record_call(span, peer, at, at + took, None);
         let server = || vec![("server.address", json!(STOCK_DATABASES[database]))];
-        self.set(asked, "server.address", STOCK_DATABASES[database]);
+        self.set(call, "server.address", STOCK_DATABASES[database]);
         let (severity, text) = match is_slow {
             true => (Severity::Warn, format!("{} took {} ms, more than 500", peer.name, milliseconds(took))),
             false => (Severity::Debug, format!("{} took {} ms", peer.name, milliseconds(took))),
@@ -345,7 +345,7 @@ impl<'s> Request<'s> {
 
     fn read_cart(&mut self, span: SpanIndex, at: i64, cart: u32) -> Ended {
         if !(self.incidents.is_on(Incident::RetryStorm, at) && self.happens(850)) {
-            let end = self.ask(span, &READ_CART, at, MILLISECOND);
+            let end = self.call_peer(span, &READ_CART, at, MILLISECOND);
             if self.happens(30) {
                 self.log(span, end, Severity::Debug, format!("cart {cart} is not in the cache"), Vec::new());
             }
@@ -353,7 +353,7 @@ impl<'s> Request<'s> {
         }
         let end = at + 250 * MILLISECOND;
         let why = "no connection to the cache in 250 ms: all 64 are in use";
-        self.asked(span, &READ_CART, at, end, Some(why.to_owned()));
+        self.record_call(span, &READ_CART, at, end, Some(why.to_owned()));
         let about = vec![("server.address", json!("cache")), ("exception.type", json!("PoolExhausted"))];
         self.log(span, end, Severity::Error, format!("cart {cart} not read: {why}"), about);
         Ended { at: end + LATENCY, failed: Some((503, why.to_owned())) }
@@ -374,12 +374,12 @@ impl<'s> Request<'s> {
         let mut at = at;
         if self.happens(5) {
             let end = at + 400 * MILLISECOND;
-            self.asked(span, &CARDS, at, end, Some("no answer in 400 ms".to_owned()));
+            self.record_call(span, &CARDS, at, end, Some("no answer in 400 ms".to_owned()));
             let text = format!("cards.example gave no answer for order {order} in 400 ms, asked again");
             self.log(span, end, Severity::Warn, text, about());
             at = end + LATENCY;
         }
-        let end = self.ask(span, &CARDS, at, 48 * MILLISECOND);
+        let end = self.call_peer(span, &CARDS, at, 48 * MILLISECOND);
         if self.happens(20) {
             self.log(
                 span,
@@ -419,7 +419,7 @@ impl<'s> Request<'s> {
             self.requeued = Some(Message { deliveries, ..message });
             return;
         }
-        let mailed = self.ask(taken, &SMTP, taken_at + LATENCY, 80 * MILLISECOND);
+        let mailed = self.call_peer(taken, &SMTP, taken_at + LATENCY, 80 * MILLISECOND);
         self.log(
             taken,
             mailed,

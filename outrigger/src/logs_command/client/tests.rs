@@ -9,8 +9,7 @@ fn an_error_in_the_query_is_marked_in_place() {
         "span": { "start": 7, "end": 11 }, "suggestion": "level>=warn",
     } });
     let failure = client(None).unwrap().refusal(StatusCode::BAD_REQUEST, &response, "level>=wran");
-    let want =
-        "the collector says 400: no level is called wran\n  level>=wran\n         ^^^^\n  did you mean: level>=warn";
+    let want = "the collector returned 400: no level is called wran\n  level>=wran\n         ^^^^\n  did you mean: level>=warn";
     assert_eq!(failure.message, want);
 }
 
@@ -48,8 +47,8 @@ fn check_refusal(client: &ApiClient, status: u16, response: Value, want: &str) {
 async fn a_port_for_otlp_is_told_from_one_for_searches() {
     let want = |status: u16| {
         format!(
-            "127.0.0.1:4318 takes OTLP and answers no searches ({status})\n  searches are answered where the collector has \
-             collector.http.listen, 127.0.0.1:7070 unless configured: --url http://127.0.0.1:7070, or OUTRIGGER_URL"
+            "127.0.0.1:4318 is an OTLP endpoint and does not serve queries ({status})\n  use the address in \
+             collector.http.listen, 127.0.0.1:7070 by default: --url http://127.0.0.1:7070, or OUTRIGGER_URL"
         )
     };
     let client = client(None).unwrap();
@@ -57,7 +56,7 @@ async fn a_port_for_otlp_is_told_from_one_for_searches() {
     check_refusal(&client, 404, response, &want(404));
     check_refusal(&client, 401, json!({ "code": 16, "message": "a token is needed" }), &want(401));
     let other = json!({ "error": { "message": "there is no such page" } });
-    check_refusal(&client, 404, other, "the collector says 404: there is no such page");
+    check_refusal(&client, 404, other, "the collector returned 404: there is no such page");
 }
 
 #[tokio::test]
@@ -68,14 +67,14 @@ async fn who_lacks_a_token_hears_how_the_command_line_takes_one() {
         &client(None).unwrap(),
         401,
         refused(),
-        "127.0.0.1:4318 requires a token (401)\n  name a file that holds one with --token-file FILE, or in OUTRIGGER_TOKEN_FILE; \
-         `outrigger token new NAME --scope query` makes one",
+        "127.0.0.1:4318 requires a token (401)\n  pass --token-file FILE, or set OUTRIGGER_TOKEN_FILE; \
+         create a token with `outrigger token new NAME --scope query`",
     );
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("kim.token");
     std::fs::write(&file, "otr_abc\n").unwrap();
     let failure = client(Some(&file)).unwrap().refusal(StatusCode::UNAUTHORIZED, &refused(), "x");
-    assert!(failure.message.starts_with("127.0.0.1:4318 does not know the token in "), "{}", failure.message);
+    assert!(failure.message.starts_with("127.0.0.1:4318 does not recognise the token in "), "{}", failure.message);
     assert!(failure.message.contains("kim.token") && !failure.message.contains("otr_abc"), "{}", failure.message);
 }
 
@@ -86,7 +85,7 @@ fn a_file_without_a_token_is_not_sent() {
     for text in ["", " \n", "tokens:\n  - name: kim\n", "Bearer otr_abc", "otr_\u{e9}"] {
         std::fs::write(&file, text).unwrap();
         let Err(failure) = client(Some(&file)) else { panic!("{text:?} is no token") };
-        assert!(failure.message.contains("holds no token: a token is one word"), "{}", failure.message);
+        assert!(failure.message.contains("does not contain a token: expected a single word"), "{}", failure.message);
     }
 }
 

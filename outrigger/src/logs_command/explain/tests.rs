@@ -14,10 +14,10 @@ fn explained(groups: u64) -> Explanation {
 fn an_explanation_is_told_in_lines() {
     let text = describe(&explained(3), 500, 1.25);
     let lines: Vec<&str> = text.lines().collect();
-    assert_eq!(lines[0], "explain: 500 records were tested in 1.2 ms");
+    assert_eq!(lines[0], "explain: scanned 500 records in 1.2 ms");
     assert_eq!(lines[2], "explain: on disk: 3 parts, 1 skipped by time");
-    let groups = "3, 0 skipped by time, 2 by their words, 4 counted in advance, 0 not reached";
-    assert_eq!(lines[3], format!("explain: row groups of the others: {groups}"));
+    let groups = "3, 0 skipped by time, 2 by the text index, 4 precounted, 0 not reached";
+    assert_eq!(lines[3], format!("explain: row groups in the remaining parts: {groups}"));
     assert_eq!(lines[5], "explain: read from files: 2KiB of indexes, 3MiB of records");
 }
 

@@ -33,6 +33,6 @@ fn the_last_line_is_not_among_the_records() {
 #[test]
 fn an_export_without_its_last_line_broke_off() {
     let record = "{\"body\":\"x\"}\n";
-    check(record, Format::Ndjson, record, Some("broke off"));
-    check("", Format::Ndjson, "", Some("broke off"));
+    check(record, Format::Ndjson, record, Some("was interrupted"));
+    check("", Format::Ndjson, "", Some("was interrupted"));
 }

@@ -23,14 +23,14 @@ fn a_stream_goes_on_behind_the_last_event_that_came() {
 fn what_was_left_out_is_told() {
     let mut follower = Follower::default();
     let mut told = |name: &str, data: &str| follower.take(event(name, None, data)).unwrap().note;
-    assert!(told("missed", r#"{"records":12,"reason":"too_slow"}"#).unwrap().starts_with("12 records are not shown"));
+    assert!(told("missed", r#"{"records":12,"reason":"too_slow"}"#).unwrap().starts_with("skipped 12 records"));
     assert!(told("missed", r#"{"records":null,"reason":"deadline"}"#).unwrap().contains("can be scanned"));
     assert!(told("missed", r#"{"records":null,"reason":"unreachable"}"#).unwrap().contains("from the bucket"));
     assert!(told("missed", r#"{"records":null,"reason":"damaged"}"#).unwrap().contains("damaged"));
     assert!(told("missing", r#"{"missing":[{"collector":"c","since":null}]}"#).unwrap().contains("collector c"));
-    assert!(told("missing", r#"{"missing":[]}"#).unwrap().contains("followed again"));
+    assert!(told("missing", r#"{"missing":[]}"#).unwrap().contains("following all collectors again"));
     assert!(told("end", r#"{"reason":"stopping"}"#).unwrap().contains("stopping"));
-    assert!(told("end", r#"{"reason":"revoked"}"#).unwrap().contains("no longer permits"));
+    assert!(told("end", r#"{"reason":"revoked"}"#).unwrap().contains("no longer authorised"));
     assert_eq!(told("begin", r#"{"after":null}"#), None);
     assert_eq!(told("later", "{}"), None);
 }

@@ -25,8 +25,8 @@ fn why_nothing_was_found_is_told_in_sentences() {
             "  more than 1000 records match user:anna",
             "  1 record matches level>=error",
             "  timeout is similar to timeuot; try: timeout user:anna",
-            "  the last match before this range was at 2026-11-24T10:30:00Z; widen --since, or give --start",
-            "  not all of this could be checked in time",
+            "  the last match before this range was at 2026-11-24T10:30:00Z; widen --since, or use --start",
+            "  some of these checks timed out",
         ]
     );
 }
@@ -72,5 +72,5 @@ fn the_id_of_a_trace_leads_to_the_trace() {
             told_of(q)
         );
     }
-    assert!(!told_of(&format!("trace_id={id}")).contains("it is the id"), "it was asked for as one");
+    assert!(!told_of(&format!("trace_id={id}")).contains("looks like a trace ID"), "the query already names the field");
 }

@@ -69,7 +69,7 @@ fn colour_codes_of_a_sender_are_left_out_for_people_and_kept_in_json() {
 }
 
 #[test]
-fn a_structured_line_shows_its_message_unless_bodies_are_asked_for() {
+fn a_structured_line_shows_its_message_unless_bodies_are_requested() {
     let record = json!({
         "body": "level=warn msg=late", "message": "late",
         "attributes": { "kubernetes": { "pod_name": "cart-0" } }, "resource": { "k8s.pod.name": "cart-0" },

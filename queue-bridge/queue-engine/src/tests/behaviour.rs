@@ -363,7 +363,7 @@ fn a_subscription_can_be_moved_to_a_time_a_sequence_or_an_end() {
 }
 
 #[test]
-fn whoever_waits_for_messages_is_told_when_there_are_some() {
+fn a_waiting_consumer_is_notified_of_new_messages() {
     let queue = Queue::new();
     queue.publish_ids(&["a"]);
     let number = queue.subscribe("billing").0;

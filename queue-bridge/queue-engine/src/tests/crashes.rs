@@ -11,11 +11,11 @@ use testkit::faulty_disk::{Fault, FaultyDisk, Unsynced};
 /// What callers were told.
 #[derive(Debug, Default)]
 struct Acknowledged {
-    /// Answered yes.
+    /// Acknowledged.
     published: BTreeSet<String>,
     /// Tried, whatever the response.
     attempted: BTreeSet<String>,
-    /// Settled as done, or deleted as a dead letter, and answered yes.
+    /// Settled as done, or deleted as a dead letter, and acknowledged.
     settled: BTreeSet<String>,
     /// Attempts to settle or delete, whatever the response.
     settling: BTreeSet<String>,
@@ -82,7 +82,7 @@ impl Acknowledged {
         assert_eq!(unique.len(), found.len(), "{told}: a message is there twice: {found:?}");
         let missing: Vec<&String> =
             self.published.iter().filter(|id| !unique.contains(*id) && !self.settling.contains(*id)).collect();
-        assert!(missing.is_empty(), "{told}: {missing:?} were answered with yes and are lost");
+        assert!(missing.is_empty(), "{told}: {missing:?} were acknowledged and are lost");
         let back: Vec<&String> = unique.intersection(&self.settled).collect();
         assert!(back.is_empty(), "{told}: {back:?} were settled and are back");
         let sent = |id: &String| self.attempted.contains(id) || id == "afterwards";
@@ -210,35 +210,35 @@ fn what_a_failed_write_held_back_is_logged_before_what_builds_on_it() {
 fn what_is_published_during_a_checkpoint_is_there_after_a_crash() {
     let disk = FaultyDisk::new(5);
     let queue = Queue::open(&disk, settings()).unwrap();
-    let answered = Mutex::new(BTreeSet::new());
+    let responses = Mutex::new(BTreeSet::new());
     let mut crashes = Vec::new();
     std::thread::scope(|scope| {
         let publishers = [0, 1].map(|publisher| {
-            let (queue, answered) = (&queue, &answered);
+            let (queue, responses) = (&queue, &responses);
             scope.spawn(move || {
                 for number in 0..400 {
                     let id = format!("{publisher}-{number}");
                     queue.publish_ids(&[&id]);
-                    answered.lock().unwrap().insert(id);
+                    responses.lock().unwrap().insert(id);
                 }
             })
         });
         while publishers.iter().any(|publisher| !publisher.is_finished()) {
             queue.engine.checkpoint().unwrap();
-            let answered = answered.lock().unwrap().clone();
+            let responses = responses.lock().unwrap().clone();
             // Before the first one there is no topic.
-            if !answered.is_empty() {
-                crashes.push((disk.copy(), answered));
+            if !responses.is_empty() {
+                crashes.push((disk.copy(), responses));
             }
         }
     });
     assert!(crashes.len() > 3, "{} checkpoints", crashes.len());
-    for (disk, answered) in crashes {
+    for (disk, responses) in crashes {
         disk.cut_power(Unsynced::Lost);
         let queue = Queue::open(&disk, settings()).unwrap();
         let kept: BTreeSet<String> = queue.kept_ids().into_iter().collect();
-        let lost: Vec<&String> = answered.difference(&kept).collect();
-        assert!(lost.is_empty(), "{lost:?} of {} messages", answered.len());
+        let lost: Vec<&String> = responses.difference(&kept).collect();
+        assert!(lost.is_empty(), "{lost:?} of {} messages", responses.len());
     }
 }
 
@@ -295,7 +295,7 @@ mod suite_proofs {
     }
 
     #[test]
-    fn an_outage_of_the_disk_at_any_moment_loses_nothing_that_was_answered_before_or_after() {
+    fn an_outage_of_the_disk_at_any_moment_loses_nothing_that_was_acknowledged_before_or_after() {
         for fault in [Fault::Eio, Fault::Enospc] {
             let begin = |disk: &FaultyDisk, call| disk.fail_from(call, fault);
             from_every_call(&begin, &format!("lasting {fault:?}"), Some(Unsynced::Lost));

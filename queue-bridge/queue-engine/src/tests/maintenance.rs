@@ -247,7 +247,7 @@ fn a_checkpoint_that_fails_leaves_no_file_behind() {
 }
 
 #[test]
-fn a_disk_that_fails_is_not_asked_for_a_checkpoint_without_a_pause() {
+fn a_disk_that_fails_is_not_used_for_a_checkpoint_without_a_pause() {
     let disk = FaultyDisk::new(1);
     // Every message is too much for the memory, so that a checkpoint is always due.
     let queue = Queue::open(&disk, EngineSettings { recent_bytes_max: 4, ..settings() }).unwrap();

@@ -92,7 +92,7 @@ fn duplicates_do_not_stay_in_memory_with_the_new_messages_of_their_batch() {
     let large = NewMessage { is_id_idempotent: true, payload: vec![0; 10_000].into(), ..message("large") };
     queue.publish("orders", std::slice::from_ref(&large)).unwrap();
     queue.publish("orders", &[large, message("a")]).unwrap();
-    // The log has dropped its copies when it answers the next entry.
+    // The log has dropped its copies when it confirms the next entry.
     queue.publish_ids(&["c"]);
     let kept = queue.engine.shared.lock().topics.get_mut(&1).unwrap().recent.remove(1).unwrap().bytes().clone();
     assert!(kept.try_into_mut().unwrap().capacity() < 1_000);

@@ -118,7 +118,7 @@ fn an_expiration_is_milliseconds_as_text_on_either_way() {
 }
 
 #[test]
-fn a_delayed_message_of_celery_keeps_its_long_routing_key_for_whoever_reads_it() {
+fn a_delayed_message_of_celery_keeps_its_long_routing_key_for_consumers() {
     let key = "0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.1.0.1.celery";
     let headers = headers_of(&BasicProperties::default(), key);
     assert_eq!(text_of(&headers, "amqp-routing-key"), key);

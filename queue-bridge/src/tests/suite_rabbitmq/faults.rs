@@ -1,7 +1,7 @@
 //! Nothing lost between services and RabbitMQ, whatever happens to the broker, the wire, a consumer or this process.
 //!
 //! Each test publishes under load while something breaks, on both ways: by HTTP for the queue `out` of the broker, and by AMQP to
-//! its queue `in`. Whatever was answered with yes has to be accounted for at the end: delivered, still there, or a dead letter.
+//! its queue `in`. Whatever was acknowledged has to be accounted for at the end: delivered, still there, or a dead letter.
 
 use super::broker::Broker;
 use super::proxy::Proxy;
@@ -37,11 +37,11 @@ const TOO_FEW: usize = 50;
 /// How long messages are published before and after something breaks.
 const WHILE: Duration = Duration::from_millis(700);
 
-/// Ids of messages that were answered with yes.
-type Answered = Mutex<BTreeSet<String>>;
+/// Ids of messages that were acknowledged.
+type Acknowledged = Mutex<BTreeSet<String>>;
 
-/// Publishes to `topic` until it is told to stop. A response that does not come, or is not yes, is asked for again.
-fn publish_by_http(address: SocketAddr, topic: &str, name: &str, stop: &AtomicBool, answered: &Answered) {
+/// Publishes to `topic` until it is told to stop. A request that fails or times out is retried.
+fn publish_by_http(address: SocketAddr, topic: &str, name: &str, stop: &AtomicBool, acknowledged: &Acknowledged) {
     let path = format!("/api/v1/queue/topics/{topic}/messages");
     let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
     let mut number = 0;
@@ -49,7 +49,7 @@ fn publish_by_http(address: SocketAddr, topic: &str, name: &str, stop: &AtomicBo
         let id = format!("{name}-{number}");
         match connection.request("POST", &path, &[("idempotency-key", &id)], id.as_bytes()) {
             Ok(response) if response.status < 300 => {
-                answered.lock().unwrap().insert(id);
+                acknowledged.lock().unwrap().insert(id);
                 number += 1;
             }
             Ok(response) => panic!("{}", response.text()),
@@ -62,13 +62,13 @@ fn publish_by_http(address: SocketAddr, topic: &str, name: &str, stop: &AtomicBo
 }
 
 /// Publishes to the queue `in` of the broker until it is told to stop, and notes what the broker confirmed.
-fn publish_by_amqp(url: &str, stop: &AtomicBool, answered: &Answered) {
+fn publish_by_amqp(url: &str, stop: &AtomicBool, acknowledged: &Acknowledged) {
     let work = async {
         let mut number = 0;
         while !stop.load(Ordering::Relaxed) {
             let connecting = Connection::connect(url, ConnectionProperties::default());
             if let Ok(Ok(connection)) = tokio::time::timeout(Duration::from_secs(5), connecting).await {
-                let living = publish_while_connected(&connection, stop, answered, &mut number);
+                let living = publish_while_connected(&connection, stop, acknowledged, &mut number);
                 // The library does not end everything that waits for a connection that has gone.
                 let gone = async {
                     while connection.status().connected() && !stop.load(Ordering::Relaxed) {
@@ -93,7 +93,7 @@ fn publish_by_amqp(url: &str, stop: &AtomicBool, answered: &Answered) {
 async fn publish_while_connected(
     connection: &Connection,
     stop: &AtomicBool,
-    answered: &Answered,
+    acknowledged: &Acknowledged,
     number: &mut u32,
 ) -> lapin::Result<()> {
     let channel = connection.create_channel().await?;
@@ -111,7 +111,7 @@ async fn publish_while_connected(
         for (id, confirm) in sent {
             // Where there is no queue all of them come back.
             if matches!(confirm.await?, Confirmation::Ack(None)) {
-                answered.lock().unwrap().insert(id);
+                acknowledged.lock().unwrap().insert(id);
             }
         }
     }
@@ -144,39 +144,39 @@ fn subscription(bridge: &Harness, topic: &str, what: &str) -> Value {
 /// Pulls from `orders` until there is nothing more, and settles all of it.
 fn consumed(address: SocketAddr) -> Vec<String> {
     let mut connection = HttpConnection::connect(address, DEADLINE).unwrap();
-    let mut ask = |what: &str, body: Value| {
+    let mut call = |what: &str, body: Value| {
         let path = format!("/api/v1/queue/topics/orders/subscriptions/billing/{what}");
         connection.request("POST", &path, &[], body.to_string().as_bytes()).unwrap().json().unwrap()
     };
     let mut found = Vec::new();
     loop {
-        let messages = ask("pull", json!({ "max_messages": 1_000, "wait_ms": 500 }))["messages"].clone();
+        let messages = call("pull", json!({ "max_messages": 1_000, "wait_ms": 500 }))["messages"].clone();
         let messages = messages.as_array().unwrap();
         if messages.is_empty() {
             return found;
         }
         found.extend(messages.iter().map(|message| message["id"].as_str().unwrap().to_owned()));
         let acks = messages.iter().map(|message| json!({ "receipt": message["receipt"], "action": "ack" }));
-        ask("settle", acks.collect());
+        call("settle", acks.collect());
     }
 }
 
 #[track_caller]
-fn wait_for_enough(answered: &Answered) {
-    eventually("enough messages are published", || answered.lock().unwrap().len() > TOO_FEW);
+fn wait_for_enough(acknowledged: &Acknowledged) {
+    eventually("enough messages are published", || acknowledged.lock().unwrap().len() > TOO_FEW);
 }
 
-/// Accounts for every message that was answered with yes. `found` may hold messages whose response was lost.
+/// Accounts for every message that was acknowledged. `found` may hold messages whose response was lost.
 #[track_caller]
-fn check_account(what: &str, answered: &Answered, found: &[String], doubled_max: usize) {
-    let answered = answered.lock().unwrap();
-    assert!(answered.len() > TOO_FEW, "{what}: too little was published to prove anything: {}", answered.len());
+fn check_account(what: &str, acknowledged: &Acknowledged, found: &[String], doubled_max: usize) {
+    let acknowledged = acknowledged.lock().unwrap();
+    assert!(acknowledged.len() > TOO_FEW, "{what}: too little was published to prove anything: {}", acknowledged.len());
     let known: BTreeSet<&String> = found.iter().collect();
-    let lost: Vec<&String> = answered.iter().filter(|id| !known.contains(id)).collect();
-    assert!(lost.is_empty(), "{what}: {} of {} are lost, such as {}", lost.len(), answered.len(), lost[0]);
+    let lost: Vec<&String> = acknowledged.iter().filter(|id| !known.contains(id)).collect();
+    assert!(lost.is_empty(), "{what}: {} of {} are lost, such as {}", lost.len(), acknowledged.len(), lost[0]);
     let doubled = found.len() - known.len();
-    assert!(doubled <= doubled_max, "{what}: {doubled} of {} came again, and {doubled_max} may", answered.len());
-    println!("{what}: {} answered with yes, none lost, {doubled} doubled", answered.len());
+    assert!(doubled <= doubled_max, "{what}: {doubled} of {} came again, and {doubled_max} may", acknowledged.len());
+    println!("{what}: {} acknowledged, none lost, {doubled} doubled", acknowledged.len());
 }
 
 /// Checks that messages of one publisher came in the order in which they were published, those that came again left aside.
@@ -204,7 +204,7 @@ fn check(broker: &mut Broker, bridge: &Harness, faults: usize, fault: impl FnOnc
             == 3
     });
     std::thread::sleep(REST);
-    let (stop, to_out, from_in) = (AtomicBool::new(false), Answered::default(), Answered::default());
+    let (stop, to_out, from_in) = (AtomicBool::new(false), Acknowledged::default(), Acknowledged::default());
     let url = broker.url();
     std::thread::scope(|scope| {
         for publisher in 0..4 {
@@ -297,15 +297,15 @@ fn queues_that_are_deleted_under_us_are_made_anew_and_lose_nothing_that_comes_la
 
 #[track_caller]
 fn check_without_waiting(broker: &Broker, bridge: &Harness) {
-    let (stop, answered) = (AtomicBool::new(false), Answered::default());
+    let (stop, acknowledged) = (AtomicBool::new(false), Acknowledged::default());
     std::thread::scope(|scope| {
-        scope.spawn(|| publish_by_http(bridge.address, "mails", "later", &stop, &answered));
+        scope.spawn(|| publish_by_http(bridge.address, "mails", "later", &stop, &acknowledged));
         std::thread::sleep(WHILE);
-        wait_for_enough(&answered);
+        wait_for_enough(&acknowledged);
         stop.store(true, Ordering::Relaxed);
     });
     eventually("everything is forwarded", || subscription(bridge, "mails", "")["depth"] == 0);
-    check_account("to RabbitMQ", &answered, &drained(broker, "out"), 0);
+    check_account("to RabbitMQ", &acknowledged, &drained(broker, "out"), 0);
     eventually("the queue to consume is there again", || {
         on_channel(broker, async |channel| {
             let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
@@ -319,11 +319,11 @@ fn check_without_waiting(broker: &Broker, bridge: &Harness) {
 fn each_message_that_nothing_is_bound_for_is_a_dead_letter_and_no_other_is() {
     let broker = Broker::start();
     let bridge = super::bridge(&broker);
-    let (stop, answered) = (AtomicBool::new(false), Answered::default());
+    let (stop, acknowledged) = (AtomicBool::new(false), Acknowledged::default());
     std::thread::scope(|scope| {
         for publisher in 0..4 {
-            let (stop, answered, address) = (&stop, &answered, bridge.address);
-            scope.spawn(move || publish_by_http(address, "lost", &publisher.to_string(), stop, answered));
+            let (stop, acknowledged, address) = (&stop, &acknowledged, bridge.address);
+            scope.spawn(move || publish_by_http(address, "lost", &publisher.to_string(), stop, acknowledged));
         }
         on_channel(&broker, async |channel| {
             let durable = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
@@ -358,18 +358,18 @@ fn each_message_that_nothing_is_bound_for_is_a_dead_letter_and_no_other_is() {
         }
     }
     assert!(dead > 50, "too few found none: {dead}");
-    check_account("with and without a binding", &answered, &found, 0);
+    check_account("with and without a binding", &acknowledged, &found, 0);
 }
 
 #[test]
 fn messages_of_a_consumer_that_dies_in_mid_lease_go_to_the_next_one() {
     let broker = Broker::start();
     let bridge = super::bridge(&broker);
-    let (stop, answered) = (AtomicBool::new(false), Answered::default());
+    let (stop, acknowledged) = (AtomicBool::new(false), Acknowledged::default());
     std::thread::scope(|scope| {
-        scope.spawn(|| publish_by_amqp(&broker.url(), &stop, &answered));
+        scope.spawn(|| publish_by_amqp(&broker.url(), &stop, &acknowledged));
         std::thread::sleep(2 * WHILE);
-        wait_for_enough(&answered);
+        wait_for_enough(&acknowledged);
         stop.store(true, Ordering::Relaxed);
     });
     eventually("everything is taken", || super::count(&broker, "in") == 0);
@@ -383,12 +383,12 @@ fn messages_of_a_consumer_that_dies_in_mid_lease_go_to_the_next_one() {
     assert!(held.iter().all(is_held) || leased.elapsed() >= LEASE, "they are leased");
     let mut found = others;
     // Counting would not do: `found` also has the messages whose confirmation came after the publisher had stopped.
-    let is_complete = |found: &[String]| answered.lock().unwrap().is_subset(&found.iter().cloned().collect());
+    let is_complete = |found: &[String]| acknowledged.lock().unwrap().is_subset(&found.iter().cloned().collect());
     eventually("the leased messages come again", || {
         found.extend(consumed(bridge.address));
         is_complete(&found)
     });
-    check_account("after the lease", &answered, &found, 0);
+    check_account("after the lease", &acknowledged, &found, 0);
     assert_eq!(bridge.settle(&held[0], "ack"), "lease_lost");
 }
 
@@ -427,7 +427,7 @@ fn start_process(dir: &Path, address: SocketAddr, broker: &str) -> Killed {
 fn no_message_is_lost_or_overtaken_when_the_queue_bridge_is_killed_under_load() {
     let broker = Broker::start();
     let (dir, address) = (tempfile::tempdir().unwrap(), reserve_address().unwrap());
-    let (stop, answered, from_in) = (AtomicBool::new(false), Answered::default(), Answered::default());
+    let (stop, acknowledged, from_in) = (AtomicBool::new(false), Acknowledged::default(), Acknowledged::default());
     let is_ready = || get(address, "/readyz", DEADLINE).is_ok_and(|response| response.status == 200);
     let mut process = start_process(dir.path(), address, &broker.url());
     eventually("the queue-bridge is ready", is_ready);
@@ -435,8 +435,8 @@ fn no_message_is_lost_or_overtaken_when_the_queue_bridge_is_killed_under_load() 
     const KILLS: usize = 3;
     std::thread::scope(|scope| {
         for publisher in 0..4 {
-            let (stop, answered) = (&stop, &answered);
-            scope.spawn(move || publish_by_http(address, "mails", &format!("http-{publisher}"), stop, answered));
+            let (stop, acknowledged) = (&stop, &acknowledged);
+            scope.spawn(move || publish_by_http(address, "mails", &format!("http-{publisher}"), stop, acknowledged));
         }
         scope.spawn(|| publish_by_amqp(&broker.url(), &stop, &from_in));
         for _ in 0..KILLS {
@@ -446,14 +446,14 @@ fn no_message_is_lost_or_overtaken_when_the_queue_bridge_is_killed_under_load() 
             eventually("the queue-bridge is ready again", is_ready);
         }
         std::thread::sleep(WHILE);
-        [&answered, &from_in].into_iter().for_each(wait_for_enough);
+        [&acknowledged, &from_in].into_iter().for_each(wait_for_enough);
         stop.store(true, Ordering::Relaxed);
     });
     let path = "/api/v1/queue/topics/mails/subscriptions/rabbitmq";
     let depth = || get(address, path, DEADLINE).unwrap().json().unwrap()["depth"].clone();
     eventually("everything is forwarded", || depth() == 0);
     let found = drained(&broker, "out");
-    check_account("to RabbitMQ", &answered, &found, KILLS * WINDOW);
+    check_account("to RabbitMQ", &acknowledged, &found, KILLS * WINDOW);
     check_order(&found);
     eventually("everything is taken", || super::count(&broker, "in") == 0);
     check_account("from RabbitMQ", &from_in, &consumed(address), KILLS * WINDOW);

@@ -1,7 +1,8 @@
 //! Moving pending entries between consumers: `XCLAIM`, `XAUTOCLAIM` and `XNACK`.
 
 use super::groups::{acknowledge, add_consumer, delivery_of, note_request};
-use super::{Call, Stop, at_least_zero, group_of, new_name, quoted, write_entries, write_id};
+use super::{at_least_zero, group_of, new_name, write_entries, write_id};
+use crate::call::{Call, Stop, quoted};
 use crate::error::CommandError;
 use crate::limits::STREAM_CLAIM_ATTEMPTS;
 use crate::stream::{Delivery, Id, Name, Position, Stream, StreamChange};

@@ -1,13 +1,14 @@
 //! Consumer groups: `XGROUP`, `XACK` and `XPENDING`.
 
-use super::{Call, Stop, at_least_zero, bound, group_of, new_name, quoted, write_id, write_number};
+use super::{at_least_zero, bound, group_of, new_name, write_id, write_number};
+use crate::call::{Call, Stop, quoted};
 use crate::database::Missing;
 use crate::error::CommandError;
 use crate::stream::{Activity, Delivery, Group, Id, Name, Position, Stream, StreamChange};
 use resp::Reply;
 
 impl Call<'_, '_, '_> {
-    /// Finds the subcommand among names and arities, which are written as in the table of commands. The session answers
+    /// Finds the subcommand among names and arities, which are written as in the table of commands. The session handles
     /// a plain `HELP`.
     pub(super) fn subcommand(&self, known: &[(&'static str, isize)]) -> Result<&'static str, CommandError> {
         let command = quoted(self.arg(0));
@@ -134,7 +135,7 @@ pub(super) fn add_consumer(stream: &mut Stream, group: &Name, consumer: &Name, n
     is_new
 }
 
-/// Notes that a consumer has asked for entries, and whether it got any.
+/// Notes that a consumer has requested entries, and whether it got any.
 pub(super) fn note_request(stream: &mut Stream, group: &Name, consumer: &Name, now_ms: u64, is_served: bool) {
     let former = activity_of(stream, group, consumer).and_then(|activity| activity.active_ms);
     let activity = Some(Activity { seen_ms: now_ms, active_ms: if is_served { Some(now_ms) } else { former } });

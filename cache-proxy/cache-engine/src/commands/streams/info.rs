@@ -1,7 +1,8 @@
 //! `XINFO`: the state of a stream, its groups and their consumers.
 
 use super::groups::no_such_group;
-use super::{Call, Stop, write_entries, write_entry, write_id, write_number};
+use super::{write_entries, write_entry, write_id, write_number};
+use crate::call::{Call, Stop};
 use crate::error::CommandError;
 use crate::stream::{Group, Id, Stream};
 use resp::Reply;

@@ -4,10 +4,8 @@
 //! ([`resolved`]).
 
 use super::groups::{add_consumer, delivery_of, note_request};
-use super::{
-    Call, INVALID_ID, Stop, at_least_zero, new_name, quoted, write_entries, write_entry, write_fields, write_id,
-    write_number,
-};
+use super::{INVALID_ID, at_least_zero, new_name, write_entries, write_entry, write_fields, write_id, write_number};
+use crate::call::{Call, Stop, quoted};
 use crate::context::EngineContext;
 use crate::database::Database;
 use crate::error::CommandError;
@@ -192,7 +190,7 @@ impl<'r> Read<'r> {
         ids.copied().take(self.count)
     }
 
-    /// The pending entries that have been idle for as long as `CLAIM` asks, the longest first.
+    /// The pending entries that have been idle for as long as `CLAIM` requires, the longest first.
     fn idle<'g>(&self, group: &'g Group, now_ms: u64) -> impl Iterator<Item = Id> + use<'g> {
         let least_ms = self.claims_after_ms;
         let is_idle = move |at_ms: u64| least_ms.is_some_and(|least_ms| now_ms.saturating_sub(at_ms) >= least_ms);

@@ -1,6 +1,7 @@
 //! Removing entries from a stream: `XTRIM`, `XDEL`, `XDELEX`, `XACKDEL`, and the trimming of `XADD`.
 
-use super::{Call, INVALID_ID, Stop, at_least_zero};
+use super::{INVALID_ID, at_least_zero};
+use crate::call::{Call, Stop};
 use crate::context::Class;
 use crate::error::CommandError;
 use crate::limits::{STREAM_BLOCK_ENTRIES, STREAM_TRIMMED_ENTRIES};
@@ -41,7 +42,7 @@ pub(crate) struct Trim {
 }
 
 impl Trim {
-    /// The trimming that `XADD` or `XTRIM` asks for, if its options are valid.
+    /// The trimming that `XADD` or `XTRIM` requests, if its options are valid.
     pub(crate) fn of(request: &Request<'_>) -> Option<Trim> {
         let (mut trim, mut place) = (Trim::default(), 2);
         while place < request.len() {

@@ -4,7 +4,8 @@
 use super::{BYTES_PER_STEP, Engine, LONG_EFFORT, count};
 use crate::commands::streams::{reads::Read, removal::Trim};
 use crate::context::Waiter;
-use crate::database::{Database, DatabaseId};
+use crate::database::Database;
+use crate::database_id::DatabaseId;
 use crate::engine::stream_read;
 use crate::limits::{STREAM_BLOCK_ENTRIES, STREAM_CLAIM_ATTEMPTS};
 use crate::stream::{Id, Stream};

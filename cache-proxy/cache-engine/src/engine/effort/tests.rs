@@ -1,5 +1,6 @@
 use super::*;
-use crate::{EngineSettings, SharedMemory};
+use crate::SharedMemory;
+use crate::settings::EngineSettings;
 use basics::MemoryBudget;
 use resp::{OwnedRequest, Protocol, Reply};
 

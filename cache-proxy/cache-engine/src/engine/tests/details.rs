@@ -55,7 +55,7 @@ fn a_set_that_is_sorted_by_a_constant_is_stored_in_order() {
 }
 
 #[test]
-fn asking_whether_a_key_exists_is_no_use_of_it() {
+fn exists_does_not_count_as_a_use_of_a_key() {
     check(
         "set a 1 => +OK
          pass 3000
@@ -79,7 +79,7 @@ fn moving_a_member_into_a_set_that_has_it_does_not_change_that_set() {
 }
 
 #[test]
-fn a_new_key_is_announced_once_and_only_when_asked_for() {
+fn a_new_key_is_announced_once_and_only_when_requested() {
     let mut table = Table::new(1 << 30);
     table.say(2, "subscribe __keyevent@0__:new");
     assert!(table.engine.set_notices("EA") && table.engine.notices() == "AE");

@@ -1,7 +1,7 @@
 //! Undo and the log of durable keys, against random commands.
 
 use super::*;
-use crate::rng::Rng;
+use fastrand::Rng;
 
 const SEEDS: u64 = 150;
 const KEYS: [&str; 8] = ["kept:l", "kept:h", "kept:s", "kept:z", "kept:t", "kept:x", "kept:other", "plain"];
@@ -36,20 +36,20 @@ fn say_in(table: &mut Table, database: usize, line: &str) -> String {
 
 fn run_any(table: &mut Table, rng: &mut Rng) {
     let all: Vec<&str> = COMMANDS.split(',').collect();
-    let command = if rng.below(400) == 0 { "flushdb" } else { all[rng.below(all.len())] };
+    let command = if rng.usize(..400) == 0 { "flushdb" } else { all[rng.usize(..all.len())] };
     let word = |word: &str| match word {
-        "L" | "H" | "S" | "Z" | "T" | "X" if rng.below(10) > 0 => format!("kept:{}", word.to_lowercase()),
-        "L" | "H" | "S" | "Z" | "T" | "X" | "K" => KEYS[rng.below(KEYS.len())].to_owned(),
-        "E" => char::from(b"abcdefghijklmnop"[rng.below(16)]).to_string(),
-        "N" => (i64::try_from(rng.below(9)).unwrap() - 4).to_string(),
-        "C" => (1 + rng.below(4)).to_string(),
-        "C0" => (10 * (1 + rng.below(9))).to_string(),
-        "D" => rng.below(DATABASES_USED).to_string(),
-        "I" => format!("{}-{}", table.now_ms - i64::try_from(rng.below(8)).unwrap(), rng.below(2)),
+        "L" | "H" | "S" | "Z" | "T" | "X" if rng.usize(..10) > 0 => format!("kept:{}", word.to_lowercase()),
+        "L" | "H" | "S" | "Z" | "T" | "X" | "K" => KEYS[rng.usize(..KEYS.len())].to_owned(),
+        "E" => char::from(b"abcdefghijklmnop"[rng.usize(..16)]).to_string(),
+        "N" => (i64::try_from(rng.usize(..9)).unwrap() - 4).to_string(),
+        "C" => (1 + rng.usize(..4)).to_string(),
+        "C0" => (10 * (1 + rng.usize(..9))).to_string(),
+        "D" => rng.usize(..DATABASES_USED).to_string(),
+        "I" => format!("{}-{}", table.now_ms - i64::try_from(rng.usize(..8)).unwrap(), rng.usize(..2)),
         word => word.to_owned(),
     };
     let line = command.split(' ').map(word).collect::<Vec<_>>().join(" ");
-    say_in(table, [0, 0, 0, 0, 0, 1, 2, 2][rng.below(8)], &line);
+    say_in(table, [0, 0, 0, 0, 0, 1, 2, 2][rng.usize(..8)], &line);
 }
 
 /// All that clients can see of the keys, or of the durable ones.
@@ -104,7 +104,7 @@ fn restart<'l>(log: impl IntoIterator<Item = Option<&'l Vec<u8>>>, now_ms: i64) 
 #[test]
 fn a_roll_back_restores_keys_and_log_and_tells_no_client() {
     for seed in 0..SEEDS {
-        let (mut table, mut rng) = (table(), Rng::new(seed * 2 + 1));
+        let (mut table, mut rng) = (table(), Rng::with_seed(seed));
         assert!(table.engine.set_notices("KEA"));
         table.say(2, "psubscribe *");
         for _ in 0..6 {
@@ -115,7 +115,7 @@ fn a_roll_back_restores_keys_and_log_and_tells_no_client() {
             let watched = OwnedRequest::of(["watch"].iter().chain(&KEYS).map(|word| word.as_bytes()));
             table.engine.watch(&Caller { client: 3, ..CALLER }, &watched.borrow()).unwrap();
             table.engine.begin();
-            (0..rng.below(60)).for_each(|_| run_any(&mut table, &mut rng));
+            (0..rng.usize(..60)).for_each(|_| run_any(&mut table, &mut rng));
             table.engine.roll_back();
             assert_eq!((table.engine.take_messages(), table.engine.unwatch(3)), (Vec::new(), false), "seed {seed}");
             let after = (describe(&mut table, false), table.engine.records().to_vec(), table.engine.key_counts());
@@ -153,35 +153,35 @@ fn a_commit_tells_watchers_subscribers_and_blocked_clients() {
 fn the_log_restores_the_memory_at_any_moment_of_its_rewrites() {
     let mut trims = 0;
     for seed in 0..SEEDS {
-        let (mut table, mut rng) = (table(), Rng::new(seed * 2 + 1));
+        let (mut table, mut rng) = (table(), Rng::with_seed(seed));
         let (mut log, mut rewritten_from) = (Vec::new(), None);
         for _ in 0..500 {
-            match (rng.below(20), rewritten_from) {
+            match (rng.usize(..20), rewritten_from) {
                 (0, _) => table.pass(4),
                 (1, _) => {
                     table.engine.begin();
-                    (0..rng.below(8)).for_each(|_| run_any(&mut table, &mut rng));
-                    if rng.below(2) == 0 { table.engine.commit() } else { table.engine.roll_back() }
+                    (0..rng.usize(..8)).for_each(|_| run_any(&mut table, &mut rng));
+                    if rng.usize(..2) == 0 { table.engine.commit() } else { table.engine.roll_back() }
                 }
                 (2, None) => {
                     table.engine.begin_rewrite();
                     rewritten_from = Some(log.len());
                 }
-                (2, Some(_)) if rng.below(20) == 0 => {
+                (2, Some(_)) if rng.usize(..20) == 0 => {
                     table.engine.end_rewrite();
                     rewritten_from = None;
                 }
-                (3..12, Some(begin)) if table.engine.rewrite(1 + rng.below(100)) => {
+                (3..12, Some(begin)) if table.engine.rewrite(1 + rng.usize(..100)) => {
                     log.drain(..begin);
                     (rewritten_from, trims) = (None, trims + 1);
                 }
                 _ => run_any(&mut table, &mut rng),
             }
             log.push(take_records(&mut table));
-            if rng.below(25) == 0 {
+            if rng.usize(..25) == 0 {
                 let (mut restarted, restored) = restart(log.iter().map(Some), table.now_ms);
                 assert_eq!(restored, Restored::default(), "seed {seed}");
-                if rng.below(4) == 0 {
+                if rng.usize(..4) == 0 {
                     (table, rewritten_from) = (restarted, None);
                 } else {
                     assert_eq!(describe(&mut restarted, false), describe(&mut table, true), "seed {seed}");
@@ -320,14 +320,14 @@ fn the_sample_of_the_format_is_read() {
 fn damaged_records_cause_no_panic() {
     testkit::fuzz_corpus::replay("cache_records", testkit::fuzz_corpus::Effort::default(), crate::fuzz_records);
     for seed in 0..SEEDS / 3 {
-        let (mut table, mut rng) = (table(), Rng::new(seed * 2 + 1));
+        let (mut table, mut rng) = (table(), Rng::with_seed(seed));
         (0..80).for_each(|_| run_any(&mut table, &mut rng));
         table.engine.begin_rewrite();
         while !table.engine.rewrite(20) {}
         for _ in 0..20 {
             let mut records = table.engine.records().to_vec();
-            let place = rng.below(records.len());
-            records[place] ^= 1 << rng.below(8);
+            let place = rng.usize(..records.len());
+            records[place] ^= 1 << rng.usize(..8);
             crate::fuzz_records(&records);
         }
     }

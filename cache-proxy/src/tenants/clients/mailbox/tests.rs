@@ -5,7 +5,7 @@ fn message(bytes: usize) -> PushMessage {
 }
 
 #[test]
-fn messages_that_nobody_reads_take_no_memory_that_there_is_not() {
+fn unread_messages_stay_within_the_memory_budget() {
     let budget = MemoryBudget::new(10_000_000);
     let [first, second] = [Mailbox::default(), Mailbox::default()];
     (0..6).for_each(|_| first.put(&message(1_000_000), &budget));

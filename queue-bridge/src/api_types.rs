@@ -1,0 +1,13 @@
+//! The responses of the HTTP API that the CLI deserializes.
+//!
+//! Type parameters let the server write data without copying it, and a client keep it as raw JSON.
+
+pub use crate::broker_routes::{Retaken, RouteList};
+pub use crate::dead_letters::{Changed, DeadLetterBody, DeadLetters};
+pub use crate::message_json::MessageFields;
+pub use crate::publish::Stored;
+pub use crate::pull::{Deliveries, DeliveryBody};
+pub use crate::rabbitmq::status::RouteStatus;
+pub use crate::settle::{ResultBody, Results};
+pub use crate::subscriptions::SubscriptionBody;
+pub use crate::topics::{Messages, TopicBody, Topics};
