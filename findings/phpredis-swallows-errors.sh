@@ -7,7 +7,7 @@
 #   ERR: false
 #   UNAVAILABLE: RedisException
 #
-# So a proxy that says "ERR the backend is down" lets a job queue report a job as stored. docs/cache-proxy.md lists our first words.
+# So a proxy that says "ERR the backend is down" lets a job queue report a job as stored. docs/reference/cache.md lists our first words.
 #
 # Unpacks the packages in a temporary folder and fails when the behaviour is another one.
 set -euo pipefail

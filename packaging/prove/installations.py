@@ -96,7 +96,7 @@ class Archive(Installation):
     def install(self, release):
         self.make_data_folder()
         self.download_and_check(release, release.archive)
-        self.run_documented(release, "README.md", "tar")
+        self.run_documented(release, "docs/install.md", "tar")
 
     def upgrade(self, release):
         self.root.as_root("tar", "-xf", self.download(release.archive), "-C", "/tmp")

@@ -214,7 +214,7 @@ fn a_restore_changes_nothing_unless_the_archive_is_whole_and_keeps_the_earlier_d
     assert!(fs::read_dir(data.join("backups")).unwrap().next().is_none(), "nothing was moved or left behind");
 
     let told = succeeded(&restore(&sample, &["--replace"]));
-    let earlier = told.trim_end().split_once("the earlier data is in ").unwrap().1;
+    let earlier = told.trim_end().split_once("the previous data is in ").unwrap().1;
     assert!(Path::new(earlier).join("queue/wal").is_dir(), "{told}");
     let process = OutriggerProcess::start_accepting(&plan(dir.path()), DEADLINE).unwrap();
     assert_eq!(consume(&mut HttpConnection::connect(process.queue_http(), DEADLINE).unwrap(), 10), [7]);

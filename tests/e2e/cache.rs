@@ -106,14 +106,14 @@ fn an_error_over_http_is_answered_with_what_to_do() {
         let is_told = response.0 == status && wanted.iter().all(|word| response.1.contains(word));
         assert!(is_told, "{method} {path}: {response:?}");
     };
-    check("POST", "/v1/cache/new/page", "<html>", 400, &["POST counts", "PUT stores"]);
+    check("POST", "/v1/cache/new/page", "<html>", 400, &["POST increments a counter", "PUT stores"]);
     assert_eq!(cache.say("exists new:page"), "0", "nothing was counted");
     for path in ["/", "/api/v1/logs/search", "/v1/cache"] {
         check("GET", path, "", 404, &["/v1/openapi.json", "7070"]);
     }
     let batch = |value: &str| format!(r#"{{"put": [{{"key": "a", "value": {value}}}]}}"#);
-    check("POST", "/v1/batch", &batch("42"), 400, &["\\\"a\\\" is a number", "a value is a text"]);
-    check("POST", "/v1/batch", &batch(r#"{"base64": "!"}"#), 400, &["no base64"]);
+    check("POST", "/v1/batch", &batch("42"), 400, &["\\\"a\\\" is a number", "expected a string"]);
+    check("POST", "/v1/batch", &batch(r#"{"base64": "!"}"#), 400, &["not valid base64"]);
     check("POST", "/v1/batch", &batch(r#"{"base64": "aGk="}"#), 200, &[]);
     assert_eq!(cache.say("get a"), "hi");
     cache.stop();
@@ -193,7 +193,7 @@ fn tenants_are_apart_and_a_token_is_the_password() {
     };
     assert!(stats(None).contains("token new NAME --scope cache"), "{}", stats(None));
     assert!(stats(Some(&search.0)).contains("lacks the scope `cache`"), "{}", stats(Some(&search.0)));
-    assert!(stats(Some(&red.0)).contains("keys       1"), "{}", stats(Some(&red.0)));
+    assert!(stats(Some(&red.0)).contains("keys      1"), "{}", stats(Some(&red.0)));
     cache.stop();
 }
 

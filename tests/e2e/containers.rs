@@ -18,7 +18,7 @@ const PORTS: [(u16, &str, &str); 6] = [
     (4317, "OTLP gRPC", "collector"),
     (4318, "OTLP HTTP", "collector"),
     (6380, "cache, Redis", "cache-proxy"),
-    (7070, "page, API", "collector"),
+    (7070, "web UI, API", "collector"),
     (7071, "cache HTTP", "cache-proxy"),
     (7072, "queue HTTP", "queue-bridge"),
 ];

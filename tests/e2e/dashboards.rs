@@ -259,7 +259,7 @@ impl Bereft {
 
     fn ask_in_vain(&self) {
         let response = use_cache(self.process.cache_resp(), &format!("AUTH {}\r\n", self.token.trim()));
-        assert!(response.contains("cannot be used"), "{response}");
+        assert!(response.contains("is unavailable"), "{response}");
     }
 }
 
@@ -405,7 +405,7 @@ mod suite_prometheus {
         let wanted = [
             ("Requests", 5.0),
             ("Requests by service", 8.0),
-            ("Answered with 5xx, by service", 0.25),
+            ("5xx rate by service", 0.25),
             ("Refused by a proxy", 2.0),
         ];
         promtool_passes(

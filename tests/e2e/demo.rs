@@ -28,11 +28,19 @@ fn run(line: &str) -> String {
     printed
 }
 
-/// What each incident is called, what `outrigger findings` says of it, and a message of it.
-const INCIDENTS: [(&str, &str, &str); 3] = [
-    ("Pages take a second", "stock: calls to postgresql/stock are slow since ", " ms, more than 500"),
-    ("Orders fail", "payment fails since ", "no rounding rule for KRW"),
-    ("Carts do not open", "cart: calls to redis fail since ", "all 64 are in use"),
+/// What each incident is called, what `outrigger findings` says of it (ongoing or ended), and a message of it.
+const INCIDENTS: [(&str, [&str; 2], &str); 3] = [
+    (
+        "Pages load slowly",
+        ["stock: calls to postgresql/stock have been slow since ", "stock: calls to postgresql/stock were slow from "],
+        " ms, more than 500",
+    ),
+    ("Orders fail", ["payment has been failing since ", "payment failed from "], "no rounding rule for KRW"),
+    (
+        "Carts fail to load",
+        ["cart: calls to redis have been failing since ", "cart: calls to redis failed from "],
+        "all 64 are in use",
+    ),
 ];
 
 /// Sends an hour with some incidents to an empty server, and checks that exactly these faults are found. Each is found
@@ -71,7 +79,7 @@ fn a_demo_without_a_server_says_what_to_start() {
     let output = Command::new(binary_path()).args(["demo", "--once", "--otlp", "http://127.0.0.1:9"]).output().unwrap();
     let complaints = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(69), "{complaints}");
-    assert!(complaints.contains("start one with `outrigger`, or name another with --otlp"), "{complaints}");
+    assert!(complaints.contains("start one with `outrigger`, or set its address with --otlp"), "{complaints}");
 }
 
 /// Reads one request of HTTP: its path and its body.
@@ -157,7 +165,10 @@ mod suite_proofs {
                 found.unwrap_or_else(|| panic!("{begin} is not in:\n{part}"))
             };
             let findings = run(line("outrigger findings "));
-            assert!(findings.starts_with(finding), "the first finding is another:\n{findings}");
+            assert!(
+                finding.iter().any(|start| findings.starts_with(start)),
+                "the first finding is another:\n{findings}"
+            );
             // Each finding has the command for its own records.
             let shown = findings.lines().map(str::trim).find(|line| line.starts_with("outrigger traces ")).unwrap();
             assert!(run(shown).lines().count() > 5, "{shown}");
@@ -192,7 +203,7 @@ mod suite_proofs {
         let shared: Vec<&Value> = poison["shared"].as_array().unwrap().iter().map(|one| &one["value"]).collect();
         assert!(shared.contains(&&json!("88421")) && shared.contains(&&json!("hanul")), "{poison:#}");
         let compared = run(&format!("outrigger compare traces --slowest --url http://{}", process.web));
-        let first = compared.lines().skip_while(|line| !line.starts_with("what sets it apart")).nth(1);
+        let first = compared.lines().skip_while(|line| !line.starts_with("attribute ")).nth(1);
         assert!(first.is_some_and(|line| line.starts_with("tenant.id=coral ")), "{compared}");
         // The whole hour of samples is there, with every kill.
         let number = |query: &str| {

@@ -144,10 +144,10 @@ fn check_command_line(fleet: &Fleet, process: &OutriggerProcess, reader: &Token)
     for (scheme, more, want) in [
         ("https", &shown[2..], "--ca-file FILE, or OUTRIGGER_CA_FILE"),
         ("https", &shown[..2], "--certificate-file FILE --key-file FILE"),
-        ("http", &[][..], "if it speaks TLS there, the URL begins with https://"),
+        ("http", &[][..], "if the server uses TLS, use an https:// URL"),
     ] {
         let (code, told) = asked(scheme, more);
-        let host = format!("cannot talk to {}: ", process.web);
+        let host = format!("request to {} failed: ", process.web);
         assert!(code == Some(69) && told.contains(&host) && told.contains(want), "{want}: {code:?} {told}");
     }
 }

@@ -101,13 +101,12 @@ mod suite_sdks {
         fleet.check(&job(2, "-75 -50 0 1"), 0, "promoted 2");
         let printed = fleet.check(&job(3, "-45 -20 5 1"), 1, "rolled back 3");
         assert!(
-            printed
-                .contains("\n::error title=outrigger gate::POST <charges>: 20.0 %25 fail, against 0.0 %25%0Ahttp://"),
+            printed.contains("\n::error title=outrigger gate::POST <charges>: 20.0%25 errors, was 0.0%25%0Ahttp://"),
             "{printed}"
         );
         fleet.check("cat summary.md", 0, "### `pay 3 is worse`");
         let read = "import xml.etree.ElementTree as tree; print(tree.parse('gate.xml').find('testcase/failure').text)";
-        fleet.check(&format!("python3 -c \"{read}\""), 0, "POST <charges>: 20.0 % fail");
+        fleet.check(&format!("python3 -c \"{read}\""), 0, "POST <charges>: 20.0% errors");
         fleet.check("outrigger gate pay 3 --for 1h --warm-up 1s", 1, "pay 3 is worse");
         fleet.check("outrigger gate pay 2 --for 20s", 0, "add --since now");
         fleet.check("outrigger gate pay 1 --for 20s --since now --patience 1s", 2, "has sent no span");
@@ -125,7 +124,7 @@ mod suite_sdks {
         laptop.check(&format!("{SERVE} serve 5 -5 -4 0 12"), 0, "");
         crate::endings::balanced_spans(&laptop.process);
         let beside = format!("outrigger diff pay --against http://{} --against 2", fleet.process.web);
-        laptop.check(&beside, 0, "POST <charges> → SELECT: 12 calls per request at p50, against 1");
+        laptop.check(&beside, 0, "POST <charges> → SELECT: 12 calls per request at p50, was 1");
         stopped_cleanly(laptop.process);
         stopped_cleanly(fleet.process);
     }
@@ -178,7 +177,7 @@ mod suite_proofs {
             assert!(found["records"][0].is_object(), "{link}: {found}");
         }
         // A caller that is deployed at the same time is not rolled back.
-        fleet.check("outrigger gate checkout 2.9.1-b5 --for 6m", 2, "the trouble is in payment");
+        fleet.check("outrigger gate checkout 2.9.1-b5 --for 6m", 2, "the problem is in payment");
         fleet.check("outrigger gate payment 2.14.0-b5 --for 6m --at -45m", 2, "has sent no span");
 
         let asked =

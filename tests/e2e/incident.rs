@@ -318,7 +318,7 @@ fn a_chosen_value_is_masked_in_every_shape_and_other_numbers_stay() {
     std::os::unix::fs::symlink("nowhere", dir.path().join("taken.incident")).unwrap();
     let url = format!("http://{}", opened.web);
     let refused = outrigger(dir.path(), &["incident", "save", "taken.incident", "--url", &url]);
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("taken.incident exists"), "{refused:?}");
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("taken.incident already exists"), "{refused:?}");
     assert!(dir.path().read_dir().unwrap().all(|entry| entry.unwrap().path().extension() != Some("partial".as_ref())));
 }
 

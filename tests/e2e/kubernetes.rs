@@ -216,7 +216,8 @@ mod suite_kubernetes {
         let [name, key] = ["name", "key"].map(|field| variable["valueFrom"]["secretKeyRef"][field].as_str().unwrap());
         assert_eq!(container["envFrom"][0]["secretRef"]["name"], name);
         assert!(
-            file("kubernetes/README.md").contains(&format!("create secret generic {name} --from-literal={key}=s3://"))
+            file("docs/operations/kubernetes.md")
+                .contains(&format!("create secret generic {name} --from-literal={key}=s3://"))
         );
     }
 
@@ -232,7 +233,7 @@ mod suite_kubernetes {
 
     #[test]
     fn the_readme_creates_the_secret_that_it_uses_and_enlarges_the_volume_that_exists() {
-        let readme = file("kubernetes/README.md");
+        let readme = file("docs/operations/kubernetes.md");
         let (_, behind) = readme.split_once("secretKeyRef: ").unwrap();
         let secret = yaml(&behind[..=behind.find('}').unwrap()]);
         let [name, key] = ["name", "key"].map(|field| secret[field].as_str().unwrap());

@@ -54,7 +54,7 @@ fn records_are_exported_and_answers_explained_in_a_terminal() {
 
     let explained = logs(&process, &["--explain", "payment"]);
     assert_eq!(text(&explained.stdout).lines().count(), 2);
-    assert!(text(&explained.stderr).contains("explain: 3 records were tested"), "{explained:?}");
+    assert!(text(&explained.stderr).contains("explain: scanned 3 records"), "{explained:?}");
 
     let nothing = logs(&process, &["timeuot"]);
     assert!(nothing.status.success() && nothing.stdout.is_empty(), "{nothing:?}");

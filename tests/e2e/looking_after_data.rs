@@ -69,7 +69,7 @@ fn deleted_records_stay_deleted_through_a_kill_and_the_delete_is_in_the_log() {
     send(&process, &records_of("anna", 300));
     send(&process, &records_of("bob", 200));
     let dry = printed(&run(&["delete", "logs", "anna", "--dry-run", "--url", &url]));
-    assert!(dry.starts_with("300 records match, from ") && dry.ends_with("nothing was deleted\n"), "{dry}");
+    assert!(dry.starts_with("300 records matched, from ") && dry.ends_with("nothing was deleted\n"), "{dry}");
     let unsure = run(&["delete", "logs", "anna", "--url", &url]);
     assert_eq!(unsure.status.code(), Some(64), "nothing goes without a word: {unsure:?}");
     assert_eq!(count(&process, "anna"), 300);
@@ -142,7 +142,7 @@ fn deleted_series_stay_deleted_through_a_kill_and_leave_the_disk() {
         }
     };
     send_metrics(&process, &["anna", "bob", "carl"]);
-    assert!(printed(&delete("{user='anna'}", "--dry-run")).ends_with("\n2 series match; nothing was deleted\n"));
+    assert!(printed(&delete("{user='anna'}", "--dry-run")).ends_with("\n2 series matched; nothing was deleted\n"));
     let computed = delete("page_wait_bucket", "--yes");
     assert_eq!(printed(&computed), "0 series deleted\n");
     assert!(String::from_utf8_lossy(&computed.stderr).ends_with("delete page_wait\n"), "{computed:?}");
@@ -197,7 +197,7 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     let (url, data, to_text) = (format!("http://{}", process.web), data.to_str().unwrap(), to.to_str().unwrap());
     let arguments = ["data", "backup", to_text, "--data-dir", data, "--url", &url];
     let told = printed(&run(&arguments));
-    assert!(told.starts_with("backup in ") && told.contains("--data-dir"), "{told}");
+    assert!(told.starts_with("backed up ") && told.contains("--data-dir"), "{told}");
     senders.stop();
     let again = run(&arguments);
     assert_eq!(again.status.code(), Some(64), "what is there is not written over: {again:?}");
@@ -211,7 +211,7 @@ fn a_backup_of_a_process_under_load_has_all_that_was_acknowledged_before_it_bega
     process.kill().unwrap();
     fs::remove_dir_all(data).unwrap();
     let checked = printed(&run(&["data", "check", to_text]));
-    assert!(checked.contains("every checksum is right"), "{checked}");
+    assert!(checked.contains("all checksums match"), "{checked}");
     let mut plan = ProcessPlan::in_dir(dir.path());
     plan.data_dir = to.clone();
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
@@ -290,8 +290,8 @@ fn damaged_indexes_are_made_anew_and_the_responses_are_as_before() {
     let checked = run(&["data", "check", data]);
     assert_eq!(checked.status.code(), Some(65), "{checked:?}");
     let told = printed(&run(&["data", "rebuild-index", data]));
-    assert!(told.contains(&format!("{} were rebuilt", indexes.len())), "{told}");
-    assert!(printed(&run(&["data", "check", data])).contains("every checksum is right"));
+    assert!(told.contains(&format!("{} rebuilt", indexes.len())), "{told}");
+    assert!(printed(&run(&["data", "check", data])).contains("all checksums match"));
     let mut process = start(dir.path());
     process.wait_replayed(DEADLINE).unwrap();
     assert_eq!((count(&process, ""), count(&process, "anna7")), (all, some));

@@ -271,9 +271,12 @@ mod suite_sdks {
         );
 
         let findings = printed(&process, &["findings"]);
-        let told: Vec<&str> = findings.lines().filter(|line| line.contains(" fails since ")).collect();
-        assert!(told.len() == 1 && told[0].starts_with("stock fails since"), "{findings}");
-        assert!(findings.contains("23 of 29 failed; before, 0 of "), "{findings}");
+        let told: Vec<&str> = findings
+            .lines()
+            .filter(|line| line.contains(" has been failing since ") || line.contains(" failed from "))
+            .collect();
+        assert!(told.len() == 1 && told[0].starts_with("stock "), "{findings}");
+        assert!(findings.contains("23 of 29 failed; previously 0 of "), "{findings}");
 
         // The series from spans agree, once the sidecar of `stock` has waited in vain for a span of its service.
         let query = |text: &str| format!("/api/v1/query?query={}", percent_encoded(text));

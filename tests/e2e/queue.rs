@@ -177,7 +177,7 @@ fn messages_are_published_pulled_and_looked_after_from_a_terminal() {
     );
     let dead = queue(&process, &["dead", "orders", "-s", "billing"]);
     assert!(dead.contains("rejected") && dead.contains("no such address"), "{dead}");
-    assert_eq!(queue(&process, &["redrive", "orders", "-s", "billing", "--all"]), "1 sent back\n");
+    assert_eq!(queue(&process, &["redrive", "orders", "-s", "billing", "--all"]), "1 message redriven\n");
     assert!(queue(&process, &["pull", "orders", "-s", "billing"]).contains("second"));
     assert_eq!(queue(&process, &["routes"]), "", "no RabbitMQ is configured");
 }

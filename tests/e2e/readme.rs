@@ -9,13 +9,10 @@ use std::process::{Child, Command, Stdio};
 use testkit::eventually;
 use testkit::outrigger_process::binary_path;
 use tests::environment::{repository, require_program, run};
-use tests::readme::{commands, first_missing};
+use tests::readme::commands;
 
 mod machines;
 mod scenarios;
-
-/// Pages that the test of all pages leaves out. Each has a test of its own, except the first: `cargo xtask release prove` installs.
-const RUN_ELSEWHERE: [&str; 3] = ["docs/install.md", "docs/operations/otlp.md", "docs/traces.md"];
 
 /// Waits until no other test uses the usual ports. A lock on a file excludes other test processes as well as other threads.
 fn lock_usual_ports() -> fs::File {
@@ -67,7 +64,7 @@ impl Collector {
             let complaints = String::from_utf8_lossy(&output.stderr);
             let place = format!("{page}:{}:\n{}\nprinted:\n{printed}{complaints}", command.line, command.script);
             assert!(output.status.success(), "{place}\nended with {}", output.status);
-            assert_eq!(first_missing(&command.printed, &printed), None, "{place}");
+            assert_eq!(command.first_missing(&printed), None, "{place}");
             // curl and redis-cli end well even when the response is an error.
             let has_error = [r#"{"error":{"#, r#""isError":true"#].iter().any(|mark| printed.contains(mark))
                 || printed.lines().any(|line| line.starts_with("ERR "));
@@ -118,12 +115,9 @@ impl Drop for Collector {
     }
 }
 
-/// Runs the commands of a page in order; there must be at least `least`.
-#[track_caller]
-fn check(page: &str, least: usize) {
-    let dir = tempfile::tempdir().unwrap();
-    let block_count = Collector::start(dir.path(), "").run_page(page, &repository());
-    assert!(block_count >= least, "{page} shows only {block_count} blocks of commands");
+/// All guides and reference pages.
+pub(crate) fn documentation() -> Vec<String> {
+    ["docs", "docs/operations", "docs/reference"].map(pages_in).concat()
 }
 
 /// The pages of a folder of the repository, sorted.
@@ -140,36 +134,21 @@ mod suite_docs {
     use super::*;
 
     #[test]
-    fn every_command_of_the_readme_works_as_printed() {
-        check("README.md", 3);
+    fn the_quick_start_works_in_both_languages() {
+        for page in ["README.md", "README.ko.md"] {
+            let dir = tempfile::tempdir().unwrap();
+            assert!(Collector::start(dir.path(), "").run_page(page, dir.path()) >= 4, "{page}");
+        }
     }
 
+    /// The pages share one process with the demo's data. Each starts in an empty directory.
     #[test]
-    fn every_command_of_the_page_for_senders_works_as_printed() {
-        check("docs/operations/otlp.md", 2);
-    }
-
-    #[test]
-    fn every_command_of_the_page_on_traces_works_as_printed() {
-        check("docs/traces.md", 4);
-    }
-
-    #[test]
-    fn every_command_of_the_korean_readme_works_as_printed() {
-        check("README.ko.md", 8);
-    }
-
-    /// The pages share one process with the demo's data. `tests/e2e/readme/prepare.sh` makes what their examples take for granted.
-    #[test]
-    fn every_command_of_the_other_pages_works_as_printed() {
-        let [dir, work_dir] = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+    fn every_command_of_the_documentation_works_as_printed() {
+        let dir = tempfile::tempdir().unwrap();
         let collector = Collector::start(dir.path(), "");
-        let prepare = fs::read_to_string(repository().join("tests/e2e/readme/prepare.sh")).unwrap();
-        let output = collector.shell(&prepare).current_dir(work_dir.path()).output().unwrap();
-        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        let mut pages = [pages_in("docs"), pages_in("docs/operations")].concat();
-        pages.retain(|page| !RUN_ELSEWHERE.contains(&page.as_str()));
-        let block_count: usize = pages.iter().map(|page| collector.run_page(page, work_dir.path())).sum();
-        assert!(block_count >= 25, "the pages show only {block_count} blocks of commands");
+        assert!(collector.shell("outrigger demo --once --seed 7").output().unwrap().status.success());
+        let run = |page: &String| collector.run_page(page, tempfile::tempdir().unwrap().path());
+        let block_count: usize = documentation().iter().map(run).sum();
+        assert!(block_count >= 100, "the pages show only {block_count} blocks of commands");
     }
 }

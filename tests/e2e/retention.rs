@@ -106,8 +106,7 @@ fn check_refuses_rules_that_apply_to_all_records_or_to_none() {
     let output = Command::new(binary_path()).arg("check").arg("--config").arg(&path).output().unwrap();
     let told = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     assert_eq!(output.status.code(), Some(78), "{told}");
-    for mistake in
-        ["3 mistakes", "retention_rules[1] matches all its records first", "has no condition", "[5].levels[0]"]
+    for mistake in ["3 errors", "retention_rules[1] matches all its records first", "has no condition", "[5].levels[0]"]
     {
         assert!(told.contains(mistake), "{mistake} is not in {told}");
     }

@@ -182,7 +182,7 @@ fn an_alert_that_is_refused_for_good_is_kept_with_the_reason_and_sent_again() {
 fn the_alert_rules_for_outrigger_itself_are_evaluated_and_name_metrics_that_exist() {
     let rules = repository().join("dashboards/alerts.yml");
     let text = fs::read_to_string(&rules).unwrap();
-    let listed = fs::read_to_string(repository().join("docs/operations/metrics.md")).unwrap();
+    let listed = fs::read_to_string(repository().join("docs/reference/metrics.md")).unwrap();
     let words = text.split(|sign: char| !sign.is_ascii_lowercase() && sign != '_');
     for name in words.filter(|word| word.starts_with("outrigger_")) {
         assert!(listed.contains(&format!("`{}`", name.trim_end_matches("_sum"))), "{name}");
@@ -384,8 +384,8 @@ fn check_and_doctor_say_why_no_alert_arrives() {
     let told =
         [run(&["doctor", "-c", "shop.yaml"]), run(&["check", "--since", "1m", "-c", "shop.yaml"])].concat().concat();
     for expected in [
-        &format!("BAD   chats[0] (discord) http://{} takes no alerts: 404 Not Found", other.otlp_http),
-        "BAD   the rule Broken fails: ",
+        &format!("FAIL  chats[0] (discord) http://{} is not accepting alerts: 404 Not Found", other.otlp_http),
+        "FAIL  rule Broken is failing: ",
         &format!("warning: collector.rules.tenant: {no_sender}"),
         "this check reads the tenant `default`, but the running rules read `shop`",
         "note: qeue matched no series in this range",
@@ -405,7 +405,10 @@ fn check_and_doctor_say_why_no_alert_arrives() {
             &json!({ "security": { "token_file": tokens }, "collector": collector }).to_string(),
         );
         let told = run(&["check", "-c", "tokens-of-shop.yaml"]).concat();
-        assert!(told.starts_with("fine: ") && told.contains("may send to it") == warns, "{tenant}: {told}");
+        assert!(
+            told.starts_with("configuration is valid: ") && told.contains("may send to it") == warns,
+            "{tenant}: {told}"
+        );
     }
 }
 

@@ -65,7 +65,7 @@ fn the_health_check_passes_only_while_the_service_runs() {
     stopped_cleanly(process);
     // Another test may take the port that has become free, but none can listen on this one.
     let (code, printed) = ask_ready(SocketAddr::from(([127, 0, 0, 1], 1)));
-    assert!(code == Some(69) && printed.contains("no service answers at 127.0.0.1:1"), "{code:?}: {printed}");
+    assert!(code == Some(69) && printed.contains("cannot connect to a service at 127.0.0.1:1"), "{code:?}: {printed}");
 }
 
 #[test]

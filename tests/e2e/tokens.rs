@@ -129,6 +129,6 @@ fn check_revoked_tail(
     eventually("the follower ends by itself", || follower.try_wait().unwrap());
     let told = follower.wait_with_output().unwrap();
     let text = String::from_utf8_lossy(&told.stderr);
-    assert!(text.contains("the collector no longer permits this with this token"), "{told:?}");
-    assert!(told.status.code() == Some(64) && text.contains("does not know the token in"), "{told:?}");
+    assert!(text.contains("the token is no longer authorised for this request"), "{told:?}");
+    assert!(told.status.code() == Some(64) && text.contains("does not recognise the token in"), "{told:?}");
 }

@@ -1,6 +1,6 @@
 //! The object stores that collectors are tested against: the lying bucket, and in a soak also MinIO and SeaweedFS.
 //!
-//! MinIO is used over TLS, and with temporary keys that have only the permissions that `docs/scale.md` lists.
+//! MinIO is used over TLS, and with temporary keys that have only the permissions that `docs/reference/bucket.md` lists.
 //!
 //! Always true: a store listens in the hub of a [`Network`], so nothing else can reach it.
 //!

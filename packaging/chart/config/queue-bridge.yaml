@@ -1,4 +1,4 @@
-# Callers send a token with the scope `queue`. The messages are in this process; docs/queue-bridge.md says how topics are connected to a
+# Callers send a token with the scope `queue`. The messages are in this process; docs/reference/queue.md says how topics are connected to a
 # RabbitMQ.
 data_dir: /var/lib/outrigger/data
 security:

@@ -26,7 +26,7 @@ fn a_transaction_whose_replies_do_not_fit_is_carried_out_whole_and_says_so() {
     let cache = CacheProcess::start(BUDGET);
     let lines = [&["setrange big 8999999 x", "multi"][..], &["set big y nx get"; 50], &["set last 1", "exec"]].concat();
     let told = cache.talk(&lines).pop().unwrap();
-    assert!(told.starts_with("OOM the transaction was carried out"), "{told}");
+    assert!(told.starts_with("OOM the transaction was executed"), "{told}");
     assert_eq!(cache.say("get last"), "1");
     assert!(cache.say(&format!("command info{}", " get".repeat(2_000))).starts_with("LIMIT"));
     cache.stop();

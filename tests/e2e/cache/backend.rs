@@ -226,7 +226,7 @@ mod suite_redis {
         };
         assert_eq!(say_while_it_breaks("get a"), "1");
         let told = say_while_it_breaks("incr a");
-        assert!(told.contains("is not known"), "{told}");
+        assert!(told.contains("may or may not have been executed"), "{told}");
         cache.stop();
     }
 
@@ -255,7 +255,7 @@ mod suite_redis {
         cache.stop();
         let stranger = start("");
         let told = stranger.say("get a");
-        assert!(told.contains("cannot be used") && told.contains("certificate"), "{told}");
+        assert!(told.contains("is unavailable") && told.contains("certificate"), "{told}");
         stranger.stop();
     }
 
@@ -385,11 +385,8 @@ mod suite_limits {
         drop(server);
         let begun = Instant::now();
         let refusals = [client.say("get a"), client.say("get a")];
-        assert!(
-            refusals.iter().all(|refusal| refusal.starts_with("UNAVAILABLE the backend of the cache")),
-            "{refusals:?}"
-        );
-        assert!(refusals[1].contains("was not carried out"), "{refusals:?}");
+        assert!(refusals.iter().all(|refusal| refusal.starts_with("UNAVAILABLE the cache backend")), "{refusals:?}");
+        assert!(refusals[1].contains("was not executed"), "{refusals:?}");
         assert!(begun.elapsed() < Duration::from_secs(3), "nobody waits for a server that is away");
 
         let server = RedisServer::start(address);
@@ -401,7 +398,7 @@ mod suite_limits {
         // A server that hangs is noticed by its silence.
         server.freeze();
         let refusal = client.say("get b");
-        assert!(refusal.contains("did not answer in time"), "{refusal}");
+        assert!(refusal.contains("did not respond in time"), "{refusal}");
         server.thaw();
         assert_eq!(client.say("get b"), "2");
         cache.stop();

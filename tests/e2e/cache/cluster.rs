@@ -122,7 +122,7 @@ mod suite_redis {
         check_script_leads_nowhere(&cache);
         for line in ["auth kim secret", "client tracking on redirect 1", "wait 0 1"] {
             let told = client.say(line);
-            assert!(told.contains("not passed on to a cluster"), "{line}: {told}");
+            assert!(told.contains("not supported with a cluster"), "{line}: {told}");
         }
         cache.stop();
     }

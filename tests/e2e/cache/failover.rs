@@ -157,7 +157,7 @@ mod suite_limits {
         check_noticed(|| reader.say("get near:1") == "new");
         assert_eq!(subscriber.hear_to_end(), "", "it is disconnected, so that it subscribes again");
         let error = worker.hear();
-        assert!(error.contains("has another primary"), "{error}");
+        assert!(error.contains("switched to a new primary"), "{error}");
         setup.cache.stop();
     }
 }

@@ -66,7 +66,7 @@ const CASES: &[(&str, &str, &str, u16, &str)] = &[
     ("PUT /v1/cache/a/1?ttl=soon", "", "", 400, "examples: 500ms"),
     ("GET /v1/cache/a", "", "", 400, "NAMESPACE/KEY"),
     ("PATCH /v1/cache/a/1", "", "", 405, "method"),
-    ("GET /v1/hot?limit=0", "", "", 400, "limit is 1 to 100"),
+    ("GET /v1/hot?limit=0", "", "", 400, "limit must be between 1 and 100"),
     // For operators.
     ("GET /v1/stats", "", "", 200, r#""keys":5,"#),
     ("POST /v1/hot", "", "", 200, r#"{"keys":["#),

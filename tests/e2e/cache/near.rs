@@ -136,7 +136,7 @@ mod suite_limits {
         assert_eq!(client.say("get page:home"), "old");
         for key in ["stock:7", "other:1", "page:unknown"] {
             let told = client.say(&format!("get {key}"));
-            assert!(told.starts_with("UNAVAILABLE the backend of the cache"), "{key}: {told}");
+            assert!(told.starts_with("UNAVAILABLE the cache backend"), "{key}: {told}");
         }
         assert!(client.say("set page:other new").starts_with("UNAVAILABLE"), "nothing can be written");
         eventually("the old value expires", || client.say("get page:home") != "old");

@@ -81,7 +81,7 @@ fn a_transaction_whose_client_has_left_makes_its_changes_and_skips_its_reads() {
     assert_eq!(leaver.say("set last 2"), "QUEUED");
     leaver.send("exec");
     let reply = leaver.hear_all();
-    assert!(reply.starts_with("-UNAVAILABLE the writes of the transaction were carried out"), "{reply}");
+    assert!(reply.starts_with("-UNAVAILABLE the writes of the transaction were executed"), "{reply}");
     assert_eq!(cache.talk(&["get first", "get last"]), ["1", "2"]);
     cache.stop();
 }
@@ -95,7 +95,7 @@ fn a_pattern_that_would_be_tried_for_minutes_is_refused() {
     client.write_all(&request(&[b"keys", &pattern])).unwrap();
     let pattern = [b"*".as_slice(), &[b'a'; 1_000], b"b"].concat();
     client.write_all(&request(&[b"keys", &pattern])).unwrap();
-    let wanted = b"+OK\r\n-ERR a pattern may have 1024 bytes\r\n*0\r\n";
+    let wanted = b"+OK\r\n-ERR a pattern may have at most 1024 bytes\r\n*0\r\n";
     let mut told = vec![0; wanted.len()];
     client.read_exact(&mut told).unwrap();
     assert_eq!(String::from_utf8_lossy(&told), String::from_utf8_lossy(wanted));
@@ -112,7 +112,7 @@ fn check_long_batch(cache: CacheProcess) {
     (0..3).for_each(|key| assert_eq!(ask(&cache, "PUT", &format!("/v1/cache/big/{key}"), &[], &value).0, 204));
     let batch = r#"{"put": [{"key": "a", "value": "1"}], "get": ["big:0", "big:1", "big:2"]}"#;
     let (status, told) = ask(&cache, "POST", "/v1/batch", &[], batch);
-    assert!(status == 413 && told.contains("ask for fewer"), "{status} {told}");
+    assert!(status == 413 && told.contains("request fewer"), "{status} {told}");
     assert_eq!(cache.say("exists a"), "0");
     let (status, told) = ask(&cache, "POST", "/v1/batch", &[], r#"{"get": ["big:0", "big:1"]}"#);
     assert_eq!((status, told.len()), (200, 2 * value.len() + r#"{"values":{"big:0":"","big:1":""}}"#.len()));
@@ -139,7 +139,7 @@ fn who_does_not_log_in_is_disconnected_and_who_guesses_waits() {
             assert!(begun.elapsed() >= Duration::from_secs(1), "{:?}", begun.elapsed());
         });
     });
-    assert!(cache.printed().contains("its password is not a token"), "{}", cache.printed());
+    assert!(cache.printed().contains("the password is not a known token"), "{}", cache.printed());
     assert_eq!(silent.hear_to_end(), "");
     assert!(begun.elapsed() >= Duration::from_secs(9), "{:?}", begun.elapsed());
     assert_eq!(member.say("ping"), "PONG", "one that has logged in stays");

@@ -108,7 +108,7 @@ impl CacheProcess {
             eventually("the cache-proxy stops", || self.child.try_wait().unwrap().ok_or_else(|| self.printed()));
         let printed = self.printed();
         assert!(status.success(), "{printed}");
-        assert!(!printed.contains("stopped without waiting"), "{printed}");
+        assert!(!printed.contains("shutdown timed out"), "{printed}");
     }
 }
 

@@ -222,7 +222,7 @@ mod suite_redis {
         ];
         for (client, (first, rest)) in clients.iter_mut().zip(parts) {
             let refusal = client.say(&first);
-            assert!(refusal.contains("was not carried out"), "{refusal}");
+            assert!(refusal.contains("was not executed"), "{refusal}");
             client.send_unless_closed(rest);
             client.hear_all();
             assert_eq!(setup.direct.say("exists debit credit"), "0", "{first}");
@@ -265,7 +265,7 @@ mod suite_redis {
         check(named, "client setname kim", "OK");
         let refusal = named.say("blpop jobs 1");
         check(other, "multi|exec", "OK|0");
-        assert!(refusal.contains("refuses a setting of this connection (NOPERM"), "{refusal}");
+        assert!(refusal.contains("refused a connection setting (NOPERM"), "{refusal}");
         setup.cache.stop();
     }
 

@@ -59,7 +59,7 @@ fn check(cache: &CacheProcess, shop: &str, batch: &str) {
     let mut listener = cache.open();
     assert_eq!(listener.say(&format!("auth {shop}")), "OK");
     let refused = cache.open().say(&format!("auth {shop}"));
-    assert!(refused.contains("as many connections as it may"), "{refused}");
+    assert!(refused.contains("reached its connection limit"), "{refused}");
     assert_eq!(listener.say("subscribe shop:news"), "3");
     assert_eq!([listener.hear(), listener.hear(), listener.hear()], ["subscribe", "shop:news", "1"]);
     listener.send("subscribe user:news");
@@ -69,7 +69,7 @@ fn check(cache: &CacheProcess, shop: &str, batch: &str) {
     let mut reader = cache.open();
     assert_eq!(reader.say(&format!("auth {batch}")), "OK");
     assert!(reader.say("set a 1").starts_with("NOPERM"));
-    eventually("a burst is refused", || (0..40).any(|_| reader.say("get a").contains("20 commands a second")));
+    eventually("a burst is refused", || (0..40).any(|_| reader.say("get a").contains("20 commands/s")));
     std::thread::sleep(Duration::from_millis(200));
     assert_eq!(reader.say("get a"), "", "a moment later it goes on");
 }
@@ -136,7 +136,7 @@ mod suite_redis {
         eventually("the service may connect", || client.say(&format!("auth {}", shop.0)) == "OK");
         server.freeze();
         let told = client.say("get shop:1");
-        assert!(told.contains("did not answer in time"), "{told}");
+        assert!(told.contains("did not respond in time"), "{told}");
         server.thaw();
         assert_eq!(client.say("get shop:1"), "a", "the late reply came to nobody");
         cache.stop();

@@ -18,14 +18,11 @@ mod suite_browser {
         let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
         demo(&process, &[]);
         look(&process, "pictures", &[("PICTURES", &folder.display().to_string())]);
-        let readme = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md")).unwrap();
-        let guide = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/page.md")).unwrap();
+        let read = |page| fs::read_to_string(tests::environment::repository().join(page)).unwrap();
+        let pages: String = crate::readme::documentation().into_iter().map(read).collect();
         for file in fs::read_dir(&folder).unwrap() {
             let link = format!("pictures/{})", file.unwrap().file_name().into_string().unwrap());
-            assert!(
-                readme.contains(&link) || guide.contains(&link),
-                "neither the README nor docs/page.md shows {link}"
-            );
+            assert!(pages.contains(&link), "no page shows {link}");
         }
         stopped_cleanly(process);
     }

@@ -61,9 +61,19 @@ impl Machines {
     /// Repeats a command until it succeeds and prints `wanted`.
     #[track_caller]
     pub(super) fn repeat(&self, machine: usize, line: &str, wanted: &str) {
-        eventually(&format!("a command prints {wanted:?}"), || {
+        self.repeat_until(machine, line, |printed| printed.contains(wanted));
+    }
+
+    /// Repeats a command until it succeeds and its output is as expected.
+    #[track_caller]
+    pub(super) fn repeat_until(&self, machine: usize, line: &str, is_expected: impl Fn(&str) -> bool) {
+        eventually("a command prints what is expected", || {
             let mut running = self.spawn(machine, line);
-            if running.wait_end().success() && running.has_printed(wanted) { Ok(()) } else { Err(running.to_string()) }
+            if running.wait_end().success() && is_expected(&running.printed()) {
+                Ok(())
+            } else {
+                Err(running.to_string())
+            }
         });
     }
 

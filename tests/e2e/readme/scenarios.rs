@@ -2,15 +2,15 @@
 //!
 //! A test names every line of its page, so a new line fails it, and the compiler reports a line that is not run.
 
+use super::documentation;
 use super::machines::{A, B, C, Machines, Running};
-use super::pages_in;
 use rustix::process::Signal;
 use std::fs;
 use testkit::s3::LyingBucket;
 use tests::certificates::Authority;
-use tests::environment::{faketime_library, repository};
+use tests::environment::{faketime_library, repository, run};
 use tests::network::HUB;
-use tests::readme::blocks_marked;
+use tests::readme::{blocks_marked, first_missing_sample};
 
 const RUNNING: &str = "is running";
 const PUBLISHING: &str = "publishing to the bucket";
@@ -68,7 +68,7 @@ fn certify(machines: &Machines, client: &str) {
 
 #[test]
 fn every_page_with_a_scenario_has_a_test() {
-    for page in [pages_in("docs"), pages_in("docs/operations")].concat() {
+    for page in documentation() {
         let has_test = include_str!("scenarios.rs").contains(&format!("lines({page:?})"));
         assert!(has_test || blocks(&page, "sh scenario").is_empty(), "no test runs the scenario of {page}");
     }
@@ -76,6 +76,55 @@ fn every_page_with_a_scenario_has_a_test() {
 
 mod suite_network {
     use super::*;
+
+    #[test]
+    fn a_flask_application_is_instrumented_searched_and_alerted_on() {
+        let page = "docs/getting-started.md";
+        let [
+            start,
+            venv,
+            activate,
+            pip,
+            bootstrap,
+            name,
+            endpoint,
+            protocol,
+            flask,
+            tea,
+            juice,
+            services,
+            traces,
+            trace,
+            check,
+            restart,
+            alerts,
+        ] = lines("docs/getting-started.md");
+        // The machines cannot reach the package index.
+        let project = tempfile::tempdir().unwrap();
+        let enter = format!("cd '{}'", project.path().display());
+        run("sh", &["-ec", &[&*enter, &venv, &activate, &pip, &bootstrap].join("\n")]).unwrap();
+        let save = |file, text: &str| fs::write(project.path().join(file), text).unwrap();
+        save("app.py", &blocks(page, "python")[0]);
+
+        let mut machines = Machines::new();
+        machines.exports = vec![enter, activate, name, endpoint, protocol];
+        let server = serve(&machines, A, &start);
+        let _application = machines.start(A, &flask, "");
+        machines.repeat(A, &tea, r#""price":4"#);
+        machines.run(A, &juice, "Internal Server Error");
+        let trace = trace.replace("TRACE_ID", &format!("$({traces} | awk 'NR == 2 {{ print $1 }}')"));
+        for (line, sample) in [services, traces, trace].iter().zip(blocks(page, "text sample")) {
+            let sample: Vec<String> = sample.lines().map(str::to_owned).collect();
+            machines.repeat_until(A, line, |printed| first_missing_sample(&sample, printed).is_none());
+        }
+
+        save("alerts.yml", &yaml(page, "groups:"));
+        save("outrigger.yaml", &yaml(page, "collector:"));
+        server.interrupt();
+        machines.run(A, &check, "");
+        let _server = serve(&machines, A, &restart);
+        machines.repeat(A, &alerts, "Failed requests in the last 5 minutes: 1");
+    }
 
     #[test]
     fn one_machine_becomes_three_and_one_again() {
@@ -95,20 +144,21 @@ mod suite_network {
             restore_b,
             fetch_b,
             read_only,
-            resend,
-        ] = lines("docs/scale.md");
+        ] = lines("docs/operations/high-availability.md");
+        let [resend] = lines("docs/operations/forwarding.md");
         let _bucket = LyingBucket::start_on(&format!("{HUB}:9000"));
         let alone = serve(&machines, A, "outrigger collector");
         machines.repeat(A, &send_log("http://127.0.0.1:4318", "hello from a"), "");
         alone.interrupt();
         machines.exports.push(keys);
-        machines.write(A, "a.yaml", &yaml("docs/scale.md", "name: a"));
+        machines.write(A, "a.yaml", &yaml("docs/operations/high-availability.md", "name: a"));
         machines.start(A, &start_a, PUBLISHING).stop(Signal::TERM);
 
         machines.run(A, &new_token, "");
         machines.run(A, "cp token tokens.yaml ../1; cp token tokens.yaml ../2", "");
         let [a, b, c] = [(A, "a", &start_a), (B, "b", &start_b), (C, "c", &start_c)].map(|(machine, name, line)| {
-            let configuration = yaml("docs/scale.md", "name: b").replace("name: b", &format!("name: {name}"));
+            let configuration =
+                yaml("docs/operations/high-availability.md", "name: b").replace("name: b", &format!("name: {name}"));
             machines.write(machine, &format!("{name}.yaml"), &configuration);
             machines.start(machine, line, PUBLISHING)
         });
@@ -138,7 +188,11 @@ mod suite_network {
         for line in [fetch_a, restore_b, fetch_b] {
             machines.run(A, &line, "");
         }
-        machines.write(A, "outrigger.yaml", &yaml("docs/scale.md", "forward:").replace("/run/secrets/central.", ""));
+        machines.write(
+            A,
+            "outrigger.yaml",
+            &yaml("docs/operations/forwarding.md", "forward:").replace("/run/secrets/central.", ""),
+        );
         for (line, name) in [("outrigger collector", "a"), ("outrigger collector --data-dir b-data", "b")] {
             let _alone = serve(&machines, A, line);
             finds(A, "outrigger logs hello", name);
@@ -149,17 +203,17 @@ mod suite_network {
     #[test]
     fn the_demo_goes_on_until_it_is_stopped() {
         let machines = Machines::new();
-        let ([server, demo], [leak]) = (lines("docs/grafana.md"), lines("docs/page.md"));
+        let ([demo], [leak]) = (lines("docs/sending-data.md"), lines("docs/findings.md"));
         for (machine, line) in [(A, demo), (B, leak)] {
-            let _server = serve(&machines, machine, &server);
-            machines.start(machine, &line, "the shop keeps running").interrupt();
+            let _server = serve(&machines, machine, "outrigger");
+            machines.start(machine, &line, "sending live traffic").interrupt();
         }
     }
 
     #[test]
     fn the_gate_judges_the_demo_and_diff_compares_it() {
         let mut machines = Machines::new();
-        let [gate, by_time, by_field, versions, days, collectors] = lines("docs/gate.md");
+        let [gate, by_time, by_field, versions, days, collectors] = lines("docs/deployment-gates.md");
         let _laptop = serve(&machines, B, "outrigger");
         machines.run(B, "outrigger demo --once --seed 7 --rate 1", "");
         machines.repeat(B, &format!("{gate} || echo exit code $?"), "is worse\nexit code 1");
@@ -179,34 +233,43 @@ mod suite_network {
         let target = "--cacert authority.pem -H \"authorization: Bearer $(cat fleet.token)\" https://127.0.0.1:4318";
         machines.repeat(A, &send_span(target, 1), "");
         machines.exports.push("export SSL_CERT_FILE=authority.pem OUTRIGGER_CA_FILE=authority.pem".to_owned());
-        machines.repeat(B, &collectors, ", 1 observed");
+        machines.repeat(B, &collectors, ", sample size 1\n");
     }
 
     #[test]
     fn tails_show_what_arrives_and_a_backup_starts() {
         let machines = Machines::new();
-        let ([queue], [backup, restore]) = (lines("docs/queue-bridge.md"), lines("docs/operations/data.md"));
+        let ([queue], repair) = (lines("docs/queue.md"), lines("docs/operations/troubleshooting.md"));
+        let [backup, restore, restart, snapshot, verify, copy, start_copy] = lines("docs/operations/backup.md");
         let server = serve(&machines, A, "outrigger");
         machines.repeat(A, "outrigger queue publish orders first-order", "");
         machines.start(A, &queue, "first-order").interrupt();
-        let tails: [String; 2] = lines("docs/search.md");
+        let tails: [String; 2] = lines("docs/searching.md");
         for line in tails {
             let send = || machines.run(A, &send_log("http://127.0.0.1:4318", "disk is slow"), "");
             machines.start_while(A, &line, "disk is slow", send).interrupt();
         }
         machines.run(A, &backup, "");
+        machines.run(A, &snapshot, "");
+        machines.run(A, "outrigger delete logs disk --yes", "");
         server.interrupt();
-        let _restored = serve(&machines, A, &restore);
-        machines.repeat(A, "outrigger logs disk", "disk is slow");
+        let [check, rebuild] = repair;
+        for line in [restore, verify, copy, check, rebuild] {
+            machines.run(A, &line, "");
+        }
+        for line in [restart, start_copy] {
+            let _restored = serve(&machines, A, &line);
+            machines.repeat(A, "outrigger logs disk", "disk is slow");
+        }
     }
 
     #[test]
     fn an_incident_opens_and_noon_is_saved() {
         let machines = Machines::new();
-        let [open, save] = lines("docs/incidents.md");
+        let [save, open] = lines("docs/incident-files.md");
         let sample = repository().join("tests/formats/incident-1/orders.incident");
         fs::copy(sample, machines.home(A).join("orders.incident")).unwrap();
-        machines.start(A, &open, "Ctrl-C closes it").interrupt();
+        machines.start(A, &open, "Press Ctrl-C to stop").interrupt();
         // Noon must be over in Seoul.
         let clock = "TZ=UTC FAKETIME='@2027-01-01 04:00:00' FAKETIME_DONT_FAKE_MONOTONIC=1";
         let clock = format!("{clock} LD_PRELOAD='{}'", faketime_library().display());
@@ -218,13 +281,13 @@ mod suite_network {
     #[test]
     fn the_cache_is_followed_and_takes_a_token_or_a_certificate() {
         let machines = Machines::new();
-        let [tail, new_token, with_token, with_certificate] = lines("docs/cache-proxy.md");
+        let [new_token, with_token, with_certificate, tail] = lines("docs/cache.md");
         let server = serve(&machines, A, "outrigger");
         let get = || machines.repeat(A, "printf 'client setname shop\\nget user:7\\n' | redis-cli -p 6380", "OK");
         machines.start_while(A, &tail, "user:7", get).interrupt();
         drop(server);
 
-        machines.run(A, &format!("exec 2> tokens.yaml; {new_token}"), "");
+        machines.run(A, &new_token, "");
         machines.write(A, "outrigger.yaml", "security: { token_file: tokens.yaml }");
         let server = serve(&machines, A, "outrigger");
         machines.repeat(A, &with_token, "PONG");
@@ -232,11 +295,7 @@ mod suite_network {
 
         certify(&machines, "shop");
         machines.run(A, "cp authority.pem fleet-ca.pem", "");
-        machines.write(
-            A,
-            "outrigger.yaml",
-            &yaml("docs/cache-proxy.md", "fleet-ca.pem").replace("/etc/outrigger/", ""),
-        );
+        machines.write(A, "outrigger.yaml", &yaml("docs/cache.md", "fleet-ca.pem").replace("/etc/outrigger/", ""));
         let _server = machines.start(A, "outrigger", RUNNING);
         machines.repeat(A, &with_certificate, "PONG");
     }

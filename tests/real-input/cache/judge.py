@@ -1,4 +1,4 @@
-"""Runs real programs and the test suites of others against the cache, and writes the results into docs/cache-proxy.md.
+"""Runs real programs and the test suites of others against the cache, and writes the results into docs/reference/redis-compatibility.md.
 
 A NAME is a program, a suite, `programs`, `suites` or `commands`; without one, everything runs. Each run gets fresh servers and a
 folder of its own, which keeps its logs. The tables are written by a run without names and sides, or with --write; cells that were
@@ -24,10 +24,10 @@ import threading
 import time
 
 HERE = pathlib.Path(__file__).resolve().parent / "judge"
-DOCS = HERE.parents[3] / "docs/cache-proxy.md"
+DOCS = HERE.parents[3] / "docs/reference/redis-compatibility.md"
 PLACE = pathlib.Path(os.environ.get("OUTRIGGER_REAL_INPUT", HERE.parents[3] / "target/real-input")).absolute() / "judge"
 
-SIDES = {"redis": "redis-server", "proxy": "through the cache-proxy", "cluster": "before a cluster", "embedded": "embedded"}
+SIDES = {"redis": "redis-server", "proxy": "proxy mode", "cluster": "proxy mode, cluster", "embedded": "embedded"}
 PROGRAM_SECONDS, SUITE_SECONDS, INSTALL_SECONDS = 120, 900, 1800
 
 # What install.sh knows: the files whose change calls for a new installation, and the command that runs a program.
@@ -331,7 +331,7 @@ def main():
     suites = [[name, *row(name, suite_sides)] for name in SUITES]
     tables = {
         "programs": table(["program", "kind", "language", *SIDES.values()], [[f"**all {len(PROGRAMS)}**", "", "", *totals(PROGRAMS, SIDES)], *programs]),
-        "suites": table(["suite", *map(SIDES.get, suite_sides)], [["**all that pass**", *totals(SUITES, suite_sides)], *suites]),
+        "suites": table(["suite", *map(SIDES.get, suite_sides)], [["**total passed**", *totals(SUITES, suite_sides)], *suites]),
     }
     if "commands" in (asked.names or groups):
         tables["commands"] = commands(asked.binary)

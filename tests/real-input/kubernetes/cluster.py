@@ -89,7 +89,7 @@ def running(programs):
 
 
 def apply_all(cluster):
-    """Follows kubernetes/README.md, and returns the folders that were applied."""
+    """Follows docs/operations/kubernetes.md, and returns the folders that were applied."""
     root = shutil.copytree(MANIFESTS, cluster.folder / "kubernetes", ignore=shutil.ignore_patterns("secrets"))
     (root / "secrets").mkdir()
     for name in ["token", "tokens.yaml"]:
@@ -158,7 +158,7 @@ def check_new_token(cluster, root):
 
 
 def check_bucket(cluster, root):
-    """Changes the running collector to three with a bucket, as kubernetes/README.md says."""
+    """Changes the running collector to three with a bucket, as docs/operations/kubernetes.md says."""
     kustomization = root / "kustomization.yaml"
     kustomization.write_text(kustomization.read_text().replace("# components:", "components:"))
     cluster.kubectl("--namespace=outrigger", "create", "secret", "generic", "outrigger-bucket", "--from-literal=BUCKET_URL=s3://test")

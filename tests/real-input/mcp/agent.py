@@ -79,7 +79,7 @@ async def every_tool_answers_and_every_suggestion_works():
             ("findings", {"service": "payment", "since": "2h"}, "2.14.0"),
             ("search", {"q": "service=payment level:error", "limit": "2", "cursor": None, "start": ""}, "no rounding rule"),
             ("search", {"signal": "spans", "q": "* | stats count(), p95(duration) by service"}, "gateway"),
-            ("findings", {"service": "paymnt"}, "exactly this name"),
+            ("findings", {"service": "paymnt"}, "this exact name"),
             ("search", {"q": "servce:cart"}, '"near": ["service"]'),
             ("fields", {"q": "service=payment"}, "order.id"),
             ("fields", {"signal": "spans", "field": "db.system.name"}, "postgresql"),
@@ -105,10 +105,10 @@ async def every_tool_answers_and_every_suggestion_works():
                 await follow(client, hint)
         for tool, arguments, wanted in [
             ("search", {"q": "* | statz"}, '"suggestion": "stats"'),
-            ("search", {"query": "x"}, "allowed: q, signal"),
+            ("search", {"query": "x"}, "expected one of q, signal"),
             ("search", {"limit": 5000}, "1 to 100"),
             ("search", {"since": "yesterday"}, "such as 15m"),
-            ("compare", {"signal": "logs"}, "need `selected`"),
+            ("compare", {"signal": "logs"}, "`selected` is required"),
             ("trace", {}, "trace_id is required"),
             ("trace", {"trace_id": "../../ingest"}, "trace"),
             ("metrics", {"query": "rate("}, "parse error"),
@@ -116,7 +116,7 @@ async def every_tool_answers_and_every_suggestion_works():
             answer = await ask(client, tool, fails=True, **arguments)
             assert wanted in json.dumps(answer["data"]), (tool, arguments, answer)
     async with over_http("bank") as client:
-        assert "No telemetry" in (await ask(client, "findings"))["data"]["summary"]
+        assert "Not enough telemetry" in (await ask(client, "findings"))["data"]["summary"]
         assert (await ask(client, "search"))["data"]["records"] == []
         await ask(client, "trace", fails=True, trace_id=trace)
 

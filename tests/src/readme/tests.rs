@@ -25,3 +25,10 @@ fn printed_lines_appear_in_order_with_anything_for_an_ellipsis() {
     assert_eq!(first_missing(&wanted, "a b d\nend\n"), Some("a … c"));
     assert_eq!(first_missing(&["whole".to_owned()], "whole line\n"), Some("whole"));
 }
+
+#[test]
+fn a_sample_may_differ_in_numbers_and_spacing_but_not_in_words() {
+    let command = &commands("```sh\nrun\n```\n```text sample\n4bf9  12:06  cart failed 6.8%\n```\n")[0];
+    assert_eq!(command.first_missing("header\nabcd 9:15 cart   failed 100%\n"), None);
+    assert!(command.first_missing("4bf9  12:06  cart fails 6.8%\n").is_some());
+}

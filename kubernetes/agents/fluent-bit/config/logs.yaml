@@ -1,4 +1,4 @@
-# Lines are sent unparsed, with the map `kubernetes` as an attribute. Outrigger reads both (docs/senders.md).
+# Lines are sent unparsed, with the map `kubernetes` as an attribute. Outrigger reads both (docs/reference/senders.md).
 service:
   flush: 1
   http_server: on

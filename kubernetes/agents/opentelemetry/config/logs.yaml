@@ -1,4 +1,4 @@
-# Lines are sent unparsed. Outrigger reads their level, message, trace id and exception (docs/senders.md).
+# Lines are sent unparsed. Outrigger reads their level, message, trace id and exception (docs/reference/senders.md).
 receivers:
   file_log:
     include: [/var/log/pods/*/*/*.log]
