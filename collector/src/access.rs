@@ -18,7 +18,7 @@ const GRPC_HEALTH: &str = "/grpc.health.v1.Health/Check";
 
 /// Names the OTLP ports in a message that exporters print. These are the default ports; the page shows the configured
 /// ones.
-const OTLP_IS_ELSEWHERE: &str = "this port takes no OTLP; send it to port 4317 (gRPC) or 4318 (HTTP)";
+const OTLP_IS_ELSEWHERE: &str = "this port does not accept OTLP; send it to port 4317 (gRPC) or 4318 (HTTP)";
 
 /// Access rules of the OTLP listeners, which only accept telemetry.
 pub(crate) fn otlp(_method: &Method, path: &str) -> Access {
@@ -61,11 +61,11 @@ pub(crate) fn refuse_and_note(receiver: &OtlpReceiver, refusal: &Refusal, reques
 fn advice_for(path: &str) -> &'static str {
     let begins = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
     if path.ends_with("/loki/api/v1/push") {
-        "logs are not taken by Loki's push; send them by OTLP, to port 4318 unless another is configured"
+        "Loki's push API is not supported; send logs over OTLP (port 4318 by default)"
     } else if begins(&["/loki/loki/"]) {
-        "the URL of a Loki data source is this port's, without /loki"
+        "the URL of a Loki data source must not end in /loki"
     } else if begins(&["/api/echo", "/api/search", "/api/v2/", "/api/status/buildinfo"]) {
-        "the URL of a Tempo data source ends in /tempo"
+        "the URL of a Tempo data source must end in /tempo"
     } else {
         "/api/v1/openapi.json lists all paths"
     }
@@ -76,7 +76,7 @@ pub(crate) fn refuse_on_web(refusal: &Refusal, request: &Parts) -> Response<Resp
     let (status, class, message) = match refusal {
         Refusal::Closed if is_otlp(request) => return otlp_is_elsewhere(request),
         Refusal::Closed => {
-            let message = format!("there is no such page; {}", advice_for(request.uri.path()));
+            let message = format!("unknown path; {}", advice_for(request.uri.path()));
             (StatusCode::NOT_FOUND, ErrorClass::NotFound, message)
         }
         Refusal::Path

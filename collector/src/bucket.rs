@@ -22,7 +22,7 @@ const CACHE_DIR: &str = "bucket-cache";
 const PROBE_WAIT_MAX: Duration = Duration::from_secs(4);
 /// A wrong endpoint looks like a store that is away.
 const ENDPOINT_ADVICE: &str =
-    "if the store runs, check the scheme, host and port in collector.bucket.endpoint or AWS_ENDPOINT_URL";
+    "if the store is running, check the scheme, host and port in collector.bucket.endpoint or AWS_ENDPOINT_URL";
 /// The pause between two checks of a store that is away.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -59,9 +59,11 @@ impl OpenBucket {
             Ok(Ok(())) => open.is_probed = true,
             Ok(Err(error)) if !error.class().is_retryable() => return Err(error.into()),
             Ok(Err(error)) => {
-                tracing::warn!(error = error_chain(&error), advice = ENDPOINT_ADVICE, "the bucket is away")
+                tracing::warn!(error = error_chain(&error), advice = ENDPOINT_ADVICE, "the bucket is unreachable")
             }
-            Err(_) => tracing::warn!(url = %open.bucket.url(), advice = ENDPOINT_ADVICE, "the bucket is slow or away"),
+            Err(_) => {
+                tracing::warn!(url = %open.bucket.url(), advice = ENDPOINT_ADVICE, "the bucket is slow or unreachable")
+            }
         }
         Ok(open)
     }

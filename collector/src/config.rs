@@ -273,11 +273,11 @@ impl CollectorConfig {
             );
         }
         if !segment.is_multiple_of(SEGMENT_STEP_BYTES) {
-            let message = format!("{} is not a whole number of pages", self.wal.segment_size);
+            let message = format!("{} is not a multiple of the page size", self.wal.segment_size);
             check.refuse(&["collector.wal.segment_size"], message, "a multiple of 4KiB, such as 16MiB");
         }
         for (index, key) in self.metrics.resource_labels.iter().enumerate().filter(|(_, key)| key.contains('*')) {
-            let allowed = "the whole name of each attribute, such as [service.name, k8s.namespace.name]";
+            let allowed = "the full name of each attribute, such as [service.name, k8s.namespace.name]";
             let message = format!("{key:?} is a pattern, and patterns are not supported here");
             check.refuse(&[&format!("collector.metrics.resource_labels[{index}]")], message, allowed);
         }

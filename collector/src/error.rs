@@ -11,8 +11,8 @@ pub enum CollectorError {
     Log(#[source] wal::WalError),
     /// The data directory has one write-ahead log for each signal.
     #[error(
-        "{} was written by an earlier build, whose formats this one does not read; its data is untouched: \
-         move it away to start empty, or run the build that wrote it",
+        "{} was written by an earlier build, in a format that is no longer supported; its data is untouched: move it \
+         away to start empty, or run the build that wrote it",
         data_dir.display()
     )]
     EarlierBuild {
@@ -20,9 +20,7 @@ pub enum CollectorError {
         data_dir: std::path::PathBuf,
     },
     /// The id of the collector cannot be read or written.
-    #[error(
-        "cannot open the id of the collector; restore its file from a backup, or delete it to give the records new ids"
-    )]
+    #[error("cannot open the collector id; restore its file from a backup, or delete it to give the records new ids")]
     Id(#[source] basics::StateError),
     /// An incident file cannot be read.
     #[error(transparent)]
@@ -39,10 +37,10 @@ pub enum CollectorError {
         source: record_store::StoreError,
     },
     /// The history of metrics cannot be opened.
-    #[error("cannot open the store of metrics")]
+    #[error("cannot open the metric store")]
     Metrics(#[from] metric_store::MetricStoreError),
     /// The newest metric values of the previous run have a valid checksum, but cannot be decoded.
-    #[error("the newest values in the store of metrics cannot be read: {0}; was it written by a newer program?")]
+    #[error("cannot read the latest values in the metric store: {0}; a newer version may have written them")]
     NewestMetrics(&'static str),
     /// The write-ahead log is not the one that the store was filled from.
     #[error(
@@ -79,13 +77,13 @@ pub enum CollectorError {
         configured: String,
     },
     /// A name cannot be that of a collector.
-    #[error("{name:?} cannot be the name of a collector; use letters, digits, dots, hyphens and underscores")]
+    #[error("{name:?} is not a valid collector name; use letters, digits, dots, hyphens and underscores")]
     Name {
         /// The name.
         name: String,
     },
     /// An empty data directory may have to be restored from the bucket, which cannot be read.
-    #[error("the first start needs the bucket, to see whether it has the data of a collector of this name")]
+    #[error("the bucket must be reachable on the first start, to check for existing data under this collector's name")]
     FirstStart(#[source] Box<replication::ReadError>),
     /// The data directory holds a part of a collector from a bucket.
     #[error(
@@ -98,12 +96,12 @@ pub enum CollectorError {
         data_dir: std::path::PathBuf,
     },
     /// A read-only process was started without a bucket.
-    #[error("--read-only shows the data in a bucket; name it with --bucket s3://BUCKET/PREFIX or collector.bucket.url")]
+    #[error("--read-only requires a bucket; set --bucket s3://BUCKET/PREFIX or collector.bucket.url")]
     NoBucket,
     /// A read-only process was given the data directory of a collector.
     #[error(
-        "{} holds the data of a collector, which --read-only would not show; give --data-dir another directory, \
-         which it uses only as a cache",
+        "{} contains a collector's data, which --read-only would not show; set --data-dir to another directory, \
+         which is used only as a cache",
         data_dir.display()
     )]
     NotACache {

@@ -87,7 +87,7 @@ pub(crate) async fn run(log: Arc<TelemetryLog>, budget: MemoryBudget, shutdown: 
             tracing::warn!(
                 used_bytes,
                 limit_bytes,
-                "the memory budget is nearly full; when it is full, senders are refused with a retry hint"
+                "the memory budget is nearly full; once it is full, requests will be refused with a retryable error"
             );
         }
     }
@@ -96,14 +96,14 @@ pub(crate) async fn run(log: Arc<TelemetryLog>, budget: MemoryBudget, shutdown: 
 fn log_notice(notice: &Notice) {
     match notice {
         Notice::LogRefuses { condition } => {
-            tracing::error!(condition, "requests are refused, because the write-ahead log takes no entries");
+            tracing::error!(condition, "refusing requests because the write-ahead log is not accepting writes");
         }
-        Notice::LogTakes => tracing::info!("requests are taken again"),
+        Notice::LogTakes => tracing::info!("accepting requests again"),
         Notice::NearlyFull { used_bytes, limit_bytes } => {
             tracing::warn!(
                 used_bytes,
                 limit_bytes,
-                "the write-ahead log is nearly full; when it is full, senders are refused with a retry hint"
+                "the write-ahead log is nearly full; once it is full, requests will be refused with a retryable error"
             );
         }
         Notice::EntriesLost { lost_entries } => {

@@ -77,14 +77,13 @@ impl Readiness {
 pub(crate) fn wal_reason(log: &LogView) -> Option<&'static str> {
     match log.condition {
         "ok" => None,
-        "disk_full" => {
-            Some("disk_full: the disk has no space for the write-ahead log; free some, and it resumes by itself")
-        }
-        "log_full" => Some("log_full: the write-ahead log is at its budget (collector.wal.budget)"),
-        "read_only" => {
-            Some("read_only: the disk refused writes of the write-ahead log; it is tried again every few seconds")
-        }
-        _ => Some("the write-ahead log takes no entries"),
+        "disk_full" => Some(
+            "disk_full: the disk has no space for the write-ahead log; ingestion resumes automatically once \
+                space is freed",
+        ),
+        "log_full" => Some("log_full: the write-ahead log has reached its budget (collector.wal.budget)"),
+        "read_only" => Some("read_only: writes to the write-ahead log failed; retrying every few seconds"),
+        _ => Some("the write-ahead log is not accepting writes"),
     }
 }
 
@@ -92,19 +91,19 @@ pub(crate) fn wal_reason(log: &LogView) -> Option<&'static str> {
 fn degraded(facts: &ReadinessFacts) -> BTreeMap<String, String> {
     let mut degraded = BTreeMap::new();
     if facts.is_replaying {
-        let reason = "the write-ahead log is still being replayed; until that is done searches are cut short";
+        let reason = "the write-ahead log is still being replayed; query results are incomplete until it finishes";
         degraded.insert("replay".to_owned(), reason.into());
     }
     // Not a reason to wait: without the bucket no collector would be ready, and searches would reach none.
     if facts.is_bucket_failing {
         let reason =
-            "new data does not reach the bucket, so other collectors do not see it; the log of the process says why";
+            "new data is not reaching the bucket, so other collectors do not see it; see the server log for details";
         degraded.insert("bucket".to_owned(), reason.into());
     }
     if let Some(free_bytes) = facts.free_bytes.filter(|free_bytes| *free_bytes < RESERVE_BYTES) {
         let free_mib = free_bytes / MIB;
         let reason =
-            format!("{free_mib} MiB are free; requests are refused when the write-ahead log needs its next file");
+            format!("only {free_mib} MiB free; requests will be refused when the write-ahead log needs a new segment");
         degraded.insert("disk".to_owned(), reason);
     }
     degraded

@@ -194,7 +194,7 @@ fn a_damaged_position_has_requests_sent_twice_and_none_skipped() {
     std::fs::write(&path, bytes).unwrap();
     let near = edge(dir.path(), picky.address);
     picky.wait_for(&[0, 0]);
-    assert!(near.printed().contains("the position of a destination is lost"), "{}", near.printed());
+    assert!(near.printed().contains("the position of a destination was lost"), "{}", near.printed());
     send(&near, 1);
     picky.wait_for(&[0, 0, 1]);
     assert!(near.terminate(DEADLINE).unwrap().success());

@@ -109,14 +109,14 @@ mod suite_sdks {
         fleet.check(&format!("python3 -c \"{read}\""), 0, "POST <charges>: 20.0% errors");
         fleet.check("outrigger gate pay 3 --for 1h --warm-up 1s", 1, "pay 3 is worse");
         fleet.check("outrigger gate pay 2 --for 20s", 0, "add --since now");
-        fleet.check("outrigger gate pay 1 --for 20s --since now --patience 1s", 2, "has sent no span");
+        fleet.check("outrigger gate pay 1 --for 20s --since now --patience 1s", 2, "has not sent any spans");
         fleet.check("outrigger gate pay 4 --for 20s --patience 1s --json", 2, "\"reason\":\"not_seen\"");
 
         // No other failure looks like a verdict.
         fleet.check("outrigger gate", 64, "Usage");
         fleet.check("outrigger gate pay 2 --for soon", 64, "soon");
         fleet.check("outrigger gate pay 2 --at soon", 64, "is not a time");
-        fleet.check("outrigger gate pay ''", 64, "version is a name");
+        fleet.check("outrigger gate pay ''", 64, "version must be a name");
         fleet.check("outrigger gate pay 2 --token-file absent", 64, "token file");
         fleet.check(&format!("outrigger gate pay 2 --url http://{}", reserve_address().unwrap()), 69, "");
 
@@ -178,7 +178,7 @@ mod suite_proofs {
         }
         // A caller that is deployed at the same time is not rolled back.
         fleet.check("outrigger gate checkout 2.9.1-b5 --for 6m", 2, "the problem is in payment");
-        fleet.check("outrigger gate payment 2.14.0-b5 --for 6m --at -45m", 2, "has sent no span");
+        fleet.check("outrigger gate payment 2.14.0-b5 --for 6m --at -45m", 2, "has not sent any spans");
 
         let asked =
             |version, verdict| fleet.flagger(&json!({ "version": version, "for": "6m", "succeed_on": verdict }));

@@ -316,7 +316,7 @@ fn a_metric_query_that_is_cut_short_is_an_error() {
     assert_eq!(response("sum(count_over_time({} | logfmt [1m]))").status, 200);
     let partial = response("count(count_over_time({} | logfmt [1m]))");
     let text = String::from_utf8_lossy(&partial.body);
-    assert!(partial.status == 503 && text.contains("collector.query.memory was used up"), "{text}");
+    assert!(partial.status == 503 && text.contains("exceeded collector.query.memory"), "{text}");
     stopped_cleanly(process);
 }
 

@@ -237,7 +237,7 @@ fn a_rule_has_the_limits_of_a_query_and_needs_no_memory_of_queries() {
         eventually("the large rule is recorded", || ask("large").json().unwrap()["data"]["result"].get(0).cloned());
     assert_eq!(recorded["value"][1], "900000");
     let shown = get(process.web, "/api/v1/rules", DEADLINE).unwrap().text();
-    assert!(shown.contains("at most 2048 are allowed"), "{shown}");
+    assert!(shown.contains("exceeds the limit of 2048"), "{shown}");
 }
 
 /// Sends errors of the service `cart` with an `order.type`, each this long ago.

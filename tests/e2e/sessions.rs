@@ -122,7 +122,7 @@ fn a_session_survives_a_crash_and_so_does_signing_out() {
     let found = setup.ask(&staying, "GET", SEARCH);
     assert_eq!((found.status, found.header("cache-control")), (200, Some("no-store")));
     check_ended(&setup.ask(&leaving, "GET", SEARCH), "has ended");
-    check_ended(&ask(setup.process.web, "GET", SEARCH, &[], ""), "a token is needed");
+    check_ended(&ask(setup.process.web, "GET", SEARCH, &[], ""), "a token is required");
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn a_taken_port_names_itself_its_owner_and_the_key_to_change() {
     plan.otlp_http = Some(taken);
     // Only /proc tells who listens on a port.
     let owner = if cfg!(target_os = "linux") { std::process::id().to_string() } else { String::new() };
-    check_refusal(&plan, 69, &[&taken.to_string(), "taken", &owner, "collector.otlp.http.listen"]);
+    check_refusal(&plan, 69, &[&taken.to_string(), "in use", &owner, "collector.otlp.http.listen"]);
     drop(holder);
 }
 

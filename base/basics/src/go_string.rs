@@ -6,7 +6,7 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum GoStringError {
     /// A quote is missing.
-    #[error("this string is not closed")]
+    #[error("unterminated string")]
     Unclosed,
     /// An escape is unknown or incomplete.
     #[error("this string has an invalid escape; write a backslash as \\\\, or use backquotes")]

@@ -22,10 +22,10 @@ pub struct ByteSize(pub u64);
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ByteSizeError {
     /// The text is not a number with a unit.
-    #[error("a size is a number with a unit, for example 64MiB")]
+    #[error("expected a number with a unit, such as 64MiB")]
     Malformed,
     /// The unit is unknown.
-    #[error("unknown unit {0:?}, allowed: B, KiB, MiB, GiB, TiB, kB, MB, GB, TB")]
+    #[error("unknown unit {0:?}: expected B, KiB, MiB, GiB, TiB, kB, MB, GB or TB")]
     UnknownUnit(String),
     /// The size does not fit 64 bits.
     #[error("the size is larger than 16 EiB")]

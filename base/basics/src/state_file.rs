@@ -70,7 +70,7 @@ pub enum StateError {
         reason: String,
     },
     /// The file is intact, and another version of the program wrote it.
-    #[error("{} has format {version} and this program reads format {supported}; use the version that wrote it", path.display())]
+    #[error("{} has format {version} but this version reads format {supported}; use the version that wrote it", path.display())]
     OtherVersion {
         /// The file.
         path: PathBuf,

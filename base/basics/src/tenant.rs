@@ -33,7 +33,7 @@ pub struct TenantName(Box<str>);
 
 /// A text that is not a valid tenant name.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("a tenant name has 1 to 64 characters of a-z, 0-9, _ and -, and starts with a letter or digit; got {0:?}")]
+#[error("a tenant name must be 1 to 64 characters of a-z, 0-9, _ and -, and start with a letter or digit; got {0:?}")]
 pub struct TenantNameError(pub String);
 
 impl TenantName {

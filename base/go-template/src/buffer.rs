@@ -18,7 +18,7 @@ impl TextBuffer {
     /// Fails unless this many more bytes fit.
     pub fn check_space(&self, bytes: usize) -> Result<(), String> {
         if self.text.len() + bytes > self.bytes_max {
-            return Err(format!("a text becomes longer than {} bytes", self.bytes_max));
+            return Err(format!("the output is longer than {} bytes", self.bytes_max));
         }
         Ok(())
     }

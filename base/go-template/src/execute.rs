@@ -88,7 +88,7 @@ impl<'p> Machine<'p> {
     fn charge(&mut self, bytes: usize) -> Result<(), String> {
         self.bytes = self.bytes.saturating_add(bytes);
         if self.bytes > self.bytes_max {
-            return Err(format!("the template handles more than {} bytes", self.bytes_max));
+            return Err(format!("the template processes more than {} bytes", self.bytes_max));
         }
         self.environment.spend(bytes)
     }

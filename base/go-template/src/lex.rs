@@ -38,7 +38,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<Token<'_>>, String> {
         rest = trimmed.unwrap_or(action);
         if let Some(comment) = rest.strip_prefix("/*") {
             let (_, after) = comment.split_once("*/").ok_or("unclosed comment")?;
-            rest = after_action(after).ok_or("a comment must end at its }}")?;
+            rest = after_action(after).ok_or("comment ends before closing delimiter")?;
             continue;
         }
         loop {
@@ -70,7 +70,7 @@ fn after_action(text: &str) -> Option<&str> {
 fn token(text: &str) -> Result<(Kind<'_>, usize), String> {
     let is_in_word = |letter: char| letter.is_alphanumeric() || letter == '_';
     let word_end = |from: usize| text[from..].find(|next| !is_in_word(next)).map_or(text.len(), |end| from + end);
-    let first = text.chars().next().ok_or("unclosed action: a {{ lacks its }}")?;
+    let first = text.chars().next().ok_or("unclosed action: missing }}")?;
     let second = text.chars().nth(1).unwrap_or(' ');
     Ok(match first {
         ':' if second == '=' => (Kind::Sign(":="), 2),
@@ -84,7 +84,7 @@ fn token(text: &str) -> Result<(Kind<'_>, usize), String> {
             let mut letters = content.chars();
             let value = match (first, letters.next(), letters.next()) {
                 ('\'', Some(letter), None) => Value::Int(u32::from(letter).into()),
-                ('\'', ..) => return Err(format!("'{content}' is not one character; strings have double quotes")),
+                ('\'', ..) => return Err(format!("'{content}' is not one character; use double quotes for strings")),
                 _ => Value::text(&content),
             };
             (Kind::Constant(value), text.len() - after.len())

@@ -199,7 +199,7 @@ impl<'t> Parser<'t> {
     fn list_to_end(&mut self, keyword: &str) -> Result<Vec<Node>, String> {
         match self.list()? {
             (nodes, Ending::End) => Ok(nodes),
-            _ => Err(format!("{{{{{keyword}}}}} lacks its {{{{end}}}}")),
+            _ => Err(format!("{{{{{keyword}}}}} has no matching {{{{end}}}}")),
         }
     }
 
@@ -257,7 +257,7 @@ impl<'t> Parser<'t> {
         self.is_dot_replaced = was_dot_replaced;
         self.is_in_range = was_in_range;
         let otherwise = match ending {
-            Ending::Template => return Err(format!("{{{{{keyword}}}}} lacks its {{{{end}}}}")),
+            Ending::Template => return Err(format!("{{{{{keyword}}}}} has no matching {{{{end}}}}")),
             Ending::End => Vec::new(),
             // `else if` and `else with` share the end of the first branch.
             Ending::Else if !is_range && self.accept(&Kind::Word(keyword)) => {

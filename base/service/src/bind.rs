@@ -33,7 +33,7 @@ pub struct BindRequest<'a> {
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     /// The host has no address.
-    #[error("cannot resolve {address}, which {key} names")]
+    #[error("cannot resolve {address} (set in {key})")]
     Unresolvable {
         /// The key that sets the address.
         key: String,
@@ -45,8 +45,9 @@ pub enum BindError {
     /// The listener would be open to the network.
     #[error(
         "{key}: {address} can be reached from the network, and callers would not have to authenticate; add either\n  \
-         security: {{ token_file: /etc/outrigger/tokens.yaml }}   # `outrigger token new` makes the entries\n\
-         or client certificates (security.client_certificates and tls.client_authority_file), or listen on 127.0.0.1:{port}"
+         security: {{ token_file: /etc/outrigger/tokens.yaml }}   # `outrigger token new` generates the entries\nor \
+         client certificates (security.client_certificates and tls.client_authority_file), or listen on \
+         127.0.0.1:{port}"
     )]
     Open {
         /// The key that sets the address.
@@ -57,7 +58,7 @@ pub enum BindError {
         port: u16,
     },
     /// Another process has the port.
-    #[error("cannot listen on {address}: the port is taken{owner}; stop that process, or set another port in {key}")]
+    #[error("cannot listen on {address}: the port is in use{owner}; stop that process, or set another port in {key}")]
     Taken {
         /// The key that sets the address.
         key: String,
@@ -77,7 +78,7 @@ pub enum BindError {
         address: SocketAddr,
     },
     /// Something else.
-    #[error("cannot listen on {address}, which {key} names")]
+    #[error("cannot listen on {address} (set in {key})")]
     Failed {
         /// The key that sets the address.
         key: String,
@@ -120,14 +121,15 @@ pub fn judge(request: &BindRequest<'_>) -> Result<SocketAddr, BindError> {
         |source| BindError::Unresolvable { key: key.clone(), address: request.address.to_string(), source };
     let found = request.address.resolve().map_err(unresolvable)?;
     let Some(address) = found.first().copied() else {
-        return Err(unresolvable(io::Error::new(io::ErrorKind::NotFound, "the name has no address")));
+        return Err(unresolvable(io::Error::new(io::ErrorKind::NotFound, "the host name resolves to no address")));
     };
     if let Some(public) = found.iter().find(|address| !is_loopback(address.ip())) {
         if !request.has_credentials {
             return Err(BindError::Open { key, address: *public, port: public.port() });
         }
         if request.tls.is_none() {
-            tracing::warn!(listen = %public, key = request.key, "tokens cross the network unencrypted; set tls.certificate_file and tls.key_file unless a mesh encrypts");
+            tracing::warn!(listen = %public, key = request.key, "tokens are sent unencrypted; set \
+                tls.certificate_file and tls.key_file unless a service mesh encrypts the traffic");
         }
     }
     Ok(address)

@@ -80,7 +80,12 @@ pub fn parse<T: Config>(name: &str, text: &str, env: Lookup<'_>) -> Result<T, Va
         Err(error) => {
             // If other errors were reported, a missing value is only their consequence.
             if errors.is_empty() {
-                errors.note(tree.at, "", format!("cannot be understood: {error}"), "what the JSON Schema describes");
+                errors.note(
+                    tree.at,
+                    "",
+                    format!("invalid configuration: {error}"),
+                    "values that match the JSON Schema",
+                );
             }
             None
         }

@@ -31,7 +31,7 @@ pub enum DataLockError {
         owner: String,
     },
     /// The process may not use it.
-    #[error("cannot use the data directory {}: this user may not write there", dir.display())]
+    #[error("cannot use the data directory {}: it is not writable by this user", dir.display())]
     NotAllowed {
         /// The directory.
         dir: PathBuf,

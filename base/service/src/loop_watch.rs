@@ -106,7 +106,7 @@ impl LoopWatch {
 
     fn tell(&self, stood: Duration, who: &'static str) {
         let stood_ms = u64::try_from(stood.as_millis()).unwrap_or(u64::MAX);
-        tracing::warn!(event_loop = self.name, stood_ms, who, "event loop stalled; its connections wait");
+        tracing::warn!(event_loop = self.name, stood_ms, who, "event loop stalled; connections are delayed");
     }
 }
 

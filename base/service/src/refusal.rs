@@ -15,30 +15,28 @@ use crate::scope::Scope;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     /// The path is written in a way that routers and files read differently.
-    #[error(
-        "the path is not plain: it must begin with one / and hold no //, no dot segment and no encoded / \\ . or NUL"
-    )]
+    #[error("invalid path: it must begin with a single / and contain no //, dot segments, or encoded / \\ . or NUL")]
     Path,
     /// The `Host` is none of ours; a web page may have rebound a name of its own to this address.
-    #[error("this server does not answer to that Host; add it to security.allowed_hosts")]
+    #[error("this Host is not allowed; add it to security.allowed_hosts")]
     Host,
     /// The request was made by a page of another origin.
-    #[error("requests from pages of another origin are refused; add the origin to allowed_origins")]
+    #[error("cross-origin request refused; add the origin to allowed_origins")]
     Origin,
     /// The header block is too large.
-    #[error("the header block is larger than {} bytes", crate::limits::HEADER_BYTES_MAX)]
+    #[error("the request headers are larger than {} bytes", crate::limits::HEADER_BYTES_MAX)]
     HeaderTooLarge,
     /// A credential is needed and none was sent.
-    #[error("a token is needed: send `authorization: Bearer otr_...`")]
+    #[error("a token is required: send `authorization: Bearer otr_...`")]
     NoCredential,
     /// The credential is not known.
-    #[error("the token is not known; it is sent whole, as `authorization: Bearer otr_...`")]
+    #[error("unknown token; send the whole token as `authorization: Bearer otr_...`")]
     UnknownCredential,
     /// The cookie belongs to a session that is over; the text says why.
     #[error("{0}; sign in again")]
     SessionEnded(&'static str),
     /// A session cannot be confirmed.
-    #[error("the identity provider has not confirmed this session for too long; try again when it answers")]
+    #[error("cannot verify this session because the identity provider is unavailable; try again later")]
     ProviderAway,
     /// The certificate of the client is mapped to nothing.
     #[error("the client certificate is valid, but no rule maps its subject names to scopes")]
@@ -47,10 +45,10 @@ pub enum Refusal {
     #[error("this credential lacks the scope `{0}`, or may not use it for this tenant")]
     Scope(Scope),
     /// The credential may not act for the named tenant, or it is no tenant name.
-    #[error("this credential may not act for the tenant that X-Scope-OrgID names")]
+    #[error("this credential has no access to the tenant in X-Scope-OrgID")]
     Tenant,
     /// The route declares no access.
-    #[error("this route is closed")]
+    #[error("access to this route is denied")]
     Closed,
     /// A handler panicked.
     #[error("internal error")]

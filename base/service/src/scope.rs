@@ -65,7 +65,7 @@ impl FromStr for Scope {
 
 /// A text that names no scope.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("unknown scope {0:?}, allowed: ingest, query, queue, cache, alerts, admin")]
+#[error("unknown scope {0:?}: expected ingest, query, queue, cache, alerts or admin")]
 pub struct UnknownScope(pub String);
 
 /// A set of scopes.

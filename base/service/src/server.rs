@@ -208,7 +208,7 @@ async fn accept_all(
         // Not inside the `select!` above, which would drop a connection that is waiting for its slot.
         let Some(slot) = server.connections.take_soon(peer).await else {
             server.counts.over_cap.fetch_add(1, Ordering::Relaxed);
-            tracing::warn!(peer = ?peer, "connection closed at once: too many");
+            tracing::warn!(peer = ?peer, "connection refused: too many connections");
             continue;
         };
         server.counts.accepted.fetch_add(1, Ordering::Relaxed);

@@ -156,7 +156,7 @@ impl Tasks {
             match handle {
                 Handle::Task(mut task) => match tokio::time::timeout_at(deadline, &mut task).await {
                     Ok(Ok(())) => {}
-                    Ok(Err(error)) => tracing::error!(task = name, panicked = error.is_panic(), "task ended badly"),
+                    Ok(Err(error)) => tracing::error!(task = name, panicked = error.is_panic(), "task failed"),
                     Err(_) => {
                         task.abort();
                         late.push(name);
@@ -229,7 +229,7 @@ pub async fn drain_in_order(stages: Vec<Stage>) -> Vec<&'static str> {
         if is_done {
             tracing::debug!(stage = stage.name, took_ms, "stopped");
         } else {
-            tracing::warn!(stage = stage.name, took_ms, "stopping takes too long; continuing without it");
+            tracing::warn!(stage = stage.name, took_ms, "shutdown of a task timed out; continuing without it");
             late.push(stage.name);
         }
     }
@@ -257,7 +257,7 @@ pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
         let thread = std::thread::current();
         let (panic, place, thread) = (message.as_str(), place.as_str(), thread.name().unwrap_or("unnamed"));
         if basics::is_panic_contained() {
-            tracing::warn!(panic, place, thread, "a panic was caught; a later message says what it affected");
+            tracing::warn!(panic, place, thread, "recovered from a panic; a later message says what was affected");
             return;
         }
         let is_the_end = THREAD_KIND.get() == ThreadKind::Writer;
@@ -267,10 +267,10 @@ pub fn install_panic_hook(last_words: impl Fn() + Send + Sync + 'static) {
                 panic,
                 place,
                 thread,
-                "panic in a thread that owns data, a bug of ours; the process ends, a restart replays"
+                "a writer thread panicked (this is a bug); exiting, and the next start will replay the log"
             );
         } else {
-            tracing::error!(panic, place, thread, "panic, a bug of ours");
+            tracing::error!(panic, place, thread, "panic (this is a bug)");
         }
         if is_the_end {
             let last_words = Arc::clone(&last_words);

@@ -221,7 +221,7 @@ impl Telemetry {
         if (logs.is_some() || spans.is_some()) && self.endpoint.as_ref().is_some_and(is_this_process) {
             tracing::warn!(
                 endpoint,
-                "telemetry.otlp.endpoint is this process itself; self_logs and self_traces are enough for that"
+                "telemetry.otlp.endpoint points to this process itself; use self_logs and self_traces instead"
             );
         }
         let _entered = self.thread.runtime.enter();
@@ -238,7 +238,7 @@ impl Telemetry {
             Ok(())
         });
         if let Err(error) = begun {
-            tracing::error!(target: EXPORT_TARGET, error = &error as &dyn std::error::Error, "own log records and spans are not kept");
+            tracing::error!(target: EXPORT_TARGET, error = &error as &dyn std::error::Error, "this process's own logs and spans will not be stored");
         }
     }
 
@@ -260,7 +260,7 @@ impl Telemetry {
     pub async fn flush(&self, within: Duration) {
         let flushed = tokio::time::timeout(within, self.queues().flush()).await;
         if flushed.is_err() {
-            tracing::warn!(target: EXPORT_TARGET, "telemetry was not sent in time; continuing without it");
+            tracing::warn!(target: EXPORT_TARGET, "timed out flushing telemetry; continuing without it");
         }
     }
 
@@ -288,7 +288,7 @@ impl Telemetry {
             });
         }
         if is_done.recv_timeout(deadline).is_err() {
-            tracing::warn!(target: EXPORT_TARGET, "the last telemetry could not be sent in time");
+            tracing::warn!(target: EXPORT_TARGET, "timed out sending the remaining telemetry");
         }
         self.thread.stop(end);
     }

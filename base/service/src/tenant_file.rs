@@ -83,7 +83,7 @@ impl<T: Entry> TenantFile<T> {
     pub fn open(disk: Arc<dyn Disk>, dir: &Path) -> TenantFile<T> {
         let (path, entries) = (dir.join(T::FILE), read::<T>(&*disk, dir).map(Arc::new));
         if let Err(error) = &entries {
-            tracing::error!(file = %path.display(), error, "a file cannot be read; its entries are not in effect");
+            tracing::error!(file = %path.display(), error, "cannot read a file; its entries are ignored");
         }
         let (shared, changed) = (OnceLock::new(), watch::Sender::new(()));
         TenantFile { disk, path, entries: Mutex::new(entries), writing: Mutex::new(()), shared, changed }
@@ -92,7 +92,7 @@ impl<T: Entry> TenantFile<T> {
     /// Returns the entries of all tenants. Fails if the file is damaged.
     pub fn all(&self) -> Result<Arc<Entries<T>>, ApiError> {
         self.entries.lock().clone().map_err(|reason| {
-            let advice = "Restore it from a backup, or remove it, and start the collector again";
+            let advice = "Restore it from a backup or remove it, then restart the collector";
             let message = format!("the file `{}` in the data directory cannot be read: {reason}. {advice}", T::FILE);
             ApiError::new(ErrorClass::Corrupt, message)
         })
@@ -123,7 +123,7 @@ impl<T: Entry> TenantFile<T> {
         let all = altered((*self.all()?).clone(), tenant, &alter)?;
         T::FORMAT.write(&*self.disk, &self.path, &[&render(&all)]).map_err(|error| {
             tracing::warn!(error = error_chain(&error), "a change could not be saved");
-            let message = "the disk refused to save it; the log of the process says why. Try again";
+            let message = "cannot write the change to disk; check the server log and try again";
             ApiError::new(ErrorClass::Unavailable, message)
         })?;
         self.set(all);
@@ -162,7 +162,7 @@ impl<T: Entry> TenantEntries for TenantFile<T> {
                         file = T::FILE,
                         %tenant,
                         name = entry.name(),
-                        "the bucket has another entry of this name, which replaces that of this collector"
+                        "a local entry was replaced by an entry of the same name from the bucket"
                     ),
                 }
             }
@@ -215,7 +215,7 @@ pub fn read<T: Entry>(disk: &dyn Disk, dir: &Path) -> Result<Entries<T>, String>
     let bytes = T::FORMAT.read(disk, &dir.join(T::FILE)).map_err(|error| match error {
         StateError::Disk { action, source, .. } => format!("cannot {action} it: {source}"),
         StateError::Damaged { reason, .. } => reason,
-        StateError::OtherVersion { version, .. } => format!("this program does not read format {version}"),
+        StateError::OtherVersion { version, .. } => format!("unsupported format {version}"),
     })?;
     bytes.map_or(Some(Entries::new()), |bytes| parse(&bytes)).ok_or_else(|| "an entry is malformed".to_owned())
 }

@@ -59,7 +59,7 @@ pub enum TlsError {
         reason: String,
     },
     /// The system has no list of authorities in the usual locations.
-    #[error("this system has no list of trusted authorities; name a file with them")]
+    #[error("no trusted CA certificates found on this system; configure a CA file")]
     NoAuthorities,
 }
 
@@ -130,7 +130,7 @@ fn read(files: &TlsFiles) -> Result<rustls::ServerConfig, TlsError> {
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let builder = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
-        .map_err(unusable("the versions of TLS"))?;
+        .map_err(unusable("the TLS versions"))?;
     let builder = match &files.client_authority {
         None => builder.with_no_client_auth(),
         Some(path) => {
@@ -148,7 +148,7 @@ fn certificates(what: &'static str, path: &Path) -> Result<Vec<CertificateDer<'s
     let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let found = read.map_err(|error| cannot(what, path, &error))?;
     if found.is_empty() {
-        let reason = "the file holds none".to_owned();
+        let reason = "none found in the file".to_owned();
         return Err(TlsError::File { what, path: path.to_owned(), reason });
     }
     Ok(found)
@@ -157,7 +157,7 @@ fn certificates(what: &'static str, path: &Path) -> Result<Vec<CertificateDer<'s
 /// The authorities in a file, each of which must be usable.
 fn authorities(path: &Path) -> Result<RootCertStore, TlsError> {
     let mut roots = RootCertStore::empty();
-    for certificate in certificates("an authority", path)? {
+    for certificate in certificates("a CA certificate", path)? {
         roots.add(certificate).map_err(unusable(authority(path)))?;
     }
     Ok(roots)
@@ -178,7 +178,7 @@ fn pair(certificate: &Path, key: &Path) -> String {
 }
 
 fn authority(path: &Path) -> String {
-    format!("the authority in {}", path.display())
+    format!("the CA certificate in {}", path.display())
 }
 
 #[cfg(test)]

@@ -172,7 +172,7 @@ fn another_version_and_a_state_that_is_too_long_are_refused() {
         let disk = new_disk(1);
         StateFormat { version: 2, ..format }.write(&disk, path(), &[b"state"]).unwrap();
         assert!(format.write(&disk, path(), &[&[0; 20_001]]).is_err());
-        let want = "/data/store/state has format 2 and this program reads format 1; use the version that wrote it";
+        let want = "/data/store/state has format 2 but this version reads format 1; use the version that wrote it";
         assert_eq!(format.read(&disk, path()).unwrap_err().to_string(), want);
     }
 }

@@ -17,7 +17,7 @@ pub enum WalError {
         limit_bytes: u64,
     },
     /// Too much is waiting in memory.
-    #[error("write-ahead log is busy: {pending_bytes} bytes wait to be written, and the limit is {limit_bytes}")]
+    #[error("write-ahead log is busy: {pending_bytes} bytes are waiting to be written, and the limit is {limit_bytes}")]
     Busy {
         /// Bytes that wait, this entry included.
         pending_bytes: u64,
@@ -25,7 +25,7 @@ pub enum WalError {
         limit_bytes: u64,
     },
     /// The entry can never be written.
-    #[error("an entry of {bytes} bytes is too large for the write-ahead log, which takes {limit_bytes}")]
+    #[error("an entry of {bytes} bytes exceeds the write-ahead log's limit of {limit_bytes}")]
     EntryTooLarge {
         /// Its length.
         bytes: u64,
@@ -42,7 +42,7 @@ pub enum WalError {
     #[error("write-ahead log is closed")]
     Closed,
     /// Entries that were written are gone or damaged; reading continues after them.
-    #[error("entries {first} to {last} are lost: {} is damaged at byte {offset}; keep the file and look at the disk", path.display())]
+    #[error("entries {first} to {last} are lost: {} is damaged at byte {offset}; keep the file and check the disk", path.display())]
     Lost {
         /// The segment that held them.
         path: PathBuf,
@@ -54,7 +54,7 @@ pub enum WalError {
         last: Position,
     },
     /// Written by a newer program.
-    #[error("{} has format {version}, which needs a newer program (this one reads up to {newest})", path.display())]
+    #[error("{} has format {version}, which needs a newer version (this one reads up to {newest})", path.display())]
     TooNew {
         /// The file.
         path: PathBuf,
@@ -67,7 +67,7 @@ pub enum WalError {
     #[error(transparent)]
     State(basics::StateError),
     /// The settings contradict each other.
-    #[error("write-ahead log cannot be opened: {0}")]
+    #[error("cannot open the write-ahead log: {0}")]
     Settings(&'static str),
     /// The disk failed. From a finished append this means that the outcome is open: until the log can be written again
     /// the entry may still be found after a restart; once it can, the entry is gone for good.

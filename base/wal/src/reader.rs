@@ -160,7 +160,7 @@ impl WalReader {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return self.pass_over(&segment, end),
             Err(error) => return Err(WalError::disk("open", &segment.path)(error)),
         };
-        let file_bytes = file.len().map_err(WalError::disk("look at", &segment.path))?;
+        let file_bytes = file.len().map_err(WalError::disk("inspect", &segment.path))?;
         let Some(stretch) = self.segments.pop_front() else { return Ok(()) };
         let start = ScanStart {
             id: segment.id,

@@ -100,7 +100,7 @@ impl fmt::Display for Recovery {
             write!(out, ", {} bytes at the end were never acknowledged", self.torn_bytes)?;
         }
         for lost in &self.lost {
-            let most = if lost.is_upper_bound { " at the most" } else { "" };
+            let most = if lost.is_upper_bound { " at most" } else { "" };
             write!(out, ", lost {} to {}{most} ({})", lost.first, lost.last, lost.path.display())?;
         }
         for path in &self.damaged_files {
@@ -249,7 +249,7 @@ fn find_end(disk: &dyn Disk, last: &Segment, kept_from: u64, recovery: &mut Reco
     if !is_off(Protection::SyncAtOpen) {
         file.sync_data().map_err(WalError::disk("sync", path))?;
     }
-    let end = file.len().map_err(WalError::disk("look at", path))?;
+    let end = file.len().map_err(WalError::disk("inspect", path))?;
     let start = ScanStart { id: last.id, salt: last.salt, end, expected: last.first, chain: Some(last.chain_seed) };
     let mut scan = SegmentScan::new(file, path, start);
     loop {

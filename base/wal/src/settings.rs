@@ -40,10 +40,10 @@ impl WalSettings {
 
     pub(crate) fn check(&self) -> Result<(), WalError> {
         if self.segment_bytes < SEGMENT_BYTES_MIN || !self.segment_bytes.is_multiple_of(PAGE_BYTES) {
-            return Err(WalError::Settings("a segment is at least 32KiB and whole pages of 4KiB"));
+            return Err(WalError::Settings("the segment size must be at least 32KiB and a multiple of 4KiB"));
         }
         if self.budget_bytes < 2 * self.segment_bytes {
-            return Err(WalError::Settings("the budget holds at least two segments"));
+            return Err(WalError::Settings("the budget must hold at least two segments"));
         }
         Ok(())
     }

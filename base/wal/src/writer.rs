@@ -388,7 +388,7 @@ impl WalWriter {
     fn create_file(&self, bytes: u64) -> Result<(PathBuf, Box<dyn DiskFile>), WalError> {
         let settings = &self.shared.settings;
         let free_bytes =
-            self.shared.disk.free_bytes(&settings.dir).map_err(WalError::disk("look at", &settings.dir))?;
+            self.shared.disk.free_bytes(&settings.dir).map_err(WalError::disk("inspect", &settings.dir))?;
         if free_bytes < settings.reserve_bytes.saturating_add(bytes) {
             return Err(WalError::DiskFull);
         }

@@ -105,13 +105,12 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
     let (mut documents, mut open, mut anchors) = (Vec::new(), Vec::<Open>::new(), BTreeMap::<usize, Node>::new());
     let (mut bytes, mut values, mut document_line) = (0, 0, 1);
     for next in Parser::new_from_str(text.trim_start_matches('\u{feff}')) {
-        let (event, span) = next.map_err(|error| {
-            YamlError::Syntax(error_at(error.marker(), format!("this is not YAML: {}", error.info())))
-        })?;
+        let (event, span) = next
+            .map_err(|error| YamlError::Syntax(error_at(error.marker(), format!("invalid YAML: {}", error.info()))))?;
         let too_large = || {
             YamlError::TooLarge(error_at(
                 &span.start,
-                "the file is nested too deeply or holds too many values".to_owned(),
+                "the file is nested too deeply or has too many values".to_owned(),
             ))
         };
         let (node, anchor) = match event {
@@ -151,7 +150,7 @@ pub fn documents(text: &str, settings: Settings) -> Result<Vec<Document>, YamlEr
                 (anchors[&anchor].clone(), 0)
             }
             Event::Alias(_) | Event::UnresolvedAlias(_) => {
-                let message = "this alias has no complete anchor before it".to_owned();
+                let message = "this alias refers to an undefined or incomplete anchor".to_owned();
                 return Err(YamlError::Expansion(error_at(&span.start, message)));
             }
             _ => continue,
@@ -230,7 +229,7 @@ impl Node {
         match &*self.content {
             _ if self.is_null() => Ok(""),
             Content::Scalar { text, .. } => Ok(text),
-            _ => Err(self.error("expected a text; put it in quotes if it begins with { or [")),
+            _ => Err(self.error("expected a string; quote it if it begins with { or [")),
         }
     }
 

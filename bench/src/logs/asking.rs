@@ -116,7 +116,7 @@ fn check_top(page: &Value, counts: &[u32]) -> io::Result<()> {
         let known = user.and_then(|user| counts.get(user)).map(|count| u64::from(*count));
         same(&format!("count of {}", row[0]), &row[1].as_u64(), &known)?;
         if !seen.insert(user) {
-            return Err(io::Error::other(format!("{} stands twice among the top", row[0])));
+            return Err(io::Error::other(format!("{} appears twice among the top", row[0])));
         }
     }
     Ok(())

@@ -14,26 +14,26 @@ pub enum CodecError {
         limit_bytes: u64,
     },
     /// More records than are allowed.
-    #[error("request holds more than {limit} records; send smaller batches")]
+    #[error("request contains more than {limit} records; send smaller batches")]
     TooManyRecords {
         /// The limit.
         limit: u32,
     },
     /// More ResourceLogs and ScopeLogs than are allowed.
-    #[error("request holds more than {limit} resources and scopes; send smaller batches")]
+    #[error("request contains more than {limit} resources and scopes; send smaller batches")]
     TooManyEnvelopes {
         /// The limit for both together.
         limit: u32,
     },
     /// More symbols in a request of remote write 2.0 than are allowed.
-    #[error("request holds more than {limit} symbols; send smaller batches")]
+    #[error("request contains more than {limit} symbols; send smaller batches")]
     TooManySymbols {
         /// The limit.
         limit: u32,
     },
     /// The records would take more memory than any request may.
     #[error(
-        "records of the request need an estimated {needed_bytes} bytes of memory, and the limit is {limit_bytes}; send smaller batches"
+        "request needs an estimated {needed_bytes} bytes of memory, which exceeds the limit of {limit_bytes}; send smaller batches"
     )]
     TooMuchMemory {
         /// The estimate.
@@ -54,20 +54,20 @@ pub enum CodecError {
     Protobuf(#[from] Malformed),
     /// The body holds records, and none of them is a log record.
     #[error(
-        "no record of the request can be read as a log record ({0}); traces go to /v1/traces and metrics to /v1/metrics, \
-         or to the services of those names"
+        "request contains no valid log record ({0}); send traces to /v1/traces and metrics to /v1/metrics, or to the \
+         matching gRPC services"
     )]
     NoLogs(Malformed),
     /// The body holds records, and none of them is a span.
     #[error(
-        "no record of the request can be read as a span ({0}); logs go to /v1/logs and metrics to /v1/metrics, or to the \
-         services of those names"
+        "request contains no valid span ({0}); send logs to /v1/logs and metrics to /v1/metrics, or to the matching \
+         gRPC services"
     )]
     NoSpans(Malformed),
     /// The body holds records, and none of them is a metric.
     #[error(
-        "no record of the request can be read as a metric ({0}); logs go to /v1/logs and traces to /v1/traces, or to the \
-         services of those names"
+        "request contains no valid metric ({0}); send logs to /v1/logs and traces to /v1/traces, or to the matching \
+         gRPC services"
     )]
     NoMetrics(Malformed),
     /// An attribute of a resource or scope is nested too deeply, so no single record can be rejected for it.

@@ -144,7 +144,7 @@ impl Inflater {
             return Ok(InflateStep::NeedsInput);
         }
         if run.consumed == 0 && written == 0 {
-            return Err(self.broken("the data makes no progress"));
+            return Err(self.broken("the decoder made no progress"));
         }
         Ok(InflateStep::More)
     }
@@ -156,7 +156,7 @@ impl Inflater {
             return Ok(());
         }
         self.push(&[], out)?;
-        if self.is_at_end { Ok(()) } else { Err(self.broken("the data ends too early")) }
+        if self.is_at_end { Ok(()) } else { Err(self.broken("the data is truncated")) }
     }
 
     fn run(&mut self, input: &[u8], space: &mut [u8]) -> Result<Run, CodecError> {
@@ -180,7 +180,7 @@ impl Inflater {
                 block.extend_from_slice(input);
                 Ok(Run { consumed: input.len(), written: 0, is_at_end: false })
             }
-            Engine::Broken => Err(self.broken("no decoder could be set up")),
+            Engine::Broken => Err(self.broken("cannot create the decoder")),
         }
     }
 

@@ -25,10 +25,10 @@ impl fmt::Display for CollectorId {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {
     /// Not the right number of hex digits.
-    #[error("a trace id has 32 and a span id 16 hexadecimal digits")]
+    #[error("a trace id must have 32 hexadecimal digits, and a span id 16")]
     Length,
     /// Something other than `0-9 a-f A-F`.
-    #[error("an id has hexadecimal digits only")]
+    #[error("an id must contain only hexadecimal digits")]
     Digit,
     /// All zero, which means "no id".
     #[error("an id must not be all zeroes")]

@@ -120,7 +120,8 @@ pub(super) fn log_adoption(folder: &Folder, adopted: &Adopted) {
             collector,
             since = lost_since.map(tracing::field::display),
             lost_objects,
-            "what the collector acknowledged last may not have reached the bucket; collector.bucket.wait prevents that"
+            "the last data that the collector acknowledged may not have reached the bucket; set \
+             collector.bucket.wait to prevent this"
         );
     }
 }
@@ -166,11 +167,11 @@ impl AdoptedCollectors {
     fn spawn(&self, folder: Folder, request: Option<AdoptionRequest>) -> Result<(), (ErrorClass, String)> {
         let (name, mut hosted) = (folder.name().clone(), self.hosted());
         let refusal = match () {
-            () if name == self.own_name => Some(format!("{name} cannot adopt itself; ask another collector")),
-            () if hosted.contains(&folder) => Some(format!("this collector has adopted {name} already")),
-            () if hosted.len() >= ADOPTED_MAX => {
-                Some(format!("this collector hosts {ADOPTED_MAX} others; ask another"))
-            }
+            () if name == self.own_name => Some(format!("{name} cannot adopt itself; use another collector")),
+            () if hosted.contains(&folder) => Some(format!("this collector has already adopted {name}")),
+            () if hosted.len() >= ADOPTED_MAX => Some(format!(
+                "this collector has reached the limit of {ADOPTED_MAX} adopted collectors; use another one"
+            )),
             () => None,
         };
         refusal.map_or(Ok(()), |refusal| Err((ErrorClass::Invalid, refusal)))?;
@@ -207,7 +208,7 @@ impl AdoptedCollectors {
                 Ok(HostingEnd::Expired) => {
                     tracing::info!(
                         collector,
-                        "all data of an adopted collector has expired, and it has left the bucket"
+                        "all data of an adopted collector has expired, and it was removed from the bucket"
                     );
                     return self.forget(folder);
                 }
@@ -352,5 +353,5 @@ fn refusal(error: &PublishError) -> (ErrorClass, String) {
         return (if is_callers { ErrorClass::Invalid } else { ErrorClass::Unavailable }, causes);
     }
     tracing::warn!(error = causes, "a collector could not be adopted");
-    (ErrorClass::Unavailable, "the collector could not be restored; the log of the process says why".to_owned())
+    (ErrorClass::Unavailable, "the collector could not be restored; see the server log for details".to_owned())
 }

@@ -62,7 +62,7 @@ fn refusal(collector: &str, error: &InboxError) -> (ErrorClass, String) {
         return (error.class(), error.to_string());
     }
     tracing::warn!(collector, error = error_chain(error), "a delete could not be sent to its owner");
-    (error.class(), format!("the bucket did not take the delete for collector {collector}"))
+    (error.class(), format!("cannot write the delete request for collector {collector} to the bucket"))
 }
 
 /// Applies the deletes that others send to the own collector, or to an adopted one.

@@ -28,9 +28,11 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(20);
 
 const AWAY: (ErrorClass, &str) =
-    (ErrorClass::Unavailable, "the bucket does not answer, so the change may not be saved; try again");
-const MALFORMED: (ErrorClass, &str) =
-    (ErrorClass::Corrupt, "the shared entries in the bucket cannot be read; do all collectors run the same version?");
+    (ErrorClass::Unavailable, "the bucket is not responding, so the change may not have been saved; try again");
+const MALFORMED: (ErrorClass, &str) = (
+    ErrorClass::Corrupt,
+    "cannot read the shared entries in the bucket; check that all collectors run the same version",
+);
 
 /// The bodies of the two threads that keep documents and leases up to date.
 pub(crate) struct Sharing {
@@ -200,7 +202,7 @@ impl SharedEntries for SharedFile {
         alter: &mut AlterEntries<'_>,
     ) -> Result<(), (ErrorClass, &'static str)> {
         if self.token.is_none() {
-            return Err((ErrorClass::Forbidden, "this process is read-only; make the change at a collector"));
+            return Err((ErrorClass::Forbidden, "this process is read-only; make the change on a collector"));
         } else if self.bucket.is_away() {
             return Err(AWAY);
         }

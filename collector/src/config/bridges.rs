@@ -47,12 +47,12 @@ impl BridgesConfig {
                 let key = format!("{KEY}.{list}[{index}]");
                 let is_taken = bridges.iter().take(index).any(|earlier| earlier.name == bridge.name);
                 if is_taken || !is_name(&bridge.name) {
-                    let what = if is_taken { "stands twice" } else { "is not a valid name" };
-                    let allowed = "letters, digits, - and _, a different name for each";
+                    let what = if is_taken { "is used twice" } else { "is not a valid name" };
+                    let allowed = "a unique name of letters, digits, - and _";
                     check.refuse(&[&format!("{key}.name")], format!("{:?} {what}", bridge.name), allowed);
                 }
                 if let Some(Err(error)) = bridge.token_file.as_deref().map(Secret::read) {
-                    let allowed = "a readable file that holds a token";
+                    let allowed = "a readable file that contains a token";
                     check.refuse(&[&format!("{key}.token_file")], format!("cannot read the file: {error}"), allowed);
                 }
                 if !is_address(&bridge.url) {

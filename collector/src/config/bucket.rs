@@ -89,7 +89,7 @@ impl BucketConfig {
     pub(super) fn check(&self, check: &mut Check<'_>) {
         if self.url.parse::<BucketUrl>().is_err() {
             let allowed = "s3://BUCKET or s3://BUCKET/PREFIX; the address of the store belongs in `endpoint`";
-            check.refuse(&["collector.bucket.url"], format!("{:?} is not the URL of a bucket", self.url), allowed);
+            check.refuse(&["collector.bucket.url"], format!("{:?} is not a valid bucket URL", self.url), allowed);
         }
         if let Some(endpoint) = self.endpoint.as_ref().filter(|endpoint| !super::bridges::is_address(endpoint)) {
             let allowed = "http://host:port or https://host:port, without a user";

@@ -70,7 +70,7 @@ impl ChatConfig {
     /// Why its template fails for a sample alert. That is not an error, because it may work with the labels of real ones.
     pub(super) fn warning(&self) -> Option<String> {
         let reason = self.sample_body(&Template::parse(self.template.as_ref()?).ok()?).err()?;
-        Some(format!("it fails for a sample alert: {reason}"))
+        Some(format!("the template fails for a sample alert: {reason}"))
     }
 
     fn label_pairs(&self) -> impl Iterator<Item = (Arc<str>, Arc<str>)> {
@@ -96,10 +96,11 @@ impl ChatConfig {
         const NO_VALUE: &str = "<no value>";
         let body = self.sample_body(template).unwrap_or_default();
         if body.contains(NO_VALUE) && !template.text().contains(NO_VALUE) {
-            let message =
-                format!("it prints {NO_VALUE} for a sample alert, so it names something that a message does not have");
-            let allowed = "fields such as .CommonLabels.service, or .Labels.service and .Value inside `range .Alerts`; \
-                           $labels and $value belong to the templates of rules";
+            let message = format!(
+                "the template prints {NO_VALUE} for a sample alert, so it refers to a field that does not exist"
+            );
+            let allowed = "fields such as .CommonLabels.service, or .Labels.service and .Value inside `range \
+                .Alerts`; $labels and $value are only available in rule templates";
             return Err(("template", message, allowed));
         }
         // An empty body is the result of a condition that real alerts may meet.
@@ -108,7 +109,7 @@ impl ChatConfig {
             && let Err(error) = serde_json::from_str::<serde::de::IgnoredAny>(&body)
         {
             let allowed = r#"JSON such as {"text": "{{ .Status }}"}, or any text with `content_type: text/plain`"#;
-            return Err(("template", format!("its result for a sample alert is not JSON: {error}"), allowed));
+            return Err(("template", format!("the output for a sample alert is not JSON: {error}"), allowed));
         }
         Ok(())
     }
@@ -121,7 +122,7 @@ impl ChatConfig {
                 let unread = |error| ("url_file", format!("cannot read {}: {error}", path.display()), ALLOWED);
                 ("url_file", Secret::read(path).map_err(unread)?)
             }
-            _ => return Err(("url", "a chat needs one address".to_owned(), "either `url` or `url_file`")),
+            _ => return Err(("url", "a chat needs exactly one URL".to_owned(), "either `url` or `url_file`")),
         };
         if is_webhook_address(url.expose()) {
             Ok(url)
@@ -134,15 +135,17 @@ impl ChatConfig {
         let mistake = |key, message: &str, allowed| Err((key, message.to_owned(), allowed));
         if self.chat_id.is_some() != (self.format == Some(ChatFormat::Telegram)) {
             let allowed = "with `format: telegram`, an id such as \"-1001234567890\"";
-            return mistake("chat_id", "Telegram needs a `chat_id`, and no other chat has one", allowed);
+            return mistake("chat_id", "`chat_id` is required for Telegram and not allowed for other formats", allowed);
         }
         match (self.format, &self.template, self.content_type.as_deref()) {
             (Some(format), None, None) => {
                 Ok(ChatBody::Ready { format, chat_id: self.chat_id.clone().unwrap_or_default() })
             }
-            (Some(_), None, Some(_)) => mistake("content_type", "a `format` has its own type", "only with `template`"),
+            (Some(_), None, Some(_)) => {
+                mistake("content_type", "`format` already determines the content type", "only with `template`")
+            }
             (None, Some(_), Some(text)) if http::HeaderValue::from_str(text).is_err() => {
-                mistake("content_type", "this cannot be sent as a header", "a type such as text/plain")
+                mistake("content_type", "invalid header value", "a type such as text/plain")
             }
             (None, Some(text), content_type) => {
                 let template =
@@ -150,7 +153,7 @@ impl ChatConfig {
                 self.try_out(&template)?;
                 Ok(ChatBody::Template { template, content_type: content_type.unwrap_or("application/json").to_owned() })
             }
-            _ => mistake("format", "a chat needs one form of its messages", "either `format` or `template`"),
+            _ => mistake("format", "a chat needs exactly one message format", "either `format` or `template`"),
         }
     }
 }

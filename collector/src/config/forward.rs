@@ -79,11 +79,11 @@ pub(super) fn check(all: &[ForwardConfig], check: &mut Check<'_>) {
         let key = format!("{KEY}[{index}]");
         let is_taken = all.iter().take(index).any(|earlier| earlier.name == one.name);
         if is_taken || !super::bridges::is_name(&one.name) {
-            let what = if is_taken { "stands twice" } else { "is not a valid name" };
+            let what = if is_taken { "is used twice" } else { "is not a valid name" };
             check.refuse(
                 &[&format!("{key}.name")],
                 format!("{:?} {what}", one.name),
-                "letters, digits, - and _, a different name for each",
+                "a unique name of letters, digits, - and _",
             );
         }
         if !super::bridges::is_address(&one.endpoint) {

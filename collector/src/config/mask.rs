@@ -198,7 +198,7 @@ fn check_name<'a>(name: &'a str, key: &str, taken: &mut Vec<&'a str>, check: &mu
     let is_taken = taken.contains(&name);
     if is_taken || !super::bridges::is_name(name) {
         let what = if is_taken { "is used twice" } else { "is not a valid name" };
-        let allowed = "letters, digits, - and _, a different name for each";
+        let allowed = "a unique name of letters, digits, - and _";
         check.refuse(&[&format!("{key}.name")], format!("{name:?} {what}"), allowed);
     }
     taken.push(name);

@@ -75,7 +75,7 @@ impl QuotaConfig {
             if has_burst && !has_rate {
                 let keys = [format!("{key}.{burst}"), format!("{key}.{rate}")];
                 let allowed = format!("together with {rate}");
-                check.refuse(&[&keys[0], &keys[1]], "a burst alone has no effect", allowed);
+                check.refuse(&[&keys[0], &keys[1]], "a burst has no effect without a rate", allowed);
             }
         }
     }

@@ -109,7 +109,7 @@ impl RulesConfig {
         }
         // The address of a webhook is a secret, even with an error in it.
         for (index, _) in self.webhooks.iter().enumerate().filter(|(_, url)| !is_webhook_address(url)) {
-            check.refuse(&[&format!("{KEY}.webhooks[{index}]")], "this is not a valid address", allowed);
+            check.refuse(&[&format!("{KEY}.webhooks[{index}]")], "invalid URL", allowed);
         }
         for (index, chat) in self.chats.iter().enumerate() {
             for (name, message, allowed) in chat.settings().err().unwrap_or_default() {
@@ -118,7 +118,7 @@ impl RulesConfig {
         }
         if !self.external_url.is_empty() && !super::bridges::is_address(&self.external_url) {
             let allowed = "an address that begins with http:// or https://, without a user or a query, such as https://outrigger.example";
-            check.refuse(&[&format!("{KEY}.external_url")], "a link cannot begin with this address", allowed);
+            check.refuse(&[&format!("{KEY}.external_url")], "invalid base URL for links", allowed);
         }
         if self.tenant().is_none() {
             let message = format!("{:?} is not a valid tenant name", self.tenant);

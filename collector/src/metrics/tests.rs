@@ -27,7 +27,7 @@ fn names_end_in_their_unit_and_counters_in_total() {
     let mut names = BTreeSet::new();
     for metric in Metric::ALL {
         let def = metric.def();
-        assert!(names.insert(def.name), "{} stands twice", def.name);
+        assert!(names.insert(def.name), "{} appears twice", def.name);
         let (bare, is_total) = match def.name.strip_suffix("_total") {
             Some(bare) => (bare, true),
             None => (def.name, false),

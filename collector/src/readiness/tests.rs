@@ -18,7 +18,7 @@ fn a_collector_that_replays_takes_requests_and_says_that_answers_are_not_whole()
     assert_eq!(response.status(), 200);
     let want = json!({
         "status": "degraded",
-        "degraded": { "replay": "the write-ahead log is still being replayed; until that is done searches are cut short" },
+        "degraded": { "replay": "the write-ahead log is still being replayed; query results are incomplete until it finishes" },
         "replay": { "is_replaying": true, "replayed_entries": 40, "entries": 100 },
     });
     assert_eq!(json_of(response), want);
@@ -29,7 +29,7 @@ fn a_disk_without_room_is_told_before_the_first_request_is_refused() {
     let status = |free_bytes| json_of(answer(&ReadinessFacts { is_replaying: false, free_bytes, ..facts(&[]) }));
     let full = status(Some(3 * MIB));
     assert_eq!(full["status"], "degraded");
-    assert!(full["degraded"]["disk"].as_str().unwrap().starts_with("3 MiB are free"), "{full}");
+    assert!(full["degraded"]["disk"].as_str().unwrap().starts_with("only 3 MiB free"), "{full}");
     assert_eq!(status(Some(RESERVE_BYTES))["status"], "ready");
     assert_eq!(status(None)["status"], "ready");
 }

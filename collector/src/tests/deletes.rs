@@ -108,10 +108,10 @@ async fn what_would_be_half_a_delete_deletes_nothing_and_says_so() {
     let (status, response) = collector.post_as(caller(), DELETE, JSON, r#"{"q":"*"}"#.into()).await;
     assert_eq!(status, 503);
     let message = response["error"]["message"].as_str().unwrap();
-    assert!(message.starts_with("nothing was deleted") && message.contains("read back"), "{message}");
+    assert!(message.starts_with("nothing was deleted") && message.contains("replayed"), "{message}");
     collector.begin_replay();
     send_as(&collector, caller(), &["two"]).await;
-    for (body, want) in [("{}", "* stands for all"), (r#"{"q":"a:"}"#, ""), (r#"{"q":"*","since":"x"}"#, "15m")] {
+    for (body, want) in [("{}", "use * to delete all"), (r#"{"q":"a:"}"#, ""), (r#"{"q":"*","since":"x"}"#, "15m")] {
         let (status, response) = collector.post_as(caller(), DELETE, JSON, body.into()).await;
         assert_eq!(status, 400, "{body}");
         assert!(response["error"]["message"].as_str().unwrap().contains(want), "{response}");

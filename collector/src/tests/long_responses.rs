@@ -331,7 +331,7 @@ async fn an_export_that_a_stop_cuts_short_says_so_and_where_it_goes_on() {
     let text =
         interrupted(&collector, "/api/v1/logs/export?q=export&format=csv", async || collector.end_streams()).await;
     let last = text.lines().last().unwrap();
-    assert!(last.starts_with("# cut short: stopping; go on with cursor="), "{last}");
+    assert!(last.starts_with("# cut short: stopping; continue with cursor="), "{last}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

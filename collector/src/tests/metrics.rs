@@ -120,7 +120,7 @@ async fn logs_sent_to_the_path_of_metrics_are_told_where_they_belong() {
     let body = super::harness::encoded_request(vec![record]);
     let response = collector.otlp(post("/v1/metrics", &[("content-type", PROTOBUF)], body)).await;
     let text = String::from_utf8_lossy(&response.body).into_owned();
-    assert!(response.status == 400 && text.contains("logs go to /v1/logs"), "{text}");
+    assert!(response.status == 400 && text.contains("send logs to /v1/logs"), "{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -84,7 +84,10 @@ async fn unfinished_queries_and_unread_answers_are_charged() {
 async fn forms_marks_and_error_messages_have_limits() {
     let collector = Harness::start();
     let ask = |form: String| collector.post_as(caller(), "/api/v1/query", FORM, form);
-    assert_eq!(ask(format!("query=1{}", "&a".repeat(5_000))).await.1["error"], "a request has at most 1000 parameters");
+    assert_eq!(
+        ask(format!("query=1{}", "&a".repeat(5_000))).await.1["error"],
+        "a request can have at most 1000 parameters"
+    );
     let (_, refused) = ask(format!("query=1&time={}", "x".repeat(100_000))).await;
     assert!(refused["error"].as_str().unwrap().len() < 3_000);
     let mark = json!({ "text": "x".repeat(100_000) }).to_string();

@@ -276,7 +276,7 @@ async fn a_tenant_over_its_quota_is_exhausted_with_a_hint_and_another_is_served(
     check_grpc(&collector.export(&message, None).await, 8, true);
     for response in by_http(&collector, message.clone(), GOOD_JSON).await {
         let status = check_http(&response, 429, 8, true);
-        assert!(status.message.contains("quota of 1000 bytes a second"), "{}", status.message);
+        assert!(status.message.contains("quota of 1000 bytes per second"), "{}", status.message);
     }
     let other = Caller { tenant: "other".parse().unwrap(), ..caller() };
     let response = collector.otlp_as(Some(other), post("/v1/logs", &[("content-type", PROTOBUF)], message)).await;
@@ -333,12 +333,12 @@ async fn profiles_hear_that_they_are_not_taken() {
     let headers = [("content-type", "application/grpc")];
     let response = collector.otlp(post(PROFILES, &headers, grpc_frame(&[], false))).await;
     check_grpc(&response, 12, false);
-    assert!(response.header("grpc-message").contains("there is no call"), "{}", response.header("grpc-message"));
+    assert!(response.header("grpc-message").contains("unknown gRPC method"), "{}", response.header("grpc-message"));
     for kind in [PROTOBUF, JSON] {
         let response = collector.otlp(post("/v1development/profiles", &[("content-type", kind)], "")).await;
         let status = check_http(&response, 404, 12, false);
         assert_eq!(response.header("content-type"), kind);
-        assert!(status.message.contains("does not take"), "{}", status.message);
+        assert!(status.message.contains("does not accept"), "{}", status.message);
     }
     check_grpc(&collector.otlp(post("/x.Y/Z", &[("content-type", "application/grpc")], "")).await, 12, false);
 }
@@ -363,9 +363,9 @@ async fn a_person_at_the_port_for_telemetry_is_told_what_to_do() {
     let mut visit = post("/", &[], "");
     *visit.method_mut() = http::Method::GET;
     let browser = told(collector.otlp(visit).await, 404, 12);
-    assert!(browser.contains("web page is at"), "{browser}");
+    assert!(browser.contains("web UI is at"), "{browser}");
     let exporter = told(collector.otlp(post("/v1/log", &[("content-type", JSON)], "{}")).await, 404, 12);
-    assert!(exporter.contains("/v1/logs") && !exporter.contains("web page"), "{exporter}");
+    assert!(exporter.contains("/v1/logs") && !exporter.contains("web UI"), "{exporter}");
     let curl = told(collector.post(&[], "{}").await, 415, 3);
     assert!(curl.contains("-H 'content-type: application/json'"), "{curl}");
 }

@@ -144,8 +144,8 @@ async fn answers_have_the_frame_that_grafana_reads() {
     }
     let refused = [
         ("/api/v1/query?query=sum(", 400, "bad_data", "invalid parameter \"query\""),
-        ("/api/v1/query", 400, "bad_data", "invalid parameter \"query\": it is missing"),
-        ("/api/v1/query_range?query=up&start=0&end=9999999&step=1", 400, "bad_data", "11000 points at most"),
+        ("/api/v1/query", 400, "bad_data", "invalid parameter \"query\": missing value"),
+        ("/api/v1/query_range?query=up&start=0&end=9999999&step=1", 400, "bad_data", "at most 11000 points"),
         ("/api/v1/query?query=orders_total%2Bon(nothing)orders_total", 422, "execution", ""),
         ("/api/v1/series", 400, "bad_data", "match[]"),
     ];

@@ -130,7 +130,7 @@ fn halves_of_pairs_are_refused() {
     );
     check(
         "collector: { wal: { segment_size: 1048577B } }",
-        &["outrigger.yaml:1:21: collector.wal.segment_size: 1048577B is not a whole number of pages"],
+        &["outrigger.yaml:1:21: collector.wal.segment_size: 1048577B is not a multiple of the page size"],
     );
 }
 
@@ -163,9 +163,9 @@ collector:
             "outrigger.yaml:3:61: collector.quotas.each_tenant.rate: unknown key; allowed: burst_bytes, burst_records, bytes_per_second, records_per_second",
             "outrigger.yaml:5:7: collector.quotas.tenants.Shop: \"Shop\" is not a valid tenant name; allowed: 1 to 64 of",
             "outrigger.yaml:6:7: collector.quotas.tenants._self: the process's own telemetry is never limited",
-            "outrigger.yaml:7:15: collector.quotas.tenants.bank.burst_bytes: a burst alone has no effect; allowed: together with bytes_per_second",
+            "outrigger.yaml:7:15: collector.quotas.tenants.bank.burst_bytes: a burst has no effect without a rate; allowed: together with bytes_per_second",
             "outrigger.yaml:7:54: collector.quotas.tenants.bank.records_per_second: 0 is out of range; allowed: a whole number of at least 1",
-            "outrigger.yaml:8:15: collector.quotas.tenants.mill.burst_records: a burst alone has no effect",
+            "outrigger.yaml:8:15: collector.quotas.tenants.mill.burst_records: a burst has no effect without a rate",
             "outrigger.yaml:8:51: collector.quotas.tenants.mill.bytes_per_second: \"fast\" is not a size",
         ],
     );

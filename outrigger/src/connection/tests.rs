@@ -38,7 +38,7 @@ fn a_certificate_and_its_key_are_named_together() {
     let want = "a key was given without its certificate: --certificate-file FILE, or OUTRIGGER_CERTIFICATE_FILE";
     assert_eq!(told(key), want);
     let gone = ConnectionArgs { ca_file: Some("/nowhere/ca.pem".into()), ..ConnectionArgs::default() };
-    assert!(told(gone).starts_with("cannot read an authority from /nowhere/ca.pem: "));
+    assert!(told(gone).starts_with("cannot read a CA certificate from /nowhere/ca.pem: "));
 }
 
 #[test]

@@ -232,7 +232,9 @@ mod suite_bucket {
         let rule = json!({ "name": "Fails", "signal": "logs", "q": "declined", "above": 0, "window_minutes": 60 });
         post(&a, "/api/v1/rules/saved/add", &rule);
         let health = || ask(&a, "/api/v1/rules")["data"]["groups"][0]["rules"][0]["lastError"].to_string();
-        eventually(&a, "said that the rule lacks data", || health().contains("killed may be missing: no alert ends"));
+        eventually(&a, "said that the rule lacks data", || {
+            health().contains("killed may be missing: alerts will not resolve")
+        });
         for list in ["services", "operations?service=shop", "traces?query.service_name=shop"] {
             let response = ask(&a, &format!("/api/v3/{list}"));
             assert!(
@@ -254,7 +256,7 @@ mod suite_bucket {
         socket.write_all(request.as_bytes()).unwrap();
         let bytes = std::io::Read::bytes(BufReader::new(socket)).map(Result::unwrap);
         let (mut bytes, mut heard) = (bytes.take_while(|_| begun.elapsed() < DEADLINE), Vec::new());
-        while !heard.ends_with(br#"{"streams":[],"warnings":["data of collector killed"#) {
+        while !heard.ends_with(br#"{"streams":[],"warnings":["data from collector killed"#) {
             heard.push(bytes.next().expect("Loki's tail names the collector"));
         }
         let _back = fleet.start("killed", "");

@@ -38,7 +38,7 @@ mod suite_bucket {
         assert!(opened_alert(&b)["deliveries"].is_null() && opened_alert(&a)["sent_by"].is_null());
         let problems = |process| ask(process, "/api/v1/alerting")["problems"].to_string();
         eventually(&b, "warned", || {
-            problems(&b).contains("differ") && b.printed().contains("rule files of this collector differ")
+            problems(&b).contains("differ") && b.printed().contains("this collector's rule files differ")
         });
         assert_eq!(problems(&a), "[]");
         fs::write(fleet.machine("b").work_dir.join("rules.yml"), RULES).unwrap();
@@ -62,7 +62,10 @@ mod suite_bucket {
         let url = format!("http://{}", host.web);
         let refused = fleet.run(&["data", "adopt", "a", "--url", &url]);
         let said = String::from_utf8_lossy(&refused.stderr);
-        assert!(!refused.status.success() && said.contains("keeps spans for a shorter time than a"), "{said}");
+        assert!(
+            !refused.status.success() && said.contains("has a shorter or smaller retention for spans than a"),
+            "{said}"
+        );
         let forced = fleet.run(&["data", "adopt", "a", "--force", "--url", &url]);
         assert!(forced.status.success(), "{forced:?}");
     }

@@ -12,7 +12,7 @@ use testkit::DEADLINE;
 use testkit::outrigger_process::OutriggerProcess;
 
 const RULES: &str = "groups: [{ name: shop, interval: 1s, rules: [{ alert: QueueLong, expr: 'queue_length > 10' }] }]";
-const EVALUATES: &str = "this collector evaluates rules for all";
+const EVALUATES: &str = "this collector now evaluates rules for all collectors";
 
 fn firing(process: &OutriggerProcess) -> usize {
     let alerts = ask(process, "/api/v1/alerts")["data"]["alerts"].take();

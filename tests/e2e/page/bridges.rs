@@ -59,7 +59,7 @@ fn bridges_elsewhere_are_asked_by_name_and_one_that_is_away_is_told() {
     assert_eq!(ask("/api/v1/queues/shop/topics"), (200, serde_json::json!({ "topics": [] })));
     let (status, away) = ask("/api/v1/caches/away/overview");
     let message = away["error"]["message"].as_str().unwrap();
-    assert!(status == 503 && message.starts_with("the cache-proxy `away` does not answer: "), "{status} {away}");
+    assert!(status == 503 && message.starts_with("the cache-proxy `away` is not responding: "), "{status} {away}");
     // The one in this process has given way to those that are named, and no other path of a bridge is reached.
     for path in ["/api/v1/caches/local/overview", "/api/v1/caches/shop/stats", "/api/v1/queues/shop/metrics"] {
         assert_eq!(ask(path).0, 404, "{path}");

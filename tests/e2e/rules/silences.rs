@@ -94,7 +94,7 @@ fn a_saved_rule_fires_without_rule_files_and_survives_a_kill_and_a_backup() {
     let next = || received.recv_timeout(DEADLINE).unwrap()["alerts"][0].take();
     let first = next();
     assert_eq!(first["labels"], json!({ "alertname": "Gifts", "service": "cart" }));
-    assert_eq!(first["annotations"]["summary"], "Matching log records in 60 min: 2, more than 1");
+    assert_eq!(first["annotations"]["summary"], "Matching log records in 60 min: 2 (threshold 1)");
     let curves = read(process.web, "/api/v1/alerting/curves?q=order.type:gift&window_seconds=600");
     let values = curves["lines"][0]["values"].as_array().unwrap();
     assert_eq!((&values[0], values.last().unwrap()), (&json!(0.0), &json!(2.0)));

@@ -34,7 +34,7 @@ impl<'s> NewSlot<'s> {
     pub(super) fn new(format: &StateFormat, generation: u64, pieces: &'s [&'s [u8]]) -> io::Result<NewSlot<'s>> {
         let state_bytes: u64 = pieces.iter().map(|piece| piece.len() as u64).sum();
         if state_bytes > format.bytes_max {
-            let message = format!("{state_bytes} bytes are more than the limit of {}", format.bytes_max);
+            let message = format!("{state_bytes} bytes exceed the limit of {}", format.bytes_max);
             return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
         }
         let mut header = format.magic.to_vec();
@@ -62,7 +62,11 @@ impl<'s> NewSlot<'s> {
             found.resize(chunk.len(), 0);
             retry_once(|| {
                 file.read_exact_at(&mut found, offset)?;
-                if found == chunk { Ok(()) } else { Err(io::Error::other("the bytes read back differently")) }
+                if found == chunk {
+                    Ok(())
+                } else {
+                    Err(io::Error::other("the bytes read back differ from those written"))
+                }
             })?;
             offset += chunk.len() as u64;
         }
@@ -110,7 +114,7 @@ fn read_slot(
 ) -> Result<FoundSlot, StateError> {
     let offset = number * slot_bytes;
     let damaged = |reason: &str| StateError::damaged(path, format!("at byte {offset}, {reason}"));
-    let room = slot_bytes.checked_sub(HEADER_BYTES as u64).ok_or_else(|| damaged("the header is cut short"))?;
+    let room = slot_bytes.checked_sub(HEADER_BYTES as u64).ok_or_else(|| damaged("the header is truncated"))?;
     let mut header = [0; HEADER_BYTES];
     file.read_exact_at(&mut header, offset).map_err(StateError::disk("read", path))?;
     let mut input = ByteReader(&header);
@@ -122,14 +126,14 @@ fn read_slot(
     // Until the checksum fits, another version may just as well be a flipped bit.
     let misfit = |reason: &str| match version == format.version {
         true => damaged(reason),
-        false => damaged("the header names another format; a different version of this program may have written it"),
+        false => damaged("the header has an unknown format; a different version of this program may have written it"),
     };
     let length = usize::try_from(length).ok().filter(|_| length <= room.min(format.bytes_max));
-    let mut state = vec![0; length.ok_or_else(|| misfit("the header names more bytes than there are"))?];
+    let mut state = vec![0; length.ok_or_else(|| misfit("the length in the header exceeds the size of the file"))?];
     file.read_exact_at(&mut state, offset + HEADER_BYTES as u64).map_err(StateError::disk("read", path))?;
     let found = crc32c_append(crc32c(&header[..CHECKSUM_AT]), &state);
     if found != expected {
-        return Err(misfit(&format!("the checksum is {found:08x} where {expected:08x} was written")));
+        return Err(misfit(&format!("the checksum is {found:08x}, expected {expected:08x}")));
     }
     if version != format.version {
         return Err(StateError::OtherVersion { path: path.to_owned(), version, supported: format.version });

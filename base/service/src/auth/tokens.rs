@@ -29,7 +29,7 @@ const HASH_PREFIX: &str = "sha256:";
 const HASH_ALLOWED: &str = "sha256: and 64 hex digits in quotes, as `outrigger token new` prints it";
 const HASHES_ALLOWED: &str =
     "one or two hashes in [ ], each sha256: and 64 hex digits in quotes, as `outrigger token new` prints them";
-const FILE_ALLOWED: &str = "YAML with the entries below tokens: that `outrigger token new` prints";
+const FILE_ALLOWED: &str = "a YAML file that lists the entries from `outrigger token new` under tokens:";
 
 /// SHA-256 of a token.
 pub(crate) type Digest = [u8; 32];
@@ -122,7 +122,7 @@ impl Config for TokensConfig {
             for (at, hash) in token.hashes.iter().enumerate() {
                 if parse_hash(hash).is_none() {
                     let key = format!("tokens[{index}].hashes[{at}]");
-                    check.refuse(&[&key], "this is not a token hash", HASH_ALLOWED);
+                    check.refuse(&[&key], "invalid token hash", HASH_ALLOWED);
                 }
             }
             for (at, tenant) in token.tenants.iter().enumerate() {
@@ -130,14 +130,14 @@ impl Config for TokensConfig {
                     let key = format!("tokens[{index}].tenants[{at}]");
                     check.refuse(
                         &[&key],
-                        "this is not a tenant name",
+                        "invalid tenant name",
                         "1 to 64 of a-z, 0-9, _ and -, or \"*\" for every tenant",
                     );
                 }
             }
             if self.tokens.iter().take(index).any(|earlier| earlier.name == token.name) {
                 let key = format!("tokens[{index}].name");
-                check.refuse(&[&key], "two tokens have this name", "a unique name for each token");
+                check.refuse(&[&key], "duplicate token name", "a unique name for each token");
             }
         }
     }
@@ -259,7 +259,7 @@ fn refuse_if_public(path: &Path) -> Result<(), ValidationErrors> {
     if mode & WRITABLE_BY_OTHERS == 0 {
         return Ok(());
     }
-    let message = format!("every user of this machine may write the file (mode {:03o})", mode & 0o777);
+    let message = format!("the file is world-writable (mode {:03o})", mode & 0o777);
     Err(ValidationErrors::of_file(
         &path.display().to_string(),
         message,

@@ -41,7 +41,7 @@ impl<'a> Check<'a> {
         };
         let mut message = message.into();
         for (other, other_place) in written.iter().filter(|(other, _)| *other != key) {
-            message.push_str(&format!(" (with {other} in line {})", other_place.line));
+            message.push_str(&format!(" (with {other} on line {})", other_place.line));
         }
         self.errors.note(place, key, message, allowed);
     }
@@ -50,7 +50,7 @@ impl<'a> Check<'a> {
     pub fn require_readable(&mut self, key: &str, file: &Path) {
         if let Err(error) = std::fs::File::open(file) {
             let message = format!("cannot read {}: {}", file.display(), explained(&error));
-            self.refuse(&[key], message, "a file that this process may read");
+            self.refuse(&[key], message, "a readable file");
         }
     }
 
@@ -84,8 +84,8 @@ pub(super) fn explained(error: &io::Error) -> String {
     }
     let user = rustix::process::geteuid().as_raw();
     format!(
-        "{error} for user {user} (give a file that is mounted into a container the mode 0644, and keep it private with the \
-         mode 0700 on a folder above the mount)"
+        "{error} for user {user} (give a file that is mounted into a container mode 0644, and protect it with mode \
+         0700 on a parent directory on the host)"
     )
 }
 
@@ -211,7 +211,7 @@ impl<'a> Walker<'a> {
         let properties = schema["properties"].as_object();
         if let Some(known) = properties.and_then(|properties| properties.get(&entry.key)) {
             if known["deprecated"] == true {
-                self.errors.note(entry.key_at, path, "the key has no effect", "remove it");
+                self.errors.note(entry.key_at, path, "the key has no effect", "nothing here; remove it");
                 return None;
             }
             return Some(known);
@@ -248,10 +248,10 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
         return Err(format!("{text:?} is not a {}", if has_type(schema, "array") { "list" } else { "mapping" }));
     }
     if !is_plain {
-        return Err(format!("{text:?} is quoted, so it is a text"));
+        return Err(format!("{text:?} is quoted, so it is a string"));
     }
     if has_type(schema, "boolean") {
-        return text.parse::<bool>().map(Value::from).map_err(|_| format!("{text:?} is neither true nor false"));
+        return text.parse::<bool>().map(Value::from).map_err(|_| format!("{text:?} is not a boolean"));
     }
     if has_type(schema, "integer") {
         let number = text.parse::<u64>().map(Value::from).or_else(|_| text.parse::<i64>().map(Value::from));
@@ -263,7 +263,7 @@ fn scalar_value(text: &str, is_plain: bool, schema: &Value) -> Result<Value, Str
         let number = number.ok_or_else(|| format!("{text:?} is not a number"))?;
         return in_range(Value::from(number), schema);
     }
-    Err(format!("{text:?} is a plain value, which is not allowed here"))
+    Err(format!("{text:?} is a scalar, which is not allowed here"))
 }
 
 fn in_range(number: Value, schema: &Value) -> Result<Value, String> {
@@ -276,10 +276,10 @@ fn in_range(number: Value, schema: &Value) -> Result<Value, String> {
 fn string_value(text: &str, schema: &Value) -> Result<Value, String> {
     let length = u64::try_from(text.chars().count()).unwrap_or(u64::MAX);
     if schema["minLength"].as_u64().is_some_and(|least| length < least) {
-        return Err("the text is empty".to_owned());
+        return Err("the value is empty".to_owned());
     }
     if schema["maxLength"].as_u64().is_some_and(|most| length > most) {
-        return Err("the text is too long".to_owned());
+        return Err("the value is too long".to_owned());
     }
     types::check_format(text, schema).map(|()| Value::from(text))
 }

@@ -39,7 +39,7 @@ const ALLOWED: &str = "${env:NAME}, ${env:NAME:-default}, or $${ for a literal $
 
 fn value_of(inside: &str, env: Lookup<'_>) -> Result<String, Wrong> {
     let Some(expression) = inside.strip_prefix("env:") else {
-        return Err((format!("`${{{inside}}}` names no known source"), ALLOWED.to_owned()));
+        return Err((format!("unknown source in `${{{inside}}}`"), ALLOWED.to_owned()));
     };
     let (name, default) = match expression.split_once(":-") {
         Some((name, default)) => (name, Some(default)),
@@ -47,7 +47,7 @@ fn value_of(inside: &str, env: Lookup<'_>) -> Result<String, Wrong> {
     };
     let is_name = name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_') && !name.is_empty();
     if !is_name {
-        return Err((format!("{name:?} cannot be the name of a variable"), ALLOWED.to_owned()));
+        return Err((format!("{name:?} is not a valid variable name"), ALLOWED.to_owned()));
     }
     match (env(name), default) {
         (Some(value), None) => Ok(value),

@@ -80,7 +80,9 @@ pub(crate) fn describe(schema: &Value) -> String {
     match schema["format"].as_str() {
         Some("duration") => return format!("a duration such as 500ms, 10s, 5m, 1h, 30d{bounds}"),
         Some("size") => return format!("a size such as 64KiB, 16MiB, 4GiB{bounds}"),
-        Some("memory") => return format!("a size such as 4GiB, or a share of the machine such as 50%{bounds}"),
+        Some("memory") => {
+            return format!("a size such as 4GiB, or a percentage of the machine's memory such as 50%{bounds}");
+        }
         Some("listen-address") => return "host:port, such as 127.0.0.1:4317 or [::1]:4317".to_owned(),
         Some(_) | None => {}
     }
@@ -95,11 +97,11 @@ pub(crate) fn describe(schema: &Value) -> String {
     }
     if has_type(schema, "string") {
         let is_owed = schema["minLength"].as_u64().is_some_and(|length| length > 0);
-        return if is_owed { "a text that is not empty".to_owned() } else { "a text".to_owned() };
+        return if is_owed { "a non-empty string".to_owned() } else { "a string".to_owned() };
     }
     if has_type(schema, "array") {
         let is_owed = schema["minItems"].as_u64().is_some_and(|length| length > 0);
-        return if is_owed { "a list that is not empty".to_owned() } else { "a list".to_owned() };
+        return if is_owed { "a non-empty list".to_owned() } else { "a list".to_owned() };
     }
     match schema["properties"].as_object() {
         Some(properties) => {

@@ -200,17 +200,23 @@ fn twelve_planted_errors_are_reported_all_at_once() {
             "memory: 60%\n",               // 11 duplicate key
             "fsync: false\n",              // 12 no effect
         ),
-        "1:11: data_dir: the text is empty; allowed: a text that is not empty\n\
-         2:12: log_level: \"warning\" is not one of the allowed values, did you mean `warn`?; allowed: error, warn, info\n\
-         4:3: http.listn: unknown key, did you mean `listen`?; allowed: compress, connections_max, idle, listen\n\
+        "1:11: data_dir: the value is empty; allowed: a non-empty string\n\
+         2:12: log_level: \"warning\" is not one of the allowed values, did you mean `warn`?; allowed: error, \
+         warn, info\n\
+         4:3: http.listn: unknown key, did you mean `listen`?; allowed: compress, connections_max, idle, \
+         listen\n\
          5:20: http.connections_max: 0 is out of range; allowed: a whole number from 1 to 100000\n\
-         6:9: http.idle: \"10 parsecs\" has the unknown unit \"parsecs\"; allowed: a duration such as 500ms, 10s, 5m, 1h, 30d from 1s to 1h\n\
-         7:13: http.compress: \"yes\" is quoted, so it is a text; allowed: true, false\n\
-         8:11: http.listen: \"127.0.0.1\" has no port; allowed: host:port, such as 127.0.0.1:4317 or [::1]:4317\n\
-         11:3: wal.budget: the budget holds no two segments (with wal.segment_size in line 10); allowed: at least 2 * wal.segment_size\n\
+         6:9: http.idle: \"10 parsecs\" has the unknown unit \"parsecs\"; allowed: a duration such as 500ms, \
+         10s, 5m, 1h, 30d from 1s to 1h\n\
+         7:13: http.compress: \"yes\" is quoted, so it is a string; allowed: true, false\n\
+         8:11: http.listen: \"127.0.0.1\" has no port; allowed: host:port, such as 127.0.0.1:4317 or \
+         [::1]:4317\n\
+         11:3: wal.budget: the budget holds no two segments (with wal.segment_size on line 10); allowed: at \
+         least 2 * wal.segment_size\n\
          12:16: allowed_hosts: \"collector\" is not a list; allowed: a list\n\
-         13:11: password: the environment variable PASSWORD is not set; allowed: set PASSWORD, or give a default: ${env:PASSWORD:-...}\n\
-         15:1: memory: the key appears twice, first in line 14; allowed: each key once\n\
+         13:11: password: the environment variable PASSWORD is not set; allowed: set PASSWORD, or give a \
+         default: ${env:PASSWORD:-...}\n\
+         15:1: memory: duplicate key, first defined on line 14; allowed: unique keys\n\
          16:1: fsync: the key has no effect; allowed: remove it",
     );
 }
@@ -219,7 +225,7 @@ fn twelve_planted_errors_are_reported_all_at_once() {
 fn a_tab_is_named_as_what_it_is() {
     let found = errors("http:\n\tlisten: 127.0.0.1:1\n");
     assert_eq!(found.len(), 1);
-    assert!(found[0].starts_with("2:2: this is not YAML"), "{}", found[0]);
+    assert!(found[0].starts_with("2:2: invalid YAML"), "{}", found[0]);
     assert!(found[0].ends_with("allowed: spaces for indentation, never tabs"), "{}", found[0]);
 }
 
@@ -266,7 +272,7 @@ fn no_error_repeats_a_secret() {
     }
     check(
         "memory: ${env:SECRET}\n",
-        "1:9: memory: \"${env:SECRET}\" is not a size: a size is a number with a unit, for example 64MiB; allowed: a size such as 4GiB, or a share of the machine such as 50%",
+        "1:9: memory: \"${env:SECRET}\" is not a size: expected a number with a unit, such as 64MiB; allowed: a size such as 4GiB, or a percentage of the machine's memory such as 50%",
     );
 }
 
@@ -274,7 +280,7 @@ fn no_error_repeats_a_secret() {
 fn wrong_substitutions_are_explained() {
     check(
         "data_dir: ${file:x}\n",
-        "1:11: data_dir: `${file:x}` names no known source; allowed: ${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${",
+        "1:11: data_dir: unknown source in `${file:x}`; allowed: ${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${",
     );
     check(
         "data_dir: ${env:x\n",
@@ -282,7 +288,7 @@ fn wrong_substitutions_are_explained() {
     );
     check(
         "data_dir: ${env:}\n",
-        "1:11: data_dir: \"\" cannot be the name of a variable; allowed: ${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${",
+        "1:11: data_dir: \"\" is not a valid variable name; allowed: ${env:NAME}, ${env:NAME:-default}, or $${ for a literal ${",
     );
 }
 
@@ -292,8 +298,8 @@ fn values_of_the_wrong_shape_are_explained() {
         "http: 5\n",
         "1:7: http: \"5\" is not a mapping; allowed: a mapping with the keys compress, connections_max, idle, listen",
     );
-    check("data_dir: [a]\n", "1:11: data_dir: a list is not allowed here; allowed: a text that is not empty");
-    check("data_dir: {a: b}\n", "1:11: data_dir: a mapping is not allowed here; allowed: a text that is not empty");
+    check("data_dir: [a]\n", "1:11: data_dir: a list is not allowed here; allowed: a non-empty string");
+    check("data_dir: {a: b}\n", "1:11: data_dir: a mapping is not allowed here; allowed: a non-empty string");
     check(
         "http:\n  connections_max:\n",
         "2:18: http.connections_max: the key has no value; allowed: a whole number from 1 to 100000",
@@ -302,7 +308,7 @@ fn values_of_the_wrong_shape_are_explained() {
         "http:\n  connections_max: 1.5\n",
         "2:20: http.connections_max: \"1.5\" is not a whole number; allowed: a whole number from 1 to 100000",
     );
-    check("http:\n  compress: yes\n", "2:13: http.compress: \"yes\" is neither true nor false; allowed: true, false");
+    check("http:\n  compress: yes\n", "2:13: http.compress: \"yes\" is not a boolean; allowed: true, false");
     check(
         "http:\n  idle: 30\n",
         "2:9: http.idle: \"30\" has no unit; allowed: a duration such as 500ms, 10s, 5m, 1h, 30d from 1s to 1h",
@@ -313,14 +319,14 @@ fn values_of_the_wrong_shape_are_explained() {
     );
     check(
         "memory: 95%\n",
-        "1:9: memory: \"95%\" is not a share from 1% to 90%; allowed: a size such as 4GiB, or a share of the machine such as 50%",
+        "1:9: memory: \"95%\" is not a percentage from 1% to 90%; allowed: a size such as 4GiB, or a percentage of the machine's memory such as 50%",
     );
 }
 
 #[test]
 fn anchors_aliases_tags_and_second_documents_are_refused() {
-    check("data_dir: &a x\n", "1:14: data_dir: anchors are not supported; allowed: plain values, lists and mappings");
-    check("data_dir: !!str x\n", "1:17: data_dir: tags are not supported; allowed: plain values, lists and mappings");
+    check("data_dir: &a x\n", "1:14: data_dir: anchors are not supported; allowed: scalars, lists and mappings");
+    check("data_dir: !!str x\n", "1:17: data_dir: tags are not supported; allowed: scalars, lists and mappings");
     check(
         "log_level: info\n---\nlog_level: warn\n",
         "2:1: a second document begins here; allowed: one document per file",
@@ -331,7 +337,7 @@ fn anchors_aliases_tags_and_second_documents_are_refused() {
 fn a_pair_is_not_blamed_when_one_of_it_is_mistaken_already() {
     check(
         "wal:\n  segment_size: 3GiB\n  budget: 4XB\n",
-        "3:11: wal.budget: \"4XB\" is not a size: unknown unit \"XB\", allowed: B, KiB, MiB, GiB, TiB, kB, MB, GB, TB; allowed: a size such as 64KiB, 16MiB, 4GiB",
+        "3:11: wal.budget: \"4XB\" is not a size: unknown unit \"XB\": expected B, KiB, MiB, GiB, TiB, kB, MB, GB or TB; allowed: a size such as 64KiB, 16MiB, 4GiB",
     );
 }
 
@@ -340,7 +346,7 @@ fn a_broken_entry_of_a_list_does_not_hide_the_errors_elsewhere() {
     check(
         "rules:\n  - name: a\n    levels: [info, loud]\n  - levels: [info]\n  - name: c\n    levels: [warn]\nwal:\n  segment_size: 3GiB\n",
         "3:20: rules[0].levels[1]: \"loud\" is not one of the allowed values; allowed: error, warn, info\n\
-         4:5: rules[1].name: the key is missing; allowed: a text\n\
+         4:5: rules[1].name: the key is missing; allowed: a string\n\
          8:3: wal.segment_size: the budget holds no two segments; allowed: at least 2 * wal.segment_size",
     );
     let config = read("rules: [{name: a, levels: [info]}]\n").unwrap();

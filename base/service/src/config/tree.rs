@@ -86,7 +86,7 @@ impl TreeReader<'_> {
     fn node(&mut self, node: &yaml::Node, key: &str) -> Node {
         let at = place_of(node);
         if let Some(message) = unsupported(node) {
-            self.errors.note(at, key, message, "plain values, lists and mappings");
+            self.errors.note(at, key, message, "scalars, lists and mappings");
         }
         let content = match node.content() {
             yaml::Content::Scalar { text, is_plain } => {
@@ -133,7 +133,7 @@ impl TreeReader<'_> {
             let name = match name.content() {
                 yaml::Content::Scalar { text, .. } => text.clone(),
                 yaml::Content::List(_) | yaml::Content::Map(_) | yaml::Content::Alias => {
-                    self.errors.note(key_at, key, "a key must be a word", "a mapping of words to values");
+                    self.errors.note(key_at, key, "a key must be a string", "a mapping of strings to values");
                     self.node(name, key);
                     String::new()
                 }
@@ -142,8 +142,8 @@ impl TreeReader<'_> {
             let value = self.node(value, &path);
             let first = entries.iter().find(|entry| entry.key == name);
             if let Some(first) = first {
-                let message = format!("the key appears twice, first in line {}", first.key_at.line);
-                self.errors.note(key_at, &path, message, "each key once");
+                let message = format!("duplicate key, first defined on line {}", first.key_at.line);
+                self.errors.note(key_at, &path, message, "unique keys");
             } else if !name.is_empty() {
                 entries.push(Entry { key: name, key_at, value });
             }

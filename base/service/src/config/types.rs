@@ -118,7 +118,7 @@ impl FromStr for MemorySize {
             return text.parse().map(|ConfigSize(bytes)| MemorySize::Bytes(bytes));
         };
         let percent = percent.trim().parse().ok().filter(|percent| (1..=90).contains(percent));
-        percent.map(MemorySize::Percent).ok_or_else(|| format!("{text:?} is not a share from 1% to 90%"))
+        percent.map(MemorySize::Percent).ok_or_else(|| format!("{text:?} is not a percentage from 1% to 90%"))
     }
 }
 
@@ -141,7 +141,7 @@ impl FromStr for ListenAddress {
         let host = bare.unwrap_or(host);
         let has_stray_colon = bare.is_none() && host.contains(':');
         if host.is_empty() || has_stray_colon || host.contains(char::is_whitespace) {
-            return Err(format!("{text:?} names no host"));
+            return Err(format!("{text:?} has no host"));
         }
         Ok(ListenAddress { host: host.to_owned(), port })
     }

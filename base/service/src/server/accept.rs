@@ -81,7 +81,7 @@ impl Listener {
         match after(error) {
             AfterError::Next => {}
             AfterError::UseSpare => {
-                tracing::error!(error = ?error, "out of file descriptors, closing a connection unserved");
+                tracing::error!(error = ?error, "out of file descriptors; dropping a connection");
                 if self.spare.take().is_some() {
                     // Without a limit this would wait for a connection that may have gone meanwhile.
                     let closed = tokio::time::timeout(ACCEPT_PAUSE, self.tcp.accept()).await;
@@ -91,7 +91,7 @@ impl Listener {
                 self.spare = open_spare();
             }
             AfterError::Pause => {
-                tracing::error!(error = ?error, "cannot accept connections, trying again");
+                tracing::error!(error = ?error, "cannot accept connections; retrying");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }

@@ -20,7 +20,7 @@ use crate::response_body::BoxError;
 #[derive(Debug, thiserror::Error)]
 pub enum BodyError {
     /// The sender is too slow; its connection is closed after the response.
-    #[error("the request body came too slowly: {received_bytes} bytes in {waited_ms} ms")]
+    #[error("the request body arrived too slowly: {received_bytes} bytes in {waited_ms} ms")]
     TooSlow {
         /// Bytes received.
         received_bytes: u64,
@@ -28,7 +28,7 @@ pub enum BodyError {
         waited_ms: u128,
     },
     /// The connection ended, or broke its protocol.
-    #[error("the request body broke off")]
+    #[error("the request body was interrupted")]
     Broken(#[source] BoxError),
 }
 

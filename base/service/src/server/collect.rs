@@ -34,7 +34,7 @@ pub enum CollectError {
         limit_bytes: u64,
     },
     /// No memory was free within [`MEMORY_WAIT`].
-    #[error("the memory budget of {limit_bytes} bytes is in use; try again")]
+    #[error("the memory budget of {limit_bytes} bytes is exhausted; try again")]
     Memory {
         /// The budget.
         limit_bytes: u64,

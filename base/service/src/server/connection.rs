@@ -204,7 +204,7 @@ impl Server {
         self.counts.timed_out.fetch_add(1, Ordering::Relaxed);
         // Logging this for the connection that exports our logs would open the next such connection.
         if !watch.is_own() {
-            tracing::debug!(reason, "connection closed by a deadline");
+            tracing::debug!(reason, "connection timed out");
         }
     }
 }

@@ -18,7 +18,7 @@ pub enum TelemetryError {
     Thread(#[source] io::Error),
     /// The endpoint cannot be sent to.
     #[error(
-        "telemetry cannot be sent to {endpoint:?}; allowed: {ENDPOINT_ALLOWED}, with usable authorities in PEM for https"
+        "cannot send telemetry to {endpoint:?}: expected {ENDPOINT_ALLOWED}, and valid PEM CA certificates for https"
     )]
     Endpoint {
         /// The endpoint as it is written.
@@ -35,10 +35,10 @@ pub enum TelemetryError {
         source: io::Error,
     },
     /// The token contains characters that a header may not contain.
-    #[error("the token for the telemetry endpoint holds characters that cannot be sent")]
+    #[error("the token for the telemetry endpoint contains invalid characters")]
     Token,
     /// The system has no list of authorities in the usual locations.
-    #[error("this system has no list of trusted authorities; name one in telemetry.otlp.ca_file")]
+    #[error("no trusted CA certificates found on this system; set telemetry.otlp.ca_file")]
     NoAuthorities,
 }
 

@@ -31,7 +31,7 @@ impl SendHealth {
             Ok(()) => {
                 self.sent.add(count);
                 if self.is_failing.swap(false, Ordering::Relaxed) {
-                    aloud(|| tracing::info!(target: EXPORT_TARGET, signal, endpoint, "telemetry is sent again"));
+                    aloud(|| tracing::info!(target: EXPORT_TARGET, signal, endpoint, "telemetry export has resumed"));
                 }
             }
             Err(error) => {
@@ -39,7 +39,7 @@ impl SendHealth {
                 if !self.is_failing.swap(true, Ordering::Relaxed) {
                     let error = error.as_str();
                     aloud(
-                        || tracing::warn!(target: EXPORT_TARGET, signal, endpoint, error, "telemetry cannot be sent, and is dropped meanwhile"),
+                        || tracing::warn!(target: EXPORT_TARGET, signal, endpoint, error, "cannot export telemetry; dropping it until the endpoint recovers"),
                     );
                 }
             }

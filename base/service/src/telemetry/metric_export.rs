@@ -59,7 +59,7 @@ impl MetricSender {
         let outcome = match tokio::time::timeout(EXPORT_TIMEOUT, client.export(request)).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(status)) => Err(format!("gRPC code {:?}", status.code())),
-            Err(_) => Err("no answer in time".to_owned()),
+            Err(_) => Err("the request timed out".to_owned()),
         };
         self.health.note(outcome, count);
     }

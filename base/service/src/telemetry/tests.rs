@@ -441,7 +441,7 @@ fn check_flood_is_dropped(endpoint: SocketAddr) {
     assert!((EXPORT_QUEUE_RECORDS - at_work..=EXPORT_QUEUE_RECORDS).contains(&dropped), "{dropped}");
     tracing::dispatcher::with_default(&dispatch, || telemetry.shutdown(Duration::from_millis(100)));
     assert_eq!(screen.text().matches("one of many").count(), said, "the console has them all");
-    assert!(screen.text().contains("the last telemetry could not be sent in time"), "stopping has a deadline");
+    assert!(screen.text().contains("timed out sending the remaining telemetry"), "stopping has a deadline");
 }
 
 /// Inside a runtime, as `main` starts it.

@@ -42,7 +42,7 @@ pub struct IdentityFiles {
 pub fn client_config(files: &ClientTlsFiles) -> Result<ClientConfig, TlsError> {
     let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
         .with_safe_default_protocol_versions()
-        .map_err(unusable("the versions of TLS"))?
+        .map_err(unusable("the TLS versions"))?
         .with_root_certificates(roots(files.ca.as_deref())?);
     match &files.identity {
         None => Ok(builder.with_no_client_auth()),

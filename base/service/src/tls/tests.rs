@@ -259,12 +259,12 @@ fn files_that_are_missing_or_something_else_are_named() {
     check_refused(|files| std::fs::remove_file(&files.files.certificate).unwrap(), "cannot read a certificate from ");
     check_refused(
         |files| std::fs::write(&files.files.certificate, "text").unwrap(),
-        "certificate.pem: the file holds none",
+        "certificate.pem: none found in the file",
     );
     check_refused(|files| std::fs::write(&files.files.key, "text").unwrap(), "cannot read a private key from ");
     check_refused(
         |files| std::fs::write(files.files.client_authority.as_ref().unwrap(), "").unwrap(),
-        "authority.pem: the file holds none",
+        "authority.pem: none found in the file",
     );
     check_refused(
         |files| std::fs::write(&files.files.key, Authority::new("x").issue("y").key_pem()).unwrap(),

@@ -158,6 +158,6 @@ fn the_position_of_another_version_stops_the_start_and_is_left_as_it_is() {
     slot.resize(4096, 0);
     disk.put(Path::new(FILE), &slot.repeat(2));
     let error = PositionFile::open(Arc::new(disk.clone()), Path::new(DIR)).err().unwrap();
-    assert!(error.to_string().starts_with("log/position has format 1 and"), "{error}");
+    assert!(error.to_string().starts_with("log/position has format 1 but"), "{error}");
     assert_eq!(disk.bytes_of(Path::new(FILE)), slot.repeat(2));
 }

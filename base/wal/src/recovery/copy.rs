@@ -39,7 +39,7 @@ pub fn copy(disk: &Arc<dyn Disk>, from: &Path, to: &Path) -> Result<(), WalError
         }
     }
     if position()?.kept_from != remembered.kept_from {
-        return Err(unusable("it was trimmed meanwhile"));
+        return Err(unusable("it was trimmed during the copy"));
     }
     PositionFile::open(Arc::clone(disk), to)?.0.write(remembered)?;
     disk.sync_dir(to).map_err(WalError::disk("sync", to))

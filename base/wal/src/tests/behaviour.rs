@@ -264,7 +264,7 @@ fn a_newer_format_is_refused_with_one_clear_line() {
     crate::format::SegmentHeader::make_checksum_fit(&mut bytes);
     log.disk.put(Path::new(name), &bytes);
     let error = crate::open(std::sync::Arc::new(log.disk.clone()), settings(), 1).err().unwrap();
-    assert_eq!(error.to_string(), format!("{name} has format 3, which needs a newer program (this one reads up to 1)"));
+    assert_eq!(error.to_string(), format!("{name} has format 3, which needs a newer version (this one reads up to 1)"));
     assert_eq!(error.class(), ErrorClass::Unavailable);
 }
 

@@ -119,7 +119,7 @@ fn damage_is_named_with_its_file_its_place_and_its_entries() {
     };
     assert_eq!(error.class(), ErrorClass::Corrupt);
     let at = format!("{} is damaged at byte 4096", path.display());
-    assert_eq!(error.to_string(), format!("entries 5 to 7 are lost: {at}; keep the file and look at the disk"));
+    assert_eq!(error.to_string(), format!("entries 5 to 7 are lost: {at}; keep the file and check the disk"));
     assert_eq!(reader.next().unwrap().map(|entry| entry.position), Some(Position(8)));
     let stats = opened.wal.stats();
     assert_eq!(stats.lost_entries, 3, "though the damage was come across twice");
@@ -156,7 +156,7 @@ fn positions_that_an_unreadable_end_may_have_held_are_not_given_again() {
     let mut opened = crate::open(Arc::new(log.disk.clone()), settings(), 99).unwrap();
     let next = opened.recovery.next;
     assert_eq!(next, Position(8 + 4096 / 16), "as many as fit into a page");
-    assert!(opened.recovery.to_string().contains("lost 8 to 263 at the most"), "{}", opened.recovery);
+    assert!(opened.recovery.to_string().contains("lost 8 to 263 at most"), "{}", opened.recovery);
     let entry = NewEntry { kind: 1, slices: vec![body(100, 10)] };
     opened.wal.append(entry, Box::new(move |result| assert_eq!(result.unwrap(), next))).unwrap();
     opened.writer.step();

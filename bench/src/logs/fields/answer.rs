@@ -81,7 +81,7 @@ fn check_top(query: &str, rows: &[(Vec<String>, u64)], count: usize, of: &Groups
     for (values, count) in rows {
         same(&format!("{query}, {values:?}"), &Some(count), &of.get(values))?;
         if !seen.insert(values) {
-            return Err(io::Error::other(format!("{values:?} stands twice in the answer to {query}")));
+            return Err(io::Error::other(format!("{values:?} appears twice in the answer to {query}")));
         }
     }
     Ok(())

@@ -337,11 +337,7 @@ impl Receiver {
         let dropped = self.unsent().add(news, self.chat());
         if dropped > 0 {
             let receiver = self.name.as_str();
-            tracing::error!(
-                receiver,
-                dropped,
-                "alerts are dropped: {UNSENT_MAX} others already wait for their receiver"
-            );
+            tracing::error!(receiver, dropped, "alerts dropped: {UNSENT_MAX} are already queued for this receiver");
         }
         self.changed.notify_one();
     }
@@ -381,7 +377,7 @@ impl Receiver {
             match told {
                 Ok(()) => {
                     if was_away {
-                        tracing::info!(receiver, "alerts are delivered again");
+                        tracing::info!(receiver, "alert delivery has resumed");
                     }
                     pause = PAUSE.0;
                     if self.chat().is_some() && !is_last {
@@ -394,7 +390,7 @@ impl Receiver {
                         tracing::warn!(
                             receiver,
                             problem = &*problem,
-                            "cannot deliver alerts; they are sent as soon as the receiver answers"
+                            "cannot deliver alerts; retrying until the receiver responds"
                         );
                     }
                     let retry_after = std::mem::take(&mut self.unsent().retry_after);
@@ -465,7 +461,7 @@ impl Receiver {
 
     fn keep(&self, alerts: &[Alert], reason: &str) {
         let (receiver, name) = (self.name.as_str(), alerts.first().map(|alert| alert.labels.get("alertname")));
-        tracing::error!(receiver, reason, alert = name, "a refused alert is kept, see /api/v1/alerts/receivers");
+        tracing::error!(receiver, reason, alert = name, "the receiver refused an alert; see /api/v1/alerts/receivers");
         let mut unsent = self.unsent();
         unsent.counts.refused += alerts.len() as u64;
         unsent.forget(alerts);
@@ -520,7 +516,7 @@ impl Receiver {
                 heard(status, format!("{status} {said}").trim_end().to_owned())
             }
             Ok(Err(error)) => SendOutcome::Later(error_chain(&error)),
-            Err(_) => SendOutcome::Later(format!("no answer within {} s", DEADLINE.as_secs())),
+            Err(_) => SendOutcome::Later(format!("no response within {} s", DEADLINE.as_secs())),
         }
     }
 }

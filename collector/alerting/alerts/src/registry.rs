@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const EXPORTED_LABEL: &str = "exported_outrigger_tenant";
 
 /// Shown while the rule files in effect are another collector's, and not the same as those of this one.
-const FILES_DIFFER: &str = "the rule files of this collector differ from those of the collector that evaluates rules; give all collectors the same files";
+const FILES_DIFFER: &str = "this collector's rule files differ from those of the collector that evaluates rules; use the same files on all collectors";
 
 /// The two kinds of rules. Different collectors may evaluate them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

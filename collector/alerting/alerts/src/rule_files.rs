@@ -52,7 +52,7 @@ impl RulesReport {
             self.text.push_str(&format!("{}: warning: no file matches\n", pattern.display()));
         }
         let (paths, unlisted) = expand(patterns);
-        self.text.extend(unlisted.iter().map(|folder| format!("{}: the folder cannot be listed\n", folder.display())));
+        self.text.extend(unlisted.iter().map(|folder| format!("{}: cannot list the directory\n", folder.display())));
         self.errors += unlisted.len();
         paths
     }
@@ -85,12 +85,12 @@ pub fn open(path: &Path) -> Result<std::fs::File, String> {
 
 pub(crate) fn read(path: &Path) -> Result<String, String> {
     if path.is_dir() {
-        return Err(format!("this is a folder; name its files, such as {}", path.join("*.yml").display()));
+        return Err(format!("this is a directory; specify files, such as {}", path.join("*.yml").display()));
     }
     let mut text = String::new();
     open(path)?.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(|error| cannot_read(path, &error))?;
     if text.len() as u64 > FILE_BYTES_MAX {
-        return Err(format!("the file has more than {FILE_BYTES_MAX} bytes; split it"));
+        return Err(format!("the file is larger than {FILE_BYTES_MAX} bytes; split it"));
     }
     Ok(text)
 }

@@ -153,7 +153,7 @@ impl AlertFile {
         let saved = self.file.read().map_err(|error| error_chain(&error));
         let state = saved.and_then(|bytes| decode(&bytes.unwrap_or_default()).ok_or("it is malformed".to_owned()));
         if let Err(error) = &state {
-            tracing::error!(error, "the saved state of alerts cannot be read; all alerts start over");
+            tracing::error!(error, "cannot read the saved alert state; all alerts are reset");
             self.is_unsaved = true;
         }
         state.ok()
@@ -162,7 +162,7 @@ impl AlertFile {
     fn save(&mut self, state: &[u8]) {
         let saved = self.file.write(state);
         if let (Err(error), false) = (&saved, self.is_save_failing) {
-            tracing::error!(error = error_chain(error), "the state of alerts cannot be saved; alerts are still sent");
+            tracing::error!(error = error_chain(error), "cannot save the alert state; alerts are still sent");
         }
         (self.is_unsaved, self.is_save_failing) = (saved.is_err(), saved.is_err());
     }
@@ -179,7 +179,7 @@ impl RulesRunner {
         let RulesSettings { alertmanagers, webhooks, chats, external, .. } = &settings;
         let sender = Notifier::new(alertmanagers, webhooks, chats, receiver, book.silences.clone());
         if !chats.is_empty() && external.url.is_empty() {
-            tracing::warn!("messages to chats have no links; set collector.rules.external_url");
+            tracing::warn!("chat notifications will have no links; set collector.rules.external_url");
         }
         let RulesResources { disk, data_dir, fleet, history, ingest, logs, spans, tenants, clock, budget, .. } =
             resources;
@@ -312,7 +312,7 @@ impl RulesRunner {
         }
         self.read = read;
         for folder in unlisted {
-            tracing::error!(folder = %folder.display(), "a folder of rules cannot be listed; its rules stay in effect");
+            tracing::error!(folder = %folder.display(), "cannot list a rule directory; its rules stay in effect");
         }
         let texts: Vec<FileText> =
             paths.iter().map(|path| (path.display().to_string(), rule_files::read(path))).collect();
@@ -325,12 +325,12 @@ impl RulesRunner {
             if problem.is_warning {
                 tracing::warn!(at, problem = message, "a rule may not work as intended");
             } else {
-                tracing::error!(at, problem = message, "a rule file has a mistake; the other rules are in effect");
+                tracing::error!(at, problem = message, "a rule file has an error; the other rules are in effect");
             }
         }
         if !self.settings.files.is_empty() {
             let rules: usize = files.iter().map(RuleFile::rule_count).sum();
-            tracing::info!(rules, files = files.len(), "rules read");
+            tracing::info!(rules, files = files.len(), "rules loaded");
         }
         self.alert_file.is_unsaved |= self.rules.has_state();
         self.rules.replace(files, &self.settings.external);
@@ -438,7 +438,7 @@ impl Evaluator {
 
     fn send(&self, news: AlertBatch) {
         if !news.alerts.is_empty() && self.news.try_send(news).is_err() {
-            tracing::warn!("too many alerts are waiting for their receivers; they are sent again in a minute");
+            tracing::warn!("too many alerts are queued for their receivers; retrying in a minute");
         }
     }
 }

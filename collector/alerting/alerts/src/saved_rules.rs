@@ -67,7 +67,7 @@ impl SavedRule {
             Signal::Spans => "spans",
         };
         let summary =
-            format!("Matching {what} in {window_minutes} min: {{{{ printf \"%.0f\" $value }}}}, more than {above}");
+            format!("Matching {what} in {window_minutes} min: {{{{ printf \"%.0f\" $value }}}} (threshold {above})");
         let lines = [
             format!("  - name: {name}"),
             "    rules:".to_owned(),
@@ -141,7 +141,8 @@ impl SavedRules {
                 return Err(name_taken(&rule.name));
             }
             if own.len() >= SAVED_RULES_PER_TENANT_MAX {
-                let message = format!("a tenant may save {SAVED_RULES_PER_TENANT_MAX} rules; remove one first");
+                let message =
+                    format!("a tenant can have at most {SAVED_RULES_PER_TENANT_MAX} saved rules; remove one first");
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
             own.push(rule.clone());
@@ -161,7 +162,7 @@ impl SavedRules {
 
 /// The error for a rule whose name is in use.
 pub fn name_taken(name: &str) -> ApiError {
-    ApiError::parameter("name", format!("there is a rule named {name:?} already; choose another name"))
+    ApiError::parameter("name", format!("a rule named {name:?} already exists; choose another name"))
 }
 
 #[cfg(test)]

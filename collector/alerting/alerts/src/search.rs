@@ -74,7 +74,7 @@ impl Records for StoredRecords<'_> {
         // `context` reads only around the newest matches.
         let table = table_of(&response.rows);
         if response.has_more && table.rows.len() <= SEARCH_ROWS_MAX {
-            return Err("the search has more matches than `context` takes; remove that pipe".to_owned());
+            return Err("the search has too many matches for `context`; remove that pipe".to_owned());
         }
         Ok(table)
     }
@@ -87,13 +87,13 @@ fn pipeline_of(request: &SearchRequest) -> PipelineRequest {
 
 fn incomplete(reason: CutShort) -> String {
     let advice = match reason {
-        CutShort::Replaying => "records from before a restart are still being read back",
-        CutShort::Damaged => "a part is damaged; the log of the collector names it",
+        CutShort::Replaying => "the write-ahead log is still being replayed after a restart",
+        CutShort::Damaged => "a part is damaged; see the collector's log",
         CutShort::Unreachable => "a part could not be fetched from the bucket",
-        CutShort::Memory => "it needs too much memory; group by fields with fewer values",
-        CutShort::Deadline => "it takes too long; narrow it, or shorten its range of time",
+        CutShort::Memory => "it exceeded the memory limit; group by fields with fewer values",
+        CutShort::Deadline => "it timed out; narrow the search or shorten its window",
     };
-    format!("the search was cut short ({}): {advice}", reason.name())
+    format!("the search result is incomplete ({}): {advice}", reason.name())
 }
 
 fn table_of(rows: &PipelineRows) -> Table {

@@ -68,7 +68,7 @@ impl Matcher {
                 let built = builder.size_limit(SILENCE_REGEX_BYTES / 2).dfa_size_limit(SILENCE_REGEX_BYTES / 2).build();
                 built.map_err(|error| match error {
                     regex::Error::CompiledTooBig(_) => {
-                        "it is too large; write `.+` for a long repetition or a class of Unicode".to_owned()
+                        "it is too large; use `.+` instead of a long repetition or a Unicode class".to_owned()
                     }
                     other => other.to_string(),
                 })
@@ -76,7 +76,7 @@ impl Matcher {
             let pattern = promql::from_re2(&self.value)?;
             // The size limit applies only after the classes are built, which can take many seconds.
             if regex_cost(&pattern) > REGEX_COST_MAX {
-                return Err("it has too many large classes".to_owned());
+                return Err("it has too many large character classes".to_owned());
             }
             // It is checked alone first, since `a)|(b` would escape the anchors.
             LabelTest::Pattern(build(&pattern).and_then(|_| build(&format!("^(?:{pattern})$")))?.into())
@@ -217,9 +217,9 @@ impl Silences {
             own.push(silence.clone());
             let bytes: usize = own.iter().map(Silence::bytes).sum();
             let message = if own.iter().filter(|one| one.ends_ms > now_ms).count() > SILENCES_ACTIVE_MAX {
-                "this tenant has as many silences as it may have; end one first"
+                "this tenant has reached the limit of active silences; end one first"
             } else if own.len() > SILENCES_KEPT_MAX || bytes > SILENCE_BYTES_PER_TENANT_MAX {
-                "this tenant has added too many or too large silences; each counts until two days after its end"
+                "this tenant's silences exceed the storage limit; a silence counts until two days after it ends"
             } else {
                 return Ok(());
             };
@@ -232,7 +232,7 @@ impl Silences {
         let now_ms = self.now_ms();
         self.file.change(tenant, |own| {
             let silence = own.iter_mut().find(|silence| silence.id == id).ok_or_else(|| {
-                let message = "there is no such silence here; one that was made in an Alertmanager is ended there";
+                let message = "silence not found; a silence that was created in Alertmanager must be ended there";
                 ApiError::new(ErrorClass::NotFound, message)
             })?;
             silence.ends_ms = silence.ends_ms.min(now_ms);

@@ -256,7 +256,7 @@ impl Run<'_> {
             let labels = with(point, &self.rule.labels, ("alertname", name), &mut expander);
             hold(alert_bytes(&labels))?;
             if seen.insert(labels, point).is_some() {
-                return Ok(Err(format!("two series become one alert: {:?}", point.labels)));
+                return Ok(Err(format!("two series produce the same alert: {:?}", point.labels)));
             }
         }
         let values = seen.iter().map(|(labels, point)| (labels.clone(), (crate::group::number_of(point), Vec::new())));

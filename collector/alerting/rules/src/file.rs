@@ -216,22 +216,22 @@ impl RuleFile {
         };
         if matches!(&rule.query, Ok(RuleQuery::Metrics(query)) if query.has_range_without_name()) {
             let message = format!(
-                "a range without a metric name reads the samples of all metrics with these labels, not log records. \
-                 For those use `search:`: {LOGQL_EXAMPLE}"
+                "a range selector without a metric name reads all metrics with these labels, not log records. For \
+                 logs, use `search:`: {LOGQL_EXAMPLE}"
             );
             self.note(&subject, node.get("expr").unwrap_or(node).error(message)).is_warning = true;
         }
         let RuleKind::Alert(alert) = &rule.kind else { return rule };
         if rule.search().is_some_and(Search::looks_for_silence) {
             let message =
-                "a count of 0 raises no alert; to notice silence, `record` the search and alert on that metric";
+                "a count of 0 raises no alert; to detect missing data, `record` the search and alert on that metric";
             self.note(&subject, node.get("search").unwrap_or(node).error(message)).is_warning = true;
         }
         for (name, _) in rule.labels.iter().filter(|(_, template)| template.prints_value()) {
             let result = if alert.hold.is_zero() {
-                "is resolved and fires anew"
+                "resolves and fires again"
             } else {
-                "starts its `for` anew and may never fire"
+                "restarts its `for` period and may never fire"
             };
             let message = format!(
                 "the label {name:?} contains $value, so the alert {result} whenever the value changes; move it to the annotations"
@@ -274,8 +274,9 @@ fn expanded_bytes(lists: &[Vec<Node>]) -> Result<usize, LocatedError> {
         let shared: usize = ["name", "labels"].iter().filter_map(|key| group.get(key)).map(Node::weight).sum();
         bytes += shared * group.list_of("rules").map_or(0, <[Node]>::len);
         if bytes > YAML_BYTES_MAX {
-            let message =
-                format!("with a group's name and labels in each rule, the file exceeds {YAML_BYTES_MAX} bytes");
+            let message = format!(
+                "the file exceeds {YAML_BYTES_MAX} bytes once each group's name and labels are copied to its rules"
+            );
             return Err(group.error(message));
         }
     }
@@ -293,7 +294,7 @@ fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Ru
         (Some(expr), None) => RuleQuery::Metrics(expr_of(node, expr, shared.watch)?),
         (None, Some(search)) => RuleQuery::Records(search_of(node, search, shared.interval)?),
         (None, None) => return Err(node.error("a rule needs a query in `expr`, or a `search`")),
-        (Some(_), Some(search)) => return Err(search.error("a rule has either `expr` or `search`, not both")),
+        (Some(_), Some(search)) => return Err(search.error("a rule can have `expr` or `search`, but not both")),
     };
     let (hold, keep_firing) = (duration_of(node, "for")?, duration_of(node, "keep_firing_for")?);
     let (mut labels, annotations) = (shared.labels.clone(), node.map_of("annotations")?);
@@ -308,10 +309,10 @@ fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Ru
             templates("labels", &labels)?
         }
         RuleKind::Record(name) if name.contains(['{', '}']) => {
-            return Err(node.error("`record` takes the name of a metric; its labels go under `labels`"));
+            return Err(node.error("`record` must be a metric name; put labels under `labels`"));
         }
         RuleKind::Record(_) if !hold.is_zero() || !keep_firing.is_zero() || !annotations.is_empty() => {
-            return Err(node.error("`for`, `keep_firing_for` and `annotations` belong to alerts"));
+            return Err(node.error("`for`, `keep_firing_for` and `annotations` are only valid in alerting rules"));
         }
         RuleKind::Record(_) => {
             let literal = |(name, node): (&&str, &&Node)| Ok(((*name).to_owned(), Template::literal(node.text()?)));
@@ -323,13 +324,15 @@ fn valid_rule(node: &Node, mut kind: RuleKind, shared: &Shared<'_>) -> Result<Ru
 
 fn expr_of(rule: &Node, expr: &Node, watch: &dyn QueryWatch) -> Result<Query, LocatedError> {
     if let Some(key) = rule.get("window").or(rule.get("signal")) {
-        return Err(key.error("`window` and `signal` belong to a `search`"));
+        return Err(key.error("`window` and `signal` are only valid with `search`"));
     }
     let text = expr.text()?;
     let query = Query::parse_under(text, watch);
     let query = query.map_err(|error| expr.error(format!("expr: {error}{}", language::hint_for_expr(text))))?;
     if !query.has_one_value_per_series() {
-        return Err(expr.error("expr: a rule needs a number or one value for each series, not a range or a string"));
+        return Err(
+            expr.error("expr: the query must return a scalar or an instant vector, not a range vector or a string")
+        );
     }
     Ok(query)
 }
@@ -339,14 +342,14 @@ fn search_of(rule: &Node, text: &Node, interval: Duration) -> Result<Search, Loc
     let signal = match rule.text_of("signal")? {
         "" | "logs" => Signal::Logs,
         "spans" | "traces" => Signal::Spans,
-        other => return Err(at("signal").error(format!("signal: {other:?} is neither logs nor spans"))),
+        other => return Err(at("signal").error(format!("signal: unknown signal {other:?}: expected logs or spans"))),
     };
     let window = rule.get("window").map_or(Ok(WINDOW_DEFAULT), |_| duration_of(rule, "window"))?;
     if window.is_zero() || window > WINDOW_MAX {
         return Err(at("window").error("window: expected more than 0 and at most 31d"));
     }
     if language::is_logql(text.text()?) {
-        return Err(text.error(format!("search: a search is not LogQL; {LOGQL_EXAMPLE}")));
+        return Err(text.error(format!("search: LogQL is not supported here; {LOGQL_EXAMPLE}")));
     }
     // A shorter window would leave gaps between the evaluations.
     let search = Search::parse(text.text()?, signal, window.max(interval));

@@ -222,7 +222,7 @@ impl Group {
 
     pub(crate) fn check_limit(&self, series: usize) -> Result<(), String> {
         if self.limit > 0 && series > self.limit {
-            return Err(format!("{series} series, and the group's limit is {}", self.limit));
+            return Err(format!("{series} series exceed the group's limit of {}", self.limit));
         }
         Ok(())
     }
@@ -295,7 +295,7 @@ pub(crate) fn points_of(result: QueryOutput) -> Result<Vec<Point>, String> {
             vec![Point { labels: LabelSet::default(), time_ms, value, histogram: None }]
         }
         Value::Text { .. } | Value::Matrix(_) => {
-            return Err("a rule needs a number or one value for each series".to_owned());
+            return Err("the query must return a scalar or an instant vector".to_owned());
         }
     })
 }
@@ -470,7 +470,7 @@ impl RuleState {
                 for point in points {
                     let labels = with(&point, &self.rule.labels, (NAME_LABEL, name), expander);
                     if samples.insert(labels.clone(), (point.value, point.histogram.as_ref().map(recorded))).is_some() {
-                        return Err(format!("two series become one: {labels:?}"));
+                        return Err(format!("two series have the same labels: {labels:?}"));
                     }
                 }
                 Ok(samples.into_iter().collect())
@@ -486,7 +486,7 @@ impl RuleState {
                         (name.clone(), expander.expand(&rule.name, template, &point.labels, value))
                     };
                     if seen.insert(labels.clone(), (value, rule.annotations.iter().map(text).collect())).is_some() {
-                        return Err(format!("two series become one alert: {labels:?}"));
+                        return Err(format!("two series produce the same alert: {labels:?}"));
                     }
                 }
                 self.history.update(rule, seen, now_ms);

@@ -29,10 +29,10 @@ impl MissingCollectors {
         group.missing = (!self.0.is_empty()).then(|| {
             let whose = self.0.keys().map(String::as_str).collect::<Vec<_>>().join(" and ");
             let effect = match group.holds_alerts {
-                true => format!("no alert ends for up to {} minutes", MISSING_HOLD_MAX.as_secs() / 60),
-                false => "the page Ingest says why".to_owned(),
+                true => format!("alerts will not resolve for up to {} minutes", MISSING_HOLD_MAX.as_secs() / 60),
+                false => "see the ingestion page of the web UI".to_owned(),
             };
-            format!("the rule was evaluated, but data of {whose} may be missing: {effect}")
+            format!("the rule was evaluated, but data from {whose} may be missing: {effect}")
         });
     }
 }

@@ -15,7 +15,8 @@ pub(crate) fn documents(text: &str) -> Result<Vec<Node>, LocatedError> {
         }
         Err(YamlError::Expansion(error)) => Err(error),
         Err(YamlError::TooLarge(error)) => {
-            let message = format!("with its aliases, the file exceeds {YAML_BYTES_MAX} bytes or {DEPTH_MAX} levels");
+            let message =
+                format!("with its aliases expanded, the file exceeds {YAML_BYTES_MAX} bytes or {DEPTH_MAX} levels");
             Err(LocatedError { message, ..error })
         }
     }
@@ -34,7 +35,7 @@ pub(crate) fn duration_of(parent: &Node, key: &str) -> Result<Duration, LocatedE
 fn quoting_tip(text: &str, line: usize) -> &'static str {
     let value = text.lines().nth(line.saturating_sub(1)).and_then(|line| line.split_once(": "));
     if value.is_some_and(|(_, value)| value.trim_start().starts_with('{')) {
-        "; put a text in quotes if it begins with {"
+        "; quote a string that begins with {"
     } else {
         ""
     }

@@ -110,13 +110,17 @@ impl Search {
         let mut search = Search { text: text.trim().into(), signal, window, columns: Arc::default(), place: (0, 0) };
         let columns = columns_of(&search.request(0)?.pipes);
         if columns.iter().any(|(_, role)| *role == Role::TimeBucket) {
-            return Err("each bucket of time would be a new alert; remove it from `by`, and set `window`".to_owned());
+            return Err(
+                "each time bucket would be a new alert; remove the interval from `by` and set `window`".to_owned()
+            );
         }
         let mut names = BTreeSet::from(["alertname".to_owned(), model::NAME_LABEL.to_owned()]);
         let mut labels = columns.iter().filter(|(_, role)| matches!(role, Role::Label(_)));
         if let Some((column, _)) = labels.find(|(column, _)| !names.insert(label_name(column))) {
             let label = label_name(column);
-            return Err(format!("`{column}` would be the label {label:?}, which is taken; rename it with `as`"));
+            return Err(format!(
+                "`{column}` would become the label {label:?}, which is already in use; rename it with `as`"
+            ));
         }
         search.columns = columns.into();
         Ok(search)
@@ -198,7 +202,9 @@ impl Search {
     /// The series of a result. A row whose figure is missing is left out, and without any figure the value is 1.
     pub(crate) fn points(&self, table: &Table, time_ms: i64) -> Result<Vec<Point>, String> {
         if table.rows.len() > SEARCH_ROWS_MAX {
-            return Err(format!("the search has more than {SEARCH_ROWS_MAX} rows; end it with `where` or `limit`"));
+            return Err(format!(
+                "the search returned more than {SEARCH_ROWS_MAX} rows; end it with `where` or `limit`"
+            ));
         }
         if table.rows.is_empty() {
             return Ok(Vec::new());

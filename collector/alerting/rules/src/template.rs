@@ -142,7 +142,8 @@ impl<'a> Expander<'a> {
         let data = Value::Struct(Arc::new(Struct { type_name: "struct", fields }));
         let expanded = self.querier.check_limits().and_then(|()| self.run(program, &data)).and_then(|text| {
             let left = self.bytes_left.checked_sub(text.len());
-            self.bytes_left = left.ok_or(format!("the texts of this rule exceed {RULE_TEXT_BYTES_MAX} bytes"))?;
+            self.bytes_left =
+                left.ok_or(format!("the expanded templates of this rule exceed {RULE_TEXT_BYTES_MAX} bytes"))?;
             Ok(text)
         });
         expanded.unwrap_or_else(|reason| {
@@ -163,7 +164,7 @@ impl<'a> Expander<'a> {
 
     fn check_deadline(&self) -> Result<(), String> {
         if self.querier.monotonic() > self.deadline {
-            return Err(format!("the templates of this rule take more than {} s", RULE_TEXT_TIME_MAX.as_secs()));
+            return Err(format!("the templates of this rule took more than {} s", RULE_TEXT_TIME_MAX.as_secs()));
         }
         self.querier.check_limits()
     }

@@ -29,7 +29,7 @@ pub enum MaskRuleError {
     #[error("{0:?} would match every key, or none")]
     Field(String),
     /// A pattern is not a regular expression.
-    #[error("{pattern:?} is not a regular expression: {problem}")]
+    #[error("{pattern:?} is not a valid regular expression: {problem}")]
     Syntax {
         /// As written.
         pattern: String,
@@ -40,7 +40,7 @@ pub enum MaskRuleError {
     #[error("it compiles to more than {MASK_REGEX_BYTES_MAX} bytes")]
     TooLarge,
     /// A pattern matches where there is no text.
-    #[error("{0:?} matches the empty text")]
+    #[error("{0:?} matches the empty string")]
     MatchesEmpty(String),
 }
 

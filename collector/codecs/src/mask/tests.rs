@@ -290,8 +290,8 @@ fn an_operator_names_fields_and_patterns() {
 fn a_bad_rule_says_what_is_wrong() {
     let error = |fields: &[&str], patterns: &[&str]| MaskRule::new(&[], fields, patterns).unwrap_err().to_string();
     assert_eq!(error(&["*"], &[]), "\"*\" would match every key, or none");
-    assert_eq!(error(&[], &["a("]), "\"a(\" is not a regular expression: unclosed group");
-    assert_eq!(error(&[], &["a*"]), "\"a*\" matches the empty text");
+    assert_eq!(error(&[], &["a("]), "\"a(\" is not a valid regular expression: unclosed group");
+    assert_eq!(error(&[], &["a*"]), "\"a*\" matches the empty string");
     assert_eq!(error(&[], &[r"\w{1000}"]), MaskRuleError::TooLarge.to_string());
 }
 

@@ -170,7 +170,7 @@ impl RejectReason {
             RejectReason::TooManyAttributes => "record has more attributes than allowed",
             RejectReason::TooDeep => "record has values nested deeper than allowed",
             RejectReason::TimeUnreadable => "time is beyond the year 2262",
-            RejectReason::TooOld => "time is older than the retention (it counts nanoseconds since 1970)",
+            RejectReason::TooOld => "time is older than the retention period (expected nanoseconds since 1970)",
             RejectReason::ClockAhead => "time is too far in the future",
             RejectReason::Unreadable => "record cannot be read as protobuf",
             RejectReason::Nameless => "metric has no name",
@@ -178,7 +178,9 @@ impl RejectReason {
                 "histogram must have ascending bounds, one bucket more than bounds or none at all, and no point may have more than 1024 \
                  buckets or quantiles"
             }
-            RejectReason::BadLabels => "series has a label twice, one without a name, or one that refers to no symbol",
+            RejectReason::BadLabels => {
+                "series has a duplicate label, an empty label name, or an invalid symbol reference"
+            }
             RejectReason::HistogramLayout => {
                 "histogram must have a scale (schema) from -10 to 52 and a finite zero threshold of 0 or more, or fewer \
                  than 4096 ascending custom bounds without +Inf and without a zero bucket"

@@ -116,12 +116,12 @@ pub(super) fn warning_about(key: &[u8], signal: Telemetry) -> Option<String> {
     let shown = shown(key);
     if let Some((_, name)) = FORMER_NAMES.iter().find(|(former, _)| former.as_bytes() == key) {
         return Some(format!(
-            "field {shown} was ignored with its contents: OTLP calls it {name} today; update the sender"
+            "field {shown} was ignored with its contents: OTLP has renamed it to {name}; update the sender"
         ));
     }
     if let Some((_, held, path)) = SIGNALS.iter().find(|(field, ..)| field.as_bytes() == key) {
         let own = own_path(signal);
-        return Some(format!("field {shown} was ignored: it holds {held}, which go to {path}, not to {own}"));
+        return Some(format!("field {shown} was ignored: it contains {held}, which must be sent to {path}, not {own}"));
     }
     let name = NAMES.iter().find(|name| name.as_bytes() != key && is_same_word(name.as_bytes(), key))?;
     Some(format!("field {shown} was ignored with its contents: OTLP/JSON names are written in lowerCamelCase ({name})"))

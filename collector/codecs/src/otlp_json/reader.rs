@@ -172,7 +172,7 @@ impl<'a> JsonReader<'a> {
 
     pub(super) fn i32(&mut self) -> Result<i32, CodecError> {
         let (start, number) = self.integer()?;
-        i32::try_from(number).map_err(|_| self.error_at(start, "the number does not fit 32 bits"))
+        i32::try_from(number).map_err(|_| self.error_at(start, "the number does not fit in 32 bits"))
     }
 
     /// A double; NaN and the infinities are written as strings.

@@ -57,8 +57,7 @@ fn body(json: &str) -> Option<Value> {
 fn check_lost(record_fields: &str, field: &str) {
     let (request, notes) = transcode(&around(&format!("{record_fields},\"eventName\":\"kept\""))).unwrap();
     assert_eq!(request.resource_logs[0].scope_logs[0].log_records[0].event_name, "kept", "{record_fields}");
-    let want =
-        format!("values that cannot be read: 1 (first in field {field}); they are left out, and all else is kept");
+    let want = format!("invalid values: 1 (first in field {field}); they were ignored, and the rest was stored");
     assert_eq!(notes.warnings, [want], "{record_fields}");
 }
 
@@ -68,8 +67,7 @@ fn check_mended(json: &str, want: Value, field: &str) {
     let (request, notes) = transcode(&around(&format!("\"body\":{json}"))).unwrap();
     let body = request.resource_logs[0].scope_logs[0].log_records[0].body.clone().unwrap();
     assert_eq!(body.value, Some(want), "{json}");
-    let what =
-        format!("values of another type than their field: 1 (first in field {field}); they are kept as they are");
+    let what = format!("values of the wrong type: 1 (first in field {field}); they were stored unchanged");
     assert_eq!(notes.warnings, [what], "{json}");
 }
 
@@ -184,7 +182,7 @@ fn a_value_that_cannot_be_read_costs_itself_and_none_of_its_neighbours() {
     let keys: Vec<&str> = records[0].attributes.iter().map(|attribute| &*attribute.key).collect();
     assert_eq!((records.len(), keys), (2, vec!["a", "b", "c"]));
     assert_eq!(records[0].attributes[1].value.as_ref().unwrap().value, None);
-    assert!(notes.warnings[0].starts_with("values that cannot be read: 2 (first in field doubleValue)"), "{notes:?}");
+    assert!(notes.warnings[0].starts_with("invalid values: 2 (first in field doubleValue)"), "{notes:?}");
 
     check_lost(r#""attributes":{"user":"a"}"#, "attributes");
     check_lost(r#""attributes":[["user","a"]]"#, "attributes");

@@ -128,8 +128,8 @@ impl<'a> Transcoder<'a, '_> {
         let signal = self.signal;
         let strange = self.strange.filter(|_| self.records == 0);
         let unknown = self.misspelt.or_else(|| strange.as_deref().map(|key| names::nothing_understood(key, signal)));
-        let lost = self.lost.warning("values that cannot be read", "they are left out, and all else is kept");
-        let mended = self.mended.warning("values of another type than their field", "they are kept as they are");
+        let lost = self.lost.warning("invalid values", "they were ignored, and the rest was stored");
+        let mended = self.mended.warning("values of the wrong type", "they were stored unchanged");
         let warnings = [unknown, lost, mended].into_iter().flatten().collect();
         JsonNotes { warnings, replaced_texts: self.reader.replaced_texts(), ..self.notes }
     }

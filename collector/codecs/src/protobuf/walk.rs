@@ -7,10 +7,10 @@ use crate::limits::{GROUP_DEPTH_MAX, VALUE_DEPTH_MAX};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Malformed {
     /// A number or value is cut off.
-    #[error("a value is cut off")]
+    #[error("a value is truncated")]
     Truncated,
     /// A length points past the end of the message that holds it.
-    #[error("a length of {length} bytes exceeds the {left} that are left")]
+    #[error("a length of {length} bytes exceeds the remaining {left}")]
     LyingLength {
         /// The length as written.
         length: u64,
@@ -18,13 +18,13 @@ pub enum Malformed {
         left: usize,
     },
     /// A number has more than 64 bits.
-    #[error("a variable-length number has more than 64 bits")]
+    #[error("a varint is longer than 64 bits")]
     VarintTooLong,
     /// A field key is 0 or beyond 32 bits.
-    #[error("a field key is {0}, which names no field")]
+    #[error("invalid field key {0}")]
     BadKey(u64),
     /// Wire types 6 and 7 do not exist.
-    #[error("field {field} has wire type {wire_type}, which does not exist")]
+    #[error("field {field} has invalid wire type {wire_type}")]
     UnknownWireType {
         /// Field number.
         field: u32,
@@ -32,7 +32,7 @@ pub enum Malformed {
         wire_type: u8,
     },
     /// A known field is encoded as another type.
-    #[error("field {field} does not have the wire type of its definition")]
+    #[error("field {field} has the wrong wire type")]
     WrongWireType {
         /// Field number.
         field: u32,

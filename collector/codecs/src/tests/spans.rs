@@ -102,5 +102,5 @@ fn logs_sent_as_traces_are_told_where_they_belong() {
     assert!(error.to_string().contains("/v1/logs"), "{error}");
     let json = br#"{"resourceLogs":[]}"#;
     let notes = to_protobuf(json, &limits(), &mut Vec::new()).unwrap();
-    assert!(notes.warnings[0].contains("/v1/logs, not to /v1/traces"), "{:?}", notes.warnings);
+    assert!(notes.warnings[0].contains("/v1/logs, not /v1/traces"), "{:?}", notes.warnings);
 }

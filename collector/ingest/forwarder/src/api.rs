@@ -40,7 +40,7 @@ impl ForwardApi {
             ),
             (&Method::POST, "/retry") => self.retry(request.uri().query().unwrap_or_default()),
             _ => {
-                let message = "GET /api/v1/forward shows destinations, POST /api/v1/forward/retry?destination=NAME sends refused requests again";
+                let message = "use GET /api/v1/forward to list destinations, or POST /api/v1/forward/retry?destination=NAME to retry refused requests";
                 error(StatusCode::NOT_FOUND, ErrorClass::NotFound, message)
             }
         }
@@ -53,8 +53,8 @@ impl ForwardApi {
             let mut known: Vec<_> = self.routes.iter().map(|route| route.destination()).collect();
             known.dedup();
             let message = match known.as_slice() {
-                [] => "collector.forward names no destination".to_owned(),
-                known => format!("name the destination: ?destination=NAME, one of {}", known.join(", ")),
+                [] => "no destination is configured in collector.forward".to_owned(),
+                known => format!("specify the destination: ?destination=NAME, one of {}", known.join(", ")),
             };
             return error(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &message);
         }

@@ -28,7 +28,7 @@ impl PositionFile {
             tracing::error!(
                 file = %path.display(),
                 reason,
-                "the position of a destination is lost: all requests still in the log are sent to it again"
+                "the position of a destination was lost; resending all requests that are still in the write-ahead log"
             );
             log.start
         };
@@ -39,7 +39,7 @@ impl PositionFile {
                 Ok(position) if position <= log.end => position,
                 // The data directory, or the log alone, was restored to an earlier state.
                 Ok(_) => begin_again("it is beyond the end of the log"),
-                Err(_) => begin_again("the file holds no position"),
+                Err(_) => begin_again("the file contains no position"),
             },
             Err(error) => begin_again(&error_chain(&error)),
         };

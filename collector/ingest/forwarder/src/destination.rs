@@ -107,10 +107,10 @@ impl Destination {
             }
             Ok(Err(error)) => {
                 let error = error_chain(&error);
-                tracing::debug!(destination = &*self.name, error = &*error, "a destination does not answer");
+                tracing::debug!(destination = &*self.name, error = &*error, "a destination is not responding");
                 Outcome::Failed(error)
             }
-            Err(_) => Outcome::Failed(format!("no answer within {} s", DEADLINE.as_secs())),
+            Err(_) => Outcome::Failed(format!("no response within {} s", DEADLINE.as_secs())),
         }
     }
 
@@ -153,9 +153,9 @@ fn outcome(format: Format, status: StatusCode, headers: &HeaderMap, body: &[u8])
     };
     match status.as_u16() {
         // A receiver of 1.0 that ignores the content type finds no series in the request, and answers that all is well.
-        200..=299 if format == Format::RemoteWrite2 && !headers.keys().any(is_written_count) => {
-            Outcome::Refused(format!("{status} without the counts of remote write 2.0; the destination takes only 1.0"))
-        }
+        200..=299 if format == Format::RemoteWrite2 && !headers.keys().any(is_written_count) => Outcome::Refused(
+            format!("{status} without the counts of remote write 2.0; the destination supports only 1.0"),
+        ),
         200..=299 => {
             let partial = match format {
                 Format::Json => partial_success(body),
@@ -204,7 +204,7 @@ fn partial_success(response: &[u8]) -> PartialSuccess {
 fn token(path: &Path) -> io::Result<HeaderValue> {
     let text = std::fs::read_to_string(path)?;
     let mut value = HeaderValue::from_str(&format!("Bearer {}", text.trim()))
-        .map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it holds no token"))?;
+        .map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "the file contains no token"))?;
     value.set_sensitive(true);
     Ok(value)
 }

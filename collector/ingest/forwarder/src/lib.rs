@@ -173,7 +173,7 @@ impl Forwarder {
                     tracing::warn!(
                         destination = self.destination.name(),
                         error = error_chain(&error),
-                        "the log cannot be read for a destination"
+                        "cannot read the write-ahead log for a destination"
                     );
                     wait(PAUSE.1, &shutdown).await;
                     continue;
@@ -283,7 +283,7 @@ impl Forwarder {
         let before = std::mem::replace(&mut *self.route.waiting_for(), reason.cloned());
         if let (None, Some(reason)) = (before, reason) {
             let (destination, signal) = (self.destination.name(), self.ingest.signal().name());
-            tracing::warn!(destination, signal, reason, "requests wait for a destination");
+            tracing::warn!(destination, signal, reason, "requests are queued for a destination");
         }
     }
 
@@ -316,7 +316,7 @@ impl Forwarder {
             tracing::error!(
                 destination = self.destination.name(),
                 error = %error,
-                "a refused request cannot be kept; its destination waits until the disk accepts it"
+                "cannot save a refused request; forwarding to this destination is paused until the disk recovers"
             );
             wait(PAUSE.1 / 6, shutdown).await;
             if shutdown.is_requested() {
@@ -344,7 +344,7 @@ impl Forwarder {
         let request = match tokio::task::block_in_place(|| self.refused.request(position)) {
             Ok(request) => request,
             Err(error) => {
-                tracing::error!(destination = self.destination.name(), position, error = %error, "a refused request cannot be read");
+                tracing::error!(destination = self.destination.name(), position, error = %error, "cannot read a refused request");
                 return true;
             }
         };
@@ -371,7 +371,7 @@ impl Forwarder {
             signal = self.ingest.signal().name(),
             requests,
             why,
-            "requests are skipped for a destination"
+            "requests were skipped for a destination"
         );
     }
 
@@ -400,7 +400,7 @@ impl Forwarder {
             tracing::warn!(
                 destination = self.destination.name(),
                 error = %error,
-                "the position of a destination cannot be saved; after a restart some requests are sent to it again"
+                "cannot save the position of a destination; some requests will be resent after a restart"
             );
         }
         basics::ignore_error(self.reader.release(), "the next seal trims the log");

@@ -58,7 +58,7 @@ impl RefusedStore {
                 Err(error) => tracing::error!(
                     file = %store.path(name).display(),
                     error = %error,
-                    "a refused request that was kept cannot be read; its file stays"
+                    "cannot read a saved refused request; its file is kept"
                 ),
             }
         }
@@ -154,7 +154,7 @@ impl RefusedStore {
         let wrong = |what: &'static str| io::Error::new(io::ErrorKind::InvalidData, what);
         let start = bytes.get(..bytes.len().min(HEADER_BYTES_MAX)).unwrap_or_default();
         let end = start.windows(END_OF_HEADERS.len()).position(|window| window == END_OF_HEADERS);
-        let end = end.ok_or_else(|| wrong("it has no end of headers"))?;
+        let end = end.ok_or_else(|| wrong("its headers are truncated"))?;
         let headers =
             std::str::from_utf8(start.get(..end).unwrap_or_default()).map_err(|_| wrong("its headers are not text"))?;
         let header = |name: &str| {

@@ -210,7 +210,7 @@ impl StoreSchedule {
                         file_bytes,
                         sealed,
                         took_ms,
-                        "own records written to parts"
+                        "self-telemetry written to parts"
                     );
                 } else {
                     tracing::info!(signal, records, parts, file_bytes, sealed, took_ms, "records written to parts");
@@ -255,7 +255,7 @@ impl StorePlan {
             signal = self.store.name(),
             part = part.0,
             reason,
-            "a part of the store is damaged; it is not read any more, and its files are kept"
+            "a part of the store is damaged; it is excluded from queries, and its files are kept"
         );
     }
 

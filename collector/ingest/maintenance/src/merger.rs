@@ -73,7 +73,7 @@ impl MergeSchedule {
             Ok(MergeOutcome::Overtaken | MergeOutcome::Postponed | MergeOutcome::Stopped) => {}
             Err(error) => {
                 self.retry_at = self.clock.monotonic() + RETRY_INTERVAL;
-                self.plan.log_failure(error, "parts could not be merged; they stay as they are");
+                self.plan.log_failure(error, "parts could not be merged; they are left unchanged");
             }
         }
         matches!(outcome, Ok(MergeOutcome::Merged(_) | MergeOutcome::Damaged { .. } | MergeOutcome::Overtaken))

@@ -170,7 +170,7 @@ impl MaintainedStore for MaintainedMetrics {
             if panics > 0 {
                 tracing::error!(
                     panics,
-                    "some spans or log records are stored but missing from the series that count them; this is a bug of ours"
+                    "some spans or log records were stored but not counted in the derived metrics; this is a bug"
                 );
             }
             let refused = self.history.refused_series();
@@ -178,7 +178,7 @@ impl MaintainedStore for MaintainedMetrics {
                 tracing::warn!(
                     signal = self.name(),
                     refused,
-                    "there is no memory for new series, so their samples are not kept; raise memory.budget, or send fewer series"
+                    "out of memory for new series, so their samples are dropped; raise memory.budget or send fewer series"
                 );
             }
         }
@@ -203,8 +203,8 @@ fn log_two_writers((tenant, found): &(basics::TenantId, TwoWriters)) {
         %tenant,
         job = &*found.job,
         metric = &*found.metric,
-        "several processes write the same series, and their gauges overwrite each other; set service.instance.id to another \
-         value for each replica"
+        "several processes write the same series, and their gauges overwrite each other; set service.instance.id to \
+         a unique value for each replica"
     );
 }
 
@@ -217,7 +217,7 @@ fn log_overflow((tenant, overflow): &(basics::TenantId, Overflow)) {
         count,
         example = &**example,
         advice = overflow.advice(),
-        "a label of the series that are counted from spans or log records has too many values; further ones count as (other)"
+        "a label of the metrics derived from spans or logs has too many values; new values are counted as (other)"
     );
 }
 
@@ -226,8 +226,8 @@ fn log_late_service((tenant, late): &(basics::TenantId, LateService)) {
         %tenant,
         service = &*late.service,
         behind_seconds = late.behind.as_secs(),
-        "spans or log records of a service keep arriving late, so recent rates and their alerts miss them; check the clock of its \
-         hosts and the queues on the way, or give its rules a query_offset"
+        "spans or log records of a service keep arriving late, so recent rates and alerts miss them; check the \
+         service's clocks and any queues in between, or set query_offset on its rules"
     );
 }
 
@@ -238,7 +238,7 @@ fn log_limit(reached: &LimitReached) {
         metric = &**metric,
         label = &**label,
         values,
-        "the limit of series is reached, new ones are left out; this metric has the most series, and this label the most values: \
-         drop the label at its sender, or raise collector.metrics.series"
+        "series limit reached, so new series are dropped; this metric has the most series, and this label the most \
+         values: drop the label at the sender, or raise collector.metrics.series"
     );
 }

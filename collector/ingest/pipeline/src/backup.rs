@@ -84,13 +84,13 @@ pub struct BackedUp {
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
     /// Another backup is in progress.
-    #[error("another backup is being made; try again when it is done")]
+    #[error("another backup is in progress; try again when it has finished")]
     Busy,
     /// The records from before a restart are not in the store yet.
-    #[error("the log is still being replayed after a restart; try again when that is done")]
+    #[error("the write-ahead log is still being replayed after a restart; try again later")]
     Replaying,
     /// A backup with that name exists.
-    #[error("there is a backup named {name} already")]
+    #[error("a backup named {name} already exists")]
     NameTaken {
         /// The name.
         name: String,
@@ -102,7 +102,7 @@ pub enum BackupError {
     #[error("cannot copy a store")]
     Store(#[from] StoreError),
     /// The log of the backup could not be created.
-    #[error("cannot create the log of the backup")]
+    #[error("cannot create the backup's write-ahead log")]
     Log(#[from] WalError),
     /// A disk operation failed.
     #[error("cannot {action} {}", path.display())]
@@ -179,7 +179,7 @@ impl DataBackup {
         let made = self.write_into(&unfinished, target);
         let made = made.and_then(|made| {
             let whole = backups.join(name);
-            disk.rename(&unfinished, &whole).map_err(BackupError::disk("put into place", &unfinished))?;
+            disk.rename(&unfinished, &whole).map_err(BackupError::disk("rename", &unfinished))?;
             disk.sync_dir(&backups).map_err(BackupError::disk("sync", &backups))?;
             Ok(made)
         });

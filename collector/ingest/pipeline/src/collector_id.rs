@@ -28,7 +28,7 @@ pub fn open_collector_id(disk: &dyn Disk, data_dir: &Path, random: u64) -> Resul
 pub fn read_collector_id(disk: &dyn Disk, data_dir: &Path) -> Result<Option<CollectorId>, StateError> {
     let path = data_dir.join(COLLECTOR_ID_FILE);
     let Some(state) = FORMAT.read(disk, &path)? else { return Ok(None) };
-    let bytes = state.try_into().map_err(|_| StateError::damaged(&path, "it holds no id"))?;
+    let bytes = state.try_into().map_err(|_| StateError::damaged(&path, "it contains no id"))?;
     Ok(Some(CollectorId(u32::from_le_bytes(bytes))))
 }
 

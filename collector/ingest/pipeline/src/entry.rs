@@ -108,7 +108,7 @@ pub struct LeftOut {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
     /// Written by another version of the program.
-    #[error("the entry has version {0}, which this program does not read")]
+    #[error("the entry has unsupported version {0}")]
     TooNew(u8),
     /// A bug of the program that wrote it.
     #[error("the entry is malformed: {0}")]
@@ -198,7 +198,7 @@ impl IngestEntry {
 
     /// Decodes an entry; returns it and its request.
     pub fn decode(entry: &[u8]) -> Result<(IngestEntry, &[u8]), EntryError> {
-        let cut_short = EntryError::Malformed("cut short");
+        let cut_short = EntryError::Malformed("truncated");
         let (header, rest) = entry.split_first_chunk::<HEADER_BYTES>().ok_or(cut_short.clone())?;
         let mut header = EntryCursor(header);
         let version = header.byte();
@@ -283,13 +283,13 @@ fn decode_series(flags: u8, rest: &mut &[u8]) -> Result<Option<SeriesNote>, Entr
 }
 
 fn take<const COUNT: usize>(rest: &mut &[u8]) -> Result<[u8; COUNT], EntryError> {
-    let (taken, after) = rest.split_first_chunk().ok_or(EntryError::Malformed("cut short"))?;
+    let (taken, after) = rest.split_first_chunk().ok_or(EntryError::Malformed("truncated"))?;
     *rest = after;
     Ok(*taken)
 }
 
 fn decode_left_out(rest: &mut &[u8]) -> Result<LeftOut, EntryError> {
-    let cut_short = EntryError::Malformed("cut short");
+    let cut_short = EntryError::Malformed("truncated");
     let (&[dropped @ .., reasons], after) = rest.split_first_chunk::<5>().ok_or(cut_short.clone())?;
     let (counts, after) = after.split_at_checked(usize::from(reasons) * REJECTION_BYTES).ok_or(cut_short)?;
     *rest = after;

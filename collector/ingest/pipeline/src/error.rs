@@ -14,7 +14,7 @@ pub enum IngestError {
     Wire(#[from] CodecError),
     /// The request can never fit the memory budget.
     #[error(
-        "the request needs {needed_bytes} bytes of memory and at most {limit_bytes} are given to one request; send smaller batches"
+        "the request needs {needed_bytes} bytes of memory, which exceeds the per-request limit of {limit_bytes}; send smaller batches"
     )]
     TooLargeForBudget {
         /// Raw bytes, decompressed bytes and decoded records together.
@@ -23,13 +23,13 @@ pub enum IngestError {
         limit_bytes: u64,
     },
     /// The markers make the request too long.
-    #[error("with its secrets masked the request is larger than {limit_bytes} bytes; send smaller batches")]
+    #[error("the request is larger than {limit_bytes} bytes after masking; send smaller batches")]
     TooLargeMasked {
         /// The limit.
         limit_bytes: u64,
     },
     /// No memory at the moment.
-    #[error("the memory budget of {limit_bytes} bytes is in use; try again")]
+    #[error("the memory budget of {limit_bytes} bytes is exhausted; try again")]
     Memory {
         /// The limit.
         limit_bytes: u64,
@@ -38,16 +38,16 @@ pub enum IngestError {
     #[error(transparent)]
     Quota(#[from] OverQuota),
     /// The store is behind, and did not catch up while the request waited.
-    #[error("records come in faster than they can be written to disk; try again")]
+    #[error("records are arriving faster than they can be written to disk; try again")]
     StoreBusy,
     /// The write-ahead log refused it.
     #[error("the request could not be made durable: {}", reason_for_sender(.0))]
     Log(#[from] WalError),
     /// An identical request was already being written, and that write failed.
-    #[error("the request was being written already and could not be made durable; try again")]
+    #[error("an identical request was in progress and could not be made durable; try again")]
     FirstRefused(RefuseReason),
     /// An identical request is being written, and too many retries are waiting for it.
-    #[error("the same request is being written, and too many retries of it are waiting; try again")]
+    #[error("an identical request is in progress, and too many retries are waiting for it; try again")]
     RetriesWait,
     /// The response waits for the bucket, and the request did not get there in time. It may be stored all the same.
     #[error("the request could not be written to the bucket in time; try again")]
@@ -119,7 +119,7 @@ fn reason_for_sender(error: &WalError) -> String {
         ),
         WalError::DiskFull => DISK_FULL.to_owned(),
         WalError::Disk { source, .. } if source.kind() == std::io::ErrorKind::StorageFull => DISK_FULL.to_owned(),
-        WalError::Busy { .. } => "too much is waiting to be written; try again".to_owned(),
+        WalError::Busy { .. } => "too many writes are pending; try again".to_owned(),
         WalError::EntryTooLarge { limit_bytes, .. } => {
             format!("it is larger than the {limit_bytes} bytes that the write-ahead log accepts; send smaller batches")
         }

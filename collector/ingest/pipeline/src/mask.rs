@@ -68,7 +68,7 @@ pub enum DropRuleError {
     #[error(transparent)]
     Query(#[from] QueryError),
     /// It has a time such as `-1h`.
-    #[error("a time relative to now would be fixed when the process starts")]
+    #[error("relative times are not supported here, because they would be evaluated only at start-up")]
     RelativeTime,
     /// It is empty, or a query such as `*`.
     #[error("the query would drop every record")]

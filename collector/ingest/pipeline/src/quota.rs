@@ -38,7 +38,7 @@ pub struct QuotaSettings {
 
 /// Which of its allowances a tenant has used up, and for how long.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("the tenant's quota of {per_second} {unit} a second is used up; try again when the retry hint says")]
+#[error("the tenant's quota of {per_second} {unit} per second is exceeded; try again after the retry delay")]
 pub struct OverQuota {
     unit: &'static str,
     per_second: u64,

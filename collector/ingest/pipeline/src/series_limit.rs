@@ -43,8 +43,8 @@ impl SeriesVerdict {
         receipt.written.histograms = receipt.written.histograms.saturating_sub(self.unwritten.histograms);
         receipt.written.exemplars = receipt.written.exemplars.saturating_sub(self.unwritten.exemplars);
         let mut message = format!(
-            "{} of {} points dropped: their series are new, and the limit of series is reached; send fewer series, or raise \
-             collector.metrics.series and memory.budget{}{}",
+            "{} of {} points dropped: the series limit is reached and their series are new; send fewer series, or \
+             raise collector.metrics.series and memory.budget{}{}",
             self.count(),
             receipt.received,
             if receipt.message.is_empty() { "" } else { "; " },

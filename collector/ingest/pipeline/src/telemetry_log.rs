@@ -150,7 +150,7 @@ impl TelemetryLog {
     pub fn remembering_retries(mut self, disk: Arc<dyn Disk>, dir: &Path) -> TelemetryLog {
         let file = RetriesFile::in_dir(disk, dir);
         if let Err(error) = file.load(&self.retries) {
-            tracing::warn!(error = %error_chain(&error), "requests that are repeated from before the start may be stored twice");
+            tracing::warn!(error = %error_chain(&error), "retries of requests from before the restart may be stored twice");
         }
         self.retries_file = Some(file);
         self

@@ -24,10 +24,10 @@ const FORMAT: StateFormat = StateFormat {
 #[derive(Debug, thiserror::Error)]
 pub enum TenantDirectoryError {
     /// The file is damaged.
-    #[error("{0}; restore it from a backup, because without it stored data has no owner")]
+    #[error("{0}; restore it from a backup, because it maps stored data to tenants")]
     Corrupt(StateError),
     /// No id is left.
-    #[error("assign an id to tenant {name}: {TENANTS_MAX} tenants are the limit of one data directory")]
+    #[error("assign an id to tenant {name}: a data directory can have at most {TENANTS_MAX} tenants")]
     Full {
         /// The name that needed an id.
         name: TenantName,
@@ -163,7 +163,7 @@ fn render(names: &BTreeMap<TenantName, TenantId>) -> Vec<u8> {
 }
 
 fn parse(bytes: &[u8]) -> Result<BTreeMap<TenantName, TenantId>, &'static str> {
-    const SHORT: &str = "it is cut short";
+    const SHORT: &str = "it is truncated";
     let mut input = ByteReader(bytes);
     let count = input.u32().ok_or(SHORT)?;
     let mut names = BTreeMap::new();
@@ -189,7 +189,7 @@ fn parse(bytes: &[u8]) -> Result<BTreeMap<TenantName, TenantId>, &'static str> {
         }
     }
     if !input.0.is_empty() {
-        return Err("bytes follow the last entry");
+        return Err("unexpected bytes after the last entry");
     }
     Ok(names)
 }

@@ -152,7 +152,7 @@ impl StoreWriter {
                     match failing_since {
                         None => {
                             failing_since = Some(now);
-                            tracing::warn!(error = %error_chain(&error), "the log cannot be read; trying again");
+                            tracing::warn!(error = %error_chain(&error), "cannot read the write-ahead log; retrying");
                         }
                         Some(since) if now - since >= REPLAY_READ_TIMEOUT => return Err(error),
                         Some(_) => {}
@@ -186,7 +186,7 @@ impl StoreWriter {
         self.log.retries.set_replaying(false);
         if let Err(error) = self.log.wal.end_replay().and_then(|()| self.log.trim()) {
             // Everything is stored. At worst earlier panics still count at the next start.
-            tracing::warn!(error = %error, "the end of the replay could not be noted");
+            tracing::warn!(error = %error, "cannot record the end of the replay");
         }
         Ok(replay.report)
     }
@@ -436,7 +436,7 @@ impl Replay<'_> {
         let (position, bytes, writer) = (entry.position.0, entry.body.len() as u64, self.writer);
         let Some(route) = writer.routes.iter().find(|route| signal_of(entry.kind) == Some(route.ingest.signal()))
         else {
-            tracing::error!(position, kind = entry.kind, "log entry of an unknown kind left alone");
+            tracing::error!(position, kind = entry.kind, "skipped a write-ahead log entry of an unknown kind");
             return Ok(());
         };
         match self.request_of(route, &entry)? {
@@ -467,7 +467,7 @@ impl Replay<'_> {
             Err(error) => {
                 // Its number of records is unknown; it stays in the log for a program that can read it.
                 let signal = signal.name();
-                tracing::error!(signal, position, error = %error, "log entry cannot be read and is left alone");
+                tracing::error!(signal, position, error = %error, "skipped an unreadable write-ahead log entry");
                 return Ok(None);
             }
         };
@@ -577,7 +577,7 @@ impl Replay<'_> {
                 tracing::warn!(
                     wanted_bytes = memory.bytes,
                     limit_bytes = budget.limit_bytes(),
-                    "replay waits for memory; raise memory.budget if this persists"
+                    "replay is waiting for memory; raise memory.budget if this persists"
                 );
             }
             if self.writer.log.queue.pause(MEMORY_PAUSE) {
@@ -613,7 +613,7 @@ impl ReplayMemory<'_> {
 enum DecodeError {
     #[error(transparent)]
     Wire(#[from] codecs::CodecError),
-    #[error("{found} records are to be stored where {acknowledged} were acknowledged")]
+    #[error("{found} records were decoded, but {acknowledged} were acknowledged")]
     Count { found: usize, acknowledged: u32 },
 }
 

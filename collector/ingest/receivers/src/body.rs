@@ -140,7 +140,7 @@ where
     while start.len() < PREFIX_BYTES {
         match next_data(&mut body).await? {
             Some(data) => start.extend_from_slice(&data),
-            None => return Err(BodyError::Malformed("the request holds no gRPC message")),
+            None => return Err(BodyError::Malformed("the request contains no gRPC message")),
         }
     }
     let prefix = start.split_to(PREFIX_BYTES);
@@ -152,7 +152,9 @@ where
         (0, _) => Coding::Identity,
         (1, Some(coding)) if coding != Coding::Identity => coding,
         (1, _) => {
-            return Err(BodyError::Malformed("the gRPC message is compressed and grpc-encoding does not say how"));
+            return Err(BodyError::Malformed(
+                "the gRPC message is compressed, but grpc-encoding specifies no compression",
+            ));
         }
         _ => return Err(BodyError::Malformed("the gRPC message has an unknown compression flag")),
     };
@@ -187,14 +189,14 @@ where
             };
             let bytes = data.len() as u64;
             if bytes > self.left_bytes {
-                return Err(BodyError::Malformed("bytes follow the gRPC message of a unary call"));
+                return Err(BodyError::Malformed("unexpected bytes after the gRPC message of a unary call"));
             }
             self.left_bytes -= bytes;
             limits.grow(reservation, pieces.bytes_with(bytes)).await?;
             pieces.push(data);
         }
         if self.left_bytes > 0 {
-            return Err(BodyError::Malformed("the gRPC message is shorter than its prefix says"));
+            return Err(BodyError::Malformed("the gRPC message is shorter than its length prefix"));
         }
         Ok(pieces.into_bytes())
     }

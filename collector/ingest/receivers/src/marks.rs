@@ -46,7 +46,7 @@ where
         let mut reply = failure(
             StatusCode::METHOD_NOT_ALLOWED,
             ErrorClass::Invalid,
-            "marks are made by POST, and found by event_name:mark",
+            "use POST to create a mark, and search for event_name:mark to list marks",
         );
         reply.headers_mut().insert(ALLOW, HeaderValue::from_static("POST"));
         return reply;
@@ -81,7 +81,7 @@ where
 /// Builds the equivalent OTLP logs request.
 fn record(mark: &Mark) -> Result<String, String> {
     if mark.text.trim().is_empty() {
-        return Err("the text is empty".to_owned());
+        return Err("the value is empty".to_owned());
     }
     let mut record = json!({
         "eventName": EVENT, "severityNumber": 9, "severityText": "INFO", "body": { "stringValue": mark.text.trim() },

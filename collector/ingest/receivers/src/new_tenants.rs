@@ -42,7 +42,7 @@ impl NewTenants {
             return Err(ReceiveError::TooManyNewTenants { wait });
         }
         let tenant = tokio::task::block_in_place(|| tenants.ensure(&caller.tenant)).map_err(|error| {
-            tracing::error!(tenant = %caller.tenant, error = error_chain(&error), "a new tenant could not be given an id");
+            tracing::error!(tenant = %caller.tenant, error = error_chain(&error), "cannot assign an id to a new tenant");
             ReceiveError::Tenant(error)
         })?;
         self.with_assigned(|assigned| assigned.note(&caller.name, now));

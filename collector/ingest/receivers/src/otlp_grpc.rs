@@ -76,7 +76,7 @@ where
         LOGS_EXPORT => answer(shared, export(shared, Telemetry::Logs, request).await),
         TRACES_EXPORT => answer(shared, export(shared, Telemetry::Spans, request).await),
         METRICS_EXPORT => answer(shared, export(shared, Telemetry::Metrics, request).await),
-        path => unimplemented(&format!("there is no call {path}")),
+        path => unimplemented(&format!("unknown gRPC method {path}")),
     }
 }
 

@@ -77,23 +77,23 @@ where
     let signal = match target_of(request.uri().path()) {
         None => {
             let mut message = format!(
-                "there is no {}; logs go to /v1/logs, traces to /v1/traces and metrics to /v1/metrics",
+                "unknown path {}; send logs to /v1/logs, traces to /v1/traces and metrics to /v1/metrics",
                 request.uri().path()
             );
             // Exporters only post: this is a person with a browser.
             if request.method() == Method::GET {
-                message.push_str(". The web page is at collector.http.listen, port 7070 unless configured");
+                message.push_str(". The web UI is at collector.http.listen (port 7070 by default)");
             }
             return failure(StatusCode::NOT_FOUND, reply_format, &message, None);
         }
         Some(Target::NotTaken(signal)) => {
-            let message = format!("this collector does not take {signal}; turn that exporter off");
+            let message = format!("this collector does not accept {signal}; disable that exporter");
             return failure(StatusCode::NOT_FOUND, reply_format, &message, None);
         }
         Some(Target::Taken(signal)) => signal,
     };
     if request.method() != Method::POST {
-        let mut reply = failure(StatusCode::METHOD_NOT_ALLOWED, reply_format, "OTLP requests are POST requests", None);
+        let mut reply = failure(StatusCode::METHOD_NOT_ALLOWED, reply_format, "OTLP requests must use POST", None);
         reply.headers_mut().insert(ALLOW, HeaderValue::from_static("POST"));
         return reply;
     }

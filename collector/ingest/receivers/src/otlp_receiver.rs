@@ -168,16 +168,18 @@ impl ReceiveError {
         match self {
             ReceiveError::Body(error) => error.to_string(),
             ReceiveError::Ingest(error) => error.to_string(),
-            ReceiveError::NotAllowed => "the token may not send telemetry: it lacks the scope ingest".to_owned(),
+            ReceiveError::NotAllowed => "this token may not send telemetry; it needs the scope `ingest`".to_owned(),
             ReceiveError::Tenant(TenantDirectoryError::Disk { .. }) => {
-                "the tenant is new and its id could not be written to the disk; try again".to_owned()
+                "cannot write the id of the new tenant to disk; try again".to_owned()
             }
-            ReceiveError::Tenant(_) => "the tenant is new and the collector has no id for it".to_owned(),
-            ReceiveError::NewTenantsWait => "the tenant is new and other new tenants are waiting; try again".to_owned(),
+            ReceiveError::Tenant(_) => "cannot assign an id to the new tenant".to_owned(),
+            ReceiveError::NewTenantsWait => "too many new tenants are being created; try again".to_owned(),
             ReceiveError::TooManyNewTenants { .. } => {
                 "this credential has reached its hourly limit of new tenants; try again later".to_owned()
             }
-            ReceiveError::NoAnswer => "the request was not answered by the log; its outcome is unknown".to_owned(),
+            ReceiveError::NoAnswer => {
+                "the write-ahead log did not confirm the request; its outcome is unknown".to_owned()
+            }
         }
     }
 }

@@ -51,8 +51,7 @@ where
     B::Error: Display,
 {
     if request.method() != Method::POST {
-        let mut reply =
-            failure(StatusCode::METHOD_NOT_ALLOWED, "remote write is a POST request of Prometheus or an agent");
+        let mut reply = failure(StatusCode::METHOD_NOT_ALLOWED, "remote write requests must use POST");
         reply.headers_mut().insert(ALLOW, HeaderValue::from_static("POST"));
         return reply;
     }

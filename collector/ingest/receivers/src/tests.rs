@@ -196,7 +196,7 @@ async fn a_new_tenant_on_a_bad_or_full_disk_is_told_to_come_back_and_is_taken_th
         assert_eq!(http.status, 503, "{fault:?}");
         assert!((1..=5).contains(&http.header("retry-after").parse::<u64>().unwrap()));
         let text = String::from_utf8_lossy(&http.body);
-        assert!(text.contains("could not be written") && !text.contains("/data"), "{text}");
+        assert!(text.contains("cannot write the id") && !text.contains("/data"), "{text}");
         let grpc = fixture.grpc(caller_of("shop"), Frames([Ok(Frame::data(grpc_claim(0)))].into())).await;
         assert_eq!(grpc.header("grpc-status"), "14");
         assert!(matches!(&grpc.grpc_details().details[..], [Detail::RetryInfo(_)]));

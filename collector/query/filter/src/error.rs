@@ -10,20 +10,20 @@ pub enum QueryError {
     #[error("the query was cancelled")]
     Cancelled,
     /// Parentheses are nested too deeply.
-    #[error("a filter is at most {FILTER_DEPTH_MAX} deep")]
+    #[error("a filter can be nested at most {FILTER_DEPTH_MAX} levels deep")]
     FilterTooDeep,
     /// Too many words and comparisons.
-    #[error("a filter has at most {FILTER_CONDITIONS_MAX} conditions")]
+    #[error("a filter can have at most {FILTER_CONDITIONS_MAX} conditions")]
     FilterTooLarge,
     /// A regular expression is invalid, too long or too large. The query language reports the details; this is for
     /// filters that were built without it.
     #[error("a regular expression of the filter is invalid or too large")]
     RegexRefused,
     /// Two columns of one name could not be told apart.
-    #[error("two columns have the same name; give one of them another with as")]
+    #[error("two columns have the same name; rename one with `as`")]
     ColumnTwice,
     /// A pipe asks for a column that the table before it does not have.
-    #[error("no column is called `{name}`; there are {columns}")]
+    #[error("unknown column `{name}`: expected one of {columns}")]
     UnknownColumn {
         /// The requested column.
         name: Box<str>,
@@ -34,16 +34,16 @@ pub enum QueryError {
     #[error("`fields` would remove every column")]
     NoColumns,
     /// A record always has its time, and a body is left out whole.
-    #[error("time and parts of the body cannot be left out; name the fields to show instead")]
+    #[error("cannot exclude time or parts of the body; list the fields to show instead")]
     FieldStays,
     /// Context is only available for whole records.
     #[error("context works on records; put it before fields, stats, top and patterns")]
     ContextWithoutRecords,
     /// A bucket of a histogram has no width.
-    #[error("a bucket must have a width")]
+    #[error("the bucket interval must be greater than 0")]
     BucketWithoutWidth,
     /// The range is too long for buckets that narrow.
-    #[error("a histogram has at most {BUCKETS_MAX} buckets, and this one would have {buckets}")]
+    #[error("the histogram would have {buckets} buckets; the limit is {BUCKETS_MAX}")]
     TooManyBuckets {
         /// How many it would have.
         buckets: u128,

@@ -44,13 +44,13 @@ impl SeriesGuard {
 
     fn check(&self) -> Result<(), SeriesError> {
         if self.is_cancelled.load(Ordering::Acquire) {
-            return Err(SeriesError::Stopped("the caller no longer waits for the answer".to_owned()));
+            return Err(SeriesError::Stopped("the client cancelled the query".to_owned()));
         }
         let now = self.clock.monotonic();
         self.worker_pool.pause(now);
         if now >= self.deadline {
-            let message = "the query took longer than collector.query.timeout allows; ask for a shorter time, fewer series or a \
-                           longer step";
+            let message =
+                "the query exceeded collector.query.timeout; use a shorter time range, fewer series or a longer step";
             return Err(SeriesError::Stopped(message.to_owned()));
         }
         Ok(())
@@ -94,7 +94,7 @@ impl QueryWatch for SeriesGuard {
             return Ok(());
         }
         let message = format!(
-            "the query needs more memory than searches may take together ({} bytes); ask for fewer series or a longer step, or \
+            "the query exceeded the memory limit for queries ({} bytes); select fewer series, use a longer step, or \
              raise collector.query.memory",
             self.budget.limit_bytes()
         );

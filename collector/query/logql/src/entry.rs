@@ -124,7 +124,7 @@ impl<'r> Entry<'r> {
         let room = self.room.checked_sub(bytes);
         self.room = room.unwrap_or(0);
         if room.is_none() {
-            self.fail("TooLargeErr", "the stages made more labels and text than one line may have");
+            self.fail("TooLargeErr", "the stages exceeded the size limit for one line and its labels");
         }
         room.is_some()
     }

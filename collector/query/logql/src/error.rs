@@ -31,7 +31,7 @@ impl LogqlError {
 /// The message for a construct that is not supported; `example` is a similar query in the search language.
 pub(crate) fn unsupported(what: &str, example: &str) -> String {
     format!(
-        "{what} is not supported in Outrigger's LogQL; use its own search language with `outrigger query` or \
+        "{what} is not supported in Outrigger's LogQL; use the native search language with `outrigger query` or \
          /api/v1/logs/query, for example: {example}"
     )
 }

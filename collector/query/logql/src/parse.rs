@@ -17,13 +17,19 @@ pub type Re2 = fn(&str) -> Result<String, String>;
 /// Reads a log query or a metric query.
 pub fn parse(text: &str, re2: Re2) -> Result<Parsed, LogqlError> {
     if text.len() > TEXT_BYTES_MAX {
-        return Err(LogqlError::at(text, TEXT_BYTES_MAX, format!("a query has at most {TEXT_BYTES_MAX} bytes")));
+        return Err(LogqlError::at(
+            text,
+            TEXT_BYTES_MAX,
+            format!("a query must be at most {TEXT_BYTES_MAX} bytes long"),
+        ));
     }
     let mut parser = Parser { text, tokens: tokens(text)?, at: 0, depth: 0, re2, regexes: RegexCost::default() };
     let is_of_logs = parser.tokens.iter().find(|token| !token.is("(")).is_some_and(|token| token.is("{"));
     let query = if is_of_logs { Query::Logs(parser.log_query()?) } else { Query::Metric(parser.metric_query()?) };
     if parser.peek().kind != Kind::End {
-        return Err(parser.expected("a line filter such as |= \"text\", a stage such as | json, or the end"));
+        return Err(
+            parser.expected("a line filter such as |= \"text\", a stage such as | json, or the end of the query")
+        );
     }
     Ok(Parsed { query, regex_bytes: parser.regexes.bytes })
 }
@@ -74,7 +80,7 @@ impl<'t> Parser<'t> {
 
     fn expected(&self, what: &str) -> LogqlError {
         match self.peek().written {
-            "" => self.mistake(format!("the query ends where {what} is expected")),
+            "" => self.mistake(format!("unexpected end of query; expected {what}")),
             found => self.mistake(format!("unexpected `{found}`; expected {what}")),
         }
     }
@@ -82,7 +88,7 @@ impl<'t> Parser<'t> {
     /// The name of a label. Dots may be written for underscores.
     fn label(&mut self) -> Result<Box<str>, LogqlError> {
         if self.peek().kind != Kind::Name {
-            return Err(self.expected("the name of a label"));
+            return Err(self.expected("a label name"));
         }
         let name = sanitized(self.peek().written).into();
         self.at += 1;
@@ -91,7 +97,7 @@ impl<'t> Parser<'t> {
 
     /// Reads a string with `read`, whose complaint is reported at the string.
     fn string<T>(&mut self, read: impl FnOnce(&mut Self, &str) -> Result<T, String>) -> Result<T, LogqlError> {
-        let Kind::Text(text) = self.peek().kind.clone() else { return Err(self.expected("a string in quotes")) };
+        let Kind::Text(text) = self.peek().kind.clone() else { return Err(self.expected("a quoted string")) };
         let value = read(self, &text).map_err(|message| self.mistake(message))?;
         self.at += 1;
         Ok(value)
@@ -102,7 +108,7 @@ impl<'t> Parser<'t> {
         let mut items = vec![item(self)?];
         while self.take(",") {
             if items.len() == ITEMS_MAX {
-                return Err(self.mistake(format!("a list has at most {ITEMS_MAX} items")));
+                return Err(self.mistake(format!("a list can have at most {ITEMS_MAX} items")));
             }
             items.push(item(self)?);
         }
@@ -112,7 +118,7 @@ impl<'t> Parser<'t> {
     /// Reads what follows an opening parenthesis, and the closing one.
     fn nested<T>(&mut self, inner: fn(&mut Self) -> Result<T, LogqlError>) -> Result<T, LogqlError> {
         if self.depth == DEPTH_MAX {
-            return Err(self.mistake(format!("parentheses are nested at most {DEPTH_MAX} deep")));
+            return Err(self.mistake(format!("parentheses can be nested at most {DEPTH_MAX} levels deep")));
         }
         self.depth += 1;
         let value = inner(self)?;

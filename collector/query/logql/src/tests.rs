@@ -192,8 +192,8 @@ fn an_error_has_its_position_and_says_what_to_do() {
         ("quantile_over_time(95, {} | unwrap a [1m])", (1, 20), "from 0 to 1"),
         ("sum(up)", (1, 5), "count_over_time"),
         ("sum_over_time({}[1m])", (1, 1), "needs a label to unwrap"),
-        ("rate({}[1m]) by (a)", (1, 1), "takes no grouping"),
-        ("rate({}[$__auto])", (1, 9), "variable of Grafana"),
+        ("rate({}[1m]) by (a)", (1, 1), "does not support grouping"),
+        ("rate({}[$__auto])", (1, 9), "Grafana variable"),
         (&deep, (1, 39), "nested at most"),
     ] {
         let error = parse(text).unwrap_err();

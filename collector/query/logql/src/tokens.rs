@@ -71,12 +71,12 @@ fn first_token(rest: &str, first: char) -> Result<(Kind, usize), String> {
         _ if rest.starts_with("--strict") || rest.starts_with("--keep-empty") => {
             (Kind::Flag, run(|next| next.is_ascii_alphabetic() || next == '-'))
         }
-        '$' => return Err("a variable of Grafana was not replaced by its value".to_owned()),
+        '$' => return Err("a Grafana variable was not replaced by its value".to_owned()),
         _ => match SYMBOLS.iter().find(|symbol| rest.starts_with(**symbol)) {
             Some(symbol) => (Kind::Symbol, symbol.len()),
             None if first == ':' => {
-                return Err("unexpected character ':'; a condition reads {level=\"error\"} here, and level:error is \
-                            Outrigger's own search language, which `outrigger logs` answers"
+                return Err("unexpected character ':'; in LogQL, write {level=\"error\"}; for Outrigger's own search \
+                    language (level:error), use `outrigger logs`"
                     .to_owned());
             }
             None => return Err(format!("unexpected character {first:?}")),
@@ -88,6 +88,6 @@ fn first_token(rest: &str, first: char) -> Result<(Kind, usize), String> {
 /// its length as written.
 pub(crate) fn string(rest: &str) -> Result<(String, usize), String> {
     let (bytes, after) = basics::go_string::parse(rest).map_err(|error| error.to_string())?;
-    let text = String::from_utf8(bytes).map_err(|_| "the escapes of this string are not UTF-8")?;
+    let text = String::from_utf8(bytes).map_err(|_| "the escapes in this string are not valid UTF-8")?;
     Ok((text, rest.len() - after.len()))
 }

@@ -78,7 +78,7 @@ fn grouped<'m>(meter: &'m Meter<'m>, rows: &[Row], grouping: &LabelChoice) -> Re
 
 /// The parser guarantees that there is one.
 fn parameter(aggregate: &Aggregate) -> Result<&Node, PromqlError> {
-    aggregate.parameter.as_ref().ok_or_else(|| PromqlError::Evaluation("an aggregation lacks its parameter".to_owned()))
+    aggregate.parameter.as_ref().ok_or_else(|| PromqlError::Evaluation("missing aggregation parameter".to_owned()))
 }
 
 /// How many series are wanted at each step; nothing when no step wants any.

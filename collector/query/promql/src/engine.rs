@@ -40,7 +40,7 @@ impl Engine<'_> {
     /// The value of a query at one moment.
     pub fn instant(&self, query: &Query, time_ms: i64) -> Result<QueryOutput, PromqlError> {
         if time_ms.abs() > TIME_MS_MAX {
-            return Err(PromqlError::Evaluation(format!("the time {time_ms} ms is too far from 1970")));
+            return Err(PromqlError::Evaluation(format!("the time {time_ms} ms is out of range")));
         }
         let grid = Grid::one(time_ms);
         let query = &query.for_extent(Extent::default(), self.watch)?;
@@ -88,18 +88,20 @@ fn grid_of(steps: Steps) -> Result<Grid, PromqlError> {
     let Steps { first_ms, last_ms, step_ms } = steps;
     let refuse = |message: &str| Err(PromqlError::Evaluation(message.to_owned()));
     if first_ms.abs() > TIME_MS_MAX || last_ms.abs() > TIME_MS_MAX {
-        return refuse("the times of the query are too far from 1970");
+        return refuse("the query's start or end time is out of range");
     }
     #[expect(clippy::cast_precision_loss, reason = "the ceiling needs no exact milliseconds")]
     if step_ms < 1 || step_ms as f64 > DURATION_MS_MAX {
-        return refuse("the step of the query has to be at least a millisecond and at most a thousand years");
+        return refuse("the step must be between 1ms and 1000 years");
     }
     if last_ms < first_ms {
-        return refuse("the query ends before it begins");
+        return refuse("the end time must not be before the start time");
     }
     let count = usize::try_from((last_ms - first_ms) / step_ms + 1).ok().filter(|&count| count <= STEPS_MAX);
     let count = count.ok_or_else(|| {
-        PromqlError::Stopped(format!("the query has more than {STEPS_MAX} steps: use a longer step or less time"))
+        PromqlError::Stopped(format!(
+            "the query has more than {STEPS_MAX} steps: use a longer step or a shorter time range"
+        ))
     })?;
     Ok(Grid { first_ms, step_ms, count })
 }
@@ -129,7 +131,7 @@ impl Evaluator<'_> {
     /// Sorted by labels.
     fn series(&self, node: &Node, grid: Grid) -> Result<Vec<Series>, PromqlError> {
         let mut series: Vec<Series> = match self.value(node, grid)? {
-            Outcome::Text(_) => return Err(PromqlError::Evaluation("series are expected here".to_owned())),
+            Outcome::Text(_) => return Err(PromqlError::Evaluation("expected an instant vector".to_owned())),
             Outcome::Numbers(numbers) => {
                 let values = match numbers {
                     Numbers::Same(value) => vec![value; grid.count],

@@ -77,7 +77,7 @@ impl<'a> Evaluator<'a> {
             }
             Kind::Call(function, arguments) => calls::numbers(self, *function, arguments, grid),
             Kind::Text(_) | Kind::Selector(_) | Kind::Range(_) | Kind::Subquery(_) | Kind::Aggregate(_) => {
-                Err(PromqlError::Evaluation("a number is expected here".to_owned()))
+                Err(PromqlError::Evaluation("expected a scalar".to_owned()))
             }
         }
     }
@@ -97,7 +97,7 @@ impl<'a> Evaluator<'a> {
                 flow::Flow::of(self, node, grid)?.rows(self)
             }
             Kind::Number(_) | Kind::Text(_) | Kind::Range(_) | Kind::Subquery(_) => {
-                Err(PromqlError::Evaluation("series are expected here".to_owned()))
+                Err(PromqlError::Evaluation("expected an instant vector".to_owned()))
             }
         }
     }

@@ -26,7 +26,7 @@ pub(crate) use times::Extent;
 
 /// Keywords that are not the name of a metric.
 const RESERVED: [&str; 6] = ["bool", "on", "ignoring", "group_left", "group_right", "atan2"];
-const DOTTED: &str = "a name with dots is written";
+const DOTTED: &str = "write a name with dots as";
 
 pub(crate) struct Parsed {
     pub(crate) plan: Node,
@@ -36,7 +36,7 @@ pub(crate) struct Parsed {
 
 pub(crate) fn parse(text: &str, extent: Option<Extent>, patterns: &mut Patterns<'_>) -> Result<Parsed, PromqlError> {
     if text.len() > TEXT_BYTES_MAX {
-        let message = format!("the query has {} bytes, and at most {TEXT_BYTES_MAX} are read", text.len());
+        let message = format!("the query is {} bytes long, which exceeds the limit of {TEXT_BYTES_MAX}", text.len());
         return Err(PromqlError::Text { place: None, message });
     }
     let (tokens, unclosed) = tokens::tokens(text)?;
@@ -46,7 +46,7 @@ pub(crate) fn parse(text: &str, extent: Option<Extent>, patterns: &mut Patterns<
     }
     let mut plan = parser.expression(0)?;
     if parser.peek().is(")") {
-        return parser.fail(parser.peek().start, "this parenthesis closes nothing");
+        return parser.fail(parser.peek().start, "unmatched closing parenthesis");
     }
     if parser.peek().kind != TokenKind::End {
         return parser.unexpected("an operator");
@@ -75,7 +75,7 @@ impl<'q> Parser<'q, '_> {
     fn primary(&mut self) -> Result<Node, PromqlError> {
         let (token, after) = (self.peek(), self.ahead(1));
         let kind = match token.kind {
-            TokenKind::End => return self.fail(token.start, "the query ends where an expression is expected"),
+            TokenKind::End => return self.fail(token.start, "unexpected end of query, expected an expression"),
             TokenKind::Quoted => Kind::Text(self.quoted()?),
             _ if token.is_number() => Kind::Number(self.number()?),
             _ if self.takes("(") => {
@@ -107,12 +107,12 @@ impl<'q> Parser<'q, '_> {
 
     fn quoted(&mut self) -> Result<String, PromqlError> {
         if self.peek().kind != TokenKind::Quoted {
-            return self.unexpected("a text in quotes");
+            return self.unexpected("a quoted string");
         }
         let Token { text, start, .. } = self.take();
         let Ok((bytes, _)) = basics::go_string::parse(text) else {
             let advice = "write `\\\\` for a backslash, or use backquotes";
-            return self.fail(start, format!("{text} has an escape that is unknown: {advice}"));
+            return self.fail(start, format!("unknown escape sequence in {text}: {advice}"));
         };
         String::from_utf8(bytes).or_else(|_| self.fail(start, format!("{text} is not valid UTF-8")))
     }
@@ -127,7 +127,7 @@ impl<'q> Parser<'q, '_> {
             }
             TokenKind::Word if !text.contains(':') => Ok(self.take().text.to_owned()),
             TokenKind::Quoted if text.len() > 2 => self.quoted(),
-            _ => self.unexpected("the name of a label"),
+            _ => self.unexpected("a label name"),
         }
     }
 
@@ -154,7 +154,7 @@ impl<'q> Parser<'q, '_> {
 
     fn check_level(&self, place: usize, level: usize) -> Result<(), PromqlError> {
         if level > LEVELS_MAX {
-            return self.fail(place, format!("more than {LEVELS_MAX} operations inside each other"));
+            return self.fail(place, format!("the query is nested more than {LEVELS_MAX} levels deep"));
         }
         Ok(())
     }
@@ -196,7 +196,7 @@ impl<'q> Parser<'q, '_> {
         let token = self.peek();
         match (token.kind, self.unclosed) {
             (TokenKind::End, Some(open)) => Err(tokens::unclosed(self.text, open.start)),
-            (TokenKind::End, None) => self.fail(token.start, format!("the query ends where {wanted} is expected")),
+            (TokenKind::End, None) => self.fail(token.start, format!("unexpected end of query, expected {wanted}")),
             _ => self.fail(token.start, format!("unexpected `{}`, expected {wanted}", token.text)),
         }
     }

@@ -121,7 +121,7 @@ pub fn matchers<'t>(
         }
         _ => Err(PromqlError::Text {
             place: Some(Location::in_text(text, 0)),
-            message: "a series selector is expected here, such as `up{job=\"api\"}`".to_owned(),
+            message: "expected a series selector, such as `up{job=\"api\"}`".to_owned(),
         }),
     };
     texts.map(selector).collect()

@@ -258,7 +258,7 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
     ) -> Result<u64, ApiError> {
         let waiting = self.text_memory.of(job_spec.tenant).try_reserve(WAITING_BYTES + text_bytes);
         let waiting = waiting.ok_or_else(|| {
-            let message = "the memory of queries is in use by waiting queries and unread answers; try again";
+            let message = "query memory is exhausted by queued queries and unread responses; try again";
             ApiError::new(ErrorClass::Overloaded, message)
         })?;
         let deadline = self.clock.monotonic().saturating_add(job_spec.within);
@@ -309,12 +309,12 @@ impl<R> Drop for SharedQueryCaller<'_, R> {
 }
 
 fn no_turn() -> ApiError {
-    ApiError::new(ErrorClass::Overloaded, "no query thread became free in time; try again")
+    ApiError::new(ErrorClass::Overloaded, "timed out waiting for a query thread; try again")
 }
 
 fn panicked() -> ApiError {
     tracing::error!("a query panicked");
-    ApiError::new(ErrorClass::Internal, "the query failed; this is a bug, and the process log has the details")
+    ApiError::new(ErrorClass::Internal, "the query failed; this is a bug, see the server log for details")
 }
 
 #[cfg(test)]

@@ -47,7 +47,7 @@ pub(crate) fn take(scanner: &mut Scanner<'_>, has_columns: bool) -> Result<Optio
         return Ok(None);
     };
     let field = name.field(scanner.signal).ok_or_else(|| {
-        let message = format!("a path into the body has at most {BODY_PATH_NAMES_MAX} names");
+        let message = format!("a body path can have at most {BODY_PATH_NAMES_MAX} segments");
         SearchLangError::new(start..scanner.at(), message)
     })?;
     Ok(Some(FoundField { field, link, start }))
@@ -57,7 +57,7 @@ pub(crate) fn take(scanner: &mut Scanner<'_>, has_columns: bool) -> Result<Optio
 pub(crate) fn take_name(scanner: &mut Scanner<'_>) -> Result<Option<Field>, SearchLangError> {
     let start = scanner.at();
     let Some(name) = name(scanner)? else { return Ok(None) };
-    let message = format!("a path into the body has at most {BODY_PATH_NAMES_MAX} names");
+    let message = format!("a body path can have at most {BODY_PATH_NAMES_MAX} segments");
     name.field(scanner.signal).ok_or_else(|| SearchLangError::new(start..scanner.at(), message)).map(Some)
 }
 
@@ -65,7 +65,7 @@ pub(crate) fn take_name(scanner: &mut Scanner<'_>) -> Result<Option<Field>, Sear
 pub fn parse_field(text: &str, signal: Signal) -> Result<Field, SearchLangError> {
     match &parse_fields(text, signal)?[..] {
         [field] => Ok(field.clone()),
-        _ => Err(SearchLangError::new(0..text.len(), "one field is expected here".to_owned())),
+        _ => Err(SearchLangError::new(0..text.len(), "expected a single field".to_owned())),
     }
 }
 
@@ -77,7 +77,7 @@ pub fn parse_fields(text: &str, signal: Signal) -> Result<Vec<Field>, SearchLang
         scanner.skip_white_space();
         let start = scanner.at();
         let Some(field) = take_name(&mut scanner)? else {
-            let message = "the name of a field is expected here; put unusual names in quotes";
+            let message = "expected a field name; quote names that contain special characters";
             return Err(SearchLangError::new(start..text.len(), message.to_owned()));
         };
         fields.push(field);
@@ -90,7 +90,7 @@ pub fn parse_fields(text: &str, signal: Signal) -> Result<Vec<Field>, SearchLang
                 return Err(SearchLangError::new(scanner.at()..text.len(), message));
             }
             Some(_) => {
-                let message = "a comma or the end is expected after the name of a field";
+                let message = "expected a comma after the field name";
                 return Err(SearchLangError::new(scanner.at()..text.len(), message.to_owned()));
             }
         }
@@ -205,7 +205,7 @@ fn behind_name(scanner: &mut Scanner<'_>, start: usize) -> Result<Option<Link>, 
         let span = scanner.at()..scanner.at() + run.len();
         let field = scanner.since(start);
         let negation = if run == "!~" { "NOT " } else { "" };
-        let message = format!("{run} is not known: a regular expression reads {negation}{field}:/a.*b/");
+        let message = format!("unknown operator {run}; write a regular expression as {negation}{field}:/a.*b/");
         return Err(SearchLangError::new(span, message).suggest(format!("{negation}{field}:/a.*b/")));
     }
     // `a <b>` is text; `a < 5` and `a >=5` are comparisons.

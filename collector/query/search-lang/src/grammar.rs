@@ -83,12 +83,12 @@ impl<'a> Parser<'a> {
     pub(crate) fn new(text: &'a str, present: Present, has_pipes: HasPipes) -> Result<Parser<'a>, SearchLangError> {
         if text.len() > TEXT_BYTES_MAX {
             let border = (0..=TEXT_BYTES_MAX).rev().find(|index| text.is_char_boundary(*index)).unwrap_or(0);
-            let message = format!("a query is at most {TEXT_BYTES_MAX} bytes long, this one has {}", text.len());
+            let message = format!("a query must be at most {TEXT_BYTES_MAX} bytes long, got {}", text.len());
             return Err(SearchLangError::too_long(border..text.len(), message));
         }
         if let Some(selector) = foreign_selector(text) {
-            let message = "this is a selector of LogQL or TraceQL; here conditions need no braces, as in service=cart \
-                           level=error timeout; in quotes it is text to find";
+            let message = "this looks like a LogQL or TraceQL selector; write conditions without braces, as in \
+                service=cart level=error timeout, or quote it to search for the text";
             return Err(SearchLangError::new(selector, message));
         }
         Ok(Parser {
@@ -116,7 +116,7 @@ impl<'a> Parser<'a> {
         if self.scanner.is_at_end() {
             return Ok(());
         }
-        Err(SearchLangError::new(self.scanner.span_here(), "this parenthesis closes nothing").suggest(quote(")")))
+        Err(SearchLangError::new(self.scanner.span_here(), "unmatched closing parenthesis").suggest(quote(")")))
     }
 
     pub(crate) fn is_at_pipe(&self) -> bool {
@@ -156,7 +156,7 @@ impl<'a> Parser<'a> {
         self.scanner.skip_white_space();
         let is_last = self.scanner.is_at_border() || self.is_at_pipe();
         if is_last || matches!(self.scanner.peek_keyword(), Some(Keyword::And | Keyword::Or)) {
-            let message = format!("nothing follows {word}; in quotes it is a word to find");
+            let message = format!("expected a condition after {word}; quote it to search for the word");
             return Err(SearchLangError::new(span, message).suggest(quote(word)));
         }
         Ok(())
@@ -196,24 +196,24 @@ impl<'a> Parser<'a> {
         }
         if let Some(Keyword::And | Keyword::Or) = self.scanner.peek_keyword() {
             let word = self.scanner.peek_bare();
-            let message = format!("nothing comes before {word}; in quotes it is a word to find");
+            let message = format!("expected a condition before {word}; quote it to search for the word");
             return Err(SearchLangError::new(here.start..here.start + word.len(), message).suggest(quote(word)));
         }
         if self.scanner.peek() == Some(')') {
-            return Err(SearchLangError::new(here, "something to find is missing before this parenthesis"));
+            return Err(SearchLangError::new(here, "expected a condition before this parenthesis"));
         }
         if self.is_at_pipe() {
-            let message = "something to find is missing before this pipe; in quotes | is text";
+            let message = "expected a condition before this pipe; quote | to search for it";
             return Err(SearchLangError::new(here, message).suggest(quote("|")));
         }
         if let Some(length) = pipes::length_of_beginning(&self.scanner) {
-            let message =
-                "pipes are not taken here, but by `outrigger query` and /api/v1/logs/query; in quotes | is text";
+            let message = "pipes are not supported here; use `outrigger query` or /api/v1/logs/query, or quote | to search for \
+                 it";
             return Err(SearchLangError::new(here.start..here.start + length, message));
         }
         self.clauses += 1;
         if self.clauses > CLAUSES_MAX {
-            let message = format!("a query has at most {CLAUSES_MAX} words and comparisons");
+            let message = format!("a query can have at most {CLAUSES_MAX} words and comparisons");
             return Err(SearchLangError::new(here, message));
         }
         if let Some(scope) = scope {
@@ -228,29 +228,32 @@ impl<'a> Parser<'a> {
     fn group(&mut self, scope: Option<Scope<'_>>) -> Result<Filter, SearchLangError> {
         let open = self.scanner.span_here();
         if self.depth == DEPTH_MAX {
-            return Err(SearchLangError::new(open, format!("parentheses are at most {DEPTH_MAX} deep")));
+            return Err(SearchLangError::new(
+                open,
+                format!("parentheses can be nested at most {DEPTH_MAX} levels deep"),
+            ));
         }
         self.scanner.advance(1);
         self.scanner.skip_white_space();
         if self.scanner.take(")") {
             let span = open.start..self.scanner.at();
             let text = quote(self.scanner.since(open.start));
-            return Err(SearchLangError::new(span, "the parentheses are empty").suggest(text));
+            return Err(SearchLangError::new(span, "empty parentheses").suggest(text));
         }
         if self.scanner.is_at_end() {
-            return Err(SearchLangError::new(open, "this parenthesis is never closed").suggest(quote("(")));
+            return Err(SearchLangError::new(open, "unclosed parenthesis").suggest(quote("(")));
         }
         self.depth += 1;
         let filter = self.any_of(scope)?;
         self.depth -= 1;
         if self.is_at_pipe() {
-            let message = "a pipe must be outside of parentheses; in quotes | is text";
+            let message = "a pipe cannot be inside parentheses; quote | to search for it";
             return Err(SearchLangError::new(self.scanner.span_here(), message).suggest(quote("|")));
         }
         if !self.scanner.take(")") {
             let span = open.start..self.scanner.at();
             let closed = format!("{})", self.scanner.since(open.start).trim_end());
-            return Err(SearchLangError::new(span, "this parenthesis is never closed").suggest(closed));
+            return Err(SearchLangError::new(span, "unclosed parenthesis").suggest(closed));
         }
         Ok(filter)
     }
@@ -261,7 +264,7 @@ impl<'a> Parser<'a> {
         let run = self.scanner.peek_operator_run();
         let is_alone = run == self.scanner.peek_bare();
         if is_alone && Operator::parse(run).is_some() {
-            let message = format!("{run} has no field to its left; in quotes it is text to find");
+            let message = format!("expected a field name before {run}; quote it to search for the text");
             return Err(SearchLangError::new(start..start + run.len(), message).suggest(quote(run)));
         }
         if let Some(slashed) = self.scanner.slashed() {
@@ -276,12 +279,12 @@ impl<'a> Parser<'a> {
 
     fn regex(&mut self, target: TextTarget, slashed: Slashed) -> Result<Filter, SearchLangError> {
         if target == TextTarget::Field(Field::Time) {
-            let message = "a time is compared, as in time>=-1h; a regular expression only applies to texts";
+            let message = "time cannot be matched with a regular expression; use a comparison, as in time>=-1h";
             return Err(SearchLangError::new(slashed.span, message));
         }
         self.regexes += 1;
         if self.regexes > REGEXES_MAX {
-            let message = format!("a query has at most {REGEXES_MAX} regular expressions");
+            let message = format!("a query can have at most {REGEXES_MAX} regular expressions");
             return Err(SearchLangError::new(slashed.span, message));
         }
         regex::check(&slashed, &mut self.scanner.regex_cost)?;
@@ -346,9 +349,12 @@ impl<'a> Parser<'a> {
 fn missing_value(span: Range<usize>, text: &str) -> SearchLangError {
     let message = match text.strip_suffix(':') {
         Some(field) => {
-            format!("a value is missing here; {field}:* finds records that have the field, quotes find text")
+            format!(
+                "expected a value; use {field}:* to find records that have the field, or quote it to search for \
+                the text"
+            )
         }
-        None => "a value is missing here; quotes find text".to_owned(),
+        None => "expected a value; quote it to search for the text".to_owned(),
     };
     SearchLangError::new(span.start..span.start + text.len(), message).suggest(quote(text))
 }

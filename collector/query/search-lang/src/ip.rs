@@ -25,7 +25,7 @@ pub(crate) fn network(word: &Word) -> Result<Option<IpRange>, SearchLangError> {
         Some(range) => Ok(Some(range)),
         None => {
             let bits = if address.is_ipv4() { 32 } else { 128 };
-            let message = format!("the slash is followed by the prefix length, 0 to {bits}; quotes make it text");
+            let message = format!("the prefix length must be from 0 to {bits}; quote it to search for the text");
             Err(SearchLangError::new(word.span.clone(), message).suggest(format!("{address}/{bits}")))
         }
     }
@@ -53,7 +53,7 @@ pub(crate) fn between(field: &Field, sides: &Sides<'_>, span: Range<usize>) -> R
         return Ok(None);
     }
     if from.zip(to).is_some_and(|(from, to)| from.is_ipv4() != to.is_ipv4()) {
-        let message = "one end of this range is an IPv4 address and the other an IPv6 address";
+        let message = "a range cannot mix IPv4 and IPv6 addresses";
         return Err(SearchLangError::new(span, message));
     }
     let from = from.map(|from| if sides.lower == Comparison::Greater { next(from) } else { Some(from) });
@@ -67,7 +67,7 @@ pub(crate) fn between(field: &Field, sides: &Sides<'_>, span: Range<usize>) -> R
     match range {
         Some(range) => Ok(Some(Filter::InIpRange { field: field.clone(), range })),
         None => {
-            let message = "this range is empty: its start comes after its end";
+            let message = "empty range: the start is after the end";
             let turned = format!("[{} TO {}]", sides.to.text, sides.from.text);
             let is_turned = !sides.from.is_everything() && !sides.to.is_everything();
             let suggestion = if is_turned { turned } else { quote(&sides.from.text) };

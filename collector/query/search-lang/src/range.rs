@@ -40,7 +40,7 @@ pub(crate) fn range(scanner: &mut Scanner<'_>, field: &Field, present: Present) 
         (None, None) => Ok(Filter::Exists(field.clone())),
         (Some(only), None) | (None, Some(only)) => Ok(only),
         (Some(from), Some(to)) if is_text(&from) != is_text(&to) => {
-            let message = "one end of this range is a number and the other is text";
+            let message = "a range cannot mix a number and text";
             Err(SearchLangError::new(start..scanner.at(), message))
         }
         (Some(from), Some(to)) => Ok(Filter::And(vec![from, to])),
@@ -59,7 +59,7 @@ fn is_text(filter: &Filter) -> bool {
 
 fn unreadable(scanner: &Scanner<'_>, start: usize) -> SearchLangError {
     let span = start..scanner.span_here().end.max(start + 1);
-    let message =
-        "a range reads [a TO b], {a TO b} leaves its ends out, * leaves a side open; text with brackets needs quotes";
+    let message = "invalid range: use [a TO b] to include the ends, {a TO b} to exclude them, and * for an open end; quote \
+         text that contains brackets";
     SearchLangError::new(span, message).suggest(quote(scanner.since(start).trim_end()))
 }

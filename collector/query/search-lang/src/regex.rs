@@ -25,13 +25,15 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
         SearchLangError::new(slashed.span.clone(), message).suggest(text)
     };
     if slashed.text.len() > REGEX_BYTES_MAX {
-        let message = format!("a regular expression is at most {REGEX_BYTES_MAX} bytes long; in quotes it is text");
+        let message = format!(
+            "a regular expression must be at most {REGEX_BYTES_MAX} bytes long; quote it to search for the text"
+        );
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
     cost.work += model::regex_cost(&slashed.text);
     if cost.work > REGEX_COST_MAX {
-        let message =
-            "the regular expressions of this query have too many large classes; use smaller ones, or leave out (?i)";
+        let message = "the regular expressions in this query have too many large character classes; use smaller ones, or \
+             remove (?i)";
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
     let parsed = regex_syntax::ParserBuilder::new().nest_limit(NESTING_MAX).build().parse(&slashed.text);
@@ -49,8 +51,8 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
     };
     let program = program_bytes(&hir);
     if program > REGEX_PROGRAM_BYTES_MAX {
-        let message = "this regular expression becomes too large; repeat less, or a smaller class: [0-9] rather than \\d, \
-                       [a-z] rather than \\w";
+        let message = "this regular expression is too large; use fewer repetitions or a smaller character class: \
+            [0-9] rather than \\d, [a-z] rather than \\w";
         return Err(SearchLangError::new(slashed.span.clone(), message));
     }
     // A program for each direction, and a table with a slot for each group in each state.
@@ -64,7 +66,7 @@ pub(crate) fn check(slashed: &Slashed, cost: &mut Cost) -> Result<Vec<Box<str>>,
 const NESTING_MAX: u32 = 50;
 
 fn said(error: &impl std::fmt::Display) -> String {
-    format!("invalid regular expression: {error}; in quotes it is text")
+    format!("invalid regular expression: {error}; quote it to search for the text")
 }
 
 /// Estimates the size of the program, erring on the high side: a state for each byte, a tree of states for each class,

@@ -37,7 +37,7 @@ pub fn parse(text: &str) -> Result<TraceQuery, SearchLangError> {
     if text.len() > TEXT_BYTES_MAX {
         return Err(SearchLangError::too_long(
             0..text.len(),
-            format!("a query is at most {TEXT_BYTES_MAX} bytes long"),
+            format!("a query must be at most {TEXT_BYTES_MAX} bytes long"),
         ));
     }
     let mut tokens = tokens(text)?;
@@ -46,7 +46,7 @@ pub fn parse(text: &str) -> Result<TraceQuery, SearchLangError> {
     let filter = parser.pipeline()?;
     parser.hints()?;
     if !parser.tokens.is_empty() {
-        return Err(parser.unexpected("the end"));
+        return Err(parser.unexpected("the end of the query"));
     }
     Ok(TraceQuery { filter, attributes: parser.attributes, regex_bytes: parser.cost.bytes })
 }
@@ -191,12 +191,13 @@ impl<'t> Parser<'t> {
 
     fn attribute(&mut self, name: &str, span: Range<usize>) -> Parsed<Attribute> {
         let attribute = Attribute::named(name).ok_or_else(|| {
-            let what = format!("`{name}` (attributes begin with `.`, `span.` or `resource.`, and texts are in quotes)");
+            let what =
+                format!("`{name}` (attributes begin with `.`, `span.` or `resource.`, and strings must be quoted)");
             unsupported(span.clone(), &what)
         })?;
         if !self.attributes.contains(&attribute) {
             if self.attributes.len() == PIPE_ITEMS_MAX {
-                return Err(SearchLangError::new(span, format!("a query names at most {PIPE_ITEMS_MAX} attributes")));
+                return Err(SearchLangError::new(span, format!("a query can use at most {PIPE_ITEMS_MAX} attributes")));
             }
             self.attributes.push(attribute.clone());
         }
@@ -214,7 +215,10 @@ impl<'t> Parser<'t> {
 
     fn nested<T>(&mut self, inner: fn(&mut Self) -> Parsed<T>) -> Parsed<T> {
         if self.depth == DEPTH_MAX {
-            return Err(SearchLangError::new(self.span(), format!("a query is nested at most {DEPTH_MAX} deep")));
+            return Err(SearchLangError::new(
+                self.span(),
+                format!("a query can be nested at most {DEPTH_MAX} levels deep"),
+            ));
         }
         self.depth += 1;
         let parsed = inner(self);
@@ -225,7 +229,10 @@ impl<'t> Parser<'t> {
     fn count_clause(&mut self) -> Parsed<()> {
         self.clauses += 1;
         if self.clauses > CLAUSES_MAX {
-            return Err(SearchLangError::new(self.span(), format!("a query has at most {CLAUSES_MAX} conditions")));
+            return Err(SearchLangError::new(
+                self.span(),
+                format!("a query can have at most {CLAUSES_MAX} conditions"),
+            ));
         }
         Ok(())
     }
@@ -265,8 +272,8 @@ impl<'t> Parser<'t> {
             Some((Token::Sign("+" | "-" | "*" | "/" | "%" | "^"), span)) => {
                 return unsupported(span.clone(), "arithmetic");
             }
-            Some((_, span)) => format!("{expected} is expected at `{}`", &self.text[span.clone()]),
-            None => format!("the query ends where {expected} is expected"),
+            Some((_, span)) => format!("expected {expected} at `{}`", &self.text[span.clone()]),
+            None => format!("unexpected end of query; expected {expected}"),
         };
         SearchLangError::new(self.span(), message)
     }

@@ -51,14 +51,15 @@ pub(crate) fn has(field: &Field, word: &Word, present: Present) -> Result<Filter
 /// A text search: a term, a case-sensitive term, or pieces with stars between them.
 pub(crate) fn text(target: TextTarget, word: &Word) -> Result<Filter, SearchLangError> {
     if word.text.is_empty() {
-        return Err(SearchLangError::new(word.span.clone(), "the quotes are empty"));
+        return Err(SearchLangError::new(word.span.clone(), "empty quotes"));
     }
     let (is_open_start, is_open_end) = (word.is_open_start, word.is_open_end);
     if word.has_inner_star() {
         let pieces: Vec<Box<str>> =
             word.text.split('*').filter(|piece| !piece.is_empty()).map(|piece| piece.into()).collect();
         if pieces.len() > WILDCARD_STARS_MAX + 1 {
-            let message = format!("a word has at most {WILDCARD_STARS_MAX} stars inside; in quotes a star is itself");
+            let message =
+                format!("a word can contain at most {WILDCARD_STARS_MAX} wildcards; quote it to match * literally");
             return Err(SearchLangError::new(word.span.clone(), message));
         }
         return Ok(Filter::Wildcard { target, wildcard: Wildcard { pieces, is_open_start, is_open_end } });
@@ -80,7 +81,7 @@ pub(crate) fn is(field: &Field, word: &Word, present: Present) -> Result<Filter,
 
 /// What a whole value is compared with.
 pub(crate) fn whole(field: &Field, word: &Word, present: Present) -> Result<Box<str>, SearchLangError> {
-    refuse_stars(word, "= and in ask for whole values; use : with stars, or quotes where the star is meant itself")?;
+    refuse_stars(word, "= and `in` match exact values; use : for wildcards, or quote the value to match * literally")?;
     match field {
         Field::Time | Field::Record(RecordField::ObservedTime) => Err(time_needs_comparison(word, present)),
         Field::Level => Ok(level_name(word)?.unwrap_or(&word.text).into()),
@@ -105,7 +106,7 @@ pub(crate) fn compare(
     word: &Word,
     present: Present,
 ) -> Result<Filter, SearchLangError> {
-    refuse_stars(word, "a comparison has no stars")?;
+    refuse_stars(word, "wildcards are not allowed in a comparison")?;
     let literal = match field {
         Field::Time | Field::Record(RecordField::ObservedTime) => {
             let span = parse_span(&word.text, present).ok_or_else(|| no_time(word))?;
@@ -138,7 +139,8 @@ pub(crate) fn compare(
             let amount = || Amount::parse(&word.text).map(Literal::Amount);
             let literal = Literal::number(&word.text).or_else(amount);
             if let (None, Some(meant)) = (&literal, unit_meant(&word.text)) {
-                let message = "this unit is not known; durations read 900ms or 1.5s, sizes 3MB or 3MiB, and quotes compare as text";
+                let message = "unknown unit: expected a duration such as 900ms or 1.5s, or a size such as 3MB or \
+                    3MiB; quote the value to compare it as text";
                 return Err(SearchLangError::new(word.span.clone(), message).suggest(meant));
             }
             literal.unwrap_or_else(|| Literal::Text(word.text.as_str().into()))
@@ -152,7 +154,7 @@ fn duration(word: &Word) -> Result<Amount, SearchLangError> {
     if let Some(amount) = Amount::parse(&word.text).filter(|amount| amount.kind == AmountKind::Duration) {
         return Ok(amount);
     }
-    let message = "a duration has a unit: 250ms, 1.5s, 2m";
+    let message = "a duration needs a unit, as in 250ms, 1.5s, 2m";
     let error = SearchLangError::new(word.span.clone(), message);
     let meant = unit_meant(&word.text).or_else(|| Literal::number(&word.text).map(|_| format!("{}ms", word.text)));
     Err(match meant {
@@ -169,11 +171,11 @@ struct Few {
 
 const KINDS: Few = Few {
     names: &["internal", "server", "client", "producer", "consumer"],
-    message: "the kind of a span is internal, server, client, producer or consumer",
+    message: "unknown span kind: expected internal, server, client, producer or consumer",
 };
 const STATUSES: Few = Few {
     names: &["ok", "error"],
-    message: "the status of a span is ok or error; that of HTTP is http.response.status_code",
+    message: "unknown span status: expected ok or error; for the HTTP status, use http.response.status_code",
 };
 
 fn one_of_few(field: &Field, few: &Few, word: &Word) -> Result<Filter, SearchLangError> {
@@ -270,7 +272,7 @@ fn level_name(word: &Word) -> Result<Option<&'static str>, SearchLangError> {
 
 fn no_level(word: &Word) -> SearchLangError {
     let names: Vec<&str> = Level::ALL.iter().map(|level| level.name()).collect();
-    let message = format!("unknown level; the levels are {}", names.join(", "));
+    let message = format!("unknown level: expected one of {}", names.join(", "));
     let error = SearchLangError::new(word.span.clone(), message);
     match nearest(&word.text, &names) {
         Some(name) => error.suggest(name),
@@ -279,8 +281,8 @@ fn no_level(word: &Word) -> SearchLangError {
 }
 
 fn no_time(word: &Word) -> SearchLangError {
-    let message = "this is not a time; times read 2026-11-24, 2026-11-24T10:30, 2026-11-24T10:30:00+01:00, -15m, -1d12h, now, \
-                   today or seconds since 1970";
+    let message = "invalid time: expected a value such as 2026-11-24, 2026-11-24T10:30, 2026-11-24T10:30:00+01:00, \
+        -15m, -1d12h, now, today or seconds since 1970";
     SearchLangError::new(word.span.clone(), message)
 }
 
@@ -288,7 +290,7 @@ fn time_needs_comparison(word: &Word, present: Present) -> SearchLangError {
     if parse_span(&word.text, present).is_none() {
         return no_time(word);
     }
-    let message = format!("a time is compared, as in time>={0} or time:[{0} TO now]", word.text);
+    let message = format!("time needs a comparison or a range, as in time>={0} or time:[{0} TO now]", word.text);
     SearchLangError::new(word.span.clone(), message)
 }
 
@@ -303,7 +305,7 @@ fn id_digits(field: &Field, word: &Word, digits: usize, signal: Signal) -> Resul
         return Ok(word.text.to_ascii_lowercase().into());
     }
     let name = name_of(field, signal);
-    let message = format!("{name} has {digits} hexadecimal digits; a star stands for those left out");
+    let message = format!("{name} must have {digits} hexadecimal digits; use * to match a partial id");
     let error = SearchLangError::new(word.span.clone(), message);
     let is_beginning = word.text.len() < digits && word.text.bytes().all(|byte| byte.is_ascii_hexdigit());
     Err(if is_beginning && !word.text.is_empty() { error.suggest(format!("{}*", word.text)) } else { error })

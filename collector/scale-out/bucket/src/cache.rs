@@ -260,7 +260,7 @@ impl Cache {
     }
 
     fn away(&self) -> io::Error {
-        io::Error::other(format!("the bucket {} does not answer", self.bucket.url()))
+        io::Error::other(format!("the bucket {} is not responding", self.bucket.url()))
     }
 
     fn start_fetch(self: &Arc<Self>, state: &mut State, object: &Object, number: u64) -> Arc<Pending> {
@@ -324,7 +324,7 @@ impl Cache {
         self.shrink_to(smaller);
         if !was_failing {
             let dir = self.dir.display().to_string();
-            tracing::warn!(dir, %error, "cannot cache files of the bucket; searches in them are slower");
+            tracing::warn!(dir, %error, "cannot cache files from the bucket; queries will be slower");
         }
     }
 

@@ -272,7 +272,7 @@ fn open_store(settings: &BucketSettings, variables: Variables<'_>) -> Result<Ama
     let region = first(&settings.region, ["AWS_REGION", "AWS_DEFAULT_REGION"], "region");
     let region = region.unwrap_or_else(|| "us-east-1".to_owned());
     if !Key::is_piece(&region) {
-        return Err(BucketError::Settings(format!("{region:?} is not a region: write one such as eu-central-1")));
+        return Err(BucketError::Settings(format!("{region:?} is not a region: expected a name such as eu-central-1")));
     }
     let endpoint = first(&settings.endpoint, ["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"], "endpoint_url");
     endpoint.as_deref().map_or(Ok(()), check_endpoint)?;
@@ -306,7 +306,7 @@ fn check_endpoint(endpoint: &str) -> Result<(), BucketError> {
         matches!(uri.scheme_str(), Some("http" | "https")) && is_plain_origin && !host.is_empty()
     });
     let shown = service::secret::shown(endpoint);
-    let message = format!("{shown:?} is not the endpoint of a store: write http://HOST:PORT or https://HOST");
+    let message = format!("{shown:?} is not a valid endpoint: expected http://HOST:PORT or https://HOST");
     if is_valid { Ok(()) } else { Err(BucketError::Settings(message)) }
 }
 
@@ -346,7 +346,7 @@ impl Client {
                 Ok(Some(found)) => return Ok(if found == bytes { Created::Yes } else { Created::Taken(found) }),
                 Ok(None) if attempts.pause().await => {}
                 Ok(None) if is_taken => {
-                    let reason = "the store says that it exists, and does not return it".to_owned();
+                    let reason = "the store reports that the object exists, but does not return it".to_owned();
                     return Err(BucketError::Unreachable { action: "create", url: self.url_of(key), reason });
                 }
                 Err(unread) if is_taken => return Err(unread),

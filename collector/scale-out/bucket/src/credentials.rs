@@ -58,7 +58,9 @@ impl Profile {
         let mut profile = Profile { name: name.unwrap_or_else(|| "default".into()), files, values: BTreeMap::new() };
         profile.read();
         if is_named && profile.values.is_empty() && variable("AWS_ACCESS_KEY_ID").is_none() {
-            return Err(profile.mistake("is in no readable file: correct AWS_PROFILE, or add it to ~/.aws/credentials"));
+            return Err(profile.mistake(
+                "was not found in any readable file: correct AWS_PROFILE, or add the profile to ~/.aws/credentials",
+            ));
         }
         Ok(profile)
     }
@@ -157,8 +159,8 @@ fn role(
     }
     let from = match &web_identity {
         Some(_) => "the web identity",
-        None if is_container => "the agent of the container",
-        None => "the role of the instance",
+        None if is_container => "the container credentials endpoint",
+        None => "the instance role",
     };
     if is_instance && variable("AWS_EC2_METADATA_DISABLED").is_some_and(|is| is.eq_ignore_ascii_case("true")) {
         return Err(BucketError::NoCredentials);
@@ -216,7 +218,7 @@ impl CredentialProvider for Role {
         self.is_a_guess.fetch_and(found.is_err(), Relaxed);
         found.map_err(|error| {
             let reason = match BucketError::of("", String::new(), &error) {
-                BucketError::Refused { answer, .. } => format!("it answered {} {}", answer.status, answer.code),
+                BucketError::Refused { answer, .. } => format!("it returned {} {}", answer.status, answer.code),
                 BucketError::Unreachable { reason, .. } => reason,
                 other => other.to_string(),
             };

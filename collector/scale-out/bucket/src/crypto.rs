@@ -13,7 +13,7 @@ struct Sha256(digest::Context, Option<digest::Digest>);
 struct HmacSha256(hmac::Context, Option<hmac::Tag>);
 
 fn unsupported<T>() -> Result<T> {
-    Err(Error::NotSupported { source: "S3 is signed with SHA-256 only".into() })
+    Err(Error::NotSupported { source: "only SHA-256 is supported for signing S3 requests".into() })
 }
 
 impl CryptoProvider for Ring {

@@ -12,7 +12,7 @@ pub enum BucketError {
     #[error("{0}")]
     Settings(String),
     /// A key has an empty piece, or a character that stores treat differently.
-    #[error("{key:?} cannot be the name of an object: use letters, digits, -, _, = and . between the slashes")]
+    #[error("{key:?} is not a valid object key: use letters, digits, -, _, = and . between the slashes")]
     InvalidKey {
         /// The pieces, joined.
         key: String,
@@ -87,13 +87,13 @@ pub enum BucketError {
         source: std::io::Error,
     },
     /// The thread of the client cannot be started.
-    #[error("cannot start the thread of the bucket's client")]
+    #[error("cannot start the bucket client's thread")]
     Thread(#[source] std::io::Error),
 }
 
 /// A response with a status other than 2xx.
 #[derive(Debug, Clone, thiserror::Error)]
-#[error("the store answered {status} {code}{}", self.advice())]
+#[error("the store returned {status} {code}{}", self.advice())]
 pub struct Refusal {
     /// The HTTP status.
     pub status: u16,
@@ -142,7 +142,8 @@ impl BucketError {
             }
             last = cause;
         }
-        let reason = transport.map_or_else(|| format!("unexpected answer: {}", brief(&last.to_string())), error_chain);
+        let reason =
+            transport.map_or_else(|| format!("unexpected response: {}", brief(&last.to_string())), error_chain);
         BucketError::Unreachable { action, url, reason }
     }
 
@@ -187,10 +188,10 @@ impl Refusal {
         let is_about_region = matches!(self.status, 301 | 307)
             || matches!(self.code.as_str(), "AuthorizationHeaderMalformed" | "InvalidRegion");
         let advice = match self.code.as_str() {
-            "InvalidAccessKeyId" => "the store does not know the access key; check AWS_ACCESS_KEY_ID and the endpoint",
+            "InvalidAccessKeyId" => "unknown access key; check AWS_ACCESS_KEY_ID and the endpoint",
             "SignatureDoesNotMatch" => "the secret key is wrong; check AWS_SECRET_ACCESS_KEY",
             "ExpiredToken" | "InvalidToken" => "the session token is expired or wrong; renew the credentials",
-            "RequestTimeTooSkewed" => "the clocks of this machine and the store differ too much; set the clock",
+            "RequestTimeTooSkewed" => "the clocks of this machine and the store differ too much; synchronise the clock",
             "NoSuchBucket" => "the bucket does not exist; create it, or correct collector.bucket.url",
             "AccessDenied" => {
                 "the credentials need s3:GetObject and s3:ListBucket, and for writing s3:PutObject, s3:DeleteObject \

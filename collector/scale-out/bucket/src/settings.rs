@@ -52,8 +52,8 @@ impl FromStr for BucketUrl {
     fn from_str(text: &str) -> Result<BucketUrl, BucketError> {
         let invalid = || {
             BucketError::Settings(format!(
-                "{:?} is not the URL of a bucket: write s3://BUCKET or s3://BUCKET/PREFIX, with letters, digits, -, _ \
-                 and dots; the address of the store belongs in collector.bucket.endpoint or AWS_ENDPOINT_URL",
+                "{:?} is not a valid bucket URL: expected s3://BUCKET or s3://BUCKET/PREFIX, with letters, digits, \
+                 -, _ and dots; the address of the store belongs in collector.bucket.endpoint or AWS_ENDPOINT_URL",
                 service::secret::shown(text)
             ))
         };

@@ -113,5 +113,5 @@ fn too_large(limit: u64) -> HttpError {
 }
 
 fn timed_out(after: Duration) -> HttpError {
-    HttpError::new_boxed(HttpErrorKind::Timeout, format!("no answer within {} s", after.as_secs()).into())
+    HttpError::new_boxed(HttpErrorKind::Timeout, format!("no response within {} s", after.as_secs()).into())
 }

@@ -163,7 +163,11 @@ impl Follower {
             folders.retain(|folder| Some(folder.name()) != own_name.as_ref());
             let is_whole = folders.len() <= PEERS_MAX;
             if !is_whole {
-                tracing::warn!(collectors = folders.len(), limit = PEERS_MAX, "not all collectors are followed");
+                tracing::warn!(
+                    collectors = folders.len(),
+                    limit = PEERS_MAX,
+                    "too many collectors in the bucket; some are not followed"
+                );
             }
             self.change(|known| {
                 known.listed = folders.iter().map(|folder| folder.name().clone()).collect();
@@ -201,7 +205,10 @@ impl Follower {
                     }
                     Err(error) => {
                         let error = error_chain(&error);
-                        tracing::warn!(error, "requests that another collector has stored too are shown twice for now");
+                        tracing::warn!(
+                            error,
+                            "requests that another collector also stored are temporarily shown twice"
+                        );
                         tokio::time::sleep(RETRY_INTERVAL).await;
                     }
                 }

@@ -38,7 +38,7 @@ pub enum FormatError {
     #[error("it is damaged: {0}")]
     Damaged(String),
     /// A newer program wrote it.
-    #[error("it has format {0}, which this program does not read; update this collector")]
+    #[error("it has unsupported format {0}; upgrade this collector")]
     OtherVersion(u16),
 }
 

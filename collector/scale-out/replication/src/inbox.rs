@@ -60,7 +60,7 @@ pub enum InboxError {
     #[error("collector {0} is no longer in the bucket")]
     Gone(Arc<str>),
     /// The owner has not applied many earlier deletes.
-    #[error("too many deletes wait for collector {0}; start it, or adopt it")]
+    #[error("too many deletes are pending for collector {0}; start it, or adopt it")]
     Full(Arc<str>),
 }
 
@@ -139,7 +139,7 @@ impl Inboxes {
                 Ok(None) => break,
                 Ok(Some(request)) => self.note(folder, number, Some(request)),
                 Err(error) if is_damage(&error) => {
-                    tracing::error!(error = error_chain(&error), "a delete is skipped; ask for it again");
+                    tracing::error!(error = error_chain(&error), "a delete request was skipped; send it again");
                     self.note(folder, number, None);
                 }
                 Err(error) => return Err(error),
@@ -161,7 +161,7 @@ impl Inboxes {
                     tracing::warn!(
                         collector = &**folder.name(),
                         error = error_chain(&error),
-                        "cannot read new deletes"
+                        "cannot read new delete requests"
                     );
                 }
             };
@@ -247,8 +247,8 @@ impl Inboxes {
                             tracing::warn!(
                                 tenant = tenant.as_str(),
                                 error,
-                                "the search of a delete has failed, so only the series that the asking collector saw \
-                                     are deleted; repeat the delete with narrower selectors if others remain"
+                                "the search for a delete request failed, so only the series known to the requesting \
+                                 collector were deleted; repeat the delete with narrower selectors if others remain"
                             );
                         }),
                         searched => searched,
@@ -257,10 +257,10 @@ impl Inboxes {
             };
             let (Err((class, error)), tenant) = (result, request.tenant.as_str()) else { return };
             if is_final(class) {
-                return tracing::error!(tenant, error, "a delete that another collector has asked for is not applied");
+                return tracing::error!(tenant, error, "a delete request from another collector was not applied");
             }
             if attempt % INBOX_APPLY_ATTEMPTS == INBOX_APPLY_ATTEMPTS - 1 {
-                tracing::warn!(tenant, error, "a delete that another collector has asked for has to wait");
+                tracing::warn!(tenant, error, "a delete request from another collector is delayed");
             }
             tokio::time::sleep(INBOX_INTERVAL).await;
         }

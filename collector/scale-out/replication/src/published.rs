@@ -39,7 +39,7 @@ pub enum ReadError {
         source: FormatError,
     },
     /// An object is gone although another one names it.
-    #[error("{key} is missing from the bucket; check that no life cycle rule deletes objects there")]
+    #[error("{key} is missing from the bucket; check that no lifecycle rule deletes objects there")]
     Missing {
         /// The object.
         key: Key,

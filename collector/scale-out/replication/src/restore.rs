@@ -103,7 +103,11 @@ impl Adoption<'_> {
             if !self.is_forced {
                 return Err(PublishError::ShorterRetention { name, signal: signal.name() });
             }
-            tracing::warn!(collector = name, signal = signal.name(), "adopted data expires earlier than at its owner");
+            tracing::warn!(
+                collector = name,
+                signal = signal.name(),
+                "adopted data will expire earlier than on its original collector"
+            );
         }
         // A hosted collector takes no requests, so a machine of its own may take it back at any time.
         let may_interrupt = self.is_forced || (end.state.adopter.is_some() && self.adopter.is_none());

@@ -143,7 +143,7 @@ impl Document {
         let listed: Vec<u64> = numbers.filter(|number| *number < NUMBER_END).collect();
         let is_ahead = listed.last().copied().unwrap_or(0) < self.number;
         if is_ahead && self.bucket.get(&self.key(self.number), OBJECT_BYTES_MAX).await?.is_none() {
-            tracing::warn!(document = %self.folder, "a shared document has vanished from the bucket; it starts over");
+            tracing::warn!(document = %self.folder, "a shared document is missing from the bucket; recreating it");
             (self.number, self.content, self.aged) = (0, None, None);
         }
         self.aged = self.aged.or(listed.last().map(|newest| (*newest, self.clock.monotonic())));

@@ -120,7 +120,7 @@ async fn a_tenant_over_its_quota_hears_429_until_the_time_it_was_told_and_others
         assert_eq!(response.header("content-type"), Some(harness::JSON));
         let status = response.json().unwrap();
         assert_eq!(status["code"], 8);
-        assert!(status["message"].as_str().unwrap().contains("quota of 1000 bytes a second"), "{status}");
+        assert!(status["message"].as_str().unwrap().contains("quota of 1000 bytes per second"), "{status}");
     };
 
     // More than the burst is taken by a full bucket: 500 bytes of debt, so that it is full again after 1.5 s.

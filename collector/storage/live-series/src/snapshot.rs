@@ -179,11 +179,11 @@ impl SnapshotWriter {
 
 /// Reads a snapshot. Series beyond the current limit are left out, unless their totals are added up here.
 pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotContent, &'static str> {
-    const SHORT: &str = "it is cut short";
+    const SHORT: &str = "it is truncated";
     let (content, checksum) = bytes.split_last_chunk::<CHECKSUM_BYTES>().ok_or(SHORT)?;
     let mut rest = SnapshotReader(content.strip_prefix(MAGIC).ok_or("it is not a snapshot of series")?);
     if rest.u32().ok_or(SHORT)? != VERSION {
-        return Err("its version is not the one that this program writes");
+        return Err("its version is not supported");
     }
     if crc32c::crc32c(content) != u32::from_le_bytes(*checksum) {
         return Err("its checksum does not match");
@@ -197,7 +197,11 @@ pub(crate) fn read(bytes: &[u8], seed: u64, series_max: u32) -> Result<SnapshotC
         table.find_writers();
         tables.push((tenant, table));
     }
-    if rest.0.is_empty() { Ok(SnapshotContent { position, tables }) } else { Err("bytes follow its last series") }
+    if rest.0.is_empty() {
+        Ok(SnapshotContent { position, tables })
+    } else {
+        Err("unexpected bytes after its last series")
+    }
 }
 
 struct SnapshotReader<'a>(&'a [u8]);

@@ -14,7 +14,7 @@ pub enum MetricStoreError {
     #[error(transparent)]
     Search(#[from] model::SeriesError),
     /// The recorded changes of another collector cannot be read.
-    #[error("the recent samples of a collector cannot be read; a newer program may have written them")]
+    #[error("the recent samples of a collector cannot be read; a newer version may have written them")]
     Changes,
     /// The file of newest values is damaged or missing.
     #[error(

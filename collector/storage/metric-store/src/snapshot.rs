@@ -391,7 +391,7 @@ fn without_paths(error: &PartError) -> String {
     match error {
         PartError::Disk { source, .. } => error_chain(source),
         PartError::Checksum { .. } => "their checksum does not match".to_owned(),
-        PartError::Version { .. } => "a newer program wrote them".to_owned(),
+        PartError::Version { .. } => "a newer version wrote them".to_owned(),
         PartError::Malformed { .. } | PartError::Parquet { .. } => "they are damaged".to_owned(),
     }
 }

@@ -6,7 +6,7 @@ use basics::ErrorClass;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoredError {
     /// The bytes are not those that were written.
-    #[error("{what} at byte {offset} has checksum {found:08x} where {expected:08x} was written")]
+    #[error("{what} at byte {offset} has checksum {found:08x}, expected {expected:08x}")]
     Checksum {
         /// Which part of the bytes.
         what: &'static str,

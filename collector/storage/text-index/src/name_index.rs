@@ -70,7 +70,7 @@ const _: () = assert!((NAME_QUERY_WORDS_MAX + 1) * 2 * (TYPO_COST as usize) < NO
 
 /// Writing or reading the index failed. It is in memory, so the caller builds it again.
 #[derive(Debug, thiserror::Error)]
-#[error("the index of names failed")]
+#[error("the name index failed")]
 pub struct NameIndexError(#[from] tantivy::TantivyError);
 
 impl NameIndexError {

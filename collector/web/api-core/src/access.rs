@@ -77,6 +77,6 @@ impl<S: Send + Sync> FromRequestParts<S> for Access {
 
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Access, ApiError> {
         let caller = parts.extensions.get::<Caller>().cloned();
-        caller.map(Access).ok_or_else(|| ApiError::new(ErrorClass::Forbidden, "credentials are needed"))
+        caller.map(Access).ok_or_else(|| ApiError::new(ErrorClass::Forbidden, "authentication is required"))
     }
 }

@@ -15,38 +15,38 @@ pub fn advice_for(problem: Problem, service: &str, count: u64, name: &str) -> Ad
 fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
     match problem {
         Problem::NoService => (
-            format!("{count} log records name no service"),
-            "set OTEL_SERVICE_NAME, or service.name in the resource: everything here is grouped by it",
+            format!("log records without a service name: {count}"),
+            "set OTEL_SERVICE_NAME, or service.name in the resource: all data is grouped by service",
         ),
         Problem::NoLevel => (
-            format!("none of {count} log records has a level"),
-            "send severityNumber or severityText: errors are found by it",
+            format!("no log record has a level ({count} checked)"),
+            "send severityNumber or severityText so that errors can be detected",
         ),
         Problem::NoTraceId => (
-            format!("none of {count} log records has a trace id"),
-            "it sends spans: have its logger send by OpenTelemetry too, so that a record knows its request",
+            format!("no log record has a trace id ({count} checked)"),
+            "the service sends spans: send its logs through OpenTelemetry too, to link logs to traces",
         ),
         Problem::NotInstrumented => (
-            format!("none of {count} log records has a trace id, and it sends no spans"),
-            "OpenTelemetry's agent for its language adds both without a change to the code",
+            format!("no log record has a trace id ({count} checked), and the service sends no spans"),
+            "the OpenTelemetry agent for its language adds both without code changes",
         ),
         Problem::NotSampled => (
-            format!("{count} log records have a trace id, but it sends no spans"),
+            format!("log records have a trace id ({count} found), but the service sends no spans"),
             "its callers may mark their requests as not sampled, as ASP.NET Core does without OpenTelemetry: set \
-             OTEL_TRACES_SAMPLER=always_on in the first service behind them; otherwise check its exporter of traces",
+             OTEL_TRACES_SAMPLER=always_on in the first service behind them; otherwise check its trace exporter",
         ),
         Problem::NoRoute => (
-            format!("none of {count} server spans has a route, so its operations are only named GET or POST"),
+            format!("no server span has a route ({count} checked), so operations are only named GET or POST"),
             "an ES module needs the loader hook: start node with \
-             --experimental-loader=@opentelemetry/instrumentation/hook.mjs beside --require",
+             --experimental-loader=@opentelemetry/instrumentation/hook.mjs in addition to --require",
         ),
         Problem::FailuresAsInfo => (
-            format!("Traefik logged {count} failed requests with the level info"),
-            "find them by DownstreamStatus>=500, not by their level",
+            format!("Traefik logs failed requests at level info ({count} found)"),
+            "search for DownstreamStatus>=500 instead of filtering by level",
         ),
         Problem::StatusBeforeFailure => (
-            format!("Caddy sent {count} spans, and reports status 200 in them when a backend is down"),
-            "count its failures in its access log: status>=500",
+            format!("Caddy's spans report status 200 even when a backend is down ({count} received)"),
+            "count errors in the access log instead: status>=500",
         ),
         Problem::FailedCountsAll => (
             format!("k6 counts all requests in {name}, not only those that failed"),
@@ -54,16 +54,16 @@ fn texts(problem: Problem, count: u64, name: &str) -> (String, &'static str) {
         ),
         Problem::TwoWriters => (
             format!("several processes write the same series, such as {name}, and their gauges overwrite each other"),
-            "set service.instance.id to another value for each replica: \
+            "set service.instance.id to a unique value for each replica: \
              OTEL_RESOURCE_ATTRIBUTES=service.instance.id=$HOSTNAME",
         ),
         Problem::TooManyNames => (
-            format!("it has too many names, such as {name}; its metrics count {count} under (other)"),
+            format!("too many distinct names, such as {name}; metrics count {count} under (other)"),
             "keep ids out of names",
         ),
         Problem::SeriesLimit => (
-            format!("new series are left out at the limit; {name} has {count} values"),
-            "drop that label at its sender, or raise collector.metrics.series",
+            format!("the series limit is reached, so new series are dropped; {name} has {count} values"),
+            "drop that label at the sender, or raise collector.metrics.series",
         ),
     }
 }

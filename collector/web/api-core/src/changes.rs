@@ -53,7 +53,7 @@ impl QueryState {
         });
         task.await.unwrap_or_else(|error| {
             tracing::error!(error = %error, "a change panicked");
-            let message = "the change was not saved; this is a bug, and the process log has the details";
+            let message = "the change was not saved; this is a bug, see the server log for details";
             Err(ApiError::new(ErrorClass::Internal, message))
         })
     }
@@ -73,7 +73,7 @@ pub async fn read_delete_params<T: DeserializeOwned>(headers: &HeaderMap, mut re
             let body = Bytes::from_request(request, &()).await;
             let body = body.map_err(|error| of_status(error.status().as_u16(), error.body_text()))?;
             serde_json::from_slice(&body)
-                .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a delete: {error}")))
+                .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("invalid delete request: {error}")))
         }
         "application/x-www-form-urlencoded" => {
             let Form(params) = Form::from_request(request, &())
@@ -96,8 +96,7 @@ pub async fn wait_until_stored(backup: &Arc<DataBackup>, target: &BackupTarget) 
         }
     });
     waited.await.map_err(|_| {
-        let message =
-            "what was acknowledged is not searchable yet (a replay after a restart, or an overload); try again";
+        let message = "acknowledged data is not searchable yet because of a replay or an overload; try again";
         ApiError::new(ErrorClass::Overloaded, message)
     })
 }

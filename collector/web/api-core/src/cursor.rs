@@ -10,7 +10,7 @@ use service::ApiError;
 /// Reads the parameter `cursor`.
 pub fn parameter(text: Option<&str>) -> Result<Option<RecordPosition>, ApiError> {
     let invalid =
-        || ApiError::parameter("cursor", "a cursor is the `next` of an earlier answer, or the `id` of a record");
+        || ApiError::parameter("cursor", "a cursor must be the `next` of an earlier response, or the `id` of a record");
     text.map(|text| RecordPosition::parse(text).ok_or_else(invalid)).transpose()
 }
 
@@ -63,8 +63,9 @@ impl CursorCodec {
             Some(())
         });
         let invalid = || {
-            let message =
-                format!("{name} is the sequence of a record, `newest_sequence` of a search, or the id of an event");
+            let message = format!(
+                "{name} must be the sequence of a record, `newest_sequence` of a search, or the id of an event"
+            );
             ApiError::parameter(name, message)
         };
         read.map(|()| cursor).ok_or_else(invalid)

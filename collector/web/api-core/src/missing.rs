@@ -66,7 +66,7 @@ impl DataGaps {
     pub fn phrases(&self) -> Vec<String> {
         let phrase = |Missing { collector, since }: &Missing| {
             let whose = collector.as_ref().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
-            format!("data of {whose}{}", since.map(|since| format!(" since {since}")).unwrap_or_default())
+            format!("data from {whose}{}", since.map(|since| format!(" since {since}")).unwrap_or_default())
         };
         self.0.iter().map(phrase).collect()
     }

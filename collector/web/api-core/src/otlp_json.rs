@@ -181,7 +181,7 @@ pub fn warnings(trace: &TraceResult) -> Vec<String> {
     let too_long = trace.has_more.then(|| {
         let count = trace.records.len();
         format!(
-            "the trace is too long: only {count} spans are shown, with its root, its errors and its longest spans first"
+            "the trace is too large: showing only {count} spans, with priority for the root, errors and the longest spans"
         )
     });
     too_long

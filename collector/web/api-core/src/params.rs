@@ -127,7 +127,7 @@ pub fn parse_range(
     const ALLOWED: &str = "allowed: 15m, 1h30m or 7d before now, RFC 3339, or a Unix time";
     const SINCE_ALLOWED: &str = "allowed: numbers, each with a unit of ns us ms s m h d w y, such as 15m, 1h30m or 7d";
     if since.is_some() && (start.is_some() || end.is_some()) {
-        return Err(ApiError::parameter("since", "since excludes start and end"));
+        return Err(ApiError::parameter("since", "since cannot be combined with start or end"));
     }
     let read = |name: &'static str, text: &str| {
         time_param::parse(text, present)
@@ -146,7 +146,7 @@ pub fn parse_range(
     };
     let end = end.map_or(Ok(Timestamp::MAX), |text| read("end", text))?;
     if end <= start {
-        return Err(ApiError::parameter("end", format!("end ({end}) is not after start ({start})")));
+        return Err(ApiError::parameter("end", format!("end ({end}) must be after start ({start})")));
     }
     Ok(TimeRange { start, end })
 }
@@ -168,8 +168,8 @@ pub fn number(
     let found = text.parse().ok().filter(|number| allowed.contains(number));
     found.ok_or_else(|| {
         let (from, to) = (allowed.start(), allowed.end());
-        let to = if *to == usize::MAX { "on".to_owned() } else { format!("to {to}") };
-        ApiError::parameter(name, format!("{name} is a whole number from {from} {to}"))
+        let to = if *to == usize::MAX { "upwards".to_owned() } else { format!("to {to}") };
+        ApiError::parameter(name, format!("{name} must be a whole number from {from} {to}"))
     })
 }
 
@@ -190,13 +190,13 @@ pub fn flag(name: &'static str, text: Option<&str>) -> Result<bool, ApiError> {
     match text {
         None | Some("false") => Ok(false),
         Some("true") => Ok(true),
-        Some(_) => Err(ApiError::parameter(name, format!("{name} is true or false"))),
+        Some(_) => Err(ApiError::parameter(name, format!("{name} must be true or false"))),
     }
 }
 
 /// The name of a field as it is written in a query.
 pub fn field(name: &'static str, text: Option<&str>, signal: Signal) -> Result<Field, ApiError> {
-    let text = text.ok_or_else(|| ApiError::parameter(name, format!("{name} is the name of a field")))?;
+    let text = text.ok_or_else(|| ApiError::parameter(name, format!("{name} must be a field name")))?;
     search_lang::parse_field(text, signal).map_err(|error| ApiError::parameter(name, error.to_string()))
 }
 
@@ -243,7 +243,7 @@ pub fn parse_trace_id(text: &str) -> Result<TraceId, ApiError> {
     let digits = text.trim();
     let padded = if digits.is_empty() { String::new() } else { format!("{digits:0>32}") };
     padded.parse().map_err(|_| {
-        ApiError::new(ErrorClass::Invalid, format!("{text:?} is not a trace id; an id has up to 32 hexadecimal digits"))
+        ApiError::new(ErrorClass::Invalid, format!("{text:?} is not a trace id: expected up to 32 hexadecimal digits"))
     })
 }
 

@@ -153,8 +153,7 @@ impl QueryState {
 
 /// Reserves `bytes` for compiled regular expressions until `holder` is dropped.
 pub fn hold_regexes(holder: &SeriesGuard, bytes: usize) -> Result<(), ApiError> {
-    let message =
-        "the memory of searches is too small for the regular expressions; try again, or use fewer and smaller ones";
+    let message = "not enough query memory for the regular expressions; try again, or use fewer or smaller ones";
     holder
         .holds(isize::try_from(bytes).unwrap_or(isize::MAX))
         .map_err(|_| ApiError::new(ErrorClass::Overloaded, message))

@@ -147,7 +147,7 @@ impl From<Stopped> for ApiError {
         match stopped {
             Stopped::Cancelled => QueryError::Cancelled.into(),
             Stopped::Memory => {
-                let message = "the memory of searches is in use; try again, or ask for fewer records";
+                let message = "query memory is exhausted; try again, or request fewer records";
                 ApiError::new(ErrorClass::Overloaded, message)
             }
         }

@@ -141,7 +141,7 @@ impl QueryState {
         let pending = peers.delete(tenant.clone(), deletes).await.map_err(|(class, why)| {
             ApiError::new(
                 class,
-                format!("the delete did not reach all collectors: {why}; ask again to delete the rest"),
+                format!("the delete did not reach all collectors: {why}; repeat the request to delete the rest"),
             )
         })?;
         Ok(pending.iter().map(ToString::to_string).collect())

@@ -92,7 +92,7 @@ pub fn admit(state: &QueryState, tenant: &TenantName) -> Result<Slot, ApiError> 
     state.require_running()?;
     state.tails.take(tenant).ok_or_else(|| {
         let message = format!(
-            "at most {TAIL_CLIENTS_MAX} clients can follow at once, {TAIL_CLIENTS_PER_TENANT_MAX} per tenant; close one, or poll /api/v1/logs/search with after"
+            "at most {TAIL_CLIENTS_MAX} clients can tail at once, {TAIL_CLIENTS_PER_TENANT_MAX} per tenant; close one, or poll /api/v1/logs/search with after"
         );
         ApiError::new(ErrorClass::Overloaded, message)
     })

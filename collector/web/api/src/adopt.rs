@@ -73,7 +73,10 @@ async fn by_post(
 ) -> Result<Json<Adoption>, ApiError> {
     access.require(Scope::Admin)?;
     let Some(adopter) = adopter else {
-        return Err(ApiError::new(ErrorClass::NotFound, "this process publishes to no bucket, so it cannot adopt"));
+        return Err(ApiError::new(
+            ErrorClass::NotFound,
+            "this process cannot adopt a collector because it does not publish to a bucket",
+        ));
     };
     let AdoptParams { name, force } = serde_json::from_slice(&body).map_err(|error| {
         ApiError::new(ErrorClass::Invalid, format!("the body is not {{\"name\": \"NAME\"}}: {error}"))

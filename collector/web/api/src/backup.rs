@@ -49,30 +49,27 @@ async fn by_post(
     match task.await {
         Ok(Ok(made)) => {
             let BackedUp { parts, records, file_bytes } = made;
-            tracing::info!(target: AUDIT_TARGET, caller = caller.as_str(), name = name.as_str(), parts, records, file_bytes, "backup made");
+            tracing::info!(target: AUDIT_TARGET, caller = caller.as_str(), name = name.as_str(), parts, records, file_bytes, "backup created");
             Ok(Json(Backup { directory: format!("{BACKUPS_DIR}/{name}"), parts, records, bytes: file_bytes }))
         }
         Ok(Err(error)) => Err(refused(&error)),
         Err(error) => {
             tracing::error!(error = %error, "a backup panicked");
-            Err(ApiError::new(
-                ErrorClass::Internal,
-                "the backup failed; this is a bug, and the process log has the details",
-            ))
+            Err(ApiError::new(ErrorClass::Internal, "the backup failed; this is a bug, see the server log for details"))
         }
     }
 }
 
 fn refused(error: &BackupError) -> ApiError {
     let causes = error_chain(error);
-    tracing::warn!(error = causes.as_str(), "a backup could not be made");
+    tracing::warn!(error = causes.as_str(), "backup failed");
     match error {
         BackupError::Busy | BackupError::Replaying | BackupError::NameTaken { .. } => {
             ApiError::new(ErrorClass::Overloaded, error.to_string())
         }
         // Their messages contain file paths.
         BackupError::Metrics(_) | BackupError::Store(_) | BackupError::Log(_) | BackupError::Disk { .. } => {
-            ApiError::new(ErrorClass::Unavailable, "the backup could not be written; the log of the process says why")
+            ApiError::new(ErrorClass::Unavailable, "the backup could not be written; see the server log for details")
         }
     }
 }

@@ -153,10 +153,7 @@ impl Bridges {
             return Ok(answer_with(StatusCode::OK, text_of(&BridgeList { bridges: names })));
         };
         let bridge = bridges.iter().find(|bridge| bridge.name == name).ok_or_else(|| {
-            ApiError::new(
-                ErrorClass::NotFound,
-                format!("no {} has this name; {CACHES} and {QUEUES} list them", kind.name()),
-            )
+            ApiError::new(ErrorClass::NotFound, format!("no {} has this name; see {CACHES} and {QUEUES}", kind.name()))
         })?;
         let target = bridge_path(kind, request.method(), route).ok_or_else(no_page)?;
         let shows_token = request.extensions().get::<ShownCredential>().is_some();
@@ -219,21 +216,21 @@ impl BridgeFailure {
         let who = format!("the {} `{name}`", kind.name());
         match self {
             BridgeFailure::Away(cause) => {
-                ApiError::new(ErrorClass::Unavailable, format!("{who} does not answer: {cause}"))
+                ApiError::new(ErrorClass::Unavailable, format!("{who} is not responding: {cause}"))
             }
             BridgeFailure::Late => {
                 let seconds = DEADLINE.as_secs();
-                ApiError::new(ErrorClass::Unavailable, format!("{who} has not answered within {seconds} s"))
+                ApiError::new(ErrorClass::Unavailable, format!("{who} did not respond within {seconds} s"))
             }
             BridgeFailure::TooLong => {
                 let most = RESPONSE_BYTES_MAX / 1024 / 1024;
                 ApiError::new(
                     ErrorClass::TooLarge,
-                    format!("{who} answered with more than {most} MiB; ask for less at a time"),
+                    format!("{who} returned more than {most} MiB; request less at a time"),
                 )
             }
             BridgeFailure::NoMemory => {
-                ApiError::new(ErrorClass::Overloaded, "the memory of this process is used up; try again later")
+                ApiError::new(ErrorClass::Overloaded, "the memory budget is exhausted; try again later")
             }
             BridgeFailure::TooMany => {
                 ApiError::new(ErrorClass::Overloaded, "too many requests are waiting for bridges; try again")
@@ -253,16 +250,16 @@ fn judge(kind: Kind, name: &str, told: BridgeReply, shows_token: bool) -> Result
     // The caller is known here, so another credential would not help the page.
     if status == StatusCode::UNAUTHORIZED {
         let why = if shows_token {
-            "does not know the token of this request; give it the token file of the collector"
+            "rejected this request's token; configure it with the collector's token file"
         } else {
-            "asks for a token, and this caller has none; set `token_file` in its entry of collector.bridges to a token that it knows"
+            "requires a token, but the request has none; set `token_file` in its entry of collector.bridges to a token that it accepts"
         };
         let message = format!("the {} `{name}` {why}", kind.name());
         return Err(ApiError::new(ErrorClass::Unavailable, message));
     }
     // A load balancer in front of the bridge has error pages of its own.
     let error: ErrorBody = serde_json::from_slice(&body).unwrap_or_else(|_| {
-        ApiError::new(class_of(status), format!("the {} `{name}` answered {status}", kind.name())).into_body()
+        ApiError::new(class_of(status), format!("the {} `{name}` returned {status}", kind.name())).into_body()
     });
     let message = shortened(&error.error.message);
     Ok(answer_with(status, text_of(&ErrorBody { error: ErrorDetails { message, ..error.error } })))
@@ -289,7 +286,7 @@ fn answer_with(status: StatusCode, body: impl Into<Bytes>) -> Response<ResponseB
 }
 
 fn no_page() -> ApiError {
-    ApiError::new(ErrorClass::NotFound, "there is no such page; /api/v1/openapi.json lists what there is")
+    ApiError::new(ErrorClass::NotFound, "unknown path; /api/v1/openapi.json lists all paths")
 }
 
 /// The kind of bridge that a path names, and the rest of the path.

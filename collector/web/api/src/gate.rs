@@ -76,7 +76,7 @@ fn judged(ctx: &QueryContext<'_>, params: &GateParams) -> Result<Judged, ApiErro
         return Err(ApiError::parameter("against", "a version cannot be compared with itself"));
     }
     if *request.field != *VERSION_FIELD && (request.since.is_none() || request.version.is_none()) {
-        return Err(ApiError::parameter("field", "another field than service.version needs a version and `since`"));
+        return Err(ApiError::parameter("field", "a field other than service.version requires a version and `since`"));
     }
     if request.length.is_some_and(|length| length <= request.warm_up.unwrap_or_default()) {
         return Err(ApiError::parameter("for", "`for` must be longer than the warm-up"));
@@ -98,13 +98,16 @@ fn with_sources<T>(ctx: &QueryContext<'_>, work: impl FnOnce(Sources<'_>) -> T) 
 
 fn name_of(parameter: &'static str, text: Option<&str>) -> Result<Option<Box<str>>, ApiError> {
     if text.is_some_and(|text| text.is_empty() || text.len() > NAME_BYTES_MAX) {
-        return Err(ApiError::parameter(parameter, format!("{parameter} is a name of 1 to {NAME_BYTES_MAX} bytes")));
+        return Err(ApiError::parameter(
+            parameter,
+            format!("{parameter} must be a name of 1 to {NAME_BYTES_MAX} bytes"),
+        ));
     }
     Ok(text.map(Box::from))
 }
 
 fn service_of(text: Option<&str>) -> Result<Box<str>, ApiError> {
-    name_of("service", text)?.ok_or_else(|| ApiError::parameter("service", "name the service to compare"))
+    name_of("service", text)?.ok_or_else(|| ApiError::parameter("service", "specify the service to compare"))
 }
 
 fn field_of(text: Option<&str>) -> Result<Box<str>, ApiError> {
@@ -131,13 +134,13 @@ fn told(verdict: Verdict) -> (&'static str, Option<&'static str>, &'static str) 
         Verdict::Inconclusive(doubt) => doubt,
     };
     let (reason, words) = match doubt {
-        Doubt::NotSeen => ("not_seen", "has sent no span or log record yet"),
+        Doubt::NotSeen => ("not_seen", "has not sent any spans or logs yet"),
         Doubt::NoVersion => {
-            ("no_version", "cannot be found: no record has a service.version; name no version, and give `since`")
+            ("no_version", "cannot be found: no record has a service.version; omit the version and set `since`")
         }
-        Doubt::NoCanary => ("no_canary", "has no new version that runs beside an old one"),
-        Doubt::TooLittleTraffic => ("too_little_traffic", "cannot be judged: one of the sides has too little traffic"),
-        Doubt::Silent => ("silent", "fell silent before the end"),
+        Doubt::NoCanary => ("no_canary", "has no new version running alongside an old one"),
+        Doubt::TooLittleTraffic => ("too_little_traffic", "cannot be judged: one side has too little traffic"),
+        Doubt::Silent => ("silent", "stopped sending data before the end"),
         Doubt::Unclear => ("unclear", "may be worse"),
         Doubt::TooEarly => ("too_early", "is still being watched"),
         Doubt::CutShort => ("cut_short", "cannot be judged: not all records were read"),

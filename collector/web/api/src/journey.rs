@@ -43,7 +43,7 @@ fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, 
     let (spans, logs) = (ctx.snapshot(), state.logs.store.snapshot_of(ctx.tenant));
     let asked = executor::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
     if asked.records.is_empty() {
-        let message = ctx.lacks().after(format!("there are no spans of trace {trace_id}"));
+        let message = ctx.lacks().after(format!("no spans found for trace {trace_id}"));
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
     let before = linked_to(&asked.records, trace_id);

@@ -105,7 +105,7 @@ pub(crate) async fn find(
     };
     let mut job_spec = state.pool.job_spec(access.tenant());
     let slot = tokio::time::timeout(job_spec.within, entry.index.clone().lock_owned()).await;
-    let mut slot = slot.map_err(|_| ApiError::new(ErrorClass::Overloaded, "the index of names is busy; try again"))?;
+    let mut slot = slot.map_err(|_| ApiError::new(ErrorClass::Overloaded, "the name index is busy; try again"))?;
     job_spec.within = job_spec.within.saturating_sub(state.clock.monotonic().saturating_sub(asked));
     let pool = state.pool.clone();
     let work = move |guard: &QueryGuard| {
@@ -126,12 +126,12 @@ pub(crate) async fn find(
 
 fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError> {
     if params.q.len() > NAME_BYTES_MAX {
-        return Err(ApiError::parameter("q", format!("q has at most {NAME_BYTES_MAX} bytes")));
+        return Err(ApiError::parameter("q", format!("q must be at most {NAME_BYTES_MAX} bytes")));
     }
     let parse_kind = |text: &str| {
         let (kind, _, scope) = KINDS.into_iter().find(|(_, name, _)| *name == text.trim()).ok_or_else(|| {
             let allowed = KINDS.map(|(_, name, _)| name).join(", ");
-            ApiError::parameter("kind", format!("{text:?} is not a kind of name; allowed: {allowed}"))
+            ApiError::parameter("kind", format!("unknown kind {text:?}; allowed: {allowed}"))
         })?;
         access.require(scope).map(|()| kind)
     };
@@ -141,7 +141,7 @@ fn parse(params: NamesParams, access: &Access) -> Result<NamesRequest, ApiError>
     };
     let parse_signal = |text: &str| {
         let signal = Telemetry::ALL.into_iter().find(|signal| signal.name() == text);
-        signal.ok_or_else(|| ApiError::parameter("signal", "signal is logs, spans or metrics"))
+        signal.ok_or_else(|| ApiError::parameter("signal", "signal must be logs, spans or metrics"))
     };
     let signal = params.signal.as_deref().map(parse_signal).transpose()?;
     let limit = number("limit", params.limit.as_deref(), 1..=NAMES_MAX, NAMES_DEFAULT)?;

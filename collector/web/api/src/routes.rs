@@ -208,11 +208,11 @@ fn stateful_table() -> Routes<ApiState> {
 }
 
 async fn not_found() -> ApiError {
-    ApiError::new(ErrorClass::NotFound, "there is no such page; /api/v1/openapi.json lists what there is")
+    ApiError::new(ErrorClass::NotFound, "unknown path; /api/v1/openapi.json lists all paths")
 }
 
 async fn wrong_method() -> ApiError {
-    ApiError::new(ErrorClass::Invalid, "this page does not take that method; /api/v1/openapi.json says which")
+    ApiError::new(ErrorClass::Invalid, "method not allowed for this path; see /api/v1/openapi.json")
 }
 
 #[cfg(test)]

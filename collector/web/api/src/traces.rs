@@ -78,7 +78,7 @@ fn search(ctx: &QueryContext<'_>, params: TracesParams) -> Result<BufferedRespon
     let order = match params.order.as_deref() {
         None | Some("newest") => TracesOrder::Newest,
         Some("slowest") => TracesOrder::Slowest,
-        Some(_) => return Err(ApiError::parameter("order", "order is newest or slowest")),
+        Some(_) => return Err(ApiError::parameter("order", "order must be newest or slowest")),
     };
     let limit = number("limit", params.limit.as_deref(), 1..=TRACES_MAX, TRACES_DEFAULT)?;
     let response = executor::traces(&ctx.snapshot(), &TracesRequest { filter, range, order, limit }, ctx.guard)?;
@@ -162,10 +162,10 @@ fn whole(ctx: &QueryContext<'_>, (trace_id, params): (String, TraceParams)) -> R
         let message = match digits {
             // Some senders have ids of half the length.
             16 | 32 => format!(
-                "there is no trace {trace_id}: it may not have been sampled, may be older than the retention, or may \
-                 still be on its way"
+                "trace {trace_id} not found: it may not have been sampled, may have expired, or may not have arrived \
+                 yet"
             ),
-            _ => format!("there is no such trace; an id has 32 digits, and this one has {digits}"),
+            _ => format!("trace not found; a trace id has 32 digits, but this one has {digits}"),
         };
         return Err(ApiError::new(ErrorClass::NotFound, whole.lacks.after(message)));
     }

@@ -128,7 +128,7 @@ impl EnvelopeEnd {
 
 fn envelope_end(total: usize, cut_short: Option<CutShort>) -> EnvelopeEnd {
     let errors = cut_short.map(|reason| {
-        let msg = format!("the answer is incomplete ({}); try again, or use a shorter time range", reason.name());
+        let msg = format!("the result is incomplete ({}); try again, or use a shorter time range", reason.name());
         [JaegerError { code: StatusCode::SERVICE_UNAVAILABLE.as_u16(), msg }]
     });
     EnvelopeEnd { errors, limit: 0, offset: 0, total }
@@ -244,7 +244,7 @@ fn with_operations(
     write: impl FnOnce(Vec<JaegerOperation<'_>>, Option<CutShort>) -> Result<BufferedResponse, ApiError>,
 ) -> Result<BufferedResponse, ApiError> {
     let OperationsParams { service, span_kind } = params;
-    let service = service.ok_or_else(|| ApiError::parameter("service", "service is the name of a service"))?;
+    let service = service.ok_or_else(|| ApiError::parameter("service", "service must be a service name"))?;
     let response = insights::operations(&ctx.snapshot(), &service, &ALL_SPANS, ctx.guard)?;
     let operations = response.groups.iter().filter_map(|group| group.operation.as_ref());
     let wanted = operations.filter(|operation| {
@@ -340,14 +340,14 @@ async fn trace(
 /// Writes each of these traces that exists, once. Fails when none does.
 fn by_ids(ctx: &QueryContext<'_>, texts: &[String], version: Version) -> Result<BufferedResponse, ApiError> {
     if texts.len() > TRACES_MAX {
-        return Err(ApiError::parameter("traceID", format!("a request names at most {TRACES_MAX} traces")));
+        return Err(ApiError::parameter("traceID", format!("a request can specify at most {TRACES_MAX} traces")));
     }
     let mut ids = texts.iter().map(|text| parse_trace_id(text)).collect::<Result<Vec<_>, _>>()?;
     let mut seen = HashSet::new();
     ids.retain(|id| seen.insert(*id));
     write_traces(ctx, &ctx.snapshot(), &ids, None, version)?.ok_or_else(|| {
         let ids: Vec<String> = ids.iter().map(TraceId::to_string).collect();
-        ApiError::new(ErrorClass::NotFound, ctx.lacks().after(format!("there is no trace {}", ids.join(" or "))))
+        ApiError::new(ErrorClass::NotFound, ctx.lacks().after(format!("trace {} not found", ids.join(" or "))))
     })
 }
 
@@ -372,7 +372,7 @@ fn calls(ctx: &QueryContext<'_>, params: DependenciesParams) -> Result<BufferedR
     let DependenciesParams { end, lookback } = params;
     let millis = |name: &'static str, text: Option<String>| {
         let parsed = text.map(|text| text.parse::<u64>().map(Duration::from_millis)).transpose();
-        parsed.map_err(|_| ApiError::parameter(name, format!("{name} is a number of milliseconds")))
+        parsed.map_err(|_| ApiError::parameter(name, format!("{name} must be a number of milliseconds")))
     };
     let end = millis("endTs", end)?.map_or_else(|| ctx.state.clock.now(), |end| Timestamp(0).saturating_add(end));
     let start = end.saturating_sub(millis("lookback", lookback)?.unwrap_or(LOOK_BACK));
@@ -393,7 +393,7 @@ fn micros(name: &'static str, text: Option<&str>) -> Result<Option<Timestamp>, A
         text.filter(|text| !text.is_empty()).map(|text| text.parse::<i64>().map(|micros| micros.saturating_mul(1_000)));
     let parsed = parsed
         .transpose()
-        .map_err(|_| ApiError::parameter(name, format!("{name} is a number of microseconds since 1970")))?;
+        .map_err(|_| ApiError::parameter(name, format!("{name} must be a number of microseconds since 1970")))?;
     Ok(parsed.map(Timestamp))
 }
 
@@ -409,13 +409,13 @@ fn filter_of(params: &TracesParams) -> Result<Filter, ApiError> {
     ] {
         let Some(text) = given(text) else { continue };
         let amount = Amount::parse(&text).filter(|amount| amount.kind == AmountKind::Duration);
-        let amount =
-            amount.ok_or_else(|| ApiError::parameter(name, format!("{name} is a duration such as 100ms or 1.5s")))?;
+        let amount = amount
+            .ok_or_else(|| ApiError::parameter(name, format!("{name} must be a duration such as 100ms or 1.5s")))?;
         let field = Field::Record(RecordField::Duration);
         parts.push(Filter::Compare { field, comparison, literal: Literal::Amount(amount) });
     }
     for text in params.tags.iter().filter(|text| !text.is_empty()) {
-        let wrong = |_| ApiError::parameter("tags", "tags is a JSON object of names and values");
+        let wrong = |_| ApiError::parameter("tags", "tags must be a JSON object of names and values");
         let tags: Map<String, Value> = serde_json::from_str(text).map_err(wrong)?;
         for (name, value) in &tags {
             let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
@@ -424,7 +424,7 @@ fn filter_of(params: &TracesParams) -> Result<Filter, ApiError> {
     }
     for text in params.tag.iter().filter(|text| !text.is_empty()) {
         let (name, value) =
-            text.split_once(':').ok_or_else(|| ApiError::parameter("tag", "tag has the form name:value"))?;
+            text.split_once(':').ok_or_else(|| ApiError::parameter("tag", "tag must have the form name:value"))?;
         parts.push(tag(name, value));
     }
     Ok(Filter::And(parts))

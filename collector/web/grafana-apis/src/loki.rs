@@ -135,9 +135,7 @@ fn instant(ctx: &QueryContext<'_>, request: &Request) -> Result<BufferedResponse
     let time = request.time("time")?.unwrap_or_else(|| ctx.state.clock.now());
     match selection::parse(request.query()?, &memory)? {
         Query::Metric(metric) => metrics::instant(ctx, &metric, time, &memory),
-        Query::Logs(_) => {
-            Err(params::invalid("a log query needs a range of time; send it to /loki/api/v1/query_range"))
-        }
+        Query::Logs(_) => Err(params::invalid("a log query needs a time range; send it to /loki/api/v1/query_range")),
     }
 }
 

@@ -71,7 +71,8 @@ fn progress(ctx: &QueryContext<'_>, found: usize, cut_short: Option<CutShort>) -
             total_jobs: ctx.lacks().0.iter().fold(1, |jobs, _| jobs + 1),
         }),
         Some(reason) => {
-            let message = format!("the search ended early ({}); try again, or use a shorter time range", reason.name());
+            let message =
+                format!("the result is incomplete ({}); try again, or use a shorter time range", reason.name());
             Err(ApiError::new(ErrorClass::Unavailable, message))
         }
     }
@@ -86,7 +87,7 @@ fn range_of(ctx: &QueryContext<'_>, start: Option<&String>, end: Option<&String>
     let time = |name: &'static str, text: Option<&String>| {
         let seconds = set(text).map(str::parse::<u32>).transpose();
         let seconds =
-            seconds.map_err(|_| ApiError::parameter(name, format!("{name} is a number of seconds since 1970")))?;
+            seconds.map_err(|_| ApiError::parameter(name, format!("{name} must be a number of seconds since 1970")))?;
         Ok::<_, ApiError>(seconds.map(|seconds| Timestamp::from_seconds(seconds.into())))
     };
     let (start, end) = (time("start", start)?, time("end", end)?);

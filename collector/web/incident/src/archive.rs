@@ -29,7 +29,7 @@ pub enum IncidentError {
     #[error("it is incomplete or damaged ({0}); copy or save it again")]
     Damaged(String),
     /// It exceeds what a collector writes.
-    #[error("it holds more data than an incident file may")]
+    #[error("it exceeds the size limit for incident files")]
     TooLarge,
 }
 

@@ -51,7 +51,7 @@ impl Output<'_> {
             "saved views, caches, queues and ingest counters".to_owned(),
         ];
         if self.alerts.len() >= INCIDENT_ALERTS_MAX {
-            lacks.push(format!("a list of more than {INCIDENT_ALERTS_MAX} alerts; the series ALERTS has all"));
+            lacks.push(format!("a list of more than {INCIDENT_ALERTS_MAX} alerts; the series ALERTS has all of them"));
         }
         if self.left_out > 0 {
             lacks.push(format!("{} records or samples that are too large or invalid", self.left_out));
@@ -67,12 +67,12 @@ impl Output<'_> {
 pub(crate) fn too_large(reason: &str) -> ApiError {
     let (class, advice) = match reason {
         "replaying" => (ErrorClass::Overloaded, "the collector is still replaying its log; try again soon"),
-        "damaged" => (ErrorClass::Unavailable, "stored data of this range is damaged; run `outrigger data check`"),
+        "damaged" => (ErrorClass::Unavailable, "stored data in this range is damaged; run `outrigger data check`"),
         "unreachable" => {
             (ErrorClass::Unavailable, "parts of this range could not be fetched from the bucket; try again")
         }
         "deadline" => {
-            (ErrorClass::Invalid, "it takes too long; choose a shorter range, or raise collector.query.timeout")
+            (ErrorClass::Invalid, "the query timed out; choose a shorter range, or raise collector.query.timeout")
         }
         "size" => (ErrorClass::Invalid, "it would be too large to open; choose a shorter range"),
         _ => (ErrorClass::Invalid, "it needs too much memory; choose a shorter range, or raise collector.query.memory"),

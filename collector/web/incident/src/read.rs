@@ -53,7 +53,7 @@ pub fn read_incident(input: impl Read, take: &mut dyn FnMut(IncidentData<'_>)) -
         match member {
             Member::Summary => break json(&bytes)?,
             Member::Findings if findings.is_none() => findings = Some(json(&bytes)?),
-            Member::Findings | Member::Version => return Err(IncidentError::damaged("a member comes twice")),
+            Member::Findings | Member::Version => return Err(IncidentError::damaged("duplicate archive member")),
             Member::Logs | Member::Spans | Member::Metrics | Member::Deltas => {
                 let validated = validate(member, &bytes).map_err(IncidentError::damaged)?;
                 memory_bytes += validated.memory_bytes();

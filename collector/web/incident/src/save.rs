@@ -58,11 +58,11 @@ pub fn save(
     let (start, end) = (range.start.to_string(), range.end.to_string());
     let view = params.view.unwrap_or_else(|| format!("{VIEW_DEFAULT}?start={start}&end={end}"));
     if !is_view(&view) {
-        let message = format!("view is a path below /ui/, of at most {INCIDENT_VIEW_BYTES_MAX} bytes and URL-encoded");
+        let message = format!("view must be a URL-encoded path under /ui/ of at most {INCIDENT_VIEW_BYTES_MAX} bytes");
         return Err(ApiError::parameter("view", message));
     }
     if params.about.len() > INCIDENT_ABOUT_BYTES_MAX {
-        return Err(ApiError::parameter("about", format!("about has at most {INCIDENT_ABOUT_BYTES_MAX} bytes")));
+        return Err(ApiError::parameter("about", format!("about must be at most {INCIDENT_ABOUT_BYTES_MAX} bytes")));
     }
     let _memory = ctx.guard.reserve(INCIDENT_WORK_BYTES).map_err(|_| too_large("memory"))?;
     let masker = Masker::new(&params.mask, flag("keep_secrets", params.keep_secrets.as_deref())?)?;
@@ -112,10 +112,7 @@ fn range_of(params: &SaveParams, present: Present) -> Result<TimeRange, ApiError
     let end = range.end.min(present.now);
     let start = if start.is_some() { range.start } else { end.saturating_sub(Duration::from_secs(3_600)) };
     if start >= end || start.0 < 0 {
-        return Err(ApiError::parameter(
-            "start",
-            format!("start ({start}) must be between 1970 and now; is tz right?"),
-        ));
+        return Err(ApiError::parameter("start", format!("start ({start}) must be between 1970 and now; check tz")));
     }
     Ok(TimeRange { start, end })
 }

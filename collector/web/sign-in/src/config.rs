@@ -171,19 +171,23 @@ impl OidcConfig {
             url => format!("{url:?} is not a valid address"),
         };
         if !is_protected(&self.issuer) || self.issuer.contains('?') || self.issuer.len() > CLAIM_BYTES_MAX {
-            refuse("issuer", invalid(&self.issuer), "the provider's https:// address; http:// only on this machine");
+            refuse("issuer", invalid(&self.issuer), "the provider's https:// address; http:// only for localhost");
         } else if let Some((issuer, _)) = self.issuer.split_once("/.well-known/") {
-            refuse("issuer", "this is the address of the provider's description".to_owned(), issuer);
+            refuse("issuer", "this is the URL of the discovery document, not of the issuer".to_owned(), issuer);
         } else if self.ca_file.is_some() && !self.issuer.starts_with("https://") {
             refuse("ca_file", "the issuer does not use TLS".to_owned(), "together with an https:// issuer");
         } else if let Err(error) = HttpClient::for_url(&self.issuer, self.ca_file.clone(), PROVIDER_DEADLINE) {
             refuse("ca_file", error_chain(&error), "a readable file with certificates in PEM");
         }
         if self.client_id.is_empty() || self.client_id.len() > CLAIM_BYTES_MAX {
-            refuse("client_id", "the id is missing or too long".to_owned(), "the id of the client at the provider");
+            refuse(
+                "client_id",
+                "the id is missing or too long".to_owned(),
+                "the client id registered with the provider",
+            );
         }
         if let Some(path) = &self.client_secret_file {
-            let allowed = "a readable file that holds the client's secret";
+            let allowed = "a readable file that contains the client secret";
             match Secret::read(path) {
                 Ok(secret) if !secret.expose().is_empty() => {}
                 Ok(_) => refuse("client_secret_file", format!("{} is empty", path.display()), allowed),
@@ -191,7 +195,7 @@ impl OidcConfig {
             }
         }
         if web_url(&self.public_url).is_none_or(|uri| uri.path() != "/" || uri.query().is_some()) {
-            let allowed = "where browsers reach the page, without a path: https://outrigger.example";
+            let allowed = "the public URL of the web UI, without a path, such as https://outrigger.example";
             refuse("public_url", invalid(&self.public_url), allowed);
         }
     }
@@ -221,15 +225,23 @@ impl OidcConfig {
             }
             for (at, group) in role.groups.iter().enumerate() {
                 if group.is_empty() || group == "*" || group.len() > CLAIM_BYTES_MAX {
-                    let allowed = "the whole name of a group, as the provider writes it";
-                    refuse(&format!("roles[{index}].groups[{at}]"), format!("{group:?} is not a group"), allowed);
+                    let allowed = "the full group name, as the provider reports it";
+                    refuse(
+                        &format!("roles[{index}].groups[{at}]"),
+                        format!("{group:?} is not a valid group name"),
+                        allowed,
+                    );
                 }
             }
             for (at, email) in role.emails.iter().enumerate() {
                 let has_domain = email.rsplit_once('@').is_some_and(|(_, domain)| !domain.is_empty());
                 if !has_domain || email.contains(['*', ' ', ',']) {
                     let allowed = "kim@example.com, or \"@example.com\" for a whole domain";
-                    refuse(&format!("roles[{index}].emails[{at}]"), format!("{email:?} is not an address"), allowed);
+                    refuse(
+                        &format!("roles[{index}].emails[{at}]"),
+                        format!("{email:?} is not an email address"),
+                        allowed,
+                    );
                 }
             }
             for (at, tenant) in role.tenants.iter().enumerate() {

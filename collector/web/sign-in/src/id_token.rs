@@ -29,10 +29,10 @@ pub enum IdTokenError {
     #[error("none of the provider's keys verifies its signature")]
     Signature,
     /// `iss` differs.
-    #[error("another issuer made it")]
+    #[error("it is from another issuer")]
     Issuer,
     /// `aud` or `azp` differs.
-    #[error("it was made for another client")]
+    #[error("it was issued for another client")]
     Audience,
     /// `exp`, `iat` or `nbf` rules it out.
     #[error("it has expired or is not valid yet; compare the clocks of the provider and the collector")]

@@ -40,16 +40,16 @@ pub enum ProviderError {
     #[error("cannot set up collector.sign_in.oidc: {0}")]
     Settings(String),
     /// It cannot be reached, or it fails.
-    #[error("the identity provider does not answer: {0}")]
+    #[error("the identity provider is not responding: {0}")]
     Away(String),
     /// It says that the code or token is not valid.
-    #[error("the identity provider has refused: {0}")]
+    #[error("the identity provider refused the request: {0}")]
     Refused(String),
     /// It answers in a way that we cannot use.
-    #[error("the identity provider's answer cannot be used: {0}")]
+    #[error("invalid response from the identity provider: {0}")]
     Unusable(String),
     /// Its ID token fails a check.
-    #[error("the identity provider's ID token is not accepted: {0}")]
+    #[error("the identity provider's ID token was rejected: {0}")]
     IdToken(IdTokenError),
 }
 
@@ -177,7 +177,7 @@ impl Provider {
             }
         };
         if identity.subject != person.identity.subject {
-            return Err(ProviderError::Refused("it names another person".to_owned()));
+            return Err(ProviderError::Refused("it identifies a different user".to_owned()));
         }
         (person.identity, person.confirmed) = (identity, self.clock.now());
         Ok(())
@@ -198,15 +198,15 @@ impl Provider {
             let (status, info) =
                 self.send(request.header(AUTHORIZATION, format!("Bearer {token}")), String::new()).await?;
             if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) {
-                return Err(ProviderError::Refused(format!("userinfo answers {status}")));
+                return Err(ProviderError::Refused(format!("userinfo returned {status}")));
             }
             let info = successful("userinfo", status, info)?;
             if sources.iter().any(|claims| claims["sub"] != info["sub"]) {
-                return Err(unusable("userinfo names another person than the ID token"));
+                return Err(unusable("userinfo and the ID token identify different users"));
             }
             sources.push(info);
         }
-        identity_of(&sources, &self.config).ok_or_else(|| ProviderError::Refused("it names no person".to_owned()))
+        identity_of(&sources, &self.config).ok_or_else(|| ProviderError::Refused("it has no subject".to_owned()))
     }
 
     async fn verify(&self, token: &str, nonce: Option<&str>) -> Result<Value, ProviderError> {
@@ -258,7 +258,9 @@ impl Provider {
             let description = self.fetch(&url).await?;
             if description["issuer"] != issuer.as_str() {
                 let written = shortened(description["issuer"].as_str().unwrap_or_default());
-                return Err(unusable(format!("it calls itself {written:?}, and the configured issuer is {issuer:?}")));
+                return Err(unusable(format!(
+                    "it reports the issuer {written:?}, but the configured issuer is {issuer:?}"
+                )));
             }
             Ok(description)
         };
@@ -281,7 +283,7 @@ impl Provider {
             let bytes = body.collect().await.map_err(|error| error.to_string())?.to_bytes();
             Ok((head.status, serde_json::from_slice(&bytes).unwrap_or_default()))
         };
-        let late = |_| Err(format!("no answer within {} s", PROVIDER_DEADLINE.as_secs()));
+        let late = |_| Err(format!("no response within {} s", PROVIDER_DEADLINE.as_secs()));
         tokio::time::timeout(PROVIDER_DEADLINE, exchange).await.unwrap_or_else(late).map_err(ProviderError::Away)
     }
 }
@@ -319,7 +321,7 @@ impl Document {
 
 fn endpoint<'a>(description: &'a Value, name: &str) -> Result<&'a str, ProviderError> {
     let url = description[name].as_str().filter(|url| is_protected(url));
-    url.ok_or_else(|| unusable(format!("its description has no https:// address for {name}")))
+    url.ok_or_else(|| unusable(format!("its discovery document has no https:// URL for {name}")))
 }
 
 fn lists(description: &Value, list: &str, wanted: &str) -> bool {
@@ -328,13 +330,9 @@ fn lists(description: &Value, list: &str, wanted: &str) -> bool {
 
 fn successful(what: &str, status: StatusCode, response: Value) -> Result<Value, ProviderError> {
     if status.is_success() {
-        return if response.is_object() {
-            Ok(response)
-        } else {
-            Err(unusable(format!("{what} does not answer in JSON")))
-        };
+        return if response.is_object() { Ok(response) } else { Err(unusable(format!("{what} did not return JSON"))) };
     }
-    let message = format!("{what} answers {status} {}", oauth_error(&response)).trim_end().to_owned();
+    let message = format!("{what} returned {status} {}", oauth_error(&response)).trim_end().to_owned();
     Err(if status.is_server_error() { ProviderError::Away(message) } else { ProviderError::Unusable(message) })
 }
 

@@ -76,7 +76,9 @@ impl SignIn {
     }
 
     async fn route(&self, request: &Parts, body: Body) -> Result<Answer, RouteError> {
-        let foreign = || RouteError::new(StatusCode::FORBIDDEN, "only the page of this collector may sign in or out");
+        let foreign = || {
+            RouteError::new(StatusCode::FORBIDDEN, "sign-in and sign-out are only allowed from this collector's web UI")
+        };
         let peer = request.extensions.get::<Caller>().ok_or_else(foreign)?.peer.ip();
         if !request.method.is_safe() && !is_from_own_page(request) {
             return Err(foreign());
@@ -88,14 +90,15 @@ impl SignIn {
             ("POST", LOGIN_PATH) => self.begin_login(request, read(body).await?).await,
             ("GET", CALLBACK_PATH) => Ok(self.finish_login(self.provider()?, request, peer).await),
             _ => {
-                let message = "this page does not take that method; /api/v1/openapi.json says which";
+                let message = "method not allowed for this path; see /api/v1/openapi.json";
                 Err(RouteError::new(StatusCode::BAD_REQUEST, message))
             }
         }
     }
 
     fn provider(&self) -> Result<&Provider, RouteError> {
-        let absent = || RouteError::new(StatusCode::NOT_FOUND, "collector.sign_in.oidc names no identity provider");
+        let absent =
+            || RouteError::new(StatusCode::NOT_FOUND, "no identity provider is configured in collector.sign_in.oidc");
         self.0.provider.as_ref().ok_or_else(absent)
     }
 
@@ -116,10 +119,10 @@ impl SignIn {
         let Some(rights) = self.0.auth.rights_of(typed.token.expose()).map(Rights::of_token) else {
             tracing::warn!(reason = Refusal::UnknownCredential.name(), ?peer, path = SESSION_PATH, "request refused");
             self.0.auth.punish(peer, &Refusal::UnknownCredential).await;
-            return Err(RouteError::new(StatusCode::UNAUTHORIZED, "the token is not known, or was revoked"));
+            return Err(RouteError::new(StatusCode::UNAUTHORIZED, "the token is unknown or was revoked"));
         };
         if rights.first_tenant().is_none() {
-            let message = "this token may not use the page; it needs the scope `query`";
+            let message = "this token may not use the web UI; it needs the scope `query`";
             return Err(RouteError::new(StatusCode::FORBIDDEN, message));
         }
         let cookie = self.begin_session(request, &Holder::Token(typed.token), &rights, peer).await;
@@ -135,7 +138,7 @@ impl SignIn {
         if let Some(Ok(session)) = self.session_of(request)
             && !session.sign_out().await
         {
-            let message = "the session has ended, but the disk cannot be written, so a restart would bring it back";
+            let message = "the session has ended, but this could not be saved to disk, so a restart would restore it";
             return Err(RouteError::new(StatusCode::SERVICE_UNAVAILABLE, message));
         }
         Ok(with_cookies(empty_answer(StatusCode::NO_CONTENT), [self.jar(request).remove(Cookie::Session)]))
@@ -211,8 +214,8 @@ impl SignIn {
         }
         if matches!(person.renewal, Renewal::Access(_)) {
             tracing::warn!(
-                "the identity provider gave no refresh token, so the session ends with its access token; \
-                 add offline_access to collector.sign_in.oidc.request_scopes"
+                "the identity provider returned no refresh token, so the session ends with its access token; add \
+                 offline_access to collector.sign_in.oidc.request_scopes"
             );
         }
         Ok(self.begin_session(request, &Holder::Person(person), &rights, peer).await)
@@ -247,8 +250,7 @@ fn logged(error: &ProviderError) -> String {
 async fn read<T: DeserializeOwned>(body: Body) -> Result<T, RouteError> {
     let bytes = Limited::new(body, REQUEST_BYTES_MAX).collect().await.ok().map(|body| body.to_bytes());
     bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).ok_or_else(|| {
-        let message =
-            format!("the body must be JSON as /api/v1/openapi.json describes it, at most {REQUEST_BYTES_MAX} bytes");
+        let message = format!("the body must be JSON of at most {REQUEST_BYTES_MAX} bytes; see /api/v1/openapi.json");
         RouteError::new(StatusCode::BAD_REQUEST, message)
     })
 }

@@ -287,7 +287,7 @@ impl OpenSession {
         *self.session.failed_at.lock() = outcome.is_err().then(|| clock.now());
         if let Err(error) = &outcome {
             let (caller, error) = (person.identity.name.as_str(), error.to_string());
-            tracing::warn!(caller, error = error.as_str(), "a session was not confirmed");
+            tracing::warn!(caller, error = error.as_str(), "cannot verify a session");
         }
         match outcome {
             Err(ProviderError::Refused(_)) => self.end(Ending::ProviderEnded),

@@ -48,7 +48,7 @@ impl Ending {
             Ending::SignedOut => "the session was signed out",
             Ending::TokenRevoked => "the token of this session was revoked",
             Ending::ProviderEnded => "the identity provider has ended this session",
-            Ending::RoleLost => "the groups of this session no longer give a role",
+            Ending::RoleLost => "the user's groups no longer grant a role",
             Ending::Unknown => "the session has ended",
         }
     }
@@ -112,10 +112,13 @@ impl SessionStore {
     pub(crate) fn open(disk: Arc<dyn Disk>, data_dir: &Path, oldest: Timestamp) -> SessionStore {
         let path = data_dir.join(FILE);
         let read = FORMAT.read(&*disk, &path).and_then(|bytes| {
-            parse(&bytes.unwrap_or_default()).ok_or_else(|| StateError::damaged(&path, "an entry is cut short"))
+            parse(&bytes.unwrap_or_default()).ok_or_else(|| StateError::damaged(&path, "an entry is truncated"))
         });
         let table = read.unwrap_or_else(|error| {
-            tracing::warn!(error = error_chain(&error).as_str(), "sessions cannot be read; everyone signs in again");
+            tracing::warn!(
+                error = error_chain(&error).as_str(),
+                "cannot read the saved sessions; all users must sign in again"
+            );
             Table::new()
         });
         let store = SessionStore { disk, path, table: Mutex::new(table) };
@@ -162,10 +165,7 @@ impl SessionStore {
             bytes.extend_from_slice(&contents);
         }
         let Err(error) = FORMAT.write(&*self.disk, &self.path, &[&bytes]) else { return Ok(()) };
-        tracing::warn!(
-            error = error_chain(&error).as_str(),
-            "sessions cannot be saved; they last until the next start"
-        );
+        tracing::warn!(error = error_chain(&error).as_str(), "cannot save sessions; they will be lost on restart");
         match self.disk.remove_file(&self.path) {
             Err(cause) if cause.kind() != ErrorKind::NotFound => Err(error),
             _ => self.disk.sync_dir(self.path.parent().unwrap_or(&self.path)).map_err(|_| error),

@@ -27,7 +27,7 @@ use service::{ResponseBody, full};
 const BASE: &str = "/ui/";
 
 /// The body of the redirect from `/`, for users without a browser.
-const ELSEWHERE: &str = "The page is at /ui/ and the API at /api/v1/openapi.json.\n";
+const ELSEWHERE: &str = "The web UI is at /ui/ and the API at /api/v1/openapi.json.\n";
 
 /// Answers a request for the page or one of its files; `None` when it is about something else.
 pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<ResponseBody>> {
@@ -40,7 +40,7 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
     }
     let name = path.strip_prefix(BASE)?;
     if !matches!(request.method, Method::GET | Method::HEAD) {
-        return Some(plain(StatusCode::METHOD_NOT_ALLOWED, "the page is read with GET\n"));
+        return Some(plain(StatusCode::METHOD_NOT_ALLOWED, "method not allowed; use GET\n"));
     }
     if name == "endpoints.json" {
         let host = request.headers.get(HOST).and_then(|host| host.to_str().ok());
@@ -50,10 +50,10 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
         Some(file) => send(file, &request.headers),
         // `/ui/service/cart.shop` is a route of the page; `/ui/old.js` is a file of an older version.
         None if name.contains('.') && !has_subject(name) => {
-            plain(StatusCode::NOT_FOUND, "there is no such file; load the page again\n")
+            plain(StatusCode::NOT_FOUND, "file not found; reload the page\n")
         }
         None => files::find("index.html").map_or_else(
-            || plain(StatusCode::NOT_FOUND, "this program was built without its page\n"),
+            || plain(StatusCode::NOT_FOUND, "this binary was built without the web UI\n"),
             |page| send(page, &request.headers),
         ),
     })

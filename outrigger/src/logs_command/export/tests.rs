@@ -27,7 +27,7 @@ fn the_last_line_is_not_among_the_records() {
     check(&format!("{record}{cut}"), Format::Ndjson, record, Some("memory"));
     let csv = "time,body\r\n1,\"a\nb\"\r\n";
     check(csv, Format::Csv, csv, None);
-    check(&format!("{csv}# cut short: stopping; go on with cursor=5_1\r\n"), Format::Csv, csv, Some("(stopping)"));
+    check(&format!("{csv}# cut short: stopping; continue with cursor=5_1\r\n"), Format::Csv, csv, Some("(stopping)"));
 }
 
 #[test]

@@ -207,16 +207,19 @@ fn errors_have_a_place_and_what_is_allowed() {
         &format!(
             "  - name: a\n    hashes: [sha256:12]\n    scopes: [ingest, write]\n    tenants: [ACME]\n  - hashes: [{hash}]\n    scopes: [query]\n"
         ),
-        "4:22: tokens[0].scopes[1]: \"write\" is not one of the allowed values; allowed: ingest, query, queue, cache, alerts, admin\n\
-         6:5: tokens[1].name: the key is missing; allowed: a text that is not empty",
+        "4:22: tokens[0].scopes[1]: \"write\" is not one of the allowed values; allowed: ingest, query, queue, \
+         cache, alerts, admin\n\
+         6:5: tokens[1].name: the key is missing; allowed: a non-empty string",
     );
     check(
         &format!(
             "  - name: a\n    hashes: [sha256:12]\n    scopes: [ingest]\n    tenants: [ACME]\n  - name: a\n    hashes: [{hash}]\n    scopes: [query]\n"
         ),
-        "3:14: tokens[0].hashes[0]: this is not a token hash; allowed: sha256: and 64 hex digits in quotes, as `outrigger token new` prints it\n\
-         5:15: tokens[0].tenants[0]: this is not a tenant name; allowed: 1 to 64 of a-z, 0-9, _ and -, or \"*\" for every tenant\n\
-         6:5: tokens[1].name: two tokens have this name; allowed: a unique name for each token",
+        "3:14: tokens[0].hashes[0]: invalid token hash; allowed: sha256: and 64 hex digits in quotes, as \
+         `outrigger token new` prints it\n\
+         5:15: tokens[0].tenants[0]: invalid tenant name; allowed: 1 to 64 of a-z, 0-9, _ and -, or \"*\" for \
+         every tenant\n\
+         6:5: tokens[1].name: duplicate token name; allowed: a unique name for each token",
     );
     check(
         &format!("  - name: a\n    hashes: [{hash}, {hash}, {hash}]\n    scopes: [ingest]\n"),
@@ -234,14 +237,14 @@ fn hashes_that_are_none_are_told_with_what_they_look_like() {
         ("[sha256: 12]", "3:14: tokens[0].hashes[0]", "a mapping is not allowed here"),
         ("[~]", "3:14: tokens[0].hashes[0]", "the key has no value"),
         ("[[x]]", "3:14: tokens[0].hashes[0]", "a list is not allowed here"),
-        ("[\"sha256:zz\"]", "3:14: tokens[0].hashes[0]", "this is not a token hash"),
+        ("[\"sha256:zz\"]", "3:14: tokens[0].hashes[0]", "invalid token hash"),
     ] {
         check(&entry(hashes), &format!("{place}: {message}; allowed: {one}"));
     }
     check(&entry("[]"), &format!("3:13: tokens[0].hashes: the list is too short; allowed: {list}"));
     check(&entry("sha256:12"), &format!("3:13: tokens[0].hashes: \"sha256:…\" is not a list; allowed: {list}"));
-    let file = "YAML with the entries below tokens: that `outrigger token new` prints";
-    check(&entry("[\"sha256:12]"), &format!("3:14: this is not YAML: unclosed quote; allowed: {file}"));
+    let file = "a YAML file that lists the entries from `outrigger token new` under tokens:";
+    check(&entry("[\"sha256:12]"), &format!("3:14: invalid YAML: unclosed quote; allowed: {file}"));
 }
 
 #[test]
@@ -260,7 +263,7 @@ fn a_token_in_the_place_of_something_else_is_refused_and_not_repeated() {
         let file = File::new(&text);
         let errors = TokenFile::open(&file.path()).unwrap_err().to_string();
         assert!(!errors.contains(&secret[..8]), "a log line is no place for a token: {errors}");
-        assert!(errors.contains("otr_...") || errors.contains("this is not a token hash"), "{errors}");
+        assert!(errors.contains("otr_...") || errors.contains("invalid token hash"), "{errors}");
     }
     assert_eq!(without_tokens("otr_a-b_C9\" and otr_x, otr"), "otr_...\" and otr_..., otr");
 }

@@ -65,8 +65,8 @@ fn errors_say_where_they_are_and_what_is_allowed() {
     }
     check(
         "telemetry:\n  otlp:\n    endpoint: http://a:1\n    token_file: /nonexistent/token\n",
-        "o.yaml:4:5: telemetry.otlp.token_file: cannot read /nonexistent/token: No such file or directory (os error 2); \
-         allowed: a file that this process may read",
+        "o.yaml:4:5: telemetry.otlp.token_file: cannot read /nonexistent/token: No such file or directory (os \
+         error 2); allowed: a readable file",
     );
     check(
         "telemetry:\n  otlp:\n    ca_file: /etc/hostname\n",

@@ -59,7 +59,7 @@ fn what_cannot_be_read_is_named() {
 
     let gone = client.folder.path().join("gone.pem");
     let without_ca = ClientTlsFiles { ca: Some(gone.clone()), ..client.files.clone() };
-    assert!(told(&without_ca).starts_with(&format!("cannot read an authority from {}", gone.display())));
+    assert!(told(&without_ca).starts_with(&format!("cannot read a CA certificate from {}", gone.display())));
     let identity = client.files.identity.clone().unwrap();
     let without_key = IdentityFiles { key: gone.clone(), ..identity.clone() };
     let without_key = ClientTlsFiles { identity: Some(without_key), ..client.files.clone() };

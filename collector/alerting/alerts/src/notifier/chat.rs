@@ -163,11 +163,11 @@ impl ChatBody {
             match notification.expand(template) {
                 Ok(body) => break body,
                 Err(_) if notification.shown > 1 => notification.shown /= 2,
-                Err(reason) => return Err(format!("the template of the body fails: {reason}")),
+                Err(reason) => return Err(format!("the body template failed: {reason}")),
             }
         };
         match is_json.then(|| serde_json::from_str::<serde::de::IgnoredAny>(&body)) {
-            Some(Err(error)) => Err(format!("the template of the body does not make JSON: {error}")),
+            Some(Err(error)) => Err(format!("the body template produced invalid JSON: {error}")),
             Some(Ok(_)) | None => Ok(body),
         }
     }

@@ -151,7 +151,7 @@ impl Receiver {
             let problem = outcome.flatten().err();
             if let (false, Some(problem)) = (std::mem::replace(&mut was_failing, problem.is_some()), problem) {
                 let receiver = self.name.as_str();
-                tracing::warn!(receiver, problem, "cannot exchange silences with an Alertmanager; this is retried");
+                tracing::warn!(receiver, problem, "cannot sync silences with an Alertmanager; retrying");
             }
             tokio::time::sleep(ROUND_PAUSE).await;
             tokio::select! {
@@ -188,7 +188,7 @@ impl Receiver {
         let (body, ours) = (self.call(Method::GET, "silences", String::new()).await??, silences.in_effect());
         let work = move || serde_json::from_slice(&body).map(|listed| plan(listed, &ours));
         let planned = tokio::task::spawn_blocking(work).await.map_err(|error| error_chain(&error))?;
-        let mut plan = planned.map_err(|error| format!("the answer is not a list of silences: {error}"))?;
+        let mut plan = planned.map_err(|error| format!("the response is not a list of silences: {error}"))?;
         silences.set_foreign(&self.name, std::mem::take(&mut plan.foreign));
         self.unsent().copied_silences = std::mem::take(&mut plan.copied);
         Ok(plan)
@@ -209,7 +209,7 @@ impl Receiver {
             let said = String::from_utf8_lossy(&body[..body.len().min(REASON_BYTES_MAX)]);
             Ok(Err(super::without_secrets(format!("{} {}", head.status, said.trim()), &self.url)))
         };
-        let late = |_| Err(format!("no answer within {} s", DEADLINE.as_secs()));
+        let late = |_| Err(format!("no response within {} s", DEADLINE.as_secs()));
         tokio::time::timeout(DEADLINE, exchange).await.unwrap_or_else(late)
     }
 }

@@ -176,10 +176,10 @@ impl Leased {
 
     fn change_role(&mut self, role: Role) {
         match role {
-            Role::Holder => tracing::info!("this collector evaluates rules for all"),
+            Role::Holder => tracing::info!("this collector now evaluates rules for all collectors"),
             Role::Follower => tracing::info!("this collector no longer evaluates rules"),
             Role::CutOff => {
-                tracing::warn!("rules are evaluated without the bucket; alerts may be sent twice, and none ends")
+                tracing::warn!("evaluating rules without the bucket; alerts may be sent twice and will not resolve")
             }
         }
         self.cut_off_ms = (role == Role::CutOff).then(|| self.now_ms());

@@ -65,7 +65,7 @@ impl Published {
         let decoded = if bytes.is_empty() { Some(Published::default()) } else { read(&mut ByteReader(bytes)) };
         if decoded.is_none() {
             tracing::error!(
-                "the state of alerts in the bucket cannot be read; do all collectors run the same version?"
+                "cannot read the alert state in the bucket; check that all collectors run the same version"
             );
         }
         decoded

@@ -44,11 +44,12 @@ impl NewRule {
             if service.is_empty() { service } else { one_line("service", &service, SAVED_RULE_NAME_CHARS_MAX)? };
         // A label is a template.
         if service.contains("{{") {
-            return Err(ApiError::parameter("service", "the name of a service must not contain {{"));
+            return Err(ApiError::parameter("service", "a service name must not contain {{"));
         }
-        let signal = signal_named(&signal).ok_or_else(|| ApiError::parameter("signal", "it is logs or spans"))?;
+        let signal =
+            signal_named(&signal).ok_or_else(|| ApiError::parameter("signal", "signal must be logs or spans"))?;
         if !(1..=SAVED_RULE_WINDOW_MINUTES_MAX).contains(&window_minutes) {
-            let message = format!("the window of a saved rule is 1 to {SAVED_RULE_WINDOW_MINUTES_MAX} minutes");
+            let message = format!("the window of a saved rule must be 1 to {SAVED_RULE_WINDOW_MINUTES_MAX} minutes");
             return Err(ApiError::parameter("window_minutes", message));
         }
         let (q, present) = (if q.trim().is_empty() { "*" } else { q.trim() }, Present { signal, ..Present::from(now) });
@@ -64,7 +65,7 @@ impl NewRule {
         let rule = SavedRule { name, signal, q: q.to_owned(), above, window_minutes, service, by, saved_ms };
         // The two pipes must be all that there are, and must not have become part of the caller's text.
         if !search_lang::parse_pipeline(&rule.search(), present).is_ok_and(|(_, pipes)| pipes.len() == 2) {
-            return Err(ApiError::parameter("q", "a saved rule takes a search without pipes"));
+            return Err(ApiError::parameter("q", "a saved rule cannot contain pipes"));
         }
         let file = RuleFile::parse(SAVED_RULES_FILE, &SavedRule::file_of(std::slice::from_ref(&rule)), Duration::ZERO);
         let file = StoredRecords::with_empty(|none| file.with_searches_checked(none));

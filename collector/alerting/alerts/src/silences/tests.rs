@@ -89,9 +89,9 @@ fn matchers_mean_what_they_mean_in_alertmanager() {
 fn a_silence_needs_an_end_a_reason_an_author_and_a_matcher_that_selects() {
     let regex = |value: &str| json!([{ "name": "job", "value": value, "isRegex": true }]);
     for (key, value, said) in [
-        ("for", Value::Null, "needs an end"),
-        ("for", json!("91d"), "needs an end"),
-        ("for", json!("0s"), "needs an end"),
+        ("for", Value::Null, "must end within"),
+        ("for", json!("91d"), "must end within"),
+        ("for", json!("0s"), "must end within"),
         ("until", json!("1970-01-02T00:00:00Z"), "either `for`"),
         ("reason", json!("  "), "reason must be"),
         ("by", Value::Null, "by must be"),
@@ -99,7 +99,7 @@ fn a_silence_needs_an_end_a_reason_an_author_and_a_matcher_that_selects() {
         ("matchers", regex(".*"), "must not match an empty value"),
         ("matchers", regex("a)|(b"), "is not valid"),
         ("matchers", regex("(x{999}){999}"), "it is too large"),
-        ("matchers", regex(&format!("(?i){}", r"\p{Any}".repeat(50))), "too many large classes"),
+        ("matchers", regex(&format!("(?i){}", r"\p{Any}".repeat(50))), "too many large character classes"),
     ] {
         let mut body = json!({ "matchers": regex(".+"), "for": "1h", "reason": "why", "by": "mina" });
         assert!(checked(body.clone()).is_ok());

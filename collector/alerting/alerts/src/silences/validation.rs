@@ -42,8 +42,7 @@ impl NewSilence {
         };
         let ends_ms = ends_ms.filter(|ends_ms| (now_ms + 1..=now_ms + millis(SILENCE_DURATION_MAX)).contains(ends_ms));
         let ends_ms = ends_ms.ok_or_else(|| {
-            let message =
-                "a silence needs an end within the next 90 days: either `for`, such as 4h, or `until` in RFC 3339";
+            let message = "a silence must end within 90 days: set either `for`, such as 4h, or `until` in RFC 3339";
             ApiError::parameter("for", message)
         })?;
         let reason = one_line("reason", &self.reason, SILENCE_REASON_CHARS_MAX)?;
@@ -60,12 +59,12 @@ fn checked_matchers(matchers: Vec<Matcher>) -> Result<Matchers, String> {
     let regexes = matchers.iter().filter(|matcher| matcher.is_regex).count();
     if matchers.len() > SILENCE_MATCHERS_MAX || bytes > SILENCE_TEXT_BYTES_MAX || regexes > SILENCE_REGEXES_MAX {
         return Err(format!(
-            "a silence has at most {SILENCE_MATCHERS_MAX} matchers with {SILENCE_TEXT_BYTES_MAX} bytes together, and \
-             {SILENCE_REGEXES_MAX} regular expressions"
+            "a silence can have at most {SILENCE_MATCHERS_MAX} matchers, {SILENCE_TEXT_BYTES_MAX} bytes in total, \
+             and {SILENCE_REGEXES_MAX} regular expressions"
         ));
     }
     if matchers.iter().any(|matcher| matcher.name.is_empty()) {
-        return Err("a matcher needs the name of a label".to_owned());
+        return Err("a matcher needs a label name".to_owned());
     }
     let matchers = Matchers::compile(matchers)?;
     if matchers.matches(&LabelSet::default()) {

@@ -64,7 +64,7 @@ impl<'a> Answers<'a> {
         self.levels += query.levels();
         if self.levels > LEVELS_MAX {
             return Err(format!(
-                "with its recording rules, a query has more than {LEVELS_MAX} operations inside each other"
+                "with its recording rules expanded, the query is nested more than {LEVELS_MAX} levels deep"
             ));
         }
         match (Engine { source: &*self, ..self.stored }).range(query, steps).map_err(|error| error.to_string())?.value {

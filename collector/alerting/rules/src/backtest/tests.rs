@@ -153,7 +153,7 @@ fn a_rule_that_reads_its_own_metric_ends_and_a_failed_evaluation_is_reported() {
     let stored = Stored::of(&[("cart", vec![1.0; 10]), ("stock", vec![1.0; 10])]);
     let rules = "rules: [{ record: load, expr: load + 1 }, { alert: A, expr: load == 2 }]";
     assert_eq!(run(rules, &stored, 5).fired, 2);
-    assert_eq!(run(&format!("limit: 1, {rules}"), &stored, 5).error.unwrap(), "2 series, and the group's limit is 1");
+    assert_eq!(run(&format!("limit: 1, {rules}"), &stored, 5).error.unwrap(), "2 series exceed the group's limit of 1");
 }
 
 #[test]
@@ -165,7 +165,7 @@ fn recording_rules_together_are_no_deeper_than_one_query() {
         run(&format!("rules: [{rules}{{ alert: A, expr: r{depth} }}]"), &stored, 2)
     };
     assert_eq!(chain(BACKTEST_DEPTH_MAX, 4).fired, 1);
-    assert!(chain(BACKTEST_DEPTH_MAX, 60).error.unwrap().contains("operations inside each other"));
+    assert!(chain(BACKTEST_DEPTH_MAX, 60).error.unwrap().contains("levels deep"));
 }
 
 #[test]

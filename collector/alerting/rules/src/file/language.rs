@@ -14,7 +14,7 @@ pub(super) fn hint_for_expr(text: &str) -> String {
         );
     }
     if has_pipe || (outline.contains([':', '=']) && !outline.contains(['(', '{', '[']) && !outline.contains("==")) {
-        return "; `expr` takes PromQL. If this is a search of logs or spans, use `search:` in its place".to_owned();
+        return "; `expr` takes PromQL. If this is a search of logs or spans, use `search:` instead".to_owned();
     }
     String::new()
 }

@@ -73,7 +73,7 @@ groups:
 "#;
     let expected = [
         "r.yml:6:15: alert \"X\": expr: ",
-        "r.yml:7:9: rule \"x{a='b'}\": `record` takes",
+        "r.yml:7:9: rule \"x{a='b'}\": `record` must be",
         "r.yml:8:9: alert \"y\": a rule needs either",
         "r.yml:9:55: alert \"Z\": annotations.summary: ",
         "r.yml:10:34: alert \"Typo\": unknown key \"fro\"",
@@ -120,8 +120,8 @@ fn a_template_without_quotes_costs_only_its_rule() {
         "groups: [{ name: g, rules: [{ alert: A, expr: up, labels: { a: {{ $value }} } }, { alert: B, expr: up }] }]",
     );
     assert_eq!(file.rule_count(), 1);
-    assert!(file.problems[0].message.starts_with("alert \"A\": expected a text; put it in quotes"));
-    assert!(problems("groups:\n- rules:\n  - expr: {job=\"a\"} == 0\n")[0].contains("in quotes"));
+    assert!(file.problems[0].message.starts_with("alert \"A\": expected a string; quote it"));
+    assert!(problems("groups:\n- rules:\n  - expr: {job=\"a\"} == 0\n")[0].contains("quote a string"));
 }
 
 #[test]
@@ -182,13 +182,16 @@ fn the_corpus_of_the_fuzz_target_and_its_neighbours_are_read() {
 fn a_query_in_another_language_is_told_what_to_write() {
     let found = |query: &str| problems(&format!("groups:\n- name: g\n  rules:\n  - alert: A\n    {query}")).join("\n");
     for (query, expected) in [
-        (r#"expr: count_over_time({level="error"}[5m]) > 10"#, r#"warning: alert "A": a range without a metric name"#),
-        ("expr: level>=error service:cart | stats count() as n", "use `search:` in its place"),
-        ("expr: level>=error service:cart", "use `search:` in its place"),
+        (
+            r#"expr: count_over_time({level="error"}[5m]) > 10"#,
+            r#"warning: alert "A": a range selector without a metric name"#,
+        ),
+        ("expr: level>=error service:cart | stats count() as n", "use `search:` instead"),
+        ("expr: level>=error service:cart", "use `search:` instead"),
         (r#"expr: sum(rate({app="a"} |= "x" [5m])) > 1"#, "this looks like LogQL"),
         (r#"expr: rate({app="a"} != "x" [5m]) > 1"#, "this looks like LogQL"),
-        (r#"search: '{app="a"} |= "x"'"#, "a search is not LogQL; "),
-        (r#"search: sum(count_over_time( {app="a"}[5m])) > 1"#, "a search is not LogQL; "),
+        (r#"search: '{app="a"} |= "x"'"#, "LogQL is not supported here; "),
+        (r#"search: sum(count_over_time( {app="a"}[5m])) > 1"#, "LogQL is not supported here; "),
     ] {
         assert!(found(query).contains(expected), "{query}: {}", found(query));
     }

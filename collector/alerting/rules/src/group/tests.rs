@@ -129,8 +129,9 @@ fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away
         let rule = group.view().rules.remove(0);
         (rule.alerts.len(), rule.error)
     };
-    let error = |effect| Some(format!("the rule was evaluated, but data of collector b may be missing: {effect}"));
-    let (held, given_up) = (error("no alert ends for up to 15 minutes"), error("the page Ingest says why"));
+    let error = |effect| Some(format!("the rule was evaluated, but data from collector b may be missing: {effect}"));
+    let (held, given_up) =
+        (error("alerts will not resolve for up to 15 minutes"), error("see the ingestion page of the web UI"));
     let (b, cart) = ([("collector b", None)], [("cart", 0.0)]);
     assert_eq!(at(1, &[], &cart), (1, None));
     assert_eq!(at(2, &b, &[("shop", 0.0)]), (2, held.clone()));
@@ -163,7 +164,7 @@ fn a_group_has_no_more_series_than_it_may() {
     group.limit = 1;
     results.points.replace(vec![("cart", 0.0), ("stock", 0.0)]);
     let failed = group.evaluate(MINUTE, &results, &mut |work| work(&mut written)).failed;
-    assert_eq!(failed, [("Down".to_owned(), "2 series, and the group's limit is 1".to_owned())]);
+    assert_eq!(failed, [("Down".to_owned(), "2 series exceed the group's limit of 1".to_owned())]);
     // An unchanged result causes no notification.
     assert!(group.evaluate(2 * MINUTE, &results, &mut |work| work(&mut written)).failed.is_empty());
 }

@@ -278,10 +278,10 @@ fn the_end_of_an_alert_is_saved_until_the_receivers_are_back() {
 fn errors_in_a_search_rule_say_what_to_do() {
     for (rule, expected) in [
         ("search: 'level:eror'", "did you mean"),
-        ("search: x, expr: up", "either `expr` or `search`"),
-        ("expr: up, window: 1m", "belong to a `search`"),
+        ("search: x, expr: up", "`expr` or `search`, but not both"),
+        ("expr: up, window: 1m", "only valid with `search`"),
         ("expr: 'up[5m]'", "not a range"),
-        ("search: x, signal: metrics", "neither logs nor spans"),
+        ("search: x, signal: metrics", "expected logs or spans"),
         ("search: x, window: 0", "more than 0"),
         ("search: '| stats count() by 1m'", "set `window`"),
         ("search: '| stats count() by a.b, a_b'", "rename it with `as`"),

@@ -165,7 +165,10 @@ fn regex<'e>(pattern: &Value, text: &str, expander: &'e mut Expander<'_>) -> Res
     let regex = &expander.regexes[pattern];
     let steps = regex.steps_with_groups(text);
     if steps > REGEX_STEPS_MAX {
-        return Err(format!("the regular expression is too large for a text of {} bytes; repeat less", text.len()));
+        return Err(format!(
+            "the regular expression is too large for an input of {} bytes; use fewer repetitions",
+            text.len()
+        ));
     }
     if steps > CHEAP_SEARCH_STEPS {
         expander.check_deadline()?;

@@ -32,7 +32,9 @@ struct NoStore;
 
 impl Querier for NoStore {
     fn ask(&self, _: &Query, _: i64) -> Result<QueryOutput, PromqlError> {
-        Err(PromqlError::Evaluation("a notification cannot query; do it in an annotation of the rule".to_owned()))
+        Err(PromqlError::Evaluation(
+            "a notification template cannot run queries; use an annotation of the rule instead".to_owned(),
+        ))
     }
 
     fn monotonic(&self) -> Duration {

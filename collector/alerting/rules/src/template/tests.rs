@@ -91,8 +91,8 @@ fn a_runaway_template_ends_at_a_limit() {
         ("{{ range 100000 }}0123456789{{ end }}", "longer than 65536 bytes"),
         ("{{ $x := `a` }}{{ range 99 }}{{ $x = print $x $x }}{{ end }}", "longer than 65536 bytes"),
         ("{{ range 9999999999 }}{{ end }}", "steps"),
-        ("{{ range 9999 }}{{ $x := printf `%9999s` `` }}{{ end }}", "handles more than"),
-        ("{{ $x := 1 }}{{ range 60 }}{{ $x = args $x $x }}{{ end }}", "handles more than"),
+        ("{{ range 9999 }}{{ $x := printf `%9999s` `` }}{{ end }}", "processes more than"),
+        ("{{ $x := 1 }}{{ range 60 }}{{ $x = args $x $x }}{{ end }}", "processes more than"),
         ("{{ $x := 1 }}{{ range 9999 }}{{ $x = args $x }}{{ end }}", "nested more than"),
         ("{{ define `a` }}{{ template `a` }}{{ end }}{{ template `a` }}", "depth"),
         ("{{ define `a` }}{{ tmpl `a` 1 }}{{ end }}{{ tmpl `a` 1 }}", "depth"),
@@ -155,6 +155,8 @@ fn every_kind_of_long_work_ends_at_the_timeout_of_the_caller() {
 
 #[test]
 fn a_regular_expression_that_would_take_seconds_is_refused() {
-    assert!(expanded("{{ printf `%9999s` `` | match `a[ab]{3000}c` }}").contains("too large for a text of 9999 bytes"));
+    assert!(
+        expanded("{{ printf `%9999s` `` | match `a[ab]{3000}c` }}").contains("too large for an input of 9999 bytes")
+    );
     assert!(expanded(&format!("{{{{ match `(?i){}` `` }}}}", r"[\s\S]".repeat(20))).contains("<error"));
 }

@@ -30,7 +30,7 @@ impl Transcoder<'_, '_> {
             b"aggregationTemporality" => this.enum_number(
                 metric_data::AGGREGATION_TEMPORALITY,
                 temporality_of,
-                "expected the number of an aggregation temporality",
+                "expected a numeric aggregation temporality",
             ),
             b"isMonotonic" => {
                 if let Some(flag) = this.read(JsonReader::bool)? {

@@ -15,7 +15,7 @@ impl Transcoder<'_, '_> {
             b"traceState" => this.text(span::TRACE_STATE),
             b"parentSpanId" => this.span_id(span::PARENT_SPAN_ID),
             b"name" => this.text(span::NAME),
-            b"kind" => this.enum_number(span::KIND, kind_of, "expected the number of a span's kind"),
+            b"kind" => this.enum_number(span::KIND, kind_of, "expected a numeric span kind"),
             b"startTimeUnixNano" => this.time(span::START_TIME_UNIX_NANO),
             b"endTimeUnixNano" => this.time(span::END_TIME_UNIX_NANO),
             b"attributes" => this.list(span::ATTRIBUTES, |this| this.key_value(1)),
@@ -55,7 +55,7 @@ impl Transcoder<'_, '_> {
     fn span_status(&mut self) -> Outcome {
         self.object(|this, key| match key {
             b"message" => this.text(span_status::MESSAGE),
-            b"code" => this.enum_number(span_status::CODE, status_of, "expected the number of a span's status"),
+            b"code" => this.enum_number(span_status::CODE, status_of, "expected a numeric span status code"),
             _ => this.pass_over(key),
         })
     }

@@ -8,8 +8,8 @@ use std::fmt::Write;
 
 /// Warnings for the sender that come from the JSON parser.
 pub(super) fn json_remarks(replaced_texts: u32, warnings: Vec<String>) -> Vec<String> {
-    let halves = "texts held half a surrogate pair, which is not a character; it is replaced by U+FFFD";
-    let replaced = (replaced_texts > 0).then(|| format!("{replaced_texts} {halves}"));
+    let halves = "strings with an unpaired surrogate (replaced by U+FFFD)";
+    let replaced = (replaced_texts > 0).then(|| format!("{halves}: {replaced_texts}"));
     replaced.into_iter().chain(warnings).collect()
 }
 
@@ -30,25 +30,22 @@ pub(super) fn message_for_sender(signal: Telemetry, validation: &Validation, mor
 /// Warnings for the sender about records that are accepted anyway.
 fn remarks(notes: &ValidationNotes) -> Vec<String> {
     let counted = [
-        (notes.replaced_texts, "texts were not UTF-8; the bad bytes are replaced by U+FFFD"),
-        (
-            notes.string_indexes,
-            "string indexes are used outside of profiles, where they mean nothing; they are left out",
-        ),
+        (notes.replaced_texts, "strings with invalid UTF-8 (replaced by U+FFFD)"),
+        (notes.string_indexes, "string indexes outside of profiles (ignored)"),
         (
             notes.unknown_severities,
-            "severity numbers are not between 0 and 24; the severity text counts, else the nearest number",
+            "severity numbers outside 0 to 24 (replaced by the severity text or the nearest number)",
         ),
         (
             notes.invalid_trace_ids,
-            "trace ids do not have 16 bytes (32 hexadecimal digits); their records are kept without them",
+            "trace ids that are not 16 bytes or 32 hexadecimal digits (records stored without them)",
         ),
         (
             notes.invalid_span_ids,
-            "span ids do not have 8 bytes (16 hexadecimal digits); their records are kept without them",
+            "span ids that are not 8 bytes or 16 hexadecimal digits (records stored without them)",
         ),
     ];
-    counted.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{count} {what}")).collect()
+    counted.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{what}: {count}")).collect()
 }
 
 /// One sentence per reason, with the first few ordinals to help find the records.

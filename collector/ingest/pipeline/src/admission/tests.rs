@@ -41,7 +41,7 @@ fn a_bad_record_is_rejected_alone_with_its_reason_and_its_place() {
     assert_eq!((receipt.received, receipt.rejected), (3, 1));
     assert_eq!(
         receipt.message,
-        "1 of 3 records rejected: time is older than the retention (it counts nanoseconds since 1970) (record 1)"
+        "1 of 3 records rejected: time is older than the retention period (expected nanoseconds since 1970) (record 1)"
     );
     assert_eq!(shop.bodies(), ["first", "third"]);
     assert_eq!(shop.account().rejected, [("too_old", 1)].into());
@@ -54,13 +54,22 @@ fn an_invalid_id_costs_nothing_but_itself_and_its_sender_is_told() {
     let receipt = shop.deliver(vec![LogRecord { trace_id: text, span_id: vec![1; 3], ..record("payment lost") }]);
     assert_eq!((receipt.received, receipt.rejected), (1, 0));
     let told = |what| receipt.message.contains(what);
-    assert!(told("1 trace ids do not have 16 bytes") && told("1 span ids do not have 8 bytes"), "{receipt:?}");
+    assert!(
+        told("trace ids that are not 16 bytes or 32 hexadecimal digits (records stored without them): 1")
+            && told("span ids that are not 8 bytes or 16 hexadecimal digits (records stored without them): 1"),
+        "{receipt:?}"
+    );
     let reply = shop.send_json(
         r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"traceId":"0x1","body":{"stringValue":"as json"}}]}]}]}"#,
     );
     shop.sync();
     shop.feed();
-    assert!(reply.receipt().message.contains("1 trace ids do not have 16 bytes"));
+    assert!(
+        reply
+            .receipt()
+            .message
+            .contains("trace ids that are not 16 bytes or 32 hexadecimal digits (records stored without them): 1")
+    );
     assert_eq!(shop.bodies(), ["payment lost", "as json"]);
 }
 
@@ -75,7 +84,7 @@ fn a_value_that_cannot_be_read_is_told_and_its_record_and_neighbours_are_stored(
     shop.feed();
     let receipt = reply.receipt();
     assert_eq!((receipt.received, receipt.rejected), (2, 0));
-    assert!(receipt.message.contains("values that cannot be read: 1 (first in field doubleValue)"), "{receipt:?}");
+    assert!(receipt.message.contains("invalid values: 1 (first in field doubleValue)"), "{receipt:?}");
     assert_eq!(shop.bodies(), ["neighbour", "api_request"]);
     let reply = shop.send_json(r#"{"message":"Incoming request"}"#);
     assert!(reply.receipt().message.contains("no log record was found: field message is not an OTLP field"));
@@ -235,7 +244,7 @@ fn half_a_surrogate_pair_is_told_although_its_record_is_taken() {
     );
     shop.sync();
     shop.feed();
-    let want = "1 texts held half a surrogate pair, which is not a character; it is replaced by U+FFFD";
+    let want = "strings with an unpaired surrogate (replaced by U+FFFD): 1";
     assert_eq!(reply.receipt(), Receipt { received: 2, rejected: 0, message: want.to_owned(), ..Receipt::default() });
     assert_eq!(shop.bodies(), ["half \u{fffd}", "whole \u{1f600}"]);
 }

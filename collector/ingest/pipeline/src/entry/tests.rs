@@ -49,7 +49,7 @@ fn an_entry_of_remote_write_has_the_counts_that_its_sender_was_told() {
     let bytes = entry.encode_header();
     assert_eq!((&bytes[..4], &bytes[49..]), (&[2, 4, 2, 6][..], &[5, 0, 0, 0, 6, 0, 0, 0][..]));
     assert_eq!(IngestEntry::decode(&bytes), Ok((entry, &[][..])));
-    assert_eq!(IngestEntry::decode(&bytes[..56]), Err(EntryError::Malformed("cut short")));
+    assert_eq!(IngestEntry::decode(&bytes[..56]), Err(EntryError::Malformed("truncated")));
 }
 
 #[test]
@@ -65,7 +65,7 @@ fn entries_of_metrics_hold_their_budget_or_a_verdict() {
         let bytes = entry.encode_header();
         assert_eq!((bytes[3], &bytes[49..]), (flags, tail));
         assert_eq!(IngestEntry::decode(&bytes), Ok((entry, &[][..])));
-        assert_eq!(IngestEntry::decode(&bytes[..bytes.len() - 1]), Err(EntryError::Malformed("cut short")));
+        assert_eq!(IngestEntry::decode(&bytes[..bytes.len() - 1]), Err(EntryError::Malformed("truncated")));
     }
 }
 
@@ -77,7 +77,7 @@ fn a_masked_entry_counts_the_records_that_it_does_not_hold() {
     assert_eq!((bytes[0], &bytes[39..]), (3, &[7, 0, 0, 0, 1, 6, 2, 0, 0, 0, b'{', b'}'][..]));
     assert_eq!(entry.receipt(), Receipt { received: 19, rejected: 2, message: "odd".to_owned(), ..Receipt::default() });
     assert_eq!(IngestEntry::decode(&bytes), Ok((entry, b"{}".as_slice())));
-    assert_eq!(IngestEntry::decode(&bytes[..46]), Err(EntryError::Malformed("cut short")));
+    assert_eq!(IngestEntry::decode(&bytes[..46]), Err(EntryError::Malformed("truncated")));
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn a_newer_or_broken_entry_is_told_apart() {
     let beyond = IngestEntry { received: 9, ..sample() }.encode_header();
     assert_eq!(IngestEntry::decode(&beyond), Err(EntryError::Malformed("a rejection beyond the records")));
     let cut = &sample().encode_header()[..40];
-    assert_eq!(IngestEntry::decode(cut), Err(EntryError::Malformed("cut short")));
+    assert_eq!(IngestEntry::decode(cut), Err(EntryError::Malformed("truncated")));
 }
 
 proptest! {

@@ -83,7 +83,7 @@ fn a_request_takes_bytes_and_records_or_neither() {
     assert_eq!(quotas.take(shop, ten, Duration::ZERO), Ok(()));
     let over = quotas.take(shop, ten, Duration::ZERO).unwrap_err();
     assert_eq!((over.unit, over.per_second, over.wait()), ("records", 10, SECOND));
-    assert!(over.to_string().contains("quota of 10 records a second"), "{over}");
+    assert!(over.to_string().contains("quota of 10 records per second"), "{over}");
     // The refused one took no bytes: there are 500 left, and 100 more after a second.
     let over = quotas.take(shop, Cost { bytes: 601, records: 10 }, SECOND).unwrap_err();
     assert_eq!((over.unit, over.wait()), ("bytes", Duration::from_millis(10)));

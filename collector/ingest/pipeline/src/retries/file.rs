@@ -70,7 +70,7 @@ fn render(requests: &[(RequestKey, KnownRequest)], repeats: &[u64]) -> Vec<u8> {
 type Content = (Vec<(RequestKey, KnownRequest)>, Vec<u64>);
 
 fn parse(bytes: &[u8]) -> Result<Content, &'static str> {
-    const SHORT: &str = "it is cut short";
+    const SHORT: &str = "it is truncated";
     let mut input = ByteReader(bytes);
     let request_count = input.u32().ok_or(SHORT)?;
     let repeat_count = input.u32().ok_or(SHORT)?;
@@ -82,7 +82,7 @@ fn parse(bytes: &[u8]) -> Result<Content, &'static str> {
     for _ in 0..repeat_count {
         repeats.push(input.u64().ok_or(SHORT)?);
     }
-    if input.0.is_empty() { Ok((requests, repeats)) } else { Err("bytes follow its last entry") }
+    if input.0.is_empty() { Ok((requests, repeats)) } else { Err("unexpected bytes after its last entry") }
 }
 
 fn take_request(input: &mut ByteReader<'_>) -> Option<(RequestKey, KnownRequest)> {

@@ -46,7 +46,7 @@ pub struct PeerEntry<'a> {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PeerEntryError {
     /// The budget for replicas is full. The same entry can be taken later.
-    #[error("there is no memory for its recent records")]
+    #[error("not enough memory for its recent records")]
     Memory,
     /// Its header cannot be read.
     #[error(transparent)]

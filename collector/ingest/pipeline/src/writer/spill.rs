@@ -57,7 +57,7 @@ impl<'a> Spill<'a> {
     fn spill(&mut self, queue: &StoreQueue) {
         self.has_spilled = true;
         while let Err(error) = self.seal() {
-            tracing::warn!(error = %error_chain(&error), "replay waits until metrics can be written to disk");
+            tracing::warn!(error = %error_chain(&error), "replay is paused until metrics can be written to disk");
             if queue.pause(RETRY_PAUSE) {
                 return;
             }

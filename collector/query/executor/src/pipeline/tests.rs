@@ -375,7 +375,7 @@ fn what_is_left_out_is_not_there() {
     check("| fields user, -code, code | where user:anna", &records, &["user", "\"anna\""]);
     let (filter, pipes) = search_lang::parse_pipeline("| fields user | where code:5", NOW).unwrap();
     let refused = pipeline(&snapshot_of(&records), &request(filter, pipes), &patient_guard()).unwrap_err();
-    assert_eq!(refused.to_string(), "no column is called `code`; there are user");
+    assert_eq!(refused.to_string(), "unknown column `code`: expected one of user");
     check("| stats count() as n by user | where n>0 user:anna | fields -n", &records, &["user", "\"anna\""]);
     check("| stats count() by user | sort by \"count()\" desc | limit 1", &records, &["user count()", "\"anna\" 1"]);
     check("| stats count()", &[], &["count()", "0"]);

@@ -49,7 +49,9 @@ impl Pattern {
         let mut expression = format!("(?s)^{}", regex::escape(&self.start));
         for (name, behind) in &self.captures {
             if name != UNNAMED {
-                return Err(format!("a line filter makes no labels; write <_> for <{name}>, or use | pattern"));
+                return Err(format!(
+                    "a line filter cannot extract labels; write <_> instead of <{name}>, or use | pattern"
+                ));
             }
             expression.extend([".+", &regex::escape(behind)]);
         }

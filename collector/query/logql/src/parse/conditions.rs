@@ -134,9 +134,7 @@ impl Parser<'_> {
                 vec![Literal::Amount(Amount { kind: AmountKind::Size, quantity }), Literal::Number(quantity)]
             }
             _ => {
-                return Err(
-                    self.expected("a string in quotes, a number, a duration such as 250ms or a size such as 5MB")
-                );
+                return Err(self.expected("a quoted string, a number, a duration such as 250ms or a size such as 5MB"));
             }
         };
         self.at += 1;
@@ -163,17 +161,19 @@ impl Parser<'_> {
         (cost.count, cost.in_log_query) = (cost.count + 1, cost.in_log_query + 1);
         if cost.count > REGEXES_MAX || cost.in_log_query > model::limits::REGEXES_MAX {
             return Err(format!(
-                "a selector has at most {} line filters and regular expressions, and a query {REGEXES_MAX}; join \
-                 some as |~ \"a|b\"",
+                "a selector can have at most {} line filters and regular expressions, and a query at most \
+                 {REGEXES_MAX}; combine some as |~ \"a|b\"",
                 model::limits::REGEXES_MAX
             ));
         }
         if expression.len() > REGEX_BYTES_MAX {
-            return Err(format!("a line filter or regular expression has at most {REGEX_BYTES_MAX} bytes; split it"));
+            return Err(format!(
+                "a line filter or regular expression must be at most {REGEX_BYTES_MAX} bytes; split it"
+            ));
         }
         cost.work += model::regex_cost(expression);
         if cost.work > REGEX_COST_MAX {
-            return Err("the regular expressions of this query have too many large classes".to_owned());
+            return Err("the regular expressions in this query have too many large character classes".to_owned());
         }
         Ok(())
     }
@@ -182,7 +182,9 @@ impl Parser<'_> {
     fn hold_regex(&mut self, program_bytes: usize, groups: usize) -> Result<(), String> {
         self.regexes.bytes += REGEX_CACHE_BYTES + program_bytes * (2 + groups / 8);
         if self.regexes.bytes > REGEXES_BYTES_MAX {
-            return Err("the regular expressions of this query are too large together; repeat less".to_owned());
+            return Err(
+                "the regular expressions in this query are too large in total; use fewer repetitions".to_owned()
+            );
         }
         Ok(())
     }
@@ -203,7 +205,7 @@ impl Parser<'_> {
                 }
             }
         }
-        Err("this regular expression is too large; repeat less, or use a smaller class".to_owned())
+        Err("this regular expression is too large; use fewer repetitions or a smaller character class".to_owned())
     }
 }
 

@@ -72,7 +72,7 @@ impl Parser<'_> {
             let word = token.written.to_ascii_lowercase();
             if let Some((_, of_lines, of_values)) = RANGE_FUNCTIONS.iter().find(|(name, ..)| *name == word) {
                 if query.ranges.len() == RANGES_MAX {
-                    return Err(self.mistake(format!("a query has at most {RANGES_MAX} range aggregations")));
+                    return Err(self.mistake(format!("a query can have at most {RANGES_MAX} range aggregations")));
                 }
                 let mut range = self.range_query(*of_lines, *of_values)?;
                 if let Some((_, before)) = sum.take().filter(|(at, _)| at + 1 == first) {
@@ -117,8 +117,8 @@ impl Parser<'_> {
                 Err(self.mistake(unsupported(&format!("the function `{word}`"), example)))
             }
             Kind::Name if self.at == 0 => Err(self.mistake(
-                "a query begins with a selector, such as {service_name=\"cart\"} |= \"timeout\"; Outrigger's own search \
-                 language is answered by `outrigger logs` and /api/v1/logs/search",
+                "a query must begin with a selector, such as {service_name=\"cart\"} |= \"timeout\"; for Outrigger's \
+                 own search language, use `outrigger logs` or /api/v1/logs/search",
             )),
             Kind::Name | Kind::Symbol | Kind::Flag | Kind::End => {
                 Err(self.expected("a number, an operator, or an aggregation such as count_over_time({…}[5m])"))
@@ -167,11 +167,11 @@ impl Parser<'_> {
         let is_unwrapped = logs.stages.iter().any(|stage| matches!(stage, Stage::Change(Change(Action::Unwrap(..)))));
         let refuse = |problem: &str| LogqlError::at(self.text, name.offset, format!("{} {problem}", name.written));
         let function = match is_unwrapped {
-            true => of_values.ok_or_else(|| refuse("does not take unwrap"))?,
+            true => of_values.ok_or_else(|| refuse("does not support unwrap"))?,
             false => of_lines.ok_or_else(|| refuse("needs a label to unwrap, such as | unwrap took"))?,
         };
         if function.is_additive() && (self.peek().is("by") || self.peek().is("without")) {
-            return Err(refuse("takes no grouping; put it inside sum by (…) (…)"));
+            return Err(refuse("does not support grouping; wrap it in sum by (…) (…)"));
         }
         let grouping = self.grouping()?.unwrap_or(Grouping::Without(Vec::new()));
         Ok(RangeQuery { logs, function, range, offset_nanos, grouping })

@@ -38,7 +38,7 @@ impl Parser<'_> {
                 None => return Ok(()),
             };
             if query.stages.len() > ITEMS_MAX {
-                return Err(self.mistake(format!("a query has at most {ITEMS_MAX} stages")));
+                return Err(self.mistake(format!("a query can have at most {ITEMS_MAX} stages")));
             }
             query.stages.push(stage);
         }

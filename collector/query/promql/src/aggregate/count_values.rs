@@ -40,7 +40,7 @@ pub(super) fn rows(
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     let Kind::Text(label) = &parameter(aggregate)?.kind else {
-        return Err(PromqlError::Evaluation(format!("a label is expected in `count_values` at byte {place}")));
+        return Err(PromqlError::Evaluation(format!("expected a label name in `count_values` at byte {place}")));
     };
     if label.is_empty() || label.len() > LABEL_BYTES_MAX {
         return Err(PromqlError::Evaluation(format!("invalid label name {label:?}")));

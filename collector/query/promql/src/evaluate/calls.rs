@@ -35,7 +35,7 @@ pub(crate) fn numbers(
             Ok(one.combine(other, |one, other| if one.is_nan() || wins(one, other) { one } else { other }))
         }
         Function::Scalar => only_value(evaluator, &arguments[0], grid),
-        _ => Err(PromqlError::Evaluation("a number is expected here".to_owned())),
+        _ => Err(PromqlError::Evaluation("expected a scalar".to_owned())),
     }
 }
 
@@ -68,7 +68,7 @@ pub(crate) fn rows(
         Function::HistogramQuantile => buckets::quantile(evaluator, arguments, grid),
         Function::HistogramQuantiles => buckets::several_quantiles(evaluator, arguments, grid),
         Function::HistogramFraction => buckets::fraction(evaluator, arguments, grid),
-        _ => Err(PromqlError::Evaluation("series are expected here".to_owned())),
+        _ => Err(PromqlError::Evaluation("expected an instant vector".to_owned())),
     }
 }
 

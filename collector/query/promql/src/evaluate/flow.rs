@@ -189,7 +189,7 @@ impl<'e> Flow<'e> {
         grid: Grid,
     ) -> Result<Flow<'e>, PromqlError> {
         let argument = arguments.iter().find(|argument| argument.value_kind() == ValueKind::Range);
-        let argument = argument.ok_or_else(|| PromqlError::Evaluation("a range is expected here".to_owned()))?;
+        let argument = argument.ok_or_else(|| PromqlError::Evaluation("expected a range vector".to_owned()))?;
         let loses_name = !matches!(function, OverRange::First | OverRange::Last);
         let evaluate = move |labels: &LabelSet, samples: Stretch<'_>, frame: &Frame, extended: Option<Extended>| {
             // A copy shares the histograms.
@@ -247,7 +247,7 @@ impl<'e> Flow<'e> {
                 });
                 Ok(flow.then(change, loses_name))
             }
-            _ => Err(PromqlError::Evaluation("a range is expected here".to_owned())),
+            _ => Err(PromqlError::Evaluation("expected a range vector".to_owned())),
         }
     }
 

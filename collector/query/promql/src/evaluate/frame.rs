@@ -155,7 +155,7 @@ impl Evaluator<'_> {
         let count = usize::try_from(steps).ok().filter(|&count| count <= STEPS_MAX);
         let count = count.ok_or_else(|| {
             PromqlError::Stopped(format!(
-                "a subquery has {steps} steps, and at most {STEPS_MAX} are allowed: use a longer step"
+                "a subquery has {steps} steps, which exceeds the limit of {STEPS_MAX}: use a longer step"
             ))
         })?;
         Ok(Some(Grid { first_ms, step_ms, count }))

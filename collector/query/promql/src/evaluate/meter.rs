@@ -127,7 +127,8 @@ impl<'a> Meter<'a> {
         if held > signed(self.held_max) {
             self.held.fetch_sub(samples, Ordering::Relaxed);
             return Err(PromqlError::Stopped(format!(
-                "the query would hold more than {} samples at once: ask for fewer series, less time or a longer step",
+                "the query would load more than {} samples at once: use fewer series, a shorter time range or a \
+                 longer step",
                 self.held_max
             )));
         }

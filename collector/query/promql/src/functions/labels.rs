@@ -86,7 +86,7 @@ pub(crate) fn check_value(target: &str, length: usize) -> Result<(), PromqlError
         return Ok(());
     }
     Err(PromqlError::Stopped(format!(
-        "label {target:?} would be {length} bytes long, and at most {LABEL_BYTES_MAX} are allowed"
+        "label {target:?} would be {length} bytes long, which exceeds the limit of {LABEL_BYTES_MAX}"
     )))
 }
 
@@ -94,7 +94,7 @@ pub(crate) fn check_value(target: &str, length: usize) -> Result<(), PromqlError
 pub(crate) fn text(arguments: &[Node], index: usize) -> Result<&str, PromqlError> {
     match arguments.get(index).map(|argument| &argument.kind) {
         Some(Kind::Text(text)) => Ok(text),
-        _ => Err(PromqlError::Evaluation("a text in quotes is expected as an argument".to_owned())),
+        _ => Err(PromqlError::Evaluation("expected a string argument".to_owned())),
     }
 }
 

@@ -140,12 +140,12 @@ impl Parser<'_, '_> {
         if count < least || count > most {
             let (bound, wanted) = if count < least { ("at least ", least) } else { ("at most ", most) };
             let (bound, plural) = (if least == most { "" } else { bound }, if wanted == 1 { "" } else { "s" });
-            return self.fail(place, format!("`{name}` takes {bound}{wanted} argument{plural}, and has {count}"));
+            return self.fail(place, format!("`{name}` takes {bound}{wanted} argument{plural}, but got {count}"));
         }
         for (index, argument) in arguments.iter().enumerate() {
             let (wanted, got) = (kind_name(kinds[index.min(kinds.len() - 1)]), kind_name(argument.value_kind()));
             if wanted != got {
-                let hint = if wanted == kind_name(Range) { "; a range is written `x[5m]`" } else { "" };
+                let hint = if wanted == kind_name(Range) { "; write a range as `x[5m]`" } else { "" };
                 return self
                     .fail(place, format!("expected type {wanted} in call to function '{name}', got {got}{hint}"));
             }

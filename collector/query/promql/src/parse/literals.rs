@@ -21,7 +21,8 @@ pub(super) fn number(text: &str) -> Result<f64, String> {
         None => digits.strip_prefix('0').and_then(|digits| whole(digits, 8)).or_else(|| digits.parse().ok()),
     };
     value.ok_or_else(|| {
-        let advice = "a duration has whole numbers and the units y, w, d, h, m, s and ms in this order, as in `1h30m`";
+        let advice =
+            "write a duration with whole numbers and the units y, w, d, h, m, s and ms in that order, as in `1h30m`";
         format!("`{text}` is neither a number nor a duration; {advice}")
     })
 }

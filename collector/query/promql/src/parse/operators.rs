@@ -94,7 +94,7 @@ impl Parser<'_, '_> {
             self.expect(")", "`)`")?;
             for (side, other) in [(&mut matching.fill_left, "fill_right"), (&mut matching.fill_right, "fill_left")] {
                 if !word.is(other) && side.replace(value).is_some() {
-                    return self.fail(word.start, "this side is filled twice");
+                    return self.fail(word.start, "duplicate fill modifier for this side");
                 }
             }
         }
@@ -102,7 +102,7 @@ impl Parser<'_, '_> {
     }
 }
 
-const NO_OPERAND: &str = "takes numbers and instant vectors; a range needs a function around it, such as `rate`";
+const NO_OPERAND: &str = "requires scalars or instant vectors; wrap a range vector in a function such as `rate`";
 
 fn is_operand(node: &Node) -> bool {
     matches!(node.value_kind(), ValueKind::Scalar | ValueKind::Vector)
@@ -118,14 +118,17 @@ fn error_in(binary: &Binary) -> Option<&'static str> {
     let groups_or_fills = matching.many != Many::Neither || matching.fill_left.or(matching.fill_right).is_some();
     let errors = [
         (!is_operand(left) || !is_operand(right), NO_OPERAND),
-        (*is_bool && !is_comparison, "takes no `bool`, which is for comparisons"),
-        (is_comparison && is_scalar && !is_bool, "between two numbers needs `bool` after it"),
-        (is_scalar && matches!(operator, BinaryOperator::Trim(_)), "trims histograms, and has two numbers here"),
-        (is_set && has_scalar, "takes vectors: write `vector(0)` for the number 0"),
-        (is_set && groups_or_fills, "matches many to many, and takes neither a group nor a fill modifier"),
+        (*is_bool && !is_comparison, "does not support `bool`, which is only for comparisons"),
+        (is_comparison && is_scalar && !is_bool, "between two scalars requires the `bool` modifier"),
+        (
+            is_scalar && matches!(operator, BinaryOperator::Trim(_)),
+            "trims histograms and cannot be applied to two scalars",
+        ),
+        (is_set && has_scalar, "requires vectors: write `vector(0)` for the number 0"),
+        (is_set && groups_or_fills, "always matches many-to-many and does not support group or fill modifiers"),
         (
             has_scalar && (groups_or_fills || !matching.labels.names.is_empty()),
-            "has a number on one side: vector matching is only allowed between vectors",
+            "has a scalar on one side: vector matching is only allowed between vectors",
         ),
     ];
     errors.into_iter().find_map(|(is_made, error)| is_made.then_some(error))

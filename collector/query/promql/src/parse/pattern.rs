@@ -27,7 +27,10 @@ fn build(pattern: &str, rewritten: &str, bytes_max: usize) -> Result<Regex, Stri
         RegexBuilder::new(rewritten).size_limit(bytes_max).dfa_size_limit(bytes_max.min(PATTERN_BYTES_MAX)).build();
     let regex = built.map_err(|error| match error {
         regex::Error::CompiledTooBig(_) => {
-            format!("regular expression `{}` is too large: repeat less, or a smaller class", shortened(pattern))
+            format!(
+                "regular expression `{}` is too large: use fewer repetitions or a smaller character class",
+                shortened(pattern)
+            )
         }
         _ => format!("invalid regular expression `{}`", shortened(pattern)),
     })?;
@@ -75,9 +78,7 @@ impl<'w> Patterns<'w> {
             self.watch.worked(0)?;
             if bytes_max > self.left {
                 let limit = PATTERNS_BYTES_MAX;
-                return Err(
-                    format!("the regular expressions of the query are larger than {limit} bytes together").into()
-                );
+                return Err(format!("the regular expressions in the query exceed {limit} bytes in total").into());
             }
             let held = isize::try_from(bytes_max * COPIES).unwrap_or(isize::MAX);
             self.watch.holds(held)?;
@@ -137,7 +138,7 @@ fn unanchored(pattern: &str, groups: Groups) -> Result<String, String> {
 fn rewrite(pattern: &str, groups: Groups) -> Result<String, String> {
     let rewritten = format!("^(?s:{})$", unanchored(pattern, groups)?);
     if regex_cost(&rewritten) > REGEX_COST_MAX {
-        return Err(format!("regular expression `{}` has too many large classes", shortened(pattern)));
+        return Err(format!("regular expression `{}` has too many large character classes", shortened(pattern)));
     }
     Ok(rewritten)
 }
@@ -178,7 +179,7 @@ impl Writer<'_> {
             };
             if let Some(repeats) = repeats {
                 if was_repeated {
-                    return Err(format!("`{repeats}` repeats a repetition"));
+                    return Err(format!("invalid nested repetition `{repeats}`"));
                 }
                 self.out.push_str(&repeats);
                 if self.rest.next_if_eq(&'?').is_some() {
@@ -194,13 +195,13 @@ impl Writer<'_> {
                 '{' => self.out.push_str(r"\{"),
                 '(' => depth += usize::from(self.opens_group()?),
                 ')' => {
-                    depth = depth.checked_sub(1).ok_or("a `)` has no `(`")?;
+                    depth = depth.checked_sub(1).ok_or("unmatched `)`")?;
                     self.out.push(')');
                 }
                 _ => self.out.push(next),
             }
         }
-        if depth > 0 { Err("a `(` is not closed".to_owned()) } else { Ok(()) }
+        if depth > 0 { Err("unclosed `(`".to_owned()) } else { Ok(()) }
     }
 
     /// `{2}`, `{2,}` or `{2,3}` after its brace; anything else is a brace that stands for itself.
@@ -236,14 +237,14 @@ impl Writer<'_> {
         }
         for flag in self.rest.by_ref() {
             if !matches!(flag, 'i' | 'm' | 's' | 'U' | '-' | ':' | ')') {
-                return Err(format!("`(?{flag}` is unknown"));
+                return Err(format!("unknown flag `(?{flag}`"));
             }
             self.out.push(flag);
             if matches!(flag, ':' | ')') {
                 return Ok(flag == ':');
             }
         }
-        Err("a `(` is not closed".to_owned())
+        Err("unclosed `(`".to_owned())
     }
 
     fn escape(&mut self) -> Result<(), String> {
@@ -284,7 +285,7 @@ impl Writer<'_> {
     }
 
     fn escaped(&mut self) -> Result<Escaped, String> {
-        let next = self.rest.next().ok_or("it ends with `\\`")?;
+        let next = self.rest.next().ok_or("trailing `\\`")?;
         Ok(match next {
             'd' => Escaped::Class("0-9"),
             'D' => Escaped::NotClass("0-9"),
@@ -300,10 +301,12 @@ impl Writer<'_> {
             'n' => Escaped::Character('\n'),
             'r' => Escaped::Character('\r'),
             'v' => Escaped::Character('\x0B'),
-            'x' => Escaped::Character(self.hexadecimal().ok_or("`\\x` is not followed by a character's number")?),
-            '0'..='7' => Escaped::Character(self.octal(next).ok_or_else(|| format!("`\\{next}` refers to a group"))?),
+            'x' => Escaped::Character(self.hexadecimal().ok_or("invalid `\\x` escape")?),
+            '0'..='7' => {
+                Escaped::Character(self.octal(next).ok_or_else(|| format!("unsupported backreference `\\{next}`"))?)
+            }
             _ if next.is_ascii() && !next.is_ascii_alphanumeric() => Escaped::Character(next),
-            _ => return Err(format!("`\\{next}` is unknown")),
+            _ => return Err(format!("unknown escape `\\{next}`")),
         })
     }
 
@@ -342,7 +345,7 @@ impl Writer<'_> {
     }
 
     fn class(&mut self) -> Result<(), String> {
-        const UNCLOSED: &str = "a `[` is not closed";
+        const UNCLOSED: &str = "unclosed `[`";
         self.out.push('[');
         if self.rest.next_if_eq(&'^').is_some() {
             self.out.push('^');
@@ -368,7 +371,7 @@ impl Writer<'_> {
                 let end = self.rest.next().ok_or(UNCLOSED)?;
                 let last = self.class_character(end)?.filter(|last| *last >= first);
                 self.out.push('-');
-                self.character(last.ok_or("a range in `[]` ends before it begins")?);
+                self.character(last.ok_or("invalid character range in `[]`")?);
             }
         }
     }

@@ -20,7 +20,7 @@ impl Parser<'_, '_> {
             return self.fail(first.start, "metric name must not be set twice");
         }
         if matchers.iter().all(|matcher| matcher.matches("")) {
-            let message = "this selects every series there is: ask for a name or for one label that is not empty";
+            let message = "a selector must contain a metric name or at least one non-empty matcher";
             return self.fail(first.start, message);
         }
         Ok(Selector::new(matchers))
@@ -40,7 +40,7 @@ impl Parser<'_, '_> {
         let has_braces = self.takes("{");
         while has_braces && !self.takes("}") {
             if matchers.len() == MATCHERS_MAX {
-                return self.fail(place, format!("a selector has at most {MATCHERS_MAX} matchers"));
+                return self.fail(place, format!("a selector can have at most {MATCHERS_MAX} matchers"));
             }
             matchers.push(self.matcher()?);
             if self.peek().is("or") {

@@ -12,20 +12,17 @@ fn refused(text: &str, want: &str) {
 fn errors_are_named_with_their_place() {
     refused("", "1:1: parse error: the query is empty");
     refused("sum(up", "1:4: parse error: this parenthesis is not closed");
-    refused("up)", "1:3: parse error: this parenthesis closes nothing");
-    refused("up +", "1:5: parse error: the query ends where an expression is expected");
+    refused("up)", "1:3: parse error: unmatched closing parenthesis");
+    refused("up +", "1:5: parse error: unexpected end of query, expected an expression");
     refused("up * / 2", "1:6: parse error: unexpected `/`, expected an expression");
     refused("up down", "1:4: parse error: unexpected `down`, expected an operator");
     refused("up\n  == bool down down", "2:16: parse error: unexpected `down`, expected an operator");
     refused("up[5m", "1:3: parse error: this bracket is not closed");
     refused("up{job=\"a\"", "1:3: parse error: this brace is not closed");
     refused("up{job=\"a}", "1:8: parse error: this quote is not closed");
-    refused("up offset", "1:4: parse error: a duration is missing after `offset`");
+    refused("up offset", "1:4: parse error: expected a duration after `offset`");
     refused("up ; 1", "1:4: parse error: unexpected character ';'");
-    refused(
-        "rate(up[$__rate_interval])",
-        "1:9: parse error: this variable of a dashboard has no value: its source has to replace it",
-    );
+    refused("rate(up[$__rate_interval])", "1:9: parse error: this dashboard variable was not replaced by its value");
 }
 
 #[test]
@@ -42,13 +39,13 @@ fn unknown_functions_are_named_with_the_nearest_known_one() {
 fn errors_of_meaning_stand_at_the_word_they_are_about() {
     refused(
         "1 + rate(up)",
-        "1:5: parse error: expected type range vector in call to function 'rate', got instant vector; a range is written `x[5m]`",
+        "1:5: parse error: expected type range vector in call to function 'rate', got instant vector; write a range as `x[5m]`",
     );
     refused(
         "up + {job=~\".*\"}",
-        "1:6: parse error: this selects every series there is: ask for a name or for one label that is not empty",
+        "1:6: parse error: a selector must contain a metric name or at least one non-empty matcher",
     );
-    refused("up{a=~\"a(\"}", "1:7: parse error: a `(` is not closed in regular expression `a(`");
+    refused("up{a=~\"a(\"}", "1:7: parse error: unclosed `(` in regular expression `a(`");
 }
 
 #[test]
@@ -61,8 +58,8 @@ fn labels_without_their_parentheses_are_shown_with_them() {
 
 #[test]
 fn a_name_with_dots_is_shown_as_it_is_written() {
-    let metric = |name: &str| format!("parse error: a name with dots is written `{{\"{name}\"}}`");
-    let label = "parse error: a name with dots is written `\"http.route\"`; most labels have underscores: `http_route`";
+    let metric = |name: &str| format!("parse error: write a name with dots as `{{\"{name}\"}}`");
+    let label = "parse error: write a name with dots as `\"http.route\"`; most labels have underscores: `http_route`";
     refused("shop.orders", &format!("1:1: {}", metric("shop.orders")));
     refused("rate(a.b.c{x=\"1\"}[5m])", &format!("1:6: {}", metric("a.b.c")));
     refused("up{http.route=\"/\"}", &format!("1:4: {label}"));
@@ -75,8 +72,7 @@ fn a_name_with_dots_is_shown_as_it_is_written() {
 /// Grafana's ad hoc filters write that.
 #[test]
 fn a_backslash_in_quotes_has_to_be_doubled() {
-    let want =
-        r#"1:7: parse error: "\d+" has an escape that is unknown: write `\\` for a backslash, or use backquotes"#;
+    let want = r#"1:7: parse error: unknown escape sequence in "\d+": write `\\` for a backslash, or use backquotes"#;
     refused(r#"up{a=~"\d+"}"#, want);
     assert!(Query::parse(r#"up{a=~"\\d+"} or up{a=~`\d+`}"#).is_ok());
 }
@@ -156,35 +152,35 @@ fn each_rule_of_the_language_is_enforced_at_its_place() {
         ("x[5m / 0]", 8, "division by zero"),
         ("x[1m - 2m]", 3, "at least a millisecond"),
         ("x[NaN]", 3, "is not a number"),
-        ("x[y]", 3, "a duration such as `5m` is expected"),
-        ("x[time()]", 3, "a duration such as `5m` is expected"),
+        ("x[y]", 3, "expected a duration such as `5m`"),
+        ("x[time()]", 3, "expected a duration such as `5m`"),
         ("x[]", 3, "expected a duration"),
         ("x[1.5h]", 3, "as in `1h30m`"),
-        ("x[1m1h]", 3, "in this order"),
-        ("rate(x[1m])[5m]", 12, "a subquery is written `[5m:]`"),
+        ("x[1m1h]", 3, "in that order"),
+        ("rate(x[1m])[5m]", 12, "write a subquery as `[5m:]`"),
         ("x offset 1m [5m]", 13, "must directly follow a selector"),
         ("x[1m][5m:]", 6, "must follow an instant vector"),
         ("(x) offset 1m", 5, "must directly follow"),
         ("sum(x) @ 1", 8, "must directly follow"),
         ("x offset 0 offset 1", 12, "repeats"),
         ("x @ 1 @ 2", 7, "repeats"),
-        ("x @ inf", 3, "too far away"),
+        ("x @ inf", 3, "out of range"),
         ("x @ step()", 5, "`start()` or `end()`"),
-        ("x[1m] anchored smoothed", 16, "contradicts"),
+        ("x[1m] anchored smoothed", 16, "conflicts with"),
         ("x[1m:] smoothed", 8, "does not apply to a subquery"),
         ("1 + irate(x[1m] smoothed)", 5, "only be used with: delta, increase, rate - not with irate"),
-        ("1 > 2", 3, "needs `bool`"),
+        ("1 > 2", 3, "requires the `bool` modifier"),
         ("x + bool x", 3, "for comparisons"),
         ("x or 0", 3, "`vector(0)`"),
         ("1 </ 2", 3, "trims histograms"),
         ("x[1m] + 1", 7, "such as `rate`"),
         ("-x[1m]", 1, "such as `rate`"),
         ("x + on(a) 1", 3, "only allowed between vectors"),
-        ("x and on(a) group_left x", 3, "many to many"),
+        ("x and on(a) group_left x", 3, "many-to-many"),
         ("x * group_left x", 5, "needs `on (…)`"),
         ("x * on(a) group_left(a) x", 11, "is in `on`"),
-        ("x + fill(0) fill_left(1) x", 13, "filled twice"),
-        ("topk(x)", 1, "`topk` takes 2 arguments, and has 1"),
+        ("x + fill(0) fill_left(1) x", 13, "duplicate fill modifier"),
+        ("topk(x)", 1, "`topk` takes 2 arguments, but got 1"),
         ("round(x, 1, 2)", 1, "at most 2 arguments"),
         ("label_join(x, 'a', 'b', 1)", 1, "expected type string"),
         ("abs(x,)", 7, "expected an expression"),
@@ -192,7 +188,7 @@ fn each_rule_of_the_language_is_enforced_at_its_place() {
         ("info(x, y)", 9, "matchers in braces"),
         ("x{a='1' or b='2'}", 9, "cannot be joined by `or`"),
         ("x{a==\"1\"}", 4, "expected `=`"),
-        ("x{a=1}", 5, "a text in quotes"),
+        ("x{a=1}", 5, "a quoted string"),
         ("x{'y'}", 1, "must not be set twice"),
         (r"x{a='\xff'}", 5, "not valid UTF-8"),
     ] {
@@ -288,18 +284,18 @@ mod suite_limits {
     #[test]
     fn deep_queries_end_at_a_limit_and_not_at_the_end_of_the_stack() {
         on_query_stack(|| {
-            refused(&"(".repeat(100), "1:65: parse error: more than 64 brackets inside each other");
+            refused(&"(".repeat(100), "1:65: parse error: brackets are nested more than 64 levels deep");
             let message = Query::parse(&"-".repeat(60_000)).unwrap_err().to_string();
             assert!(message.ends_with("more than 2000 operators and brackets in one query"), "{message}");
             let message = Query::parse(&vec!["up"; 300].join(" or ")).unwrap_err().to_string();
-            assert!(message.contains("more than 250 operations inside each other"), "{message}");
+            assert!(message.contains("the query is nested more than 250 levels deep"), "{message}");
             for text in [
                 format!("{}x", "-".repeat(1_900)),
                 vec!["2"; 1_900].join("^"),
                 format!("x[{}]", vec!["1"; 1_900].join("+")),
             ] {
                 let message = Query::parse(&text).unwrap_err().to_string();
-                assert!(message.contains("more than 250 operations inside each other"), "{message}");
+                assert!(message.contains("the query is nested more than 250 levels deep"), "{message}");
             }
             assert!(Query::parse(&vec!["up"; 240].join(" or ")).is_ok());
         });

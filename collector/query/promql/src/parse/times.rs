@@ -58,7 +58,7 @@ impl Parser<'_, '_> {
                 std::mem::replace(edges, new) != Edges::Plain
             };
             if is_repeated {
-                return self.fail(word.start, refusal("repeats or contradicts a modifier before it"));
+                return self.fail(word.start, refusal("repeats or conflicts with an earlier modifier"));
             }
         }
     }
@@ -70,7 +70,7 @@ impl Parser<'_, '_> {
             self.expect("]", "`]` or `:`")?;
             return match inner.kind {
                 Kind::Selector(selector) if is_bare => Ok(Kind::Range(Range { selector, range_ms })),
-                _ => self.fail(place, "a range must directly follow a selector; a subquery is written `[5m:]`"),
+                _ => self.fail(place, "a range must directly follow a selector; write a subquery as `[5m:]`"),
             };
         }
         let step_ms = if self.peek().is("]") { None } else { Some(self.length()?) };
@@ -99,7 +99,7 @@ impl Parser<'_, '_> {
         let is_negative = self.sign() < 0.0;
         let first = self.peek();
         if first.kind == TokenKind::End {
-            return self.fail(place, "a duration is missing after `offset`");
+            return self.fail(place, "expected a duration after `offset`");
         }
         if first.kind == TokenKind::Sign && !first.is("(") {
             return self.unexpected(A_DURATION);
@@ -124,7 +124,7 @@ impl Parser<'_, '_> {
         #[expect(clippy::cast_possible_truncation, reason = "the cast saturates, and is checked")]
         match time as i64 {
             time_ms if !time.is_nan() && (-TIME_MS_MAX..=TIME_MS_MAX).contains(&time_ms) => Ok(At::Time(time_ms)),
-            _ => self.fail(place, "the time after `@` is too far away"),
+            _ => self.fail(place, "the time after `@` is out of range"),
         }
     }
 
@@ -173,7 +173,7 @@ impl Parser<'_, '_> {
             }
             _ => {
                 let allowed = "with arithmetic, `step()`, `range()`, `min_of` and `max_of` if needed";
-                return self.fail(node.place, format!("{A_DURATION} is expected here, {allowed}"));
+                return self.fail(node.place, format!("expected {A_DURATION}, {allowed}"));
             }
         })
     }

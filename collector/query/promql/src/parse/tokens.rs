@@ -60,7 +60,7 @@ pub(super) fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Option<Token<'_>>), 
             _ if LONG_SIGNS.iter().any(|sign| rest.starts_with(sign)) => (Kind::Sign, 2),
             _ if "+-*/%^=<>(){}[],@:!".contains(next) => (Kind::Sign, 1),
             '$' => {
-                return Err(at(text, start, "this variable of a dashboard has no value: its source has to replace it"));
+                return Err(at(text, start, "this dashboard variable was not replaced by its value"));
             }
             _ => return Err(at(text, start, format!("unexpected character {next:?}"))),
         };
@@ -74,7 +74,7 @@ pub(super) fn tokens(text: &str) -> Result<(Vec<Token<'_>>, Option<Token<'_>>), 
             _ => {}
         }
         if brackets.len() > NESTING_MAX {
-            return Err(at(text, start, format!("more than {NESTING_MAX} brackets inside each other")));
+            return Err(at(text, start, format!("brackets are nested more than {NESTING_MAX} levels deep")));
         }
         if operator_count > OPERATORS_MAX {
             return Err(at(text, start, format!("more than {OPERATORS_MAX} operators and brackets in one query")));

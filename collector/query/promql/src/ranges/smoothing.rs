@@ -9,7 +9,7 @@ pub(super) fn check(numbers: &[Numbers], grid: Grid) -> Result<(), PromqlError> 
     for (number, name) in numbers.iter().zip(["smoothing", "trend"]) {
         let wrong = (0..grid.count).map(|step| number.at(step)).find(|factor| !(*factor > 0.0 && *factor < 1.0));
         if let Some(factor) = wrong {
-            let message = format!("invalid {name} factor {factor}: it has to be more than 0 and less than 1");
+            let message = format!("invalid {name} factor {factor}: it must be greater than 0 and less than 1");
             return Err(PromqlError::Evaluation(message));
         }
     }

@@ -153,8 +153,8 @@ fn classes_groups_and_matchers_have_limits() {
         let error = ask_within(&memory, &text, TIMEOUT).unwrap_err().to_string();
         assert!(error.contains(why), "{error}");
     };
-    refused(format!("b{{pod=~`(?i){}`}}", r"[\s\S]".repeat(20)), "too many large classes");
-    refused(format!("b{{pod=~`{}`}}", r"\pL".repeat(600)), "too many large classes");
+    refused(format!("b{{pod=~`(?i){}`}}", r"[\s\S]".repeat(20)), "too many large character classes");
+    refused(format!("b{{pod=~`{}`}}", r"\pL".repeat(600)), "too many large character classes");
     refused(format!("label_replace(b, `z`, `$1`, `pod`, `{}`)", "(a)".repeat(33)), "more than 32 groups");
     refused(format!("b{{{}}}", "pod=~`.+`,".repeat(200)), "at most 128 matchers");
 }
@@ -184,7 +184,7 @@ mod suite_limits {
                 text = format!("label_replace({text}, \"z\", \"{tenfold}\", \"z\", \"(.*)\")");
             }
             let error = ask_within(&memory, &text, TIMEOUT).unwrap_err().to_string();
-            assert_eq!(error, "label \"z\" would be 10000 bytes long, and at most 2048 are allowed");
+            assert_eq!(error, "label \"z\" would be 10000 bytes long, which exceeds the limit of 2048");
         }
         let sources = ", \"pod\"".repeat(1_000);
         assert!(ask(&memory, &format!("label_join(a_total, \"z\", \"-\"{sources})")).is_err());
@@ -310,13 +310,15 @@ mod suite_limits {
         };
         let error = ask_within(&memory, &matchers(60, &|_| "\\pL{200}".to_owned()), TIMEOUT).unwrap_err().to_string();
         assert!(
-            error.ends_with("regular expression `\\pL{200}` is too large: repeat less, or a smaller class"),
+            error.ends_with(
+                "regular expression `\\pL{200}` is too large: use fewer repetitions or a smaller character class"
+            ),
             "{error}"
         );
         let error = ask_within(&memory, &matchers(300, &|number| format!("\\pL{{3}}{number}")), TIMEOUT)
             .unwrap_err()
             .to_string();
-        assert!(error == "memory" || error.contains("larger than 16777216 bytes together"), "{error}");
+        assert!(error == "memory" || error.contains("exceed 16777216 bytes in total"), "{error}");
         for pattern in
             ["(a|b|c)*d{5}", "(x+x+)+y", ".*.*.*.*.*=.*", "(?i:[a-z]{20})", "(?P<n>.*)-(?P<m>.*)", "[^a]*a{90}"]
         {

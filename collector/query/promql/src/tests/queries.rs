@@ -139,12 +139,13 @@ fn functions_of_native_histograms_find_none() {
 #[test]
 fn ceilings_are_named() {
     let settings = Settings { samples_max: 7, ..Settings::default() };
-    let want = "the query would hold more than 7 samples at once: ask for fewer series, less time or a longer step";
+    let want =
+        "the query would load more than 7 samples at once: use fewer series, a shorter time range or a longer step";
     fails("up_total[10m]", &settings, want);
     fails(
         "max_over_time(up_total[1000y:1ms])",
         &Settings::default(),
-        "a subquery has 31536000000000 steps, and at most 4000000 are allowed: use a longer step",
+        "a subquery has 31536000000000 steps, which exceeds the limit of 4000000: use a longer step",
     );
     let steps = Steps { first_ms: 0, last_ms: i64::MAX, step_ms: 1 };
     assert!(memory().range("up_total", steps, &Settings::default()).is_err());

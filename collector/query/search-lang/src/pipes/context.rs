@@ -6,7 +6,7 @@ use crate::limits::CONTEXT_RECORDS_MAX;
 use crate::scanner::Scanner;
 use model::Pipe;
 
-const WHAT: &str = "context reads context 5 or context before 2 after 10";
+const WHAT: &str = "expected a number, as in | context 5 or | context before 2 after 10";
 
 pub(super) fn context(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
     if let Some(both) = words::count(scanner, CONTEXT_RECORDS_MAX, WHAT)? {

@@ -8,7 +8,7 @@ use model::{ChosenField, Pipe};
 pub(super) fn fields(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
     let chosen = words::list(scanner, |scanner| {
         let is_left_out = scanner.take("-");
-        let field = words::name(scanner, "fields is followed by names, as in | fields user, body.id, -trace_id")?;
+        let field = words::name(scanner, "expected field names, as in | fields user, body.id, -trace_id")?;
         let name = if is_left_out { None } else { words::column_name(scanner)? };
         Ok(ChosenField { field, name, is_left_out })
     })?;

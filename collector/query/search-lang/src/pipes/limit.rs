@@ -6,7 +6,7 @@ use crate::limits::PIPE_LIMIT_MAX;
 use crate::scanner::Scanner;
 use model::Pipe;
 
-const WHAT: &str = "limit is followed by a number, as in | limit 100";
+const WHAT: &str = "expected a number, as in | limit 100";
 
 pub(super) fn limit(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
     match words::count(scanner, PIPE_LIMIT_MAX, WHAT)? {

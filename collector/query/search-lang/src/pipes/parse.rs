@@ -16,7 +16,8 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
         "logfmt" => ParseSyntax::Logfmt,
         other => {
             scanner.return_to(start);
-            let what = r"parse reads parse json, parse logfmt or parse regex /user=(?P<user>\w+)/, and from a field";
+            let what =
+                r"expected json, logfmt or regex, as in | parse json or | parse regex /user=(?P<user>\w+)/ from body";
             let error = words::missing(scanner, what);
             return Err(match nearest(other, &["regex", "json", "logfmt"]) {
                 Some(known) => error.suggest(known),
@@ -25,7 +26,7 @@ pub(super) fn parse(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> 
         }
     };
     let from = match words::take_keyword(scanner, "from") {
-        true => Some(words::name(scanner, "from is followed by a field's name")?),
+        true => Some(words::name(scanner, "expected a field name after `from`")?),
         false => None,
     };
     Ok(Pipe::Parse { syntax, from })
@@ -36,11 +37,11 @@ fn regex_with_names(scanner: &mut Scanner<'_>) -> Result<ParseSyntax, SearchLang
     let Some(slashed) = scanner.slashed_anywhere() else {
         return Err(words::missing(
             scanner,
-            r"a regular expression is written between slashes, as in /user=(?P<user>\w+)/",
+            r"expected a regular expression between slashes, as in /user=(?P<user>\w+)/",
         ));
     };
     if regex::check(&slashed, &mut scanner.regex_cost)?.is_empty() {
-        let message = r"no group of this regular expression has a name, as in /user=(?P<user>\w+)/";
+        let message = r"the regular expression needs a named group, as in /user=(?P<user>\w+)/";
         return Err(SearchLangError::new(slashed.span, message));
     }
     Ok(ParseSyntax::Regex(slashed.text.into()))

@@ -36,7 +36,10 @@ fn column(scanner: &mut Scanner<'_>) -> Result<StatColumn, SearchLangError> {
     let name = words::word(scanner);
     if !FUNCTIONS.contains(&name) {
         scanner.return_to(start);
-        let message = format!("a figure reads count() or sum(bytes); there are {}", FUNCTIONS.join(", "));
+        let message = format!(
+            "expected an aggregation such as count() or sum(bytes); available functions: {}",
+            FUNCTIONS.join(", ")
+        );
         let error = words::missing(scanner, &message);
         return Err(match nearest(name, FUNCTIONS) {
             Some(known) => error.suggest(known),
@@ -44,7 +47,7 @@ fn column(scanner: &mut Scanner<'_>) -> Result<StatColumn, SearchLangError> {
         });
     }
     if !words::take(scanner, "(") {
-        let message = format!("{name} is followed by parentheses: {}", usage(name));
+        let message = format!("expected parentheses after {name}, as in {}", usage(name));
         return Err(SearchLangError::new(start..scanner.at(), message).suggest(usage(name)));
     }
     let function = arguments(scanner, name)?;
@@ -56,7 +59,7 @@ fn column(scanner: &mut Scanner<'_>) -> Result<StatColumn, SearchLangError> {
 fn arguments(scanner: &mut Scanner<'_>, name: &str) -> Result<StatFunction, SearchLangError> {
     let function = function(scanner, name)?;
     if !words::take(scanner, ")") {
-        return Err(words::missing(scanner, &format!("a parenthesis is missing here: {}", usage(name))));
+        return Err(words::missing(scanner, &format!("expected a closing parenthesis, as in {}", usage(name))));
     }
     Ok(function)
 }
@@ -90,7 +93,7 @@ fn function(scanner: &mut Scanner<'_>, name: &str) -> Result<StatFunction, Searc
         _ => {
             let share = share(scanner)?;
             if !words::take(scanner, ",") {
-                return Err(words::missing(scanner, &format!("a comma is missing here: {}", usage(name))));
+                return Err(words::missing(scanner, &format!("expected a comma, as in {}", usage(name))));
             }
             StatFunction::Quantile { share, field: argument(scanner, name)? }
         }
@@ -106,7 +109,7 @@ fn usage(function: &str) -> String {
 }
 
 fn argument(scanner: &mut Scanner<'_>, function: &str) -> Result<Field, SearchLangError> {
-    words::name(scanner, &format!("a field's name is missing here: {}", usage(function)))
+    words::name(scanner, &format!("expected a field name, as in {}", usage(function)))
 }
 
 /// A number from 0 to 1.
@@ -125,18 +128,18 @@ fn share(scanner: &mut Scanner<'_>) -> Result<f64, SearchLangError> {
             // Minus zero is zero.
             Ok(number.abs())
         }
-        None => Err(SearchLangError::new(span, "a quantile is a number from 0 to 1, as in quantile(0.95, bytes)")),
+        None => Err(SearchLangError::new(span, "a quantile must be a number from 0 to 1, as in quantile(0.95, bytes)")),
     }
 }
 
 fn group(scanner: &mut Scanner<'_>, has_step: &mut bool, zone: Zone) -> Result<StatGroup, SearchLangError> {
     if !scanner.peek().is_some_and(|next| next.is_ascii_digit()) {
-        let what = "by is followed by names of fields and at most one step of time, as in by service, 1m";
+        let what = "expected field names and at most one interval, as in by service, 1m";
         return words::name(scanner, what).map(StatGroup::Field);
     }
     let span = words::span_of_next(scanner);
     if std::mem::replace(has_step, true) {
-        return Err(SearchLangError::new(span, "time can only be grouped in steps of one width"));
+        return Err(SearchLangError::new(span, "cannot group by more than one interval"));
     }
     match parse_duration(scanner.rest().get(..span.len()).unwrap_or_default())
         .ok()
@@ -146,6 +149,6 @@ fn group(scanner: &mut Scanner<'_>, has_step: &mut bool, zone: Zone) -> Result<S
             scanner.advance(span.len());
             Ok(StatGroup::TimeBucket(TimeStep { width: step, zone }))
         }
-        None => Err(SearchLangError::new(span, "a step of time reads 1m, 30s or 1h30m").suggest("1m")),
+        None => Err(SearchLangError::new(span, "expected an interval such as 1m, 30s or 1h30m").suggest("1m")),
     }
 }

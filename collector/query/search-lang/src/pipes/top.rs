@@ -6,7 +6,7 @@ use crate::limits::TOP_VALUES_MAX;
 use crate::scanner::Scanner;
 use model::Pipe;
 
-const WHAT: &str = "top reads top 10 by user";
+const WHAT: &str = "expected a number and a field, as in | top 10 by user";
 
 pub(super) fn top(scanner: &mut Scanner<'_>) -> Result<Pipe, SearchLangError> {
     let Some(count) = words::count(scanner, TOP_VALUES_MAX, WHAT)? else {

@@ -54,10 +54,10 @@ pub(super) fn column_name(scanner: &mut Scanner<'_>) -> Result<Option<Box<str>>,
     }
     scanner.skip_white_space();
     let start = scanner.at();
-    match name(scanner, "as is followed by a name")? {
+    match name(scanner, "expected a column name after `as`")? {
         Field::Attribute(name) if !name.is_empty() => Ok(Some(name)),
         _ => {
-            let message = "this name is a field of the record; in quotes it is the column's";
+            let message = "this name is a built-in field; quote it to use it as a column name";
             Err(SearchLangError::new(start..scanner.at(), message).suggest(quote(scanner.since(start))))
         }
     }
@@ -91,7 +91,8 @@ pub(super) fn count(scanner: &mut Scanner<'_>, most: u32, what: &str) -> Result<
     match word.parse::<u32>() {
         Ok(number) if (1..=most).contains(&number) => Ok(Some(number)),
         _ => {
-            let error = SearchLangError::new(start..scanner.at(), format!("{what}: a whole number from 1 to {most}"));
+            let error =
+                SearchLangError::new(start..scanner.at(), format!("{what}; use a whole number from 1 to {most}"));
             let is_above = word.bytes().all(|byte| byte.is_ascii_digit()) && word.bytes().any(|byte| byte != b'0');
             Err(if is_above { error.suggest(most.to_string()) } else { error })
         }
@@ -107,7 +108,7 @@ pub(super) fn list<T>(
     loop {
         scanner.skip_white_space();
         if items.len() == PIPE_ITEMS_MAX {
-            let message = format!("a list in a pipe has at most {PIPE_ITEMS_MAX} parts");
+            let message = format!("a list in a pipe can have at most {PIPE_ITEMS_MAX} items");
             return Err(SearchLangError::new(span_of_next(scanner), message));
         }
         items.push(item(scanner)?);

@@ -36,47 +36,47 @@ fn a_selector_of_another_language_is_not_read_as_words() {
 
 #[test]
 fn what_is_opened_must_be_closed() {
-    check("a «\"disk full»", "never closed", Some("\"disk full\""));
-    check("a «(b OR c»", "never closed", Some("(b OR c)"));
-    check("a «(»", "never closed", Some("\"(\""));
-    check("«(a (b OR c)»", "never closed", Some("(a (b OR c))"));
-    check("a b«)»", "closes nothing", Some("\")\""));
-    check("main«()»", "the parentheses are empty", Some("\"()\""));
-    check("code:«[400 TO 499»", "a range reads", Some("\"[400 TO 499\""));
-    check("tag:«[error]»", "a range reads", Some("\"[error\""));
+    check("a «\"disk full»", "unclosed quote", Some("\"disk full\""));
+    check("a «(b OR c»", "unclosed parenthesis", Some("(b OR c)"));
+    check("a «(»", "unclosed parenthesis", Some("\"(\""));
+    check("«(a (b OR c)»", "unclosed parenthesis", Some("(a (b OR c))"));
+    check("a b«)»", "unmatched closing parenthesis", Some("\")\""));
+    check("main«()»", "empty parentheses", Some("\"()\""));
+    check("code:«[400 TO 499»", "invalid range", Some("\"[400 TO 499\""));
+    check("tag:«[error]»", "invalid range", Some("\"[error\""));
 }
 
 #[test]
 fn an_operator_needs_something_on_both_sides() {
-    check("a «OR»", "nothing follows OR", Some("\"OR\""));
-    check("a «AND» OR b", "nothing follows AND", Some("\"AND\""));
-    check("«OR» a", "nothing comes before OR", Some("\"OR\""));
-    check("a («AND» b)", "nothing comes before AND", Some("\"AND\""));
-    check("«NOT»", "nothing follows NOT", Some("\"NOT\""));
-    check("a «NOT» OR b", "nothing follows NOT", Some("\"NOT\""));
-    check("«>=» b", ">= has no field to its left", Some("\">=\""));
-    check("«||» b", "nothing comes before ||", Some("\"||\""));
+    check("a «OR»", "expected a condition after OR", Some("\"OR\""));
+    check("a «AND» OR b", "expected a condition after AND", Some("\"AND\""));
+    check("«OR» a", "expected a condition before OR", Some("\"OR\""));
+    check("a («AND» b)", "expected a condition before AND", Some("\"AND\""));
+    check("«NOT»", "expected a condition after NOT", Some("\"NOT\""));
+    check("a «NOT» OR b", "expected a condition after NOT", Some("\"NOT\""));
+    check("«>=» b", "expected a field name before >=", Some("\">=\""));
+    check("«||» b", "expected a condition before ||", Some("\"||\""));
 }
 
 #[test]
 fn a_field_needs_a_value() {
-    check("«error:» disk full", "error:* finds records that have the field", Some("\"error:\""));
-    check("(«error:»)", "a value is missing", Some("\"error:\""));
-    check("«code>=»", "a value is missing", Some("\"code>=\""));
-    check("«abc==»", "a value is missing", Some("\"abc==\""));
-    check("user:«\"\"»", "the quotes are empty", None);
-    check("«\"\"»", "the quotes are empty", None);
+    check("«error:» disk full", "error:* to find records that have the field", Some("\"error:\""));
+    check("(«error:»)", "expected a value", Some("\"error:\""));
+    check("«code>=»", "expected a value", Some("\"code>=\""));
+    check("«abc==»", "expected a value", Some("\"abc==\""));
+    check("user:«\"\"»", "empty quotes", None);
+    check("«\"\"»", "empty quotes", None);
 }
 
 #[test]
 fn stars_are_no_whole_values() {
-    check("user=«anna*»", "= and in ask for whole values", Some("\"anna*\""));
-    check("user=«a*a»", "= and in ask for whole values", Some("\"a*a\""));
-    check("«a*b*c*d*e*f*g*h*i*j*k*l*m*n*o*p*q*r»", "at most 16 stars", None);
-    check("code>«5*»", "a comparison has no stars", Some("\"5*\""));
-    check("size>«2.5M»", "this unit is not known", Some("2.5MB"));
-    check("took>«1sec»", "this unit is not known", Some("1s"));
-    check("time:«2026*»", "this is not a time", None);
+    check("user=«anna*»", "match exact values", Some("\"anna*\""));
+    check("user=«a*a»", "match exact values", Some("\"a*a\""));
+    check("«a*b*c*d*e*f*g*h*i*j*k*l*m*n*o*p*q*r»", "at most 16 wildcards", None);
+    check("code>«5*»", "wildcards are not allowed in a comparison", Some("\"5*\""));
+    check("size>«2.5M»", "unknown unit", Some("2.5MB"));
+    check("took>«1sec»", "unknown unit", Some("1s"));
+    check("time:«2026*»", "invalid time", None);
 }
 
 #[test]
@@ -85,9 +85,9 @@ fn a_regular_expression_says_where_it_is_mistaken() {
     check(r"path:/a\/b«(»/", "unclosed group", Some("\"/a/b(/\""));
     check(r"/a«{3,1}»/", "range", Some("\"/a{3,1}/\""));
     check(r"/«\p{Nothing}»x/", "Unicode property", Some("\"/\\\\p{Nothing}x/\""));
-    check(r"«/\w{900}/»", "becomes too large", None);
+    check(r"«/\w{900}/»", "is too large", None);
     check(&format!("«/{}/»", "x".repeat(1025)), "at most 1024 bytes", None);
-    check("time:«/x/»", "a time is compared", None);
+    check("time:«/x/»", "time cannot be matched with a regular expression", None);
     check(&format!("{}«/x/»", "/x/ ".repeat(16)), "at most 16 regular expressions", None);
     let nested = |depth: usize| format!("/{}x{}/", "(".repeat(depth), ")".repeat(depth));
     assert!(crate::parse(&nested(49), NOW).is_ok());
@@ -96,19 +96,19 @@ fn a_regular_expression_says_where_it_is_mistaken() {
 
 #[test]
 fn single_quotes_are_closed() {
-    check("a «'Timeout»", "never closed", Some("\"'Timeout\""));
-    check("user:«''»", "the quotes are empty", None);
+    check("a «'Timeout»", "unclosed quote", Some("\"'Timeout\""));
+    check("user:«''»", "empty quotes", None);
 }
 
 #[test]
 fn lists_have_commas_and_whole_values() {
-    check("user in «()»", "a list reads", Some("user \"in\""));
-    check("user in «(a b»)", "a list reads", Some("user \"in\""));
-    check("user in «(a,»", "a list reads", Some("user \"in\""));
-    check("user in «(a,)»", "a list reads", Some("user \"in\""));
-    check("user in (a, «b*»)", "whole values", Some("\"b*\""));
+    check("user in «()»", "expected a list", Some("user \"in\""));
+    check("user in «(a b»)", "expected a list", Some("user \"in\""));
+    check("user in «(a,»", "expected a list", Some("user \"in\""));
+    check("user in «(a,)»", "expected a list", Some("user \"in\""));
+    check("user in (a, «b*»)", "match exact values", Some("\"b*\""));
     check("level in (warn, «eror»)", "trace, debug", Some("error"));
-    check("time in («now»)", "a time is compared", None);
+    check("time in («now»)", "time needs a comparison", None);
     check("trace_id in («4bf9»)", "32 hexadecimal digits", Some("4bf9*"));
     let many = |count: usize| vec!["a"; count].join(",");
     assert!(crate::parse(&format!("x in ({})", many(4096)), NOW).is_ok());
@@ -119,21 +119,21 @@ fn lists_have_commas_and_whole_values() {
 fn addresses_are_checked() {
     check("ip:«10.0.0.0/33»", "0 to 32", Some("10.0.0.0/32"));
     check("ip:«2001:db8::/129»", "0 to 128", Some("2001:db8::/128"));
-    check("ip:«[10.0.0.9 TO 10.0.0.1]»", "this range is empty", Some("[10.0.0.1 TO 10.0.0.9]"));
-    check("ip:«[10.0.0.9 TO ::1]»", "one end of this range is an IPv4 address", None);
-    check("ip:«{255.255.255.255 TO *]»", "this range is empty", Some("\"255.255.255.255\""));
+    check("ip:«[10.0.0.9 TO 10.0.0.1]»", "empty range", Some("[10.0.0.1 TO 10.0.0.9]"));
+    check("ip:«[10.0.0.9 TO ::1]»", "cannot mix IPv4 and IPv6", None);
+    check("ip:«{255.255.255.255 TO *]»", "empty range", Some("\"255.255.255.255\""));
 }
 
 #[test]
 fn a_path_has_not_too_many_names() {
     let path = |names: usize| format!("body.{}", vec!["a"; names].join("."));
     assert!(crate::parse(&format!("{}:x", path(16)), NOW).is_ok());
-    check(&format!("«{}:»x", path(17)), "at most 16 names", None);
+    check(&format!("«{}:»x", path(17)), "at most 16 segments", None);
 }
 
 #[test]
 fn times_and_ids_are_checked() {
-    check("time>=«tomorrow»", "this is not a time", None);
+    check("time>=«tomorrow»", "invalid time", None);
     check("time:«-1h»", "time>=-1h", None);
     check("trace_id:«4bf9»", "32 hexadecimal digits", Some("4bf9*"));
     check("span_id=«xyz»", "16 hexadecimal digits", None);
@@ -141,14 +141,14 @@ fn times_and_ids_are_checked() {
 
 #[test]
 fn what_is_not_in_the_language_is_said_so() {
-    check("path«=~»\"a.*\"", "a regular expression reads path:/a.*b/", Some("path:/a.*b/"));
-    check("path«!~»\"a.*\"", "reads NOT path:/a.*b/", Some("NOT path:/a.*b/"));
-    check("code:«[400 TO abc]»", "one end of this range is a number", None);
+    check("path«=~»\"a.*\"", "write a regular expression as path:/a.*b/", Some("path:/a.*b/"));
+    check("path«!~»\"a.*\"", "as NOT path:/a.*b/", Some("NOT path:/a.*b/"));
+    check("code:«[400 TO abc]»", "cannot mix a number and text", None);
 }
 
 #[test]
 fn pipes_in_a_search_are_sent_to_the_query() {
-    let message = "`outrigger query` and /api/v1/logs/query";
+    let message = "`outrigger query` or /api/v1/logs/query";
     check("error «| stats» count()", message, None);
     check("«|top» 5 by user", message, None);
     check("(a «|  where» b)", message, None);
@@ -163,7 +163,10 @@ fn a_query_has_limits() {
     let deep = |depth: usize| format!("{}a{}", "(".repeat(depth), ")".repeat(depth));
     assert!(crate::parse(&deep(64), NOW).is_ok());
     let too_deep = crate::parse(&deep(65), NOW).expect_err("65 deep");
-    assert_eq!((too_deep.span, too_deep.message.as_str()), (64..65, "parentheses are at most 64 deep"));
+    assert_eq!(
+        (too_deep.span, too_deep.message.as_str()),
+        (64..65, "parentheses can be nested at most 64 levels deep")
+    );
     assert!(crate::parse(&"a ".repeat(1024), NOW).is_ok());
     let too_many = crate::parse(&"a ".repeat(1025), NOW).expect_err("1025 words");
     assert_eq!((too_many.span.clone(), too_many.class()), (2048..2049, ErrorClass::Invalid));
@@ -212,7 +215,7 @@ fn long_chains_are_answered_at_once() {
 #[test]
 fn an_error_reads_as_one_sentence() {
     let error = crate::parse("level>=wran", NOW).expect_err("no such level");
-    let want = "unknown level; the levels are trace, debug, info, warn, error, fatal; did you mean `warn`?";
+    let want = "unknown level: expected one of trace, debug, info, warn, error, fatal; did you mean `warn`?";
     assert_eq!(error.to_string(), want);
 }
 
@@ -221,5 +224,5 @@ fn large_classes_that_ignore_case_have_a_limit_for_the_whole_query() {
     let parse = |text: &str| crate::parse(text, basics::Timestamp(0));
     assert!(parse(&r"/(?i)[\w.]+@[\w.]+\.[a-z]+/ ".repeat(16)).is_ok());
     let error = parse(&r"/(?i)a[\s\S]b/ ".repeat(16)).unwrap_err();
-    assert!(error.message.contains("too many large classes"), "{}", error.message);
+    assert!(error.message.contains("too many large character classes"), "{}", error.message);
 }

@@ -31,16 +31,16 @@ fn figures_are_made_over_groups() {
         "* | stats median(x),p50(x),p99(x),quantile(0.123,x),count(x),count_distinct(x),avg(x),min(x),max(x),rate() by 1h30m",
         r#"* | stats quantile(0.5, "x"), quantile(0.5, "x"), quantile(0.99, "x"), quantile(0.123, "x"), count("x"), count_distinct("x"), avg("x"), min("x"), max("x"), rate() by 1h1800s"#,
     );
-    refuse("* | stats «cuont»()", "a figure reads count()", Some("count"));
-    refuse("* | stats «count»", "count is followed by parentheses", Some("count()"));
-    refuse("* | stats sum(«)»", "a field's name is missing", None);
-    refuse("* | stats sum(a «b»)", "a parenthesis is missing", None);
+    refuse("* | stats «cuont»()", "expected an aggregation such as count()", Some("count"));
+    refuse("* | stats «count»", "expected parentheses after count", Some("count()"));
+    refuse("* | stats sum(«)»", "expected a field name", None);
+    refuse("* | stats sum(a «b»)", "expected a closing parenthesis", None);
     refuse("* | stats quantile(«95», a)", "a number from 0 to 1", None);
-    refuse("* | stats count() as «level»", "a field of the record", Some("\"level\""));
-    refuse("* | stats count() by «1x»", "a step of time", Some("1m"));
-    refuse("* | stats count() by 1m, «5m»", "steps of one width", None);
-    refuse("* | stats count() by 1m «x»", "the pipe stats ends before this", None);
-    refuse(&format!("* | stats {}«count»()", "count(), ".repeat(64)), "at most 64 parts", None);
+    refuse("* | stats count() as «level»", "a built-in field", Some("\"level\""));
+    refuse("* | stats count() by «1x»", "expected an interval", Some("1m"));
+    refuse("* | stats count() by 1m, «5m»", "more than one interval", None);
+    refuse("* | stats count() by 1m «x»", "unexpected text after the stats pipe", None);
+    refuse(&format!("* | stats {}«count»()", "count(), ".repeat(64)), "at most 64 items", None);
 }
 
 #[test]
@@ -62,29 +62,29 @@ fn the_other_pipes_have_short_forms() {
         r#"a | parse regex /u=(?P<user>[a-z]+)\/|x/ from body"#,
     );
     check("a | where count>5 OR b c|d |limit 1", r#"a | where count>5 OR (b "c|d") | limit 1"#);
-    refuse("a | top «by» user", "top reads", None);
+    refuse("a | top «by» user", "as in | top 10", None);
     refuse("a | top «0» by x", "from 1 to 10000", None);
     refuse("a | limit «1000001»", "from 1 to 1000000", Some("1000000"));
-    refuse("a | context «lots»", "context reads", None);
-    refuse("a | fields «,»", "fields is followed by names", None);
-    refuse("a | sort by «|» limit 5", "sort is followed by names", None);
-    refuse("a | parse «jsn»", "parse reads", Some("json"));
+    refuse("a | context «lots»", "as in | context 5", None);
+    refuse("a | fields «,»", "expected field names, as in | fields", None);
+    refuse("a | sort by «|» limit 5", "expected field names, as in | sort", None);
+    refuse("a | parse «jsn»", "expected json, logfmt or regex", Some("json"));
     refuse("a | parse regex «x»", "between slashes", None);
-    refuse("a | parse regex «/x/»", "no group", None);
+    refuse("a | parse regex «/x/»", "needs a named group", None);
     refuse("a | parse regex /x«(»?P<y>a/", "unclosed group", Some("\"/x(?P<y>a/\""));
     refuse("a | «stat» count()", "unknown pipe", Some("stats"));
-    refuse("a «|»", "a pipe begins with one of", None);
-    refuse("a | wher«e»", "where is followed by a filter", None);
+    refuse("a «|»", "expected a pipe name", None);
+    refuse("a | wher«e»", "expected a filter", None);
 }
 
 #[test]
 fn a_bar_within_a_word_or_quotes_is_text_and_one_at_its_beginning_is_a_pipe() {
     check("a|b \"|\" /a|b/ x || y", r#"("a|b" "|" /a|b/ x) OR y"#);
-    refuse("(a «|» limit 5)", "outside of parentheses", Some("\"|\""));
-    refuse("a «OR» | limit 5", "nothing follows OR", Some("\"OR\""));
-    refuse("a -(«|» x)", "missing before this pipe", Some("\"|\""));
-    refuse("a | limit 5«)»", "the pipe limit ends before this", None);
-    refuse("a | where b«)»", "closes nothing", Some("\")\""));
+    refuse("(a «|» limit 5)", "cannot be inside parentheses", Some("\"|\""));
+    refuse("a «OR» | limit 5", "expected a condition after OR", Some("\"OR\""));
+    refuse("a -(«|» x)", "expected a condition before this pipe", Some("\"|\""));
+    refuse("a | limit 5«)»", "unexpected text after the limit pipe", None);
+    refuse("a | where b«)»", "unmatched closing parenthesis", Some("\")\""));
     refuse(&format!("a{} «|» limit 1", " | limit 1".repeat(16)), "at most 16 pipes", None);
     assert!(crate::parse("a | b", NOW).is_ok(), "where no pipe can follow, a bar is a word");
 }

@@ -119,10 +119,10 @@ pub(super) fn compare(
     let number = if let Token::Word(word) = value { with_leading_zero(word) } else { None };
     let value = number.as_deref().map_or(value, Token::Word);
     if !value.is_value() {
-        return Err(unsupported(span, "comparisons of two attributes (texts are in quotes)"));
+        return Err(unsupported(span, "comparisons of two attributes (strings must be quoted)"));
     }
     let error = |message: &str| SearchLangError::new(span.clone(), message);
-    let no_duration = || error("a duration is compared with a value such as 100ms or 1.5s");
+    let no_duration = || error("expected a duration such as 100ms or 1.5s");
     Ok(match subject {
         Subject::Span(field @ Field::Record(RecordField::Duration)) => {
             let quantity = duration(&value).ok_or_else(no_duration)?;
@@ -195,7 +195,7 @@ fn on_field(
         }
         (Operator::Equal | Operator::NotEqual, _, Some((unset, _))) if text == *unset => not(exists.clone()),
         (Operator::Equal | Operator::NotEqual, _, Some((unset, names))) if !names[1..].contains(&text) => {
-            return Err(mistake(&format!("this is one of {unset}, {}", names[1..].join(", "))));
+            return Err(mistake(&format!("expected one of {unset}, {}", names[1..].join(", "))));
         }
         (Operator::Equal | Operator::NotEqual, ..) => {
             Filter::Equals { field: field.clone(), value: whole_id(field, text).into() }
@@ -204,7 +204,7 @@ fn on_field(
             // Checked alone, so that it cannot close the group that anchors it.
             let slashed = Slashed { text: text.into(), span: span.clone(), bared: Vec::new() };
             regex::check(&slashed, cost)
-                .map_err(|error| mistake(error.message.trim_end_matches("; in quotes it is text")))?;
+                .map_err(|error| mistake(error.message.trim_end_matches("; quote it to search for the text")))?;
             let regex =
                 Filter::Regex { target: TextTarget::Field(field.clone()), regex: format!("^(?:{text})$").into() };
             match names_in(text).filter(|_| *field == Field::Service) {
@@ -213,7 +213,7 @@ fn on_field(
             }
         }
         (Operator::Matches | Operator::MatchesNot, ..) => {
-            return Err(mistake("a regular expression is written in quotes"));
+            return Err(mistake("a regular expression must be quoted"));
         }
         (Operator::Compare(comparison), _, None) => {
             let literal = match value {
@@ -222,10 +222,11 @@ fn on_field(
                     Literal::number(text).or_else(|| Amount::parse(text).map(Literal::Amount))
                 }
             };
-            let literal = literal.ok_or_else(|| mistake("only numbers, durations and texts have an order"))?;
+            let literal =
+                literal.ok_or_else(|| mistake("only numbers, durations and strings can be compared with < or >"))?;
             Filter::Compare { field: field.clone(), comparison, literal }
         }
-        (Operator::Compare(_), ..) => return Err(mistake("a status or a kind is compared with = or !=")),
+        (Operator::Compare(_), ..) => return Err(mistake("status and kind can only be compared with = or !=")),
     };
     Ok(match operator {
         Operator::NotEqual | Operator::MatchesNot if keywords.is_some() => not(holds),

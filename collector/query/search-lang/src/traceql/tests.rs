@@ -82,9 +82,9 @@ fn what_is_not_understood_leads_to_our_own_search() {
 
 #[test]
 fn an_error_has_its_place() {
-    check_refused("{ .a = }", "}", "an attribute or a value is expected");
-    check_refused("{ .a = 1", "{ .a = 1", "ends where `}` is expected");
-    check_refused(r#"{ .a = "b }"#, r#""b }"#, "not closed");
+    check_refused("{ .a = }", "}", "expected an attribute or a value");
+    check_refused("{ .a = 1", "{ .a = 1", "end of query; expected `}`");
+    check_refused(r#"{ .a = "b }"#, r#""b }"#, "unclosed quote");
     check_refused(r#"{ .a =~ "a)|(b" }"#, r#""a)|(b""#, "invalid regular expression");
     check_refused("{ status = server }", "server", "unset, ok, error");
     check_refused(r#"{ duration > "1s" }"#, r#""1s""#, "100ms");

@@ -62,7 +62,7 @@ pub(super) fn tokens(text: &str) -> Result<Vec<(Token<'_>, Range<usize>)>, Searc
     let (mut tokens, mut rest) = (Vec::new(), text.trim_start());
     while !rest.is_empty() {
         let start = text.len() - rest.len();
-        let unclosed = || SearchLangError::new(start..text.len(), "a quote or a comment is not closed");
+        let unclosed = || SearchLangError::new(start..text.len(), "unclosed quote or comment");
         let (token, behind) = if rest.starts_with("//") {
             (None, rest.split_once('\n').map_or("", |(_, behind)| behind))
         } else if rest.starts_with("/*") {

@@ -193,7 +193,7 @@ fn a_refusal_says_what_to_do() {
     let refusals = [
         (Lie::Refuse(403, "InvalidAccessKeyId"), "check AWS_ACCESS_KEY_ID"),
         (Lie::Refuse(403, "SignatureDoesNotMatch"), "check AWS_SECRET_ACCESS_KEY"),
-        (Lie::Refuse(403, "RequestTimeTooSkewed"), "set the clock"),
+        (Lie::Refuse(403, "RequestTimeTooSkewed"), "synchronise the clock"),
         (Lie::Refuse(301, "PermanentRedirect"), "set collector.bucket.region"),
         (Lie::ReadOnly, "s3:PutObject"),
     ];

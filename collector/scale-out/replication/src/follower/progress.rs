@@ -143,8 +143,8 @@ impl Progress {
         let problems = [
             self.failure.as_deref(),
             self.gap.as_ref().map(|gap| gap.reason.as_str()),
-            self.lacks_samples_since.map(|_| "some recent samples are missing until they are in parts"),
-            self.awaits_replay.then_some("it is reading its recent samples back after a restart"),
+            self.lacks_samples_since.map(|_| "some recent samples are missing until they are written to parts"),
+            self.awaits_replay.then_some("it is replaying its recent samples after a restart"),
             self.is_partial.then_some("its older parts are still being uploaded"),
         ];
         PeerStatus {

@@ -41,7 +41,7 @@ pub(super) enum FollowError {
     Read(#[from] ReadError),
     #[error("its last log object is listed, but cannot be found")]
     NoLog,
-    #[error("there is no memory for its recent records; raise memory.budget if this persists")]
+    #[error("not enough memory for its recent records; raise memory.budget if this persists")]
     Memory,
     #[error(transparent)]
     Tenants(#[from] pipeline::TenantDirectoryError),
@@ -54,7 +54,7 @@ pub(super) enum FollowError {
          and start it with an empty directory"
     )]
     SameId(Arc<str>),
-    #[error("its data has caused a panic, which is a bug of ours")]
+    #[error("its data caused a panic; this is a bug")]
     Panic,
 }
 
@@ -100,7 +100,11 @@ impl PeerReader {
             if let Some(error) = &failure {
                 self.follower.failures.fetch_add(1, Ordering::Relaxed);
                 if self.progress.failure.is_none() {
-                    tracing::warn!(collector = &*name, error, "cannot follow a collector; answers name it meanwhile");
+                    tracing::warn!(
+                        collector = &*name,
+                        error,
+                        "cannot follow a collector; query results will report its data as missing"
+                    );
                 }
             }
             self.progress.failure = failure;
@@ -170,7 +174,7 @@ impl PeerReader {
             return Ok(());
         }
         if object.collector != place.replica.peer.id {
-            self.skip_to(number + 1, format!("{} is of another collector", self.folder.log(number)));
+            self.skip_to(number + 1, format!("{} belongs to another collector", self.folder.log(number)));
             return Ok(());
         }
         if object.state.number > place.loaded.name.number {
@@ -364,7 +368,7 @@ impl PeerReader {
         tracing::error!(
             collector,
             reason,
-            "data of another collector is skipped; answers name it until that is in parts"
+            "skipped data from another collector; query results will report it as missing until it is written to parts"
         );
         self.progress.skip(number, reason);
         self.note();

@@ -286,7 +286,7 @@ async fn a_damaged_missing_or_newer_object_is_named_until_its_records_are_in_par
         let checksum = crc32c::crc32c(bytes);
         bytes.extend(checksum.to_le_bytes());
     };
-    tokio::join!(check(|bytes| bytes[20] ^= 1, "damaged"), check(Vec::clear, "missing"), check(newer, "update this"));
+    tokio::join!(check(|bytes| bytes[20] ^= 1, "damaged"), check(Vec::clear, "missing"), check(newer, "upgrade this"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

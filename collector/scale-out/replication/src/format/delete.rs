@@ -83,7 +83,7 @@ impl DeleteRequest {
     /// Decodes a request.
     pub fn decode(bytes: &[u8]) -> Result<DeleteRequest, FormatError> {
         if frame::plain_bytes(bytes) > DELETE_BYTES_MAX {
-            return Err(damaged("it is longer than any delete"));
+            return Err(damaged("it exceeds the maximum size of a delete request"));
         }
         read_request(&frame::open(MAGIC, bytes)?).ok_or_else(|| damaged("its fields are inconsistent"))
     }

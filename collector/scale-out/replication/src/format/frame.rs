@@ -52,24 +52,24 @@ pub fn plain_bytes(object: &[u8]) -> u64 {
 
 /// Verifies a frame and decompresses its content.
 pub(crate) fn open(magic: [u8; 8], object: &[u8]) -> Result<Bytes, FormatError> {
-    let short = || damaged("it is cut short");
+    let short = || damaged("it is truncated");
     let (covered, checksum) = object.split_last_chunk::<CHECKSUM_BYTES>().ok_or_else(short)?;
     let mut input = ByteReader(covered);
     if input.array() != Some(magic) {
-        return Err(damaged("it does not begin as such an object does"));
+        return Err(damaged("it has the wrong magic bytes"));
     }
     let (found, expected) = (crc32c::crc32c(covered), u32::from_le_bytes(*checksum));
     if found != expected {
-        return Err(damaged(format!("it has checksum {found:08x} where {expected:08x} was written")));
+        return Err(damaged(format!("it has checksum {found:08x}, expected {expected:08x}")));
     }
     let (version, length) = input.u16().zip(input.u32()).ok_or_else(short)?;
     if version != VERSION {
         return Err(FormatError::OtherVersion(version));
     }
     if u64::from(length) > OBJECT_BYTES_MAX {
-        return Err(damaged(format!("it announces {length} bytes, and the limit is {OBJECT_BYTES_MAX}")));
+        return Err(damaged(format!("its declared length of {length} bytes exceeds the limit of {OBJECT_BYTES_MAX}")));
     }
     let plain = zstd::bulk::decompress(input.rest(), length as usize).ok();
     let plain = plain.filter(|plain| plain.len() == length as usize);
-    plain.map(Bytes::from).ok_or_else(|| damaged("it cannot be decompressed to the length that it announces"))
+    plain.map(Bytes::from).ok_or_else(|| damaged("it does not decompress to its declared length"))
 }

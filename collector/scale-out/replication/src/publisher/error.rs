@@ -11,8 +11,8 @@ use std::path::{Path, PathBuf};
 pub enum PublishError {
     /// Another process has created this run's next log object.
     #[error(
-        "another process has taken over the name {name} in the bucket, so this one stops; give each collector its own \
-         collector.bucket.name"
+        "another process has taken over the name {name} in the bucket, so this one is stopping; give each collector \
+         its own collector.bucket.name"
     )]
     Replaced {
         /// The name.
@@ -87,8 +87,8 @@ pub enum PublishError {
     },
     /// The adopter would expire data that the collector keeps.
     #[error(
-        "this collector keeps {signal} for a shorter time than {name}, or fewer bytes of them, and would delete some early; give \
-         it the same retention, or accept that by repeating the command with --force"
+        "this collector has a shorter or smaller retention for {signal} than {name}, and would delete some early; \
+         give it the same retention, or accept that by repeating the command with --force"
     )]
     ShorterRetention {
         /// The name of the collector to adopt.
@@ -97,7 +97,7 @@ pub enum PublishError {
         signal: &'static str,
     },
     /// There is no collector to adopt.
-    #[error("no collector named {name} has published to the bucket; it has: {known}")]
+    #[error("no collector named {name} has published to the bucket; known collectors: {known}")]
     Unknown {
         /// The name.
         name: String,
@@ -106,7 +106,8 @@ pub enum PublishError {
     },
     /// The directory to restore into holds a collector.
     #[error(
-        "{} holds the data of a collector; name an empty data directory, or let a running collector adopt with --url",
+        "{} already contains a collector's data; use an empty data directory, or adopt from a running collector with \
+         --url",
         dir.display()
     )]
     NotEmpty {

@@ -189,7 +189,7 @@ impl Uploader<'_> {
                     signal = signal.name(),
                     part = id.0,
                     reason = reason.as_str(),
-                    "a part is damaged; it is neither uploaded nor read any more, and its files are kept"
+                    "a part is damaged; it is excluded from uploads and queries, and its files are kept"
                 );
                 return Ok(false);
             }

@@ -196,7 +196,7 @@ impl LeaseKeeper {
         let Err(error) = self.exchange(&wish).await else { return self.failing_since = None };
         let (document, now) = (&self.document.folder, self.document.clock.monotonic());
         if self.failing_since.is_none() {
-            tracing::warn!(%document, error = error_chain(&error), "cannot read or renew a lease; this is retried");
+            tracing::warn!(%document, error = error_chain(&error), "cannot read or renew a lease; retrying");
         }
         // The holder may be unable to renew, and gets its full time when the bucket is back.
         self.seen = self.seen.map(|(number, _)| (number, now));

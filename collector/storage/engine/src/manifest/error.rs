@@ -20,7 +20,7 @@ pub enum ManifestError {
         broken: BrokenRule,
     },
     /// A limit is reached. Nothing was written; removing parts or dropping tombstones helps.
-    #[error("manifest is full: {limit} {what} are the limit")]
+    #[error("manifest is full: the limit is {limit} {what}")]
     Full {
         /// What is limited.
         what: &'static str,
@@ -50,11 +50,11 @@ pub enum ManifestError {
         source: io::Error,
     },
     /// The file is damaged.
-    #[error("{0}; keep a copy of the file, look at the disk, and restore the store's directory from a backup")]
+    #[error("{0}; keep a copy of the file, check the disk, and restore the store's directory from a backup")]
     Corrupt(StateError),
     /// The manifest is missing, but the directory holds files that need one.
     #[error(
-        "there is no manifest in {}, though {beside} is there; without it the valid parts are unknown: restore the \
+        "there is no manifest in {}, although {beside} exists; without it the valid parts are unknown: restore the \
          store's directory from a backup",
         dir.display()
     )]

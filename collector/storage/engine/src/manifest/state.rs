@@ -92,7 +92,7 @@ impl fmt::Display for BrokenRule {
             BrokenRule::ReasonTooLong => {
                 write!(out, "the reason of a quarantine is longer than {REASON_BYTES_MAX} bytes")
             }
-            BrokenRule::TooMany { what, limit } => write!(out, "there are {limit} {what}, which is the limit"),
+            BrokenRule::TooMany { what, limit } => write!(out, "the limit of {limit} {what} is reached"),
         }
     }
 }
@@ -317,13 +317,13 @@ impl ManifestState {
     fn add_tombstone(&mut self, tombstone: &Tombstone, phase: Phase) -> Result<(), BrokenRule> {
         let bad = |why| BrokenRule::BadTombstone { tombstone: tombstone.id, why };
         if tombstone.time_min > tombstone.time_max {
-            return Err(bad("its times are the wrong way round"));
+            return Err(bad("its time range is reversed"));
         }
         if tombstone.records == 0 {
             return Err(bad("it hides nothing"));
         }
         if tombstone.sequence_min > tombstone.sequence_max {
-            return Err(bad("its sequences are the wrong way round"));
+            return Err(bad("its sequence range is reversed"));
         }
         if self.tombstones.len() >= TOMBSTONES_MAX {
             return Err(BrokenRule::TooMany { what: "tombstones", limit: TOMBSTONES_MAX as u64 });
@@ -386,12 +386,12 @@ fn what_is_wrong_with(part: &PartEntry) -> Option<&'static str> {
     let kind_of = |at: usize| part.files.get(at).map(|file| file.kind);
     let has_twins = (1..part.files.len()).any(|at| (0..at).any(|before| kind_of(before) == kind_of(at)));
     match part {
-        _ if part.time_min > part.time_max => Some("its times are the wrong way round"),
-        _ if part.sequence_min > part.sequence_max => Some("its sequences are the wrong way round"),
+        _ if part.time_min > part.time_max => Some("its time range is reversed"),
+        _ if part.sequence_min > part.sequence_max => Some("its sequence range is reversed"),
         _ if part.records == 0 => Some("it has no records"),
         _ if part.files.is_empty() => Some("it has no files"),
         _ if part.files.len() > FILES_MAX => Some("it has too many files"),
-        _ if has_twins => Some("it has two files of a kind"),
+        _ if has_twins => Some("it has two files of the same kind"),
         _ => None,
     }
 }

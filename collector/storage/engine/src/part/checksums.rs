@@ -68,7 +68,7 @@ impl ChunkChecksums {
             .collect();
         match sums.filter(|sums| sums.len() == groups * columns) {
             Some(sums) => Ok(ChunkChecksums { sums, columns }),
-            None => Err(PartError::malformed(path, "the footer's checksums are not one for each column chunk")),
+            None => Err(PartError::malformed(path, "the footer does not have one checksum per column chunk")),
         }
     }
 }

@@ -20,7 +20,7 @@ pub enum PartError {
     },
     /// The bytes differ from those that were written.
     #[error(
-        "{what} of {} at byte {offset} has checksum {found:08x} where {expected:08x} was written", path.display()
+        "{what} of {} at byte {offset} has checksum {found:08x}, expected {expected:08x}", path.display()
     )]
     Checksum {
         /// Which part of the file.

@@ -328,7 +328,7 @@ impl StoredGroup {
             return Ok(column);
         }
         if !ranges.iter().all(|(_, chunk)| has_whole_headers(chunk)) {
-            return Err(PartError::malformed(&contents.path, "the pages of a column chunk do not follow each other"));
+            return Err(PartError::malformed(&contents.path, "the pages of a column chunk are not contiguous"));
         }
         let ranges = Ranges { file_bytes: contents.bytes, ranges };
         let mask = ProjectionMask::roots(contents.metadata.parquet_schema(), [root]);

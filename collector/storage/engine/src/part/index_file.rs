@@ -169,10 +169,7 @@ impl IndexReader {
         let file = disk.open(path, OpenMode::Read).map_err(PartError::disk("open", path))?;
         let length = file.len().map_err(PartError::disk("measure", path))?;
         if length != facts.bytes {
-            return Err(PartError::malformed(
-                path,
-                format!("it has {length} bytes where {} were written", facts.bytes),
-            ));
+            return Err(PartError::malformed(path, format!("it has {length} bytes, expected {}", facts.bytes)));
         }
         let read = |offset, bytes: usize| read_at(&*file, path, offset, bytes);
         let too_short = || PartError::malformed(path, "it is shorter than an empty index");

@@ -266,10 +266,7 @@ impl Part {
         let facts = self.files.records;
         let length = file.len().map_err(PartError::disk("measure", path))?;
         if length != facts.bytes {
-            return Err(PartError::malformed(
-                path,
-                format!("it has {length} bytes where {} were written", facts.bytes),
-            ));
+            return Err(PartError::malformed(path, format!("it has {length} bytes, expected {}", facts.bytes)));
         }
         let (tail_at, tail) = read_footer(&*file, path, length)?;
         check(path, "footer", tail_at, &tail, facts.tail_crc32c)?;
@@ -304,7 +301,7 @@ impl Part {
         let typed = typed.ok_or_else(|| PartError::malformed(&path, "its columns are not those of this signal"))?;
         let index = IndexReader::open(&self.disk, &self.dir.join(INDEX_FILE), self.files.index)?;
         let groups = group_facts::decode(&index.required(Section::Groups, 0)?)
-            .ok_or_else(|| PartError::malformed(index.path(), "its list of row groups is cut off"))?;
+            .ok_or_else(|| PartError::malformed(index.path(), "its list of row groups is truncated"))?;
         let are_same = groups.len() == group_count
             && groups
                 .iter()

@@ -86,17 +86,17 @@ impl ColumnPacker {
         choice: Option<&mut Choice>,
     ) -> Result<PackedChunk> {
         let path = described.path();
-        let refused = |why: &str| ParquetError::General(format!("{path} cannot be packed by hand: {why}"));
-        let values = Values::of(&**column).ok_or_else(|| refused("its type is not known here"))?;
+        let refused = |why: &str| ParquetError::General(format!("cannot encode column {path}: {why}"));
+        let values = Values::of(&**column).ok_or_else(|| refused("its type is not supported"))?;
         let is_nullable = described.max_def_level() > 0;
         if values.has_nulls() && !is_nullable {
             return Err(refused("it has nulls, but its field is not nullable"));
         }
         let Compression::ZSTD(level) = properties.compression(path) else {
-            return Err(refused("its pages are not to be packed with zstd"));
+            return Err(refused("its compression is not zstd"));
         };
         let usual = Form::of(&values, properties.dictionary_enabled(path), properties.encoding(path))
-            .ok_or_else(|| refused("its values cannot be laid out as its properties say"))?;
+            .ok_or_else(|| refused("its encoding is not supported for these values"))?;
         self.compressor.set_compression_level(level.compression_level())?;
         let records = column.len() as u64;
         let mut pack = |form: Form| -> Result<(PackedBytes, usize)> {

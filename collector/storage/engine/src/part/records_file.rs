@@ -150,7 +150,7 @@ impl RecordsWriter {
     /// Like `write_group`, when some columns are packed already.
     pub(crate) fn write_columns(&mut self, columns: &[Column]) -> Result<(), PartError> {
         let first = self.written;
-        let group = self.pack_group(columns).map_err(PartError::parquet("pack records for", &self.path))?;
+        let group = self.pack_group(columns).map_err(PartError::parquet("encode records for", &self.path))?;
         let bytes = self.take_bytes()?;
         let summed = self.checksums.add(&group, &bytes, first);
         summed.ok_or_else(|| PartError::malformed(&self.path, "a row group lies outside the bytes written for it"))?;

@@ -98,19 +98,19 @@ impl StreamNumbers {
 /// Decodes streams, or says what is wrong with the bytes.
 pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<Arc<Stream>>, &'static str> {
     if bytes.len() < COUNT_BYTES {
-        return Err("the list of streams is cut off");
+        return Err("the list of streams is truncated");
     }
     let length = usize::try_from(number(bytes, 4)).unwrap_or(usize::MAX);
     if length > STREAMS_BYTES_MAX {
         return Err("the list of streams is too long");
     }
-    let plain =
-        zstd::bulk::decompress(&bytes[COUNT_BYTES..], length).map_err(|_| "the list of streams cannot be unpacked")?;
+    let plain = zstd::bulk::decompress(&bytes[COUNT_BYTES..], length)
+        .map_err(|_| "the list of streams cannot be decompressed")?;
     let mut rest = plain.as_slice();
     let mut streams = Vec::new();
     while !rest.is_empty() {
-        let resource = take_text(&mut rest).ok_or("a stream's resource is cut off")?;
-        let scope = take_text(&mut rest).ok_or("a stream's scope is cut off")?;
+        let resource = take_text(&mut rest).ok_or("a stream's resource is truncated")?;
+        let scope = take_text(&mut rest).ok_or("a stream's scope is truncated")?;
         let stream = stream_text::read(resource, scope).ok_or("the text of a stream cannot be parsed")?;
         streams.push(Arc::new(stream));
     }

@@ -231,7 +231,7 @@ impl PieceSummary {
         let bytes = self.contents.told(index.required(Section::SummaryTable, section_number(self.number, table)))?;
         let is_as_listed = self.table_bytes(table) == Some(u64::from(number(&bytes, 0)));
         let plain = is_as_listed.then(|| unpacked(&bytes)).flatten();
-        self.contents.told(plain.ok_or_else(|| PartError::malformed(index.path(), "a summary cannot be unpacked")))
+        self.contents.told(plain.ok_or_else(|| PartError::malformed(index.path(), "a summary cannot be decompressed")))
     }
 
     fn facts(&self) -> &[GroupFacts] {

@@ -141,7 +141,7 @@ impl SeriesPart {
         let (length, expected) = (file.len().map_err(PartError::disk("measure", &path))?, self.files.records.bytes);
         match length == expected {
             true => Ok(file),
-            false => Err(PartError::malformed(&path, format!("it has {length} bytes where {expected} were written"))),
+            false => Err(PartError::malformed(&path, format!("it has {length} bytes, expected {expected}"))),
         }
     }
 

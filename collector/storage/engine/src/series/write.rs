@@ -293,7 +293,7 @@ impl SeriesWriter {
         }
         let mut group = std::mem::take(&mut self.group);
         group.rows.starts.push(u32::try_from(group.rows.values.len()).expect("a row group has fewer labels"));
-        let columns = self.pack(&mut group).map_err(PartError::parquet("pack series for", &self.path))?;
+        let columns = self.pack(&mut group).map_err(PartError::parquet("encode series for", &self.path))?;
         self.records.write_columns(&columns)?;
         let number = self.groups.len();
         let rows = &group.rows.rows;

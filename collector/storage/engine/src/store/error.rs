@@ -24,7 +24,7 @@ pub enum StoreError {
         what: String,
     },
     /// A merge wrote the wrong number of records.
-    #[error("a merge of {inputs} parts with {expected} records wrote {found}; it is not used")]
+    #[error("a merge of {inputs} parts with {expected} records wrote {found}; the result was discarded")]
     Miscounted {
         /// How many parts.
         inputs: usize,
@@ -38,8 +38,8 @@ pub enum StoreError {
     State(basics::StateError),
     /// The file of a tombstone is damaged. Without it the deleted records are unknown.
     #[error(
-        "tombstone {} cannot be used: {what}; it says which records were deleted, so without it they would be shown again: \
-         keep a copy of the file, look at the disk, and restore the data directory from a backup",
+        "tombstone {} cannot be used: {what}; without it, deleted records would reappear: keep a copy of the file, \
+         check the disk, and restore the data directory from a backup",
         path.display()
     )]
     Tombstone {
@@ -49,9 +49,7 @@ pub enum StoreError {
         what: String,
     },
     /// One delete covers too many records. Nothing was deleted.
-    #[error(
-        "{records} records are more than the {limit} that one delete takes; delete them in several shorter time ranges"
-    )]
+    #[error("{records} records exceed the limit of {limit} per delete; delete them in several shorter time ranges")]
     TooManyDeleted {
         /// How many.
         records: usize,
@@ -60,8 +58,7 @@ pub enum StoreError {
     },
     /// Too many deleted records are not removed from their parts yet. Nothing was deleted.
     #[error(
-        "{hidden} deleted records wait to be removed from their parts, and {limit} is the limit; try again in a \
-         minute"
+        "{hidden} deleted records are still waiting to be removed from disk (limit {limit}); try again in a minute"
     )]
     TooManyHidden {
         /// How many wait.

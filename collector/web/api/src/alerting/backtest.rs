@@ -77,7 +77,7 @@ async fn check(
     }
     let body = state.read_body(&access, request.into_body(), BACKTEST_BODY_BYTES_MAX).await?;
     let params = serde_json::from_slice(&body)
-        .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("the body is not a check of rules: {error}")))?;
+        .map_err(|error| ApiError::new(ErrorClass::Invalid, format!("invalid rule check request: {error}")))?;
     let tenant = access.tenant().clone();
     let work = move |ctx: &QueryContext<'_>, params| answer(ctx, params, tenant.as_str());
     state.run_query(&access, "rules check", params, work).await
@@ -85,7 +85,7 @@ async fn check(
 
 fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Result<BufferedResponse, ApiError> {
     if ctx.state.ingest.is_replaying() {
-        let message = "data from before a restart is still being read back; try again shortly";
+        let message = "the write-ahead log is still being replayed after a restart; try again shortly";
         return Err(ApiError::new(ErrorClass::Overloaded, message));
     }
     let present = ctx.state.present(None)?;
@@ -98,7 +98,7 @@ fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Res
     let interval = duration("interval", params.interval.as_deref())?.unwrap_or(Duration::from_secs(60));
     let step_min = duration("step", params.step.as_deref())?.unwrap_or_default();
     let memory = ctx.guard.for_series();
-    let too_little = |_| ApiError::new(ErrorClass::Overloaded, "the memory of queries is too small; check fewer rules");
+    let too_little = |_| ApiError::new(ErrorClass::Overloaded, "not enough query memory; check fewer rules");
     let hold = |bytes: usize| memory.holds(isize::try_from(bytes).unwrap_or(isize::MAX)).map_err(too_little);
     let mut files = Vec::new();
     for file in &params.files {
@@ -106,7 +106,7 @@ fn answer(ctx: &QueryContext<'_>, params: RulesCheckParams, tenant: &str) -> Res
         files.push(RuleFile::parse_under(&file.name, &file.text, interval, &memory));
         // A file that was refused for its memory or time has no error, and its rules must not be left out silently.
         hold(0)?;
-        let too_slow = |_| ApiError::new(ErrorClass::Overloaded, "the files take too long to read; check fewer rules");
+        let too_slow = |_| ApiError::new(ErrorClass::Overloaded, "timed out reading the rule files; check fewer rules");
         memory.worked(0).map_err(too_slow)?;
     }
 
@@ -144,7 +144,7 @@ fn duration(name: &'static str, text: Option<&str>) -> Result<Option<Duration>, 
             .ok()
             .filter(|millis| (1..=366 * 86_400_000).contains(millis));
         let millis =
-            millis.ok_or_else(|| ApiError::parameter(name, "it is a duration such as 30s or 5m, up to a year"));
+            millis.ok_or_else(|| ApiError::parameter(name, "expected a duration such as 30s or 5m, up to one year"));
         millis.map(|millis| Duration::from_millis(millis.unsigned_abs()))
     };
     text.map(read).transpose()

@@ -155,7 +155,7 @@ fn answer(
     for (id, (group, view)) in all.enumerate() {
         ctx.guard
             .check()
-            .map_err(|_| ApiError::new(ErrorClass::Overloaded, "there are too many alerts to list in time"))?;
+            .map_err(|_| ApiError::new(ErrorClass::Overloaded, "timed out listing alerts: there are too many"))?;
         let before = found.len();
         for alert in &view.alerts {
             let labels = book.sent_labels(tenant, &alert.labels);
@@ -296,13 +296,13 @@ fn shown_rule<'a>(id: usize, group: &'a GroupView, view: &'a RuleView, saved: &'
 
 fn curves(ctx: &QueryContext<'_>, params: CurveParams) -> Result<BufferedResponse, ApiError> {
     let signal = signal_named(params.signal.as_deref().unwrap_or("logs"));
-    let signal = signal.ok_or_else(|| ApiError::parameter("signal", "it is logs or spans"))?;
+    let signal = signal.ok_or_else(|| ApiError::parameter("signal", "signal must be logs or spans"))?;
     let window = params.window_seconds.unwrap_or(300);
     if !(1..=31 * 86_400).contains(&window) {
-        return Err(ApiError::parameter("window_seconds", "a window is between a second and 31 days"));
+        return Err(ApiError::parameter("window_seconds", "the window must be between 1 second and 31 days"));
     }
     let labels: Option<BTreeMap<String, String>> = (params.labels.as_deref().map(serde_json::from_str).transpose())
-        .map_err(|_| ApiError::parameter("labels", "it is a JSON object of texts"))?;
+        .map_err(|_| ApiError::parameter("labels", "labels must be a JSON object of strings"))?;
     let present = ctx.state.about(signal).present(None)?;
     ctx.hold_regexes_of(&params.q, present)?;
     let search = Search::parse(&params.q, signal, Duration::from_secs(window.into()));

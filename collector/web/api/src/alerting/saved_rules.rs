@@ -113,7 +113,7 @@ async fn remove(
     access: Access,
     request: Request,
 ) -> Result<Json<RuleName>, ApiError> {
-    let RuleName { name } = state.read_change((&access, Scope::Alerts), request, "the name of a rule").await?;
+    let RuleName { name } = state.read_change((&access, Scope::Alerts), request, "a rule name").await?;
     let name = state.change_on_disk(&access, move |tenant| book.saved.remove(tenant, &name).map(|()| name)).await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), name, "saved rule removed");
     Ok(Json(RuleName { name }))

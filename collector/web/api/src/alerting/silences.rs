@@ -82,7 +82,7 @@ async fn end(
     access: Access,
     request: Request,
 ) -> Result<Json<SilenceId>, ApiError> {
-    let SilenceId { id } = state.read_change((&access, Scope::Alerts), request, "the id of a silence").await?;
+    let SilenceId { id } = state.read_change((&access, Scope::Alerts), request, "a silence id").await?;
     let id = state.change_on_disk(&access, move |tenant| book.silences.end(tenant, &id).map(|()| id)).await?;
     tracing::info!(target: AUDIT_TARGET, tenant = %access.tenant(), caller = access.name(), id, "silence ended");
     Ok(Json(SilenceId { id }))

@@ -89,13 +89,13 @@ fn compare(ctx: &QueryContext<'_>, body: &[u8]) -> Result<BufferedResponse, ApiE
 }
 
 fn invalid(why: &str) -> ApiError {
-    ApiError::new(ErrorClass::Invalid, format!("the body is not the figures of two sides: {why}"))
+    ApiError::new(ErrorClass::Invalid, format!("invalid diff request: {why}"))
 }
 
 fn profile_of(figures: &SideFigures) -> Result<Profile, ApiError> {
     // The query is repeated in every change.
     if figures.steps.len() > DIFF_STEPS_MAX || figures.q.len() > 8 * insights::NAME_BYTES_MAX {
-        return Err(invalid(&format!("a side has at most {DIFF_STEPS_MAX} steps, and a short query")));
+        return Err(invalid(&format!("a side can have at most {DIFF_STEPS_MAX} steps, and a short query")));
     }
     let count = |(seen, weight): Counted| Count { seen, weight: weight.max(0.0) };
     let histogram =

@@ -39,8 +39,7 @@ pub(super) fn declare(routes: &mut Routes) {
 }
 
 async fn called(State(state): State<QueryState>, access: Access, request: Request) -> Result<Response, ApiError> {
-    let invalid =
-        |error| ApiError::new(ErrorClass::Invalid, format!("the body is not a webhook call of Flagger: {error}"));
+    let invalid = |error| ApiError::new(ErrorClass::Invalid, format!("invalid Flagger webhook payload: {error}"));
     let body = state.read_body(&access, request.into_body(), BODY_BYTES_MAX).await?;
     let FlaggerCall { name, metadata } = serde_json::from_slice(&body).map_err(invalid)?;
     let mut metadata = metadata.unwrap_or_default();
@@ -49,7 +48,7 @@ async fn called(State(state): State<QueryState>, access: Access, request: Reques
         Some(given) => ["no_worse", "worse"]
             .into_iter()
             .find(|verdict| given == *verdict)
-            .ok_or_else(|| ApiError::parameter("succeed_on", "succeed_on is no_worse or worse"))?,
+            .ok_or_else(|| ApiError::parameter("succeed_on", "succeed_on must be no_worse or worse"))?,
     };
     metadata.entry("service").or_insert(name.into());
     let params: GateParams = serde_json::from_value(metadata.into()).map_err(invalid)?;

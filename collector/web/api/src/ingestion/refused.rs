@@ -55,27 +55,27 @@ fn newest(ctx: &QueryContext<'_>, own: Option<&TenantName>) -> Result<BufferedRe
 /// How to fix a request that was refused for this reason; the message says what was wrong with it.
 fn remedy(reason: &str) -> &'static str {
     match reason {
-        "malformed" => "send OTLP as protobuf or JSON, with the content type that fits",
+        "malformed" => "send OTLP as protobuf or JSON, with the matching content type",
         "too_large" => "send smaller batches",
         "unsupported" => "send application/x-protobuf or application/json; plain, gzip or zstd",
         "unknown_path" => {
-            "send logs to /v1/logs, traces to /v1/traces and metrics to /v1/metrics; exporters add that to the endpoint"
+            "send logs to /v1/logs, traces to /v1/traces and metrics to /v1/metrics; exporters append these paths to the endpoint"
         }
-        "wrong_method" => "this port takes telemetry; the page and the API have a port of their own",
+        "wrong_method" => "this port only accepts telemetry; the web UI and the API use a separate port",
         "wrong_port" => "send OTLP to port 4317 (gRPC) or 4318 (HTTP), unless others are configured",
-        "quota" => "raise the quota of the tenant, or send less",
-        "memory" | "log_busy" | "store_busy" | "stopping" | "new_tenant" => "senders try again by themselves",
-        "log_full" => "free disk space, or keep records for fewer days",
-        "read_only" => "look at the disk and at the log of the process, then start it again",
+        "quota" => "raise the tenant's quota, or send less data",
+        "memory" | "log_busy" | "store_busy" | "stopping" | "new_tenant" => "senders retry automatically",
+        "log_full" => "free disk space, or shorten the retention",
+        "read_only" => "check the disk and the server log, then restart the process",
         "incomplete" => "look for timeouts and proxies between the sender and this server",
         "no_credential" | "unknown_credential" | "forbidden" | "scope" => {
             "give the sender a token with the scope ingest: outrigger token new NAME --scope ingest"
         }
-        "tenant" => "name a tenant that the token may act for, or leave X-Scope-OrgID out",
+        "tenant" => "use a tenant that the token has access to, or omit X-Scope-OrgID",
         "unmapped_certificate" => "map the subject of the certificate to scopes in the configuration",
-        "path" => "correct the address: it holds a double slash, a dot segment or an encoded slash",
+        "path" => "correct the URL: it contains a double slash, a dot segment or an encoded slash",
         "host" => "add the name to security.allowed_hosts",
         "origin" => "add the page's origin to allowed_origins",
-        _ => "the message says what is wrong",
+        _ => "see the error message",
     }
 }

@@ -168,15 +168,16 @@ fn selection(ctx: &QueryContext<'_>, params: &CompareParams, present: Present) -
         (false, false) => Ok(Some(Filter::And(conditions))),
         (false, true) => Err(ApiError::parameter(
             "selected",
-            "nothing is selected; give a query, a start or an end of the selection",
+            "nothing is selected; specify a query, a start or an end for the selection",
         )),
         (true, _) if present.signal == Signal::Logs => Err(ApiError::parameter(
             "slowest",
             "log records have no duration; select them with a query such as took>500",
         )),
-        (true, false) => {
-            Err(ApiError::parameter("slowest", "slowest excludes other ways to select; put conditions into q"))
-        }
+        (true, false) => Err(ApiError::parameter(
+            "slowest",
+            "slowest cannot be combined with another selection; put conditions in q",
+        )),
         (true, true) => Ok(None),
     }
 }

@@ -69,7 +69,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
 }
 
 fn around(ctx: &QueryContext<'_>, params: ContextParams) -> Result<BufferedResponse, ApiError> {
-    let no_id = || ApiError::parameter("id", "give the `id` of a record from a search");
+    let no_id = || ApiError::parameter("id", "specify the `id` of a record from a search result");
     let request = ContextRequest {
         position: params.id.as_deref().and_then(RecordPosition::parse).ok_or_else(no_id)?,
         before: number("before", params.before.as_deref(), 0..=CONTEXT_MAX, CONTEXT_DEFAULT)?,
@@ -77,7 +77,7 @@ fn around(ctx: &QueryContext<'_>, params: ContextParams) -> Result<BufferedRespo
         is_of_stream: match params.of.as_deref() {
             None | Some("stream") => true,
             Some("all") => false,
-            Some(_) => return Err(ApiError::parameter("of", "of is stream or all")),
+            Some(_) => return Err(ApiError::parameter("of", "`of` must be stream or all")),
         },
     };
     let is_explained = flag("explain", params.explain.as_deref())?;

@@ -142,7 +142,7 @@ async fn by_post(
 
 fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest, ApiError> {
     if params.q.trim().is_empty() {
-        return Err(ApiError::parameter("q", "q says which records are deleted; * stands for all of them"));
+        return Err(ApiError::parameter("q", "q is required; use * to delete all records"));
     }
     let has_range = params.since.is_some() || params.start.is_some() || params.end.is_some();
     let range = match has_range {
@@ -155,10 +155,10 @@ fn request_of(params: &DeleteParams, present: Present) -> Result<MatchingRequest
 
 fn nothing_deleted(reason: CutShort) -> ApiError {
     let why = match reason {
-        CutShort::Replaying => "the write-ahead log is still being read back after a restart; try again afterwards",
+        CutShort::Replaying => "the write-ahead log is still being replayed after a restart; try again later",
         CutShort::Damaged => "a damaged part could not be searched; it is quarantined now, so try again",
         CutShort::Unreachable => "a part could not be fetched from the bucket; try again",
-        CutShort::Memory => "the memory of searches is in use; try again, or delete shorter ranges",
+        CutShort::Memory => "query memory is exhausted; try again, or delete shorter ranges",
         CutShort::Deadline => "the search timed out; delete shorter ranges",
     };
     let message = format!("nothing was deleted: {why} (or set partial=true to delete what is found)");
@@ -183,7 +183,7 @@ impl Deletion {
         if response.has_more {
             let message = format!(
                 "nothing was deleted: more than {} records match, which is the limit of one delete; delete shorter \
-                 ranges (start, end), or set partial=true and repeat while the answer has has_more",
+                 ranges (start, end), or set partial=true and repeat while the response has has_more",
                 record_store::DELETE_RECORDS_MAX
             );
             return Err(ApiError::new(ErrorClass::TooLarge, message));
@@ -247,8 +247,8 @@ impl Deletion {
             }
             // Its message contains file paths.
             _ => {
-                let message = "the delete could not be written to disk; the log of the process says why. Nothing is \
-                               hidden yet; ask again";
+                let message = "the delete could not be written to disk, so nothing was deleted; check the server log \
+                    and try again";
                 ApiError::new(ErrorClass::Unavailable, message)
             }
         }

@@ -119,7 +119,7 @@ fn admit(state: &QueryState, tenant: &TenantName) -> Result<Slot, ApiError> {
     state.require_running()?;
     state.exports.take(tenant).ok_or_else(|| {
         let message = format!(
-            "at most {EXPORTS_MAX} exports can run at once, {EXPORTS_PER_TENANT_MAX} per tenant; try again when one has ended"
+            "at most {EXPORTS_MAX} exports can run at once, {EXPORTS_PER_TENANT_MAX} per tenant; try again when one has finished"
         );
         ApiError::new(ErrorClass::Overloaded, message)
     })
@@ -192,13 +192,16 @@ fn parse_limit(text: Option<&str>) -> Result<u64, ApiError> {
     let Some(text) = text else { return Ok(u64::MAX) };
     let limit = text.parse().ok().filter(|limit| *limit > 0);
     limit.ok_or_else(|| {
-        ApiError::parameter("limit", "limit is a whole number of at least 1; without it everything is exported")
+        ApiError::parameter("limit", "limit must be a whole number of at least 1; omit it to export everything")
     })
 }
 
 fn parse_columns(text: &str, signal: Signal, format: Format) -> Result<Vec<Field>, ApiError> {
     if format == Format::Ndjson {
-        return Err(ApiError::parameter("columns", "columns needs format=csv; NDJSON has whole records"));
+        return Err(ApiError::parameter(
+            "columns",
+            "columns requires format=csv; NDJSON always contains whole records",
+        ));
     }
     search_lang::parse_fields(text, signal).map_err(|error| ApiError::parameter("columns", error.to_string()))
 }
@@ -348,7 +351,7 @@ impl Export {
             }
             (Format::Csv(_), None) => String::new(),
             (Format::Csv(_), Some(reason)) => {
-                let next = next.map(|next| format!("; go on with cursor={next}")).unwrap_or_default();
+                let next = next.map(|next| format!("; continue with cursor={next}")).unwrap_or_default();
                 self.lacks.after(format!("# cut short: {reason}")) + &next + "\r\n"
             }
         };

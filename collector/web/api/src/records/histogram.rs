@@ -91,11 +91,11 @@ pub(crate) fn parse_interval(
     buckets_max: u32,
 ) -> Result<Duration, ApiError> {
     let span = range.end.since(range.start);
-    let wrong = || ApiError::parameter("interval", "an interval is a duration such as 30s, 5m or 1h");
+    let wrong = || ApiError::parameter("interval", "interval must be a duration such as 30s, 5m or 1h");
     let back = search_lang::parse_time(&format!("-{}", text.trim_start_matches('-')), now).ok_or_else(wrong)?;
     let interval = now.since(back);
     if interval < Duration::from_millis(1) {
-        return Err(ApiError::parameter("interval", "an interval is at least 1ms"));
+        return Err(ApiError::parameter("interval", "interval must be at least 1ms"));
     }
     if span.as_nanos() / interval.as_nanos() >= u128::from(buckets_max) {
         let message = format!("this range has more than {buckets_max} buckets of that width; choose a wider interval");

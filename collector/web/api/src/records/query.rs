@@ -91,7 +91,7 @@ fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Resu
     ctx.hold_regexes_of(&params.filter.q, present)?;
     for (name, value) in [("cursor", &params.cursor), ("after", &params.after)] {
         if value.is_some() {
-            return Err(ApiError::parameter(name, "a query with pipes is answered at once; it has no pages"));
+            return Err(ApiError::parameter(name, "a query with pipes does not support pagination"));
         }
     }
     let is_explained = params.filter.is_explained()?;

@@ -121,7 +121,7 @@ pub(crate) async fn params_of(state: &QueryState, access: &Access, request: Requ
     }
     let body = state.read_body(access, request.into_body(), BODY_BYTES_MAX).await?;
     serde_json::from_slice(&body).map_err(|error| {
-        let message = with_allowed::<SearchParams>(format!("the body is not a search: {error}"));
+        let message = with_allowed::<SearchParams>(format!("invalid search request: {error}"));
         ApiError::new(ErrorClass::Invalid, message)
     })
 }

@@ -92,11 +92,11 @@ impl Entry for View {
 /// Why a name or an address is refused.
 #[derive(Debug, Clone, thiserror::Error)]
 pub(crate) enum ViewError {
-    #[error("a name has 1 to {VIEW_NAME_CHARS_MAX} characters and no control characters")]
+    #[error("a name must have 1 to {VIEW_NAME_CHARS_MAX} characters and no control characters")]
     Name,
     #[error(
-        "a view is an address of the page: it begins with {PAGE}, as in /ui/logs?q=level:error&since=1h, and has at most \
-         {VIEW_PATH_BYTES_MAX} bytes of ASCII, everything else percent-encoded"
+        "a view must be a web UI path that begins with {PAGE}, as in /ui/logs?q=level:error&since=1h, \
+         percent-encoded and at most {VIEW_PATH_BYTES_MAX} bytes long"
     )]
     Path,
 }
@@ -127,12 +127,11 @@ impl ViewStore {
             let Err(place) = views.binary_search_by(|other| other.name.cmp(&view.name)) else {
                 let name = view.name.as_str();
                 let message =
-                    format!("there is a view named {name:?} already; choose another name, or replace that view");
+                    format!("a view named {name:?} already exists; choose another name, or replace that view");
                 return Err(ApiError::new(ErrorClass::Invalid, message));
             };
             if views.len() >= VIEWS_PER_TENANT_MAX {
-                let message =
-                    format!("{VIEWS_PER_TENANT_MAX} views are saved, the most a tenant can have; delete one first");
+                let message = format!("a tenant can have at most {VIEWS_PER_TENANT_MAX} saved views; delete one first");
                 return Err(ApiError::new(ErrorClass::TooLarge, message));
             }
             views.insert(place, view.clone());

@@ -48,7 +48,7 @@ fn a_response_that_is_not_whole_says_so_beside_its_data() {
     assert!(cut["errors"][0]["msg"].as_str().unwrap().contains("deadline"), "{cut}");
     let lacks = DataGaps(vec![record_store::Missing { collector: Some("b".into()), since: None }]);
     let lacking = json!(envelope(&lacks, vec!["cart"], None));
-    assert_eq!(lacking["errors"], json!([{ "code": 206, "msg": "data of collector b may be missing" }]));
+    assert_eq!(lacking["errors"], json!([{ "code": 206, "msg": "data from collector b may be missing" }]));
 }
 
 #[test]

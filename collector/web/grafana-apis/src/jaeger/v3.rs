@@ -139,7 +139,7 @@ fn found(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedRespons
     let time = |name: &'static str, text: Option<String>| {
         // Grafana does not encode the + of a time zone, so it arrives as a space.
         let parsed = text.map(|text| Timestamp::parse_rfc3339(&text.replace(' ', "+")).ok_or(())).transpose();
-        parsed.map_err(|()| ApiError::parameter(name, format!("{name} is a time such as 2026-12-24T18:00:00Z")))
+        parsed.map_err(|()| ApiError::parameter(name, format!("{name} must be a time such as 2026-12-24T18:00:00Z")))
     };
     let times = (time("query.start_time_min", start)?, time("query.start_time_max", end)?);
     let tags = attributes.into_iter().collect();

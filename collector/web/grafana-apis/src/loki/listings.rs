@@ -51,7 +51,8 @@ fn list(
     mut items: impl Iterator<Item: Serialize>,
 ) -> Result<BufferedResponse, ApiError> {
     let listed: Vec<_> = items.by_ref().take(LOKI_LIST_MAX).collect();
-    let warning = || format!("only the first {LOKI_LIST_MAX} results are listed; narrow the selector or the time");
+    let warning =
+        || format!("only the first {LOKI_LIST_MAX} results are listed; narrow the selector or the time range");
     reader.warnings.extend(items.next().map(|_| warning()));
     ctx.json(&Success::of(listed).warning(reader.warnings))
 }

@@ -82,7 +82,7 @@ impl Request {
     pub(super) fn step(&self, range: TimeRange) -> Result<Duration, ApiError> {
         let (span, step) = (range.end.since(range.start), self.wanted_step(range)?);
         if span.as_nanos() / step.as_nanos() > u128::from(RANGE_STEPS_MAX.unsigned_abs()) {
-            return Err(invalid(format!("a series may have {RANGE_STEPS_MAX} points at most; choose a longer step")));
+            return Err(invalid(format!("a series can have at most {RANGE_STEPS_MAX} points; choose a longer step")));
         }
         Ok(step)
     }
@@ -92,7 +92,7 @@ impl Request {
         match self.params.text(name).map(str::parse) {
             None | Some(Ok(0)) => Ok(default),
             Some(Ok(count)) => Ok(count),
-            Some(Err(_)) => Err(invalid(format!("{name} is a whole number above 0"))),
+            Some(Err(_)) => Err(invalid(format!("{name} must be a whole number above 0"))),
         }
     }
 
@@ -101,7 +101,7 @@ impl Request {
         match self.params.text(name).unwrap_or(first) {
             text if text.eq_ignore_ascii_case(first) => Ok(false),
             text if text.eq_ignore_ascii_case(second) => Ok(true),
-            _ => Err(invalid(format!("{name} is {first} or {second}"))),
+            _ => Err(invalid(format!("{name} must be {first} or {second}"))),
         }
     }
 }

@@ -30,7 +30,8 @@ pub(super) fn patterns(ctx: &QueryContext<'_>, request: &Request) -> Result<Buff
     let plan = reader.plan(&reader.selector(request)?, range)?;
     if plan.steps.iter().any(|step| matches!(step, Step::Filter(_))) {
         return Err(invalid(
-            "patterns takes no filter on parsed labels; ask /api/v1/logs/patterns, for example with q=body.status>=500",
+            "patterns does not support filters on parsed labels; use /api/v1/logs/patterns, for example with \
+             q=body.status>=500",
         ));
     }
     // A step that is too short is multiplied.

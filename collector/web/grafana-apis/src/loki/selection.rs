@@ -29,7 +29,7 @@ pub(super) fn parsed(text: &str) -> Result<logql::Parsed, ApiError> {
 pub(super) fn of_logs(query: Query) -> Result<LogQuery, ApiError> {
     match query {
         Query::Logs(logs) => Ok(logs),
-        Query::Metric(_) => Err(invalid("this endpoint takes a selector, such as {service_name=\"cart\"}")),
+        Query::Metric(_) => Err(invalid("this endpoint requires a selector, such as {service_name=\"cart\"}")),
     }
 }
 
@@ -70,8 +70,8 @@ impl<'g> Reader<'g> {
         let keys = executor::label_keys(&self.snapshot, labels, range, self.guard).map_err(stopped)?;
         if keys.has_too_many() {
             return Err(invalid(format!(
-                "more than {KEYS_PER_LABEL_MAX} attribute keys are written like one label of this query; ask \
-                 /api/v1/logs/search for the key itself"
+                "more than {KEYS_PER_LABEL_MAX} attribute keys map to the same label in this query; use \
+                 /api/v1/logs/search with the exact key"
             )));
         }
         Ok(keys)
@@ -128,7 +128,7 @@ impl<'g> Reader<'g> {
 
     /// Adds the warning for a response that was cut short.
     pub(super) fn note(&mut self, cut_short: Option<CutShort>) {
-        let warning = cut_short.map(|reason| format!("the answer is incomplete: {}", explained(reason)));
+        let warning = cut_short.map(|reason| format!("the result is incomplete: {}", explained(reason)));
         self.warnings.extend(warning.filter(|warning| !self.warnings.contains(warning)));
     }
 }
@@ -151,10 +151,10 @@ pub(super) fn stopped(stop: Stop) -> ApiError {
 
 fn explained(reason: CutShort) -> &'static str {
     match reason {
-        CutShort::Replaying => "the newest records are still being read back after a restart",
-        CutShort::Damaged => "a stored part is damaged, and the collector's log names it",
+        CutShort::Replaying => "the newest records are still being replayed after a restart",
+        CutShort::Damaged => "a stored part is damaged; see the collector's log",
         CutShort::Unreachable => "a stored part could not be fetched from the bucket in time; try again",
-        CutShort::Memory => "collector.query.memory was used up; ask for fewer lines or series",
-        CutShort::Deadline => "the query took longer than collector.query.timeout allows; ask for a shorter time",
+        CutShort::Memory => "the query exceeded collector.query.memory; request fewer lines or series",
+        CutShort::Deadline => "the query exceeded collector.query.timeout; use a shorter time range",
     }
 }

@@ -49,7 +49,7 @@ pub(super) fn answer(
     range: TimeRange,
 ) -> Result<BufferedResponse, ApiError> {
     if request.duration("interval")?.is_some() {
-        return Err(invalid("interval is not supported; leave it out, or count the lines with count_over_time"));
+        return Err(invalid("interval is not supported; omit it, or count the lines with count_over_time"));
     }
     let is_forward = request.is_second("direction", ["backward", "forward"])?;
     let limit = request.count("limit", LIMIT_DEFAULT)?;
@@ -57,7 +57,9 @@ pub(super) fn answer(
     let plan = reader.plan(logs, range)?;
     let found = reader.lines(&LinesRequest { plan: &plan, range, limit: limit.min(LIMIT_MAX), is_forward })?;
     if limit > LIMIT_MAX && found.records.len() == LIMIT_MAX {
-        reader.warnings.push(format!("an answer has at most {LIMIT_MAX} lines; ask again from the time of the last"));
+        reader
+            .warnings
+            .push(format!("a response is limited to {LIMIT_MAX} lines; continue from the timestamp of the last line"));
     }
     let (steps, guard) = (LineSteps::new(&plan)?, ctx.guard.later(LOKI_WRITING_GRACE));
     let mut streams = Streams::new(request.is_categorized, &guard).map_err(stopped)?;

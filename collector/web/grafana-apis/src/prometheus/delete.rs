@@ -166,7 +166,7 @@ async fn delete_series(
     access.require(Scope::Admin)?;
     let selectors: Vec<String> = params.selectors().map(str::to_owned).collect();
     if selectors.is_empty() {
-        return Err(PrometheusError::parameter("match[]", "it is missing; send a selector such as match[]=up"));
+        return Err(PrometheusError::parameter("match[]", "missing value; expected a selector such as match[]=up"));
     }
     let deletion = Deletion {
         selectors,
@@ -195,7 +195,7 @@ async fn clean_tombstones(State(state): State<GrafanaState>, access: Access) -> 
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     });
-    let unfinished = "deleted samples are still being removed from disk; ask again to wait for the rest";
+    let unfinished = "deleted samples are still being removed from disk; repeat the request to wait for the rest";
     removed.await.map_err(|_| PrometheusError::new(ErrorClass::Overloaded, unfinished.to_owned()))?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -209,8 +209,8 @@ async fn run(state: &GrafanaState, access: &Access, deletion: Deletion) -> Resul
         let (lacks, owners) = (state.query.lacks(TimeRange::ALL), state.query.store.replicas().all());
         let is_known = |name: &str| owners.iter().any(|(peer, _)| *peer.name == *name);
         if !lacks.0.iter().all(|missing| missing.collector.as_deref().is_some_and(is_known)) {
-            let message =
-                "no samples were deleted: the other collectors are not known yet; try again when the bucket answers";
+            let message = "no samples were deleted: the other collectors are not known yet; try again when the bucket is \
+                 reachable";
             return Err(ApiError::new(ErrorClass::Unavailable, message));
         }
     }
@@ -335,13 +335,14 @@ fn refused(error: &MetricStoreError) -> PrometheusError {
         MetricStoreError::Store(StoreError::TooManyDeleted { limit, .. }) => {
             (error.class(), format!("more than {limit} series match; use narrower selectors"))
         }
-        MetricStoreError::Store(StoreError::TooManyHidden { .. }) => {
-            (error.class(), "too many deleted series wait to be removed from disk; try again in a minute".to_owned())
-        }
+        MetricStoreError::Store(StoreError::TooManyHidden { .. }) => (
+            error.class(),
+            "too many deleted series are waiting to be removed from disk; try again in a minute".to_owned(),
+        ),
         // Their messages contain file paths.
         MetricStoreError::Store(_) | MetricStoreError::Newest { .. } | MetricStoreError::Changes => (
             ErrorClass::Unavailable,
-            "the delete could not be written to disk; the log of the process says why".to_owned(),
+            "the delete could not be written to disk; see the server log for details".to_owned(),
         ),
     };
     PrometheusError::new(class, format!("no samples were deleted: {why}"))

@@ -56,7 +56,7 @@ impl PrometheusError {
     }
 
     pub(crate) fn wrong_method() -> PrometheusError {
-        let message = "this page does not take that method; ask by GET, or by POST with a form".to_owned();
+        let message = "method not allowed for this path; use GET, or POST with a form".to_owned();
         PrometheusError { status: StatusCode::METHOD_NOT_ALLOWED, kind: "bad_data", message }
     }
 }

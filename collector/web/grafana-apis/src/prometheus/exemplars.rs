@@ -58,7 +58,7 @@ fn answered(ctx: &QueryContext<'_>, params: &Params) -> Result<BufferedResponse,
         Ok(())
     })?;
     let warning = keep_largest(&mut found, EXEMPLARS_MAX).then(|| {
-        format!("there are more than {EXEMPLARS_MAX} exemplars, so only the largest of each stretch of time are shown")
+        format!("there are more than {EXEMPLARS_MAX} exemplars, so only the largest in each interval are shown")
     });
     let shown = found.iter().map(|(labels, exemplars)| SeriesExemplars {
         exemplars: exemplars.iter().map(shown).collect(),

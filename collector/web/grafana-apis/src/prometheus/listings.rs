@@ -32,7 +32,7 @@ pub(crate) async fn series(
         let limits = ctx.guard.for_series();
         let selections = params.selections(ctx.state.clock.now(), &limits)?;
         if selections.is_empty() {
-            return Err(PrometheusError::parameter("match[]", "it is missing; send a selector such as match[]=up"));
+            return Err(PrometheusError::parameter("match[]", "missing value; expected a selector such as match[]=up"));
         }
         let limit = params.limit()?;
         let stored = source_of(ctx)?;
@@ -74,7 +74,7 @@ pub(crate) async fn label_values(
 }
 
 /// Stands for the label that the path names.
-const LABEL: &str = "label of the path";
+const LABEL: &str = "label name";
 
 /// Texts of the series that are selected, each once.
 fn listed(

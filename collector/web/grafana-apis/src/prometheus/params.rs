@@ -24,7 +24,7 @@ where
     async fn from_request(request: Request, state: &S) -> Result<Params, PrometheusError> {
         let invalid = |text: String| PrometheusError::new(ErrorClass::Invalid, text);
         let check_count = |text: &[u8]| match text.split(|byte| *byte == b'&').nth(PARAMETERS_MAX) {
-            Some(_) => Err(invalid(format!("a request has at most {PARAMETERS_MAX} parameters"))),
+            Some(_) => Err(invalid(format!("a request can have at most {PARAMETERS_MAX} parameters"))),
             None => Ok(()),
         };
         let (mut parts, body) = request.into_parts();
@@ -64,7 +64,7 @@ impl Params {
 
     pub(crate) fn query(&self) -> Result<&str, PrometheusError> {
         self.text("query")
-            .ok_or_else(|| PrometheusError::parameter("query", "it is missing; send a query such as query=up"))
+            .ok_or_else(|| PrometheusError::parameter("query", "missing value; expected a query such as query=up"))
     }
 
     /// A moment in milliseconds.
@@ -84,7 +84,11 @@ impl Params {
     /// `start` and `end` in milliseconds, both included; all times when they are absent.
     pub(crate) fn range(&self, now: Timestamp) -> Result<(i64, i64), PrometheusError> {
         let range = (self.time("start", now)?.unwrap_or(i64::MIN / 2), self.time("end", now)?.unwrap_or(i64::MAX / 2));
-        if range.1 < range.0 { Err(PrometheusError::parameter("end", "it is before start")) } else { Ok(range) }
+        if range.1 < range.0 {
+            Err(PrometheusError::parameter("end", "end must not be before start"))
+        } else {
+            Ok(range)
+        }
     }
 
     /// The texts of `match[]`.
@@ -110,7 +114,7 @@ impl Params {
     /// The maximum number of results; 0 means no limit.
     pub(crate) fn limit(&self) -> Result<usize, PrometheusError> {
         let Some(text) = self.text("limit") else { return Ok(usize::MAX) };
-        let error = |_| PrometheusError::parameter("limit", "it is a whole number, 0 for no limit");
+        let error = |_| PrometheusError::parameter("limit", "expected a whole number, or 0 for no limit");
         Ok(match text.parse().map_err(error)? {
             0 => usize::MAX,
             limit => limit,

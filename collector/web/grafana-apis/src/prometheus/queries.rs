@@ -39,11 +39,11 @@ pub(crate) async fn range(
         let now = ctx.state.clock.now();
         let (first_ms, last_ms) = (params.needed_time("start", now)?, params.needed_time("end", now)?);
         if last_ms < first_ms {
-            return Err(PrometheusError::parameter("end", "it is before start"));
+            return Err(PrometheusError::parameter("end", "end must not be before start"));
         }
         let step_ms = params.duration("step")?.unwrap_or_else(|| usual_step(last_ms.saturating_sub(first_ms)));
         if last_ms.saturating_sub(first_ms) / step_ms > RANGE_STEPS_MAX {
-            let message = format!("a series may have {RANGE_STEPS_MAX} points at most; choose a longer step");
+            let message = format!("a series can have at most {RANGE_STEPS_MAX} points; choose a longer step");
             return Err(PrometheusError::parameter("step", message));
         }
         let steps = Steps { first_ms, last_ms, step_ms };
@@ -76,7 +76,7 @@ pub(super) fn read(
 }
 
 /// The warning that answers carry for a few seconds after a start.
-const REPLAYING: &str = "the newest samples are still being read back after a restart, and may be missing";
+const REPLAYING: &str = "the newest samples are still being replayed after a restart, and may be missing";
 
 /// Reads a query, evaluates it, and writes its response.
 fn answered(

@@ -116,7 +116,7 @@ fn shown_rules(
 ) -> Result<BufferedResponse, PrometheusError> {
     let kind = params.text("type");
     if !matches!(kind, None | Some("alert" | "record")) {
-        return Err(PrometheusError::parameter("type", "it is alert or record"));
+        return Err(PrometheusError::parameter("type", "expected alert or record"));
     }
     let has_alerts = params.text("exclude_alerts") != Some("true");
     let allows = |name, value: &str| params.all(name).next().is_none() || params.all(name).any(|one| one == value);

@@ -109,8 +109,8 @@ fn search(ctx: &QueryContext<'_>, params: SearchParams) -> Result<BufferedRespon
     ] {
         let Some(text) = set(text.as_ref()) else { continue };
         let amount = Amount::parse(text).filter(|amount| amount.kind == AmountKind::Duration);
-        let amount =
-            amount.ok_or_else(|| ApiError::parameter(name, format!("{name} is a duration such as 100ms or 1.5s")))?;
+        let amount = amount
+            .ok_or_else(|| ApiError::parameter(name, format!("{name} must be a duration such as 100ms or 1.5s")))?;
         #[expect(clippy::cast_possible_truncation, reason = "it saturates after 292 years")]
         parts.push(TraceFilter::Duration(comparison, amount.quantity as i64));
     }
@@ -146,7 +146,7 @@ fn tags(text: &str) -> Result<Vec<TraceFilter>, ApiError> {
     });
     read.flatten()
         .map(|()| parts)
-        .ok_or_else(|| ApiError::parameter("tags", r#"tags has the form name=value name="a value""#))
+        .ok_or_else(|| ApiError::parameter("tags", r#"tags must have the form name=value name="a value""#))
 }
 
 fn tag(key: &str, value: &str) -> TraceFilter {

@@ -138,7 +138,7 @@ fn selection(ctx: &QueryContext<'_>, params: &TagParams) -> Result<(Filter, Time
 fn names(ctx: &QueryContext<'_>, params: &TagParams) -> Result<Scopes, ApiError> {
     let wanted = set(params.scope.as_ref()).filter(|scope| !matches!(*scope, "all" | "none"));
     if wanted.is_some_and(|scope| !SCOPES.contains(&scope)) {
-        return Err(ApiError::parameter("scope", format!("scope is one of {}", SCOPES.join(", "))));
+        return Err(ApiError::parameter("scope", format!("scope must be one of {}", SCOPES.join(", "))));
     }
     let limit = count_of("limit", params.limit.as_ref(), FIELDS_MAX, FIELDS_MAX)?;
     let ((filter, range), snapshot) = (selection(ctx, params)?, ctx.snapshot());

@@ -91,7 +91,7 @@ fn write(
     let trace = ctx.trace(&ctx.snapshot(), id)?;
     super::progress(ctx, trace.records.len(), trace.cut_short)?;
     if trace.records.is_empty() {
-        return Err(ApiError::new(ErrorClass::NotFound, ctx.lacks().after(format!("there is no trace {id}"))));
+        return Err(ApiError::new(ErrorClass::NotFound, ctx.lacks().after(format!("trace {id} not found"))));
     }
     let missing =
         (trace.has_more || trace.cut_short.is_some() || trace.warning.is_some()).then(|| warnings(&trace).join("; "));

@@ -228,7 +228,7 @@ test('a session outlasts a provider that is away for the grace, waits for it aft
   const [staying, leaving] = [await signIn('choi', ['on-call']), await signIn('jung', ['on-call'])];
   provider.isAway = true;
   await expect
-    .poll(async () => [await status(staying), printed.includes('a session was not confirmed')], TIMEOUT)
+    .poll(async () => [await status(staying), printed.includes('cannot verify a session')], TIMEOUT)
     .toEqual([200, true]);
   expect(await status(staying)).toBe(200);
   await startCollector({ grace: '1s' });
@@ -277,7 +277,7 @@ test('an address that only userinfo verifies counts, and a refusal in other word
 test('a wrong issuer and an untrusted provider are explained', async () => {
   const page = await newPage();
   for (const [oidc, words] of [
-    [{ issuer: `${provider.issuer}/` }, 'calls itself'],
+    [{ issuer: `${provider.issuer}/` }, 'reports the issuer'],
     [{ ca_file: null }, 'certificate'],
   ] as const) {
     await startCollector(oidc);

@@ -98,7 +98,7 @@ fn a_template_has_the_data_of_alertmanager_and_cannot_be_broken_by_a_label() {
         "labels": { "alertname": "Down", "job": HOSTILE }, "pair": "alertname=Down", "safe": "'a'", "bare": [HOSTILE, 12],
     });
     assert_eq!(body, expected);
-    assert!(templated("{ {{ .Status }} }").of(&[alert("cart")], URL).unwrap_err().contains("does not make JSON"));
+    assert!(templated("{ {{ .Status }} }").of(&[alert("cart")], URL).unwrap_err().contains("produced invalid JSON"));
 }
 
 #[test]

@@ -64,14 +64,14 @@ fn quotations_octals_and_flags_are_read() {
 
 #[test]
 fn what_re2_refuses_is_refused_with_its_reason() {
-    refused("a**", "repeats a repetition");
-    refused("x{2}{3}", "repeats a repetition");
+    refused("a**", "nested repetition");
+    refused("x{2}{3}", "nested repetition");
     refused("x{1001}", "more than 1000 times");
-    refused("a)(b", "has no `(`");
-    refused("(a", "is not closed");
-    refused("[a", "is not closed");
-    refused(r"(a)\1", "refers to a group");
+    refused("a)(b", "unmatched `)`");
+    refused("(a", "unclosed `(`");
+    refused("[a", "unclosed `[`");
+    refused(r"(a)\1", "backreference");
     refused("(?x) a", "unknown");
     refused("(?=a)", "unknown");
-    refused("a\\", "ends with");
+    refused("a\\", "trailing");
 }

@@ -150,7 +150,7 @@ fn a_tombstone_that_cannot_be_is_refused() {
     refuses(&mut manifest, &[tombstone(1, 0)], none);
     let Edit::AddTombstone(mut tombstone) = tombstone(1, 2) else { unreachable!("it is one") };
     tombstone.sequence_max = 6;
-    let want = "commit to a manifest refused: edit 0: tombstone 1: its sequences are the wrong way round";
+    let want = "commit to a manifest refused: edit 0: tombstone 1: its sequence range is reversed";
     refuses(&mut manifest, &[Edit::AddTombstone(tombstone)], want);
 }
 
@@ -175,7 +175,7 @@ fn a_missing_manifest_beside_other_files_is_an_error() {
     disk.take_away(&Path::new(DIR).join("manifest"));
     let error = Manifest::open(Arc::new(disk.clone()), Path::new(DIR)).err().unwrap();
     assert_eq!(error.class(), ErrorClass::Corrupt);
-    assert!(error.to_string().starts_with("there is no manifest in data/logs, though part-7 is there"), "{error}");
+    assert!(error.to_string().starts_with("there is no manifest in data/logs, although part-7 exists"), "{error}");
 }
 
 #[test]
@@ -185,7 +185,7 @@ fn a_manifest_of_a_newer_program_is_refused_with_one_line() {
     let path = Path::new(DIR).join("manifest");
     basics::StateFormat { version: 4, ..FORMAT }.write(&disk, &path, &[]).unwrap();
     let error = Manifest::open(Arc::new(disk), Path::new(DIR)).err().unwrap();
-    let want = "data/logs/manifest has format 4 and this program reads format 3; use the version that wrote it";
+    let want = "data/logs/manifest has format 4 but this version reads format 3; use the version that wrote it";
     assert_eq!((error.to_string().as_str(), error.class()), (want, ErrorClass::Unavailable));
 }
 

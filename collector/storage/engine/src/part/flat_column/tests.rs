@@ -406,11 +406,11 @@ fn columns_that_are_not_what_their_fields_say_are_refused() {
     let texts = Arc::new(StringArray::from(vec!["one"]));
     let beyond = DictionaryArray::<Int32Type>::try_new(vec![0].into(), Arc::new(StringArray::from(vec![None::<&str>])));
     let beyond = pack("scope", Arc::new(beyond.unwrap()), usual()).unwrap_err();
-    assert!(beyond.contains("not among the distinct ones"), "{beyond}");
+    assert!(beyond.contains("missing from the dictionary"), "{beyond}");
     let split =
         usual().into_builder().set_column_encoding(ColumnPath::from("text"), Encoding::BYTE_STREAM_SPLIT).build();
     let unfit = pack("text", texts, split).unwrap_err();
-    assert!(unfit.contains("cannot be laid out"), "{unfit}");
+    assert!(unfit.contains("encoding is not supported"), "{unfit}");
 }
 
 /// What other programs pass over row groups by.

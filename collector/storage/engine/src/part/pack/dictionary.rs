@@ -38,7 +38,7 @@ pub(super) fn numbered(values: &Values<'_>, bytes_max: usize) -> Result<Option<N
 
 /// Each distinct text is looked up once, however many records have it; two may be the same.
 fn by_key(values: &Values<'_>, distinct: &DictionaryArray<Int32Type>, texts: &StringArray) -> Result<Numbered> {
-    let missing = || ParquetError::General("a record has a text that is not among the distinct ones".to_owned());
+    let missing = || ParquetError::General("a value is missing from the dictionary".to_owned());
     let mut table = Table::default();
     let mut numbers_of = vec![NO_NUMBER; texts.len()];
     let mut is_whole = true;

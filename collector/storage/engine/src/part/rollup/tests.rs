@@ -107,7 +107,7 @@ fn check(part: &Part) -> usize {
                     |(row, count): &(u32, u32)| (line(rollup.batch(), *row as usize, number.map(|_| 0)), *count);
                 let mut found: BTreeMap<String, u32> = BTreeMap::new();
                 for (line, count) in counts.iter().map(of_row) {
-                    assert!(found.insert(line, count).is_none(), "a row stands twice");
+                    assert!(found.insert(line, count).is_none(), "a row appears twice");
                 }
                 assert_eq!(found, expected);
             }

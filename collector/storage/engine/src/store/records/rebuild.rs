@@ -91,8 +91,7 @@ impl PartStore {
 fn what_differs(old: &PartEntry, new: &PartEntry) -> Option<String> {
     let of =
         |entry: &PartEntry| (entry.records, entry.time_min, entry.time_max, entry.sequence_min, entry.sequence_max);
-    (of(old) != of(new))
-        .then(|| format!("its {} records are not the {} that the manifest knows", new.records, old.records))
+    (of(old) != of(new)).then(|| format!("it has {} records, but the manifest lists {}", new.records, old.records))
 }
 
 #[cfg(test)]

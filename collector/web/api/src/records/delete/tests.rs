@@ -49,7 +49,7 @@ fn without_a_time_it_is_about_all_times_and_never_without_a_query() {
     assert!(request_of(&params("*"), NOW.into()).is_ok());
     for empty in ["", "  "] {
         let error = request_of(&params(empty), NOW.into()).unwrap_err();
-        assert!(message(&error).contains("* stands for all"), "{error:?}");
+        assert!(message(&error).contains("use * to delete all"), "{error:?}");
     }
     let counted =
         request_of(&DeleteParams { dry_run: true, since: Some("1h".into()), ..params("x") }, NOW.into()).unwrap();
