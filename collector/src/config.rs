@@ -42,50 +42,50 @@ pub(crate) const WEB_KEY: &str = "collector.http.listen";
 /// The log writes whole pages.
 const SEGMENT_STEP_BYTES: u64 = 4 * KIB;
 
-/// The collector: telemetry in, searches out.
+/// The collector, which ingests, stores and queries telemetry.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct CollectorConfig {
-    /// The cache-proxies and queue-bridges that the pages Caches and Queues show. Those that run in this process need no entry.
+    /// The cache-proxies and queue-bridges to show in the web UI. Bridges that run in this process need no entry.
     pub bridges: BridgesConfig,
-    /// An object store that keeps a copy of all data, and through which several collectors answer as one.
+    /// An object store that keeps a copy of all data, and lets collectors query each other's data.
     pub bucket: Option<BucketConfig>,
     /// Other OTLP endpoints that get a copy of incoming telemetry: a central Outrigger, a Collector, or a distributed
     /// store.
     pub forward: Vec<ForwardConfig>,
     /// The OTLP listeners and the request size limit.
     pub otlp: OtlpConfig,
-    /// The search API and the pages for operators.
+    /// The HTTP API and the web UI.
     pub http: HttpConfig,
-    /// How people sign in to the page.
+    /// Sign-in to the web UI.
     pub sign_in: SignInConfig,
     /// The write-ahead log, which all signals share.
     pub wal: WalConfig,
-    /// How logs are kept.
+    /// Log storage and retention.
     pub logs: StorageConfig,
-    /// How traces are kept.
+    /// Trace storage and retention.
     pub traces: StorageConfig,
-    /// How metrics are kept.
+    /// Metric storage and retention.
     pub metrics: MetricsConfig,
-    /// Searches.
+    /// Query limits.
     pub query: QueryConfig,
     /// Recording and alerting rules, and where alerts are sent.
     pub rules: RulesConfig,
-    /// How much tenants may send; unlimited by default. Requests over a quota are refused with a retry hint.
+    /// Ingestion quotas per tenant; unlimited by default. Requests over a quota are refused with a retry hint.
     pub quotas: QuotasConfig,
-    /// Secrets that are masked, and records that are dropped, before anything is written or forwarded.
+    /// Rules that mask secrets and drop records before anything is stored or forwarded.
     pub mask: MaskConfig,
 }
 
-/// OTLP, OpenTelemetry's protocol. gRPC and HTTP are told apart by content type on either port.
+/// The OTLP listeners. Both ports accept gRPC and HTTP, distinguished by content type.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OtlpConfig {
-    /// The port where senders expect gRPC.
+    /// The OTLP/gRPC listener.
     pub grpc: OtlpGrpcConfig,
-    /// The port where senders expect HTTP.
+    /// The OTLP/HTTP listener.
     pub http: OtlpHttpConfig,
-    /// Largest request, on the wire and decompressed. Never above a quarter of the memory budget.
+    /// Maximum request size, before and after decompression. Capped at a quarter of the memory budget.
     #[schemars(extend("x-least" = "64KiB", "x-most" = "64MiB"))]
     pub request_size: ConfigSize,
 }
@@ -94,7 +94,7 @@ pub struct OtlpConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OtlpGrpcConfig {
-    /// Address and port; port 0 lets the system choose.
+    /// The address and port to listen on. Port 0 selects a free port.
     pub listen: ListenAddress,
 }
 
@@ -102,15 +102,15 @@ pub struct OtlpGrpcConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OtlpHttpConfig {
-    /// Address and port; port 0 lets the system choose.
+    /// The address and port to listen on. Port 0 selects a free port.
     pub listen: ListenAddress,
 }
 
-/// The listener of the search API.
+/// The listener for the HTTP API and the web UI.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct HttpConfig {
-    /// Address and port; port 0 lets the system choose.
+    /// The address and port to listen on. Port 0 selects a free port.
     pub listen: ListenAddress,
 }
 
@@ -121,32 +121,33 @@ pub struct WalConfig {
     /// Size of a segment, the unit in which the log frees disk space.
     #[schemars(extend("x-least" = "1MiB", "x-most" = "1GiB"))]
     pub segment_size: ConfigSize,
-    /// Space on disk. When it is used up, senders are refused with a retry hint.
+    /// Maximum disk space. When the log is full, requests are refused with a retryable error.
     #[schemars(extend("x-least" = "4MiB"))]
     pub budget: ConfigSize,
 }
 
-/// How the records of a signal are kept.
+/// Storage and retention of one signal.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct StorageConfig {
-    /// How long records are kept that no rule matches. Records older than any retention of their tenant are rejected when they
-    /// arrive.
+    /// How long to keep records that match no retention rule. Records older than their tenant's longest retention are
+    /// rejected on arrival.
     #[schemars(extend("x-least" = "1h"))]
     pub retention: ConfigDuration,
-    /// Other retentions by tenant, service and level. The first rule that matches counts, also for records already stored.
+    /// Retention overrides by tenant, service and level. The first matching rule applies, including to records that are
+    /// already stored.
     #[schemars(length(max = 256))]
     pub retention_rules: Vec<RetentionRuleConfig>,
-    /// Most disk space for records, over all tenants. Above this limit the oldest data is deleted, even today's. By
-    /// default only the disk limits it.
+    /// Maximum disk space for records, across all tenants. Above this limit the oldest data is deleted, even today's.
+    /// Unlimited by default.
     #[schemars(extend("x-least" = "64MiB"))]
     pub retention_bytes: Option<ConfigSize>,
-    /// How much memory recent records may take before they are written to parts on disk. At most an eighth of the memory
+    /// Maximum memory for recent records before they are written to parts on disk. Capped at an eighth of the memory
     /// budget.
     #[schemars(extend("x-least" = "1MiB"))]
     pub head_size: ConfigSize,
-    /// Longest time that a record waits in memory. Records that fill an eighth of head_size are written to parts after
-    /// half a minute without new ones.
+    /// Maximum time that a record stays in memory. Once records fill an eighth of head_size, they are also written to
+    /// parts after 30 seconds without new records.
     #[schemars(extend("x-least" = "1s"))]
     pub head_age: ConfigDuration,
     /// If false, all records stay in memory and in the write-ahead log until either is full. A full log refuses all
@@ -154,41 +155,41 @@ pub struct StorageConfig {
     pub seal: bool,
 }
 
-/// How metrics are kept.
+/// Metric storage and retention.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct MetricsConfig {
-    /// Most series per tenant; each takes about half a KiB of memory, a histogram more. Further series are left out,
-    /// and the metric and label with the most series are reported.
+    /// Maximum number of series per tenant. Each uses about 0.5 KiB of memory, and a histogram uses more. New series
+    /// beyond the limit are dropped, and the metric and label with the most series are reported.
     #[schemars(range(min = 1, max = 10_000_000))]
     pub series: u32,
-    /// Attributes of resources that become labels of each series sent by OTLP, such as `service.name`, which boards made
-    /// for OpenTelemetry filter by. Otherwise only `target_info` has them.
+    /// Resource attributes to add as labels to every OTLP series, such as `service.name`, which OpenTelemetry
+    /// dashboards filter by. Other attributes appear only in `target_info`.
     #[schemars(length(max = 64))]
     pub resource_labels: Vec<String>,
-    /// How long their history is kept. Older samples are rejected when they arrive.
+    /// How long to keep samples. Older samples are rejected on arrival.
     #[schemars(extend("x-least" = "1h"))]
     pub retention: ConfigDuration,
-    /// Other retentions by tenant. The first rule that matches counts, also for samples already stored.
+    /// Retention overrides by tenant. The first matching rule applies, including to samples that are already stored.
     #[schemars(length(max = 256))]
     pub retention_rules: Vec<TenantRetentionConfig>,
-    /// Most disk space for the history, over all tenants. Above this limit the oldest data is deleted. By default only
-    /// the disk limits it.
+    /// Maximum disk space for samples, across all tenants. Above this limit the oldest data is deleted. Unlimited by
+    /// default.
     #[schemars(extend("x-least" = "64MiB"))]
     pub retention_bytes: Option<ConfigSize>,
 }
 
-/// Searches. They run on their own threads, so they never block ingestion.
+/// Query limits. Queries run on their own threads, so they never block ingestion.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct QueryConfig {
-    /// Longest run time of one search; its answer then says `cut_short`.
+    /// Maximum run time of a query. A search that times out returns a partial result with `cut_short`.
     #[schemars(extend("x-least" = "100ms", "x-most" = "10m"))]
     pub timeout: ConfigDuration,
-    /// Most memory of all searches together. Set aside from the memory budget, and at most a quarter of it.
+    /// Maximum memory for all queries together. Reserved from the memory budget, and capped at a quarter of the budget.
     #[schemars(extend("x-least" = "8MiB"))]
     pub memory: ConfigSize,
-    /// Searches that run at the same time; further ones take turns with them.
+    /// Maximum number of queries that run at once. Additional queries take turns with the running ones.
     #[schemars(range(min = 1, max = 64))]
     pub concurrency: u16,
 }

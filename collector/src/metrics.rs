@@ -214,12 +214,12 @@ impl Metric {
             ),
             Metric::DroppedRecords => MetricDef::counter(
                 "outrigger_dropped_records_total",
-                "Records that were acknowledged and are not stored. Any reason but `rule` and `series_limit` is a fault.",
+                "Records that were acknowledged but not stored. Any reason other than `rule` and `series_limit` indicates a problem.",
                 ACCOUNT_REASON,
             ),
             Metric::InFlightRecords => MetricDef::gauge(
                 "outrigger_in_flight_records",
-                "Records that are durable and on their way to the store.",
+                "Records that are durable but not searchable yet.",
                 ACCOUNT,
             ),
             Metric::MaskedValues => MetricDef::counter(
@@ -234,7 +234,7 @@ impl Metric {
             ),
             Metric::RefusedRequests => MetricDef::counter(
                 "outrigger_refused_requests_total",
-                "Requests refused as a whole; their senders still have them.",
+                "Requests refused entirely, without storing any record.",
                 ACCOUNT_REASON,
             ),
             Metric::RefusedBytes => MetricDef::counter(
@@ -244,12 +244,12 @@ impl Metric {
             ),
             Metric::Retries => MetricDef::counter(
                 "outrigger_retried_requests_total",
-                "Requests sent again within ten minutes; answered as the first time and stored once.",
+                "Duplicate requests within ten minutes; each gets the original response and is stored once.",
                 ACCOUNT,
             ),
             Metric::QueuedRequests => MetricDef::gauge(
                 "outrigger_queued_requests",
-                "Acknowledged requests that wait for the writer of the store.",
+                "Acknowledged requests waiting for the store writer.",
                 &[],
             ),
             Metric::WalUsedBytes => MetricDef::gauge(
@@ -259,7 +259,7 @@ impl Metric {
             ),
             Metric::WalLimitBytes => MetricDef::gauge(
                 "outrigger_wal_limit_bytes",
-                "Most disk space for the write-ahead log; beyond it senders are refused.",
+                "Maximum disk space for the write-ahead log; requests are refused beyond this limit.",
                 &[],
             ),
             Metric::WalEntries => {
@@ -277,12 +277,12 @@ impl Metric {
             ),
             Metric::WalLostEntries => MetricDef::counter(
                 "outrigger_wal_lost_entries_total",
-                "Acknowledged entries that cannot be read because of damage. Anything above 0 is a fault.",
+                "Acknowledged entries that cannot be read because of damage. Any value above 0 indicates data loss.",
                 &[],
             ),
             Metric::WalQuarantinedBytes => MetricDef::gauge(
                 "outrigger_wal_quarantined_bytes",
-                "Damaged files of the write-ahead log that are kept for the operator.",
+                "Damaged write-ahead log files that are kept for inspection.",
                 &[],
             ),
             Metric::WalConditionInfo => MetricDef::gauge(
@@ -290,41 +290,37 @@ impl Metric {
                 "1 for the current condition: ok, disk_full, log_full or read_only.",
                 &["condition"],
             ),
-            Metric::ReplayLeftEntries => MetricDef::gauge(
-                "outrigger_replay_left_entries",
-                "Entries that the replay after a restart still has to read.",
-                &[],
-            ),
+            Metric::ReplayLeftEntries => {
+                MetricDef::gauge("outrigger_replay_left_entries", "Entries left to replay after a restart.", &[])
+            }
             Metric::HeadRecords => MetricDef::gauge("outrigger_head_records", "Records held in memory.", SIGNAL),
             Metric::HeadBatches => {
                 MetricDef::gauge("outrigger_head_batches", "Batches of records held in memory.", SIGNAL)
             }
             Metric::HeadMemoryBytes => {
-                MetricDef::gauge("outrigger_head_memory_bytes", "Memory of the records held in memory.", SIGNAL)
+                MetricDef::gauge("outrigger_head_memory_bytes", "Memory used by recent records.", SIGNAL)
             }
             Metric::HeadUnchargedBytes => MetricDef::gauge(
                 "outrigger_head_uncharged_bytes",
-                "Memory of those records that exceeds the memory budget.",
+                "Memory used by recent records beyond the memory budget.",
                 SIGNAL,
             ),
-            Metric::Parts => {
-                MetricDef::gauge("outrigger_parts", "Parts on disk, those in quarantine included.", SIGNAL)
-            }
+            Metric::Parts => MetricDef::gauge("outrigger_parts", "Parts on disk, including quarantined parts.", SIGNAL),
             Metric::PartRecords => MetricDef::gauge("outrigger_part_records", "Records in parts.", SIGNAL),
             Metric::PartBytes => MetricDef::gauge("outrigger_part_bytes", "Disk space of parts.", SIGNAL),
             Metric::QuarantinedParts => MetricDef::gauge(
                 "outrigger_quarantined_parts",
-                "Damaged parts that are not searched and whose files are kept. Anything above 0 needs an operator.",
+                "Damaged parts that are not searched and whose files are kept. Any value above 0 needs attention.",
                 SIGNAL,
             ),
             Metric::DamagedIndexes => MetricDef::gauge(
                 "outrigger_damaged_index_parts",
-                "Parts whose index was found damaged; searches read their records instead. `outrigger data rebuild-index`.",
+                "Parts with a damaged index, which queries must scan. Run `outrigger data rebuild-index`.",
                 SIGNAL,
             ),
             Metric::HiddenRecords => MetricDef::gauge(
                 "outrigger_hidden_records",
-                "Deleted records that no answer shows and that are still to be removed from disk.",
+                "Deleted records that are hidden from queries but not yet removed from disk.",
                 SIGNAL,
             ),
             Metric::StorageLeftDays => MetricDef::gauge(
@@ -344,14 +340,14 @@ impl Metric {
             ),
             Metric::FleetLeftOutPoints => MetricDef::counter(
                 "outrigger_fleet_left_out_points_total",
-                "Points not served: of new series beyond collector.metrics.series (limit), or of a metric whose name another \
-                 kind of metric has (conflict).",
+                "Points dropped because a new series exceeds collector.metrics.series (limit), or because a metric \
+                 of another type has the same name (conflict).",
                 &["reason"],
             ),
             Metric::FleetFurtherWriterPoints => MetricDef::counter(
                 "outrigger_fleet_further_writer_points_total",
-                "Points of a second process in one series, which got a series with the label outrigger_writer. Set \
-                 service.instance.id.",
+                "Points that a second process wrote to the same series, stored separately with the label \
+                 outrigger_writer. Set service.instance.id.",
                 &[],
             ),
             Metric::FleetOtherRecords => MetricDef::counter(
@@ -373,13 +369,13 @@ impl Metric {
             ),
             Metric::ForwardKeptRequests => MetricDef::gauge(
                 "outrigger_forward_kept_requests",
-                "Requests that a destination refused permanently and that are kept to be sent again; /api/v1/forward names them.",
+                "Requests that a destination refused permanently and that are kept to be sent again; /api/v1/forward lists them.",
                 &["destination", "signal"],
             ),
             Metric::NotifiedAlerts => MetricDef::counter(
                 "outrigger_notified_alerts_total",
-                "Alerts for an Alertmanager or webhook: `sent`; `refused` permanently, and kept; `dropped` because too many waited; \
-                 refused and `expired`.",
+                "Alerts for an Alertmanager or webhook: `sent`; `refused` permanently, and kept; `dropped` because \
+                 the queue was full; refused and `expired`.",
                 &["receiver", "outcome"],
             ),
             Metric::WaitingAlerts => MetricDef::gauge(
@@ -389,12 +385,13 @@ impl Metric {
             ),
             Metric::BucketRequests => MetricDef::counter(
                 "outrigger_bucket_requests_total",
-                "Requests to the bucket, with retries: `read`, `write`, `list` or `delete`. Stores bill by these.",
+                "Requests to the bucket, including retries: `read`, `write`, `list` or `delete`. Object stores bill \
+                 per request.",
                 &["operation"],
             ),
             Metric::BucketFailures => MetricDef::counter(
                 "outrigger_bucket_failures_total",
-                "Requests to the bucket that were refused or got no complete answer.",
+                "Requests to the bucket that were refused or got no complete response.",
                 &["operation"],
             ),
             Metric::BucketBytes => MetricDef::counter(
@@ -407,7 +404,7 @@ impl Metric {
             }
             Metric::BucketCacheRequests => MetricDef::counter(
                 "outrigger_bucket_cache_requests_total",
-                "Blocks of files in the bucket that searches read: a `hit` in the cache, or a `miss` that they waited for.",
+                "Blocks of bucket files read by queries, by cache `hit` or `miss`.",
                 &["outcome"],
             ),
             Metric::UnpublishedBytes => MetricDef::gauge(
@@ -427,12 +424,12 @@ impl Metric {
             ),
             Metric::FollowLagSeconds => MetricDef::gauge(
                 "outrigger_follow_lag_seconds",
-                "Time since the replica that is furthest behind was last at the end of its collector's log.",
+                "Replication lag of the replica that is furthest behind.",
                 &[],
             ),
             Metric::FollowedRecords => MetricDef::counter(
                 "outrigger_followed_records_total",
-                "Log records and spans of other collectors that were read before they were in parts.",
+                "Log records and spans of other collectors that were read before they were written to parts.",
                 &[],
             ),
             Metric::FollowFailures => MetricDef::counter(
@@ -452,7 +449,7 @@ impl Metric {
             ),
             Metric::KeptAlerts => MetricDef::gauge(
                 "outrigger_kept_alerts",
-                "Alerts that a receiver refused permanently; /api/v1/alerts/receivers names them.",
+                "Alerts that a receiver refused permanently; /api/v1/alerts/receivers lists them.",
                 &["receiver"],
             ),
         }

@@ -34,17 +34,17 @@ pub struct ErrorBody {
 pub struct ErrorDetails {
     /// The kind of error, such as `invalid`, `not_found` or `overloaded`.
     pub class: Cow<'static, str>,
-    /// The exact reason, as a stable name for programs. It equals `class` when there is no more specific one.
+    /// A stable, machine-readable error code. Equals `class` when there is no more specific code.
     pub code: Cow<'static, str>,
-    /// The reason, for people.
+    /// A human-readable description.
     pub message: String,
-    /// The parameter that is wrong.
+    /// The invalid parameter.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub parameter: Option<Cow<'static, str>>,
-    /// The part of the query that is wrong.
+    /// The invalid part of the query.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub span: Option<QuerySpan>,
-    /// What may have been meant.
+    /// A suggested correction.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub suggestion: Option<String>,
 }

@@ -55,23 +55,23 @@ impl Metric {
     /// Name, meaning, kind and labels.
     pub const fn def(self) -> MetricDef {
         match self {
-            Metric::Connections => MetricDef::gauge("outrigger_connections", "Connections open at the moment.", &[]),
+            Metric::Connections => MetricDef::gauge("outrigger_connections", "Open connections.", &[]),
             Metric::AcceptedConnections => {
                 MetricDef::counter("outrigger_accepted_connections_total", "Connections served.", &[])
             }
             Metric::ClosedConnections => MetricDef::counter(
                 "outrigger_closed_connections_total",
-                "Connections closed by us: made_room (evicted for a new one at a ceiling), over_cap, deadline or failed_handshake.",
+                "Connections closed by the server: made_room (evicted for a new one at the limit), over_cap, deadline or failed_handshake.",
                 &["reason"],
             ),
             Metric::Requests => MetricDef::counter(
                 "outrigger_requests_total",
-                "Requests answered by a listener, by the class of the answer's status.",
+                "Requests handled, by listener and status class.",
                 &["listener", "status"],
             ),
             Metric::RequestSeconds => MetricDef::histogram(
                 "outrigger_request_seconds",
-                "From the end of a request's header to the beginning of its answer.",
+                "Time from the end of the request headers to the start of the response.",
                 &["listener"],
                 SECONDS_BOUNDS,
             ),
@@ -82,12 +82,12 @@ impl Metric {
             ),
             Metric::HandlerPanics => MetricDef::counter(
                 "outrigger_handler_panics_total",
-                "Requests that ended in a panic. Anything above 0 is a bug of ours.",
+                "Requests that caused a panic. Any value above 0 indicates a bug.",
                 &[],
             ),
             Metric::EventLoopStallSeconds => MetricDef::histogram(
                 "outrigger_event_loop_stall_seconds",
-                "Stalls of an event loop or one of its workers that lasted at least 0.1 s; its connections waited.",
+                "Stalls of at least 0.1 s in an event loop or one of its workers.",
                 &["loop"],
                 STALL_BOUNDS,
             ),
@@ -96,7 +96,7 @@ impl Metric {
             }
             Metric::MemoryReservedBytes => MetricDef::gauge(
                 "outrigger_memory_reserved_bytes",
-                "Reserved from the memory budget: requests, records, searches.",
+                "Memory reserved from the budget by requests, records and queries.",
                 &[],
             ),
         }

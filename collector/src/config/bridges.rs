@@ -10,31 +10,31 @@ use std::path::PathBuf;
 
 const KEY: &str = "collector.bridges";
 
-/// The cache-proxies and queue-bridges that the pages Caches and Queues show. Those that run in this process need no entry.
+/// The cache-proxies and queue-bridges to show in the web UI. Bridges that run in this process need no entry.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct BridgesConfig {
-    /// Cache-proxies elsewhere: `{ name: shop, url: "http://cache.internal:7071" }`. They replace the one in this process.
+    /// Remote cache-proxies: `{ name: shop, url: "http://cache.internal:7071" }`. They replace the one in this process.
     pub caches: Vec<BridgeConfig>,
-    /// Queue-bridges elsewhere: `{ name: shop, url: "http://queue.internal:7072" }`. They replace the one in this process.
+    /// Remote queue-bridges: `{ name: shop, url: "http://queue.internal:7072" }`. They replace the one in this process.
     pub queues: Vec<BridgeConfig>,
 }
 
-/// A bridge in another process. It is queried with the token of the person who views the page, if they have one.
+/// A bridge in another process. Requests to the bridge use the signed-in user's token, if there is one.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BridgeConfig {
-    /// Its name on the page.
+    /// The name shown in the web UI.
     #[schemars(length(min = 1))]
     pub name: String,
-    /// The URL of its HTTP API.
+    /// The URL of the bridge's HTTP API.
     #[schemars(length(min = 1))]
     pub url: String,
-    /// For `https://`: the authorities to trust, in PEM, instead of those of the system.
+    /// A PEM file with the CA certificates to trust for `https://`. Defaults to the system's certificates.
     #[serde(default)]
     pub ca_file: Option<PathBuf>,
-    /// A file with the collector's own token for this bridge, read at the start. It is used for people who have no token:
-    /// those signed in by OpenID Connect or with a certificate. Each request is limited to the person's tenant and scopes.
+    /// A file with the collector's own token for this bridge, read at start-up. The token is used for users who signed
+    /// in with OpenID Connect or a certificate. Each request is limited to the user's tenant and scopes.
     #[serde(default)]
     pub token_file: Option<PathBuf>,
 }

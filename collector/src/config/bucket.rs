@@ -8,21 +8,22 @@ use service::config::{Check, ConfigDuration, ConfigSize};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// An object store with the S3 API. Credentials are found as AWS' tools find them: in the environment, in
-/// `~/.aws/credentials`, or from the role of the pod or machine.
+/// An S3-compatible object store. Credentials come from the environment, `~/.aws/credentials`, or the role of the pod
+/// or machine, as in the AWS CLI.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BucketConfig {
-    /// The bucket, and a prefix within it: `s3://BUCKET/PREFIX`. Collectors with the same URL answer for each other.
+    /// The bucket, and a prefix within it: `s3://BUCKET/PREFIX`. Collectors with the same URL can query each other's
+    /// data.
     #[schemars(length(min = 1))]
     pub url: String,
-    /// The address of a store other than AWS, such as `http://minio:9000`. By default `AWS_ENDPOINT_URL`.
+    /// The address of a store other than AWS, such as `http://minio:9000`. Defaults to `AWS_ENDPOINT_URL`.
     #[serde(default)]
     pub endpoint: Option<String>,
-    /// The region of the bucket. By default `AWS_REGION`, that of the AWS profile, or `us-east-1`.
+    /// The region of the bucket. Defaults to `AWS_REGION`, the region of the AWS profile, or `us-east-1`.
     #[serde(default)]
     pub region: Option<String>,
-    /// For `https://`: the authorities to trust, in PEM, instead of those of the system.
+    /// A PEM file with the CA certificates to trust for `https://`. Defaults to the system's certificates.
     #[serde(default)]
     pub ca_file: Option<PathBuf>,
     /// The name of this collector in the bucket; by default the host name. The data directory keeps the first name that it
@@ -37,15 +38,15 @@ pub struct BucketConfig {
     #[serde(default = "default_log_interval")]
     #[schemars(extend("x-least" = "10ms", "x-most" = "5s"))]
     pub log_interval: ConfigDuration,
-    /// How long an object stays in the bucket after it was replaced or expired, for searches that still read it.
+    /// How long an object stays in the bucket after it was replaced or expired, so that running queries can finish.
     #[serde(default = "default_delete_after")]
     #[schemars(extend("x-least" = "1s"))]
     pub delete_after: ConfigDuration,
-    /// Most disk space for this collector's own parts. Above it the oldest are kept only in the bucket. By default all
-    /// stay on the disk too.
+    /// Maximum disk space for this collector's own parts. Above this limit the oldest parts are kept only in the
+    /// bucket. Unlimited by default.
     #[serde(default)]
     pub local_size: Option<ConfigSize>,
-    /// Disk space for files that were fetched from the bucket.
+    /// Disk space for caching files from the bucket.
     #[serde(default = "default_cache_size")]
     #[schemars(extend("x-least" = "1MiB"))]
     pub cache_size: ConfigSize,

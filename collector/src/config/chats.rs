@@ -12,36 +12,36 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// A chat that is told about alerts, or a webhook whose body is a template.
+/// A chat that receives alerts, or a webhook with a templated body.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChatConfig {
-    /// The address of its incoming webhook. It is a secret, and is never shown.
+    /// The incoming webhook URL. It is treated as a secret and never shown.
     #[serde(default, skip_serializing)]
     pub url: Option<Secret<String>>,
-    /// A file that holds the address, in place of `url`. It is read at the start.
+    /// A file that contains the URL, instead of `url`. Read at start-up.
     #[serde(default)]
     pub url_file: Option<PathBuf>,
-    /// The chat whose form the messages have.
+    /// The message format of the chat service.
     #[serde(default)]
     pub format: Option<ChatFormat>,
     /// For `telegram`: the chat that the bot writes to.
     #[serde(default)]
     pub chat_id: Option<String>,
-    /// In place of `format`: a Go template of the body, over the data of Alertmanager's templates.
+    /// A Go template for the body, instead of `format`. The template receives the same data as in Alertmanager.
     #[serde(default)]
     pub template: Option<String>,
-    /// For `template`: the type of the body; `application/json` by default.
+    /// For `template`: the content type of the body; `application/json` by default.
     #[serde(default)]
     pub content_type: Option<String>,
     /// Send only alerts that have these labels; all alerts by default.
     #[serde(default, rename = "match")]
     pub labels: BTreeMap<String, String>,
-    /// After this time an alert that still fires is sent again.
+    /// How often to resend an alert that is still firing.
     #[serde(default = "four_hours")]
     #[schemars(extend("x-least" = "1m"))]
     pub repeat_interval: ConfigDuration,
-    /// Whether the end of an alert is sent.
+    /// Whether to send a notification when an alert resolves.
     #[serde(default = "yes")]
     pub send_resolved: bool,
 }

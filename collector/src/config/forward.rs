@@ -14,7 +14,7 @@ const KEY: &str = "collector.forward";
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ForwardConfig {
-    /// Its name in the metrics. Its position in the log is saved under this name.
+    /// The name of the destination, used in metrics and to save its position in the write-ahead log.
     #[schemars(length(min = 1))]
     pub name: String,
     /// An endpoint for OTLP over HTTP, without `/v1/logs`: `https://central.example:4318`.
@@ -30,7 +30,7 @@ pub struct ForwardConfig {
     /// A file with the token to send to the destination.
     #[serde(default)]
     pub token_file: Option<PathBuf>,
-    /// For `https://`: the authorities to trust, in PEM, instead of those of the system.
+    /// A PEM file with the CA certificates to trust for `https://`. Defaults to the system's certificates.
     #[serde(default)]
     pub ca_file: Option<PathBuf>,
 }
@@ -43,7 +43,7 @@ pub enum ForwardSignal {
     Logs,
     /// Spans.
     Traces,
-    /// Points of metrics.
+    /// Metric points.
     Metrics,
 }
 

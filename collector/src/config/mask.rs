@@ -10,29 +10,29 @@ use std::hash::RandomState;
 
 const KEY: &str = "collector.mask";
 
-/// Secrets that are masked, and records that are dropped, before anything is written or forwarded.
+/// Rules that mask secrets and drop records before anything is stored or forwarded.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct MaskConfig {
-    /// Ready-made rules for all tenants, each counted under its own name.
+    /// Built-in rules for all tenants, each counted under its own name.
     pub presets: Vec<MaskPreset>,
-    /// Rules of your own. What they find is replaced by `[masked]`.
+    /// Custom rules. Matches are replaced by `[masked]`.
     #[schemars(length(max = 64))]
     pub rules: Vec<MaskRuleConfig>,
-    /// Rules that drop whole records. Their senders are told that they were accepted.
+    /// Rules that drop whole records. Dropped records are still acknowledged to the sender.
     #[schemars(length(max = 64))]
     pub drop: Vec<DropRuleConfig>,
 }
 
-/// A ready-made rule.
+/// A built-in rule.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum MaskPreset {
-    /// Credentials of HTTP, JSON Web Tokens, API keys with a well-known prefix, and private keys.
+    /// HTTP credentials, JSON Web Tokens, API keys with a well-known prefix, and private keys.
     Tokens,
     /// Fields that hold passwords, and passwords in URLs.
     Passwords,
-    /// Numbers of payment cards.
+    /// Payment card numbers.
     CardNumbers,
     /// Resident registration numbers of South Korea, including those of foreigners.
     KoreanResidentNumbers,
@@ -42,20 +42,21 @@ pub enum MaskPreset {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct MaskRuleConfig {
-    /// Its name in the metrics and on the page Ingest.
+    /// The name of the rule, shown in metrics and in the web UI.
     pub name: String,
-    /// Keys whose values are masked, in attributes and in texts, in any case. `*` stands for any characters.
+    /// Keys whose values are masked, in attributes and in text. Case-insensitive; `*` is a wildcard.
     #[serde(default)]
     #[schemars(length(max = 256))]
     pub fields: Vec<String>,
-    /// Regular expressions that are masked in every text. With a group `(?<secret>...)`, only that group is masked.
+    /// Regular expressions whose matches are masked in all strings. With a group `(?<secret>...)`, only that group is
+    /// masked.
     #[serde(default)]
     #[schemars(length(max = 16))]
     pub patterns: Vec<String>,
-    /// Ready-made rules that are part of this one.
+    /// Built-in rules to include in this rule.
     #[serde(default)]
     pub presets: Vec<MaskPreset>,
-    /// The tenants that it applies to; all by default.
+    /// The tenants that the rule applies to; all by default.
     #[serde(default)]
     pub tenants: Vec<String>,
 }
@@ -64,14 +65,14 @@ pub struct MaskRuleConfig {
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DropRuleConfig {
-    /// Its name in the metrics and on the page Ingest.
+    /// The name of the rule, shown in metrics and in the web UI.
     pub name: String,
     /// The records to drop, in the search language without pipes: `service:shop level:debug`.
     pub query: String,
-    /// The signal that it applies to.
+    /// The signal that the rule applies to.
     #[serde(default)]
     pub signal: DropSignal,
-    /// The tenants that it applies to; all by default.
+    /// The tenants that the rule applies to; all by default.
     #[serde(default)]
     pub tenants: Vec<String>,
 }

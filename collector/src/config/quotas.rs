@@ -12,7 +12,7 @@ use std::num::NonZeroU64;
 
 const KEY: &str = "collector.quotas";
 
-/// How much tenants may send; unlimited by default. Requests over a quota are refused with a retry hint.
+/// Ingestion quotas per tenant; unlimited by default. Requests over a quota are refused with a retry hint.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct QuotasConfig {
@@ -23,14 +23,14 @@ pub struct QuotasConfig {
     pub tenants: BTreeMap<String, QuotaConfig>,
 }
 
-/// What one tenant may send. A key that is left out sets no limit.
+/// The quota of one tenant. An omitted key means no limit.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct QuotaConfig {
-    /// Largest burst in bytes after an idle period. Ten seconds' worth by default.
+    /// Maximum burst in bytes after an idle period. Ten seconds' worth by default.
     #[schemars(extend("x-least" = "1KiB"))]
     pub burst_bytes: Option<ConfigSize>,
-    /// Largest burst in records after an idle period. Ten seconds' worth by default.
+    /// Maximum burst in records after an idle period. Ten seconds' worth by default.
     #[schemars(range(min = 1))]
     pub burst_records: Option<u64>,
     /// Request bytes per second, after decompression.

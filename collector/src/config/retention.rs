@@ -8,24 +8,24 @@ use serde::{Deserialize, Serialize};
 use service::config::{Check, ConfigDuration};
 use std::collections::BTreeMap;
 
-/// Keeps some records for another time than the default. A record must meet all conditions of the rule.
+/// Overrides the retention of matching records. A record must meet all conditions of the rule.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RetentionRuleConfig {
-    /// The tenants that it applies to; all by default.
+    /// The tenants that the rule applies to; all by default.
     #[serde(default)]
     pub tenants: Vec<String>,
-    /// The services that it applies to, as `name` or `name.namespace`; all by default. `*` stands for any characters.
+    /// The services that the rule applies to, as `name` or `name.namespace`; all by default. `*` is a wildcard.
     #[serde(default)]
     #[schemars(length(max = 256))]
     pub services: Vec<String>,
-    /// The levels that it applies to; all by default. A failed span has the level `error`, and any other `none`.
+    /// The levels that the rule applies to; all by default. A failed span has the level `error`, and any other `none`.
     #[serde(default)]
     pub levels: Vec<RetentionLevel>,
-    /// Attributes that the resource must have: `k8s.container.name: istio-proxy`. `*` stands for any characters.
+    /// Attributes that the resource must have: `k8s.container.name: istio-proxy`. `*` is a wildcard.
     #[serde(default)]
     pub resource: BTreeMap<String, String>,
-    /// How long its records are kept.
+    /// How long to keep matching records.
     #[schemars(extend("x-least" = "1h"))]
     pub retention: ConfigDuration,
 }
@@ -50,14 +50,14 @@ pub enum RetentionLevel {
     Fatal,
 }
 
-/// Keeps the metrics of some tenants for another time than the default.
+/// Overrides the metric retention of some tenants.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TenantRetentionConfig {
-    /// The tenants that it applies to.
+    /// The tenants that the rule applies to.
     #[schemars(length(min = 1))]
     pub tenants: Vec<String>,
-    /// How long their samples are kept.
+    /// How long to keep the samples of these tenants.
     #[schemars(extend("x-least" = "1h"))]
     pub retention: ConfigDuration,
 }

@@ -19,10 +19,10 @@ const KEY: &str = "collector.rules";
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct RulesConfig {
-    /// Rule files, or patterns such as `rules/*.yml`. They are reloaded when they change. A rule with a mistake is
-    /// reported, and the others are evaluated.
+    /// Rule files, or patterns such as `rules/*.yml`. Files are reloaded when they change. An invalid rule is reported
+    /// and skipped.
     pub files: Vec<PathBuf>,
-    /// The evaluation interval of groups that set none.
+    /// The default evaluation interval of rule groups.
     #[schemars(extend("x-least" = "1s"))]
     pub interval: ConfigDuration,
     /// The tenant whose data the rules use.
@@ -32,11 +32,11 @@ pub struct RulesConfig {
     pub alertmanagers: Vec<String>,
     /// URLs that receive alerts by POST, in the format of Alertmanager's webhooks.
     pub webhooks: Vec<String>,
-    /// Chats that are told about alerts, and webhooks whose body is a template.
+    /// Chats that receive alerts, and webhooks with a templated body.
     pub chats: Vec<ChatConfig>,
-    /// Labels for every alert that is sent, unless it has them already; `$externalLabels` in templates.
+    /// Labels added to every outgoing alert that does not already have them; `$externalLabels` in templates.
     pub external_labels: BTreeMap<String, String>,
-    /// The address at which people reach this collector, for the links of alerts and agents; `$externalURL` in templates.
+    /// The public URL of this collector, used for links in alerts and for agents; `$externalURL` in templates.
     pub external_url: String,
 }
 

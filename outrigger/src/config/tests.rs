@@ -240,5 +240,5 @@ fn an_identity_provider_protects_the_page_and_no_other_listener() {
 fn the_keys_of_a_section_that_is_off_by_default_are_explained() {
     let text = default_yaml::<OutriggerConfig>();
     assert!(text.contains("  # bucket:\n") && text.contains("    # cache_size: 2GiB\n"), "{text}");
-    assert!(text.contains("    # Disk space for files that were fetched from the bucket.\n"), "{text}");
+    assert!(text.contains("    # Disk space for caching files from the bucket.\n"), "{text}");
 }

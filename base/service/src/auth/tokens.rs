@@ -51,11 +51,11 @@ pub(crate) struct Entry {
     pub(crate) tenants: Tenants,
 }
 
-/// The file as it is written.
+/// The token file.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct TokensConfig {
-    /// Every token that is accepted. A file without this key is assumed to be half written.
+    /// The accepted tokens. A file without this key is treated as incomplete.
     tokens: Vec<TokenConfig>,
 }
 
@@ -65,13 +65,13 @@ struct TokenConfig {
     /// The name of the holder, for logs.
     #[schemars(length(min = 1, max = 64))]
     name: String,
-    /// `sha256:` and 64 hex digits, as `outrigger token new` prints it. Two while one replaces the other.
+    /// `sha256:` and 64 hex digits, as `outrigger token new` prints it. List two hashes during a rotation.
     #[schemars(length(min = 1, max = 2))]
     hashes: Vec<String>,
     /// What the token may do.
     #[schemars(length(min = 1))]
     scopes: Vec<ScopeWord>,
-    /// The tenants it may act for; the first is meant when a request names none. `"*"` is every tenant.
+    /// The tenants that the token can access. The first is the default, and `"*"` means all tenants.
     #[serde(default = "default_tenants")]
     #[schemars(length(min = 1))]
     tenants: Vec<String>,
@@ -91,7 +91,7 @@ pub enum ScopeWord {
     Cache,
     /// Silence alerts, and save rules.
     Alerts,
-    /// See and change how the process runs.
+    /// Inspect and administer the process.
     Admin,
 }
 

@@ -13,7 +13,7 @@ use crate::limits::{METRICS_INTERVAL, TRACE_SHARE};
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TelemetryConfig {
-    /// What is written to standard error.
+    /// Logging to standard error.
     pub log: LogConfig,
     /// Where the spans, metrics and log records of this process are sent over OTLP.
     pub otlp: OtlpExportConfig,
@@ -30,7 +30,7 @@ pub struct TelemetryConfig {
 pub struct LogConfig {
     /// The lowest level that is written and exported.
     pub level: LogLevel,
-    /// How they are written.
+    /// The log format.
     pub format: LogFormat,
 }
 
@@ -40,14 +40,14 @@ pub struct LogConfig {
 pub enum LogLevel {
     /// An operator must act.
     Error,
-    /// Also: data or service was affected.
+    /// Also logs events that affected data or service.
     Warn,
-    /// Also: life-cycle events of the process.
+    /// Also logs lifecycle events.
     #[default]
     Info,
-    /// Also: individual requests.
+    /// Also logs individual requests.
     Debug,
-    /// Also: the records of libraries.
+    /// Also logs messages from libraries.
     Trace,
 }
 
@@ -55,24 +55,25 @@ pub enum LogLevel {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LogFormat {
-    /// One line for people.
+    /// One human-readable line per record.
     #[default]
     Text,
     /// One JSON object per line.
     Json,
 }
 
-/// Another collector that watches this process.
+/// Another collector that monitors this process.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OtlpExportConfig {
-    /// Its OTLP gRPC endpoint, such as http://127.0.0.1:14317 or https://telemetry.example:4317. Empty sends nothing.
+    /// The OTLP gRPC endpoint, such as http://127.0.0.1:14317 or https://telemetry.example:4317. If empty, nothing is
+    /// exported.
     pub endpoint: String,
-    /// A file with the token to send there. Read again for each request.
+    /// A file that contains the token for the endpoint. The file is read for each request.
     pub token_file: Option<PathBuf>,
-    /// A PEM file with the authorities to trust for https. Without it, those of the system are trusted.
+    /// A PEM file with the CA certificates to trust for https. Defaults to the system's certificates.
     pub ca_file: Option<PathBuf>,
-    /// The share of requests without a trace that start one. A caller's sampled trace is always continued.
+    /// The sampling ratio for requests that arrive without a trace. A caller's sampled trace is always continued.
     #[schemars(range(min = 0.0, max = 1.0))]
     pub trace_share: f64,
     /// How often metrics are sent.

@@ -46,7 +46,7 @@ impl Metric {
         match self {
             Metric::TelemetrySent => MetricDef::counter(
                 "outrigger_telemetry_sent_total",
-                "Log records, spans and metrics of this process that a collector took.",
+                "Log records, spans and metrics of this process that a collector accepted.",
                 &["signal", "destination"],
             ),
             Metric::TelemetryDropped => MetricDef::counter(
@@ -56,19 +56,17 @@ impl Metric {
             ),
             Metric::LogRecordsSuppressed => MetricDef::counter(
                 "outrigger_log_records_suppressed_total",
-                "Log records that were counted instead of written, because their call site logged too often.",
+                "Log records suppressed by rate limiting.",
                 &[],
             ),
-            Metric::CpuSeconds => {
-                MetricDef::counter("process_cpu_seconds_total", "Processor time of user and system.", &[])
-            }
+            Metric::CpuSeconds => MetricDef::counter("process_cpu_seconds_total", "User and system CPU time.", &[]),
             Metric::ResidentMemoryBytes => {
-                MetricDef::gauge("process_resident_memory_bytes", "Memory of the process that is in RAM.", &[])
+                MetricDef::gauge("process_resident_memory_bytes", "Resident memory of the process.", &[])
             }
             Metric::OpenFds => MetricDef::gauge("process_open_fds", "Open file descriptors.", &[]),
             Metric::MaxFds => MetricDef::gauge("process_max_fds", "The limit on open file descriptors.", &[]),
             Metric::StartTimeSeconds => {
-                MetricDef::gauge("process_start_time_seconds", "When the process began, in seconds since 1970.", &[])
+                MetricDef::gauge("process_start_time_seconds", "Start time of the process, in seconds since 1970.", &[])
             }
         }
     }

@@ -34,7 +34,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// A test of one label, as in Alertmanager's API. A missing label has an empty value.
+/// A label matcher, as in Alertmanager's API. A missing label has an empty value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[schemars(rename = "SilenceMatcher")]
@@ -45,7 +45,7 @@ pub struct Matcher {
     /// Whether the value is a regular expression (RE2), which must match the whole label.
     #[serde(default)]
     pub is_regex: bool,
-    /// `false` inverts the test.
+    /// `false` negates the matcher.
     #[serde(default = "yes")]
     pub is_equal: bool,
 }

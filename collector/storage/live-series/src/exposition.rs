@@ -26,8 +26,8 @@ use text::TextWriter;
 
 const TARGET_HELP: &str = "Attributes of the resource.";
 const LIMIT_NAME: &str = "outrigger_series_limit_reached";
-const LIMIT_HELP: &str = "New series are left out; this metric has the most series, and this label the most values. Drop \
-                          the label at its sender, or raise collector.metrics.series.";
+const LIMIT_HELP: &str = "New series are dropped; this metric has the most series, and this label the most values. \
+    Drop the label at its sender, or raise collector.metrics.series.";
 
 /// How series are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

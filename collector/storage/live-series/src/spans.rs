@@ -37,14 +37,17 @@ const OF_EDGE: [CountedMetric; 4] = [
     (
         "traces_service_graph_request_server_seconds",
         FamilyKind::Histogram,
-        "Duration of calls as the called service saw them.",
+        "Duration of calls, measured by the server.",
     ),
-    ("traces_service_graph_request_client_seconds", FamilyKind::Histogram, "Duration of calls as the caller saw them."),
+    (
+        "traces_service_graph_request_client_seconds",
+        FamilyKind::Histogram,
+        "Duration of calls, measured by the client.",
+    ),
 ];
 const REFUSALS: CountedMetric =
     ("traces_proxy_refusals_total", FamilyKind::Counter, "Requests that a service's proxy refused.");
-const RETRIES: CountedMetric =
-    ("traces_proxy_retries_total", FamilyKind::Counter, "Attempts that a service's proxy repeated.");
+const RETRIES: CountedMetric = ("traces_proxy_retries_total", FamilyKind::Counter, "Retries by a service's proxy.");
 
 /// The slots of the series that are counted from spans, and the recent spans that later ones depend on.
 #[derive(Debug, Default)]

@@ -20,26 +20,27 @@ use std::time::Duration;
 /// The parameters of a query string.
 pub type Params<T> = Result<Query<T>, QueryRejection>;
 
-/// The parameters of every question about records. Routes flatten it into their own.
+/// The parameters of every record query. Routes flatten it into their own.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[schemars(description = "")]
 pub struct FilterParams {
     /// The query, in the search language, up to 16 KiB. Empty matches every record.
     #[serde(default)]
     pub q: String,
-    /// How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour.
+    /// How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+    /// the last hour.
     since: Option<String>,
     /// The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<TextOrNumber>")]
     start: Option<String>,
-    /// The end of the range, exclusive; open when absent.
+    /// The end of the range, exclusive; open by default.
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<TextOrNumber>")]
     pub(crate) end: Option<String>,
-    /// The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent.
+    /// The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC.
     pub tz: Option<String>,
-    /// Adds `explain` to the answer: what was skipped and why, and what was read.
+    /// Adds `explain` to the response: what was skipped and why, and what was read.
     #[serde(default, deserialize_with = "text_or_flag")]
     #[schemars(with = "Option<bool>")]
     explain: Option<String>,
@@ -61,13 +62,14 @@ impl FilterParams {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[schemars(description = "")]
 pub struct RangeParams {
-    /// How far back from now, such as `15m` or `1h30m`. Excludes `start` and `end`. Without any of the three: one hour.
+    /// How far back from now, such as `15m` or `1h30m`. Cannot be combined with `start` or `end`. The default range is
+    /// the last hour.
     since: Option<String>,
     /// The start of the range, inclusive: RFC 3339, `-1h`, or a Unix time in s, ms, us or ns.
     start: Option<String>,
-    /// The end of the range, exclusive; open when absent.
+    /// The end of the range, exclusive; open by default.
     pub end: Option<String>,
-    /// The time zone of days, weeks and times that name none: `Asia/Seoul`, `+09:00`. UTC when absent.
+    /// The time zone for dates and times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC.
     pub tz: Option<String>,
 }
 

@@ -94,7 +94,7 @@ pub struct SpanRecord<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<u32>")]
     dropped_links_count: Option<AnyValue<'a>>,
-    /// With a unit, as queries compare it.
+    /// The duration with a unit, as written in queries.
     duration: Text<Amount>,
     duration_nano: i64,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -138,7 +138,7 @@ pub struct SpanRecord<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
     status_message: Option<AnyValue<'a>>,
-    /// When it started.
+    /// The start time.
     time: Time,
     time_unix_nano: Text<i64>,
     /// 32 hexadecimal digits.
@@ -176,7 +176,7 @@ struct InstrumentationScope<'a> {
 
 type Attributes<'a> = BTreeMap<&'a str, AnyValue<'a>>;
 
-/// A further value that the sender gave for a key. An object can hold only the first.
+/// An additional value of a duplicate key. The attributes object has only the first value.
 #[derive(Serialize, JsonSchema)]
 struct RepeatedAttribute<'a> {
     key: &'a str,

@@ -45,7 +45,7 @@ pub struct AdoptedCollector {
 struct AdoptParams {
     /// The name of the collector in the bucket.
     name: String,
-    /// Adopts it even while it runs, with a shorter retention, and without what it has not published or what cannot be read.
+    /// Adopts the collector even if it is running, has a longer retention, or has unpublished or unreadable data.
     #[serde(default)]
     force: bool,
 }

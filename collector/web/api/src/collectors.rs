@@ -46,7 +46,7 @@ where
     Option<Arc<dyn BucketCollectors>>: FromRef<S>,
 {
     let operation = Operation::get("/api/v1/collectors", "The collectors that share the bucket")
-        .json::<Collectors>(200, "Each with its state and what it stores.")
+        .json::<Collectors>(200, "The collectors, with their state and stored data.")
         .errors(&[503]);
     routes.add(operation, show);
 }

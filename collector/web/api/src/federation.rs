@@ -29,7 +29,7 @@ pub(crate) fn declare(routes: &mut Routes) {
             .text(
                 200,
                 "application/vnd.google.protobuf",
-                "Prometheus' protobuf format with native histograms, likewise.",
+                "Prometheus' protobuf format with native histograms, if the Accept header asks for it.",
             )
             .errors(&[404, 503]);
     routes.add(operation, scrape);

@@ -31,10 +31,10 @@ use std::sync::Arc;
 struct FindingsParams {
     #[serde(flatten)]
     time: RangeParams,
-    /// Maximum findings of each kind; the clearest are kept.
+    /// Maximum number of findings of each kind; the most significant are kept.
     #[schemars(with = "Option<usize>", range(min = 1, max = FINDINGS_MAX), extend("default" = FINDINGS_DEFAULT))]
     limit: Option<String>,
-    /// Adds `explain` to the answer: what was skipped and why, and what was read.
+    /// Adds `explain` to the response: what was skipped and why, and what was read.
     #[schemars(with = "Option<bool>")]
     explain: Option<String>,
 }
@@ -46,11 +46,11 @@ where
     QueryState: FromRef<S>,
     Option<Arc<IncidentFile>>: FromRef<S>,
 {
-    let operation = Operation::get("/api/v1/findings", "What is wrong, where, and since when")
+    let operation = Operation::get("/api/v1/findings", "Problems detected in a time range")
         .description(
-            "The range is compared with an equally long period before it, of at least an hour. Findings are counted facts, each \
-             with the query `q` for its records; what was there all along is not reported. `faults` come from spans, `patterns` \
-             from log records, `releases` from both.",
+            "The range is compared with an equally long period before it, of at least an hour. Each finding has \
+             counts and a query `q` for its records. Problems that also occur in the baseline are not reported. \
+             `faults` come from spans, `patterns` from log records, `releases` from both.",
         )
         .json::<Findings<LogRecord<'_>>>(200, "The findings, earliest first; ongoing faults come before the others.")
         .examples(&[EXAMPLE]);

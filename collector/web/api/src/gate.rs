@@ -34,22 +34,23 @@ struct GateParams {
     against: Option<String>,
     /// The attribute that holds the version, by default `service.version`. Any other needs `since`.
     field: Option<String>,
-    /// When the new version came: RFC 3339, `now` or `-10m`. By default its first record of the last 24 hours.
+    /// When the new version was deployed: RFC 3339, `now` or `-10m`. By default its first record of the last 24 hours.
     since: Option<String>,
-    /// How much time from then on is judged, such as `10m`. Until it has passed, only `worse` is possible. By default all so far.
+    /// The length of the evaluation period, such as `10m`. Until it ends, the only possible verdict is `worse`.
+    /// Defaults to all time since the deployment.
     #[serde(rename = "for")]
     length: Option<String>,
-    /// How much time at the start is left out. By default a fifth of `for`, and at most a minute.
+    /// The initial period to ignore. Defaults to a fifth of `for`, up to one minute.
     warm_up: Option<String>,
-    /// Judges as if it were this time.
+    /// Evaluates the gate as of this time.
     at: Option<String>,
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = Operation::get("/api/v1/gate", "Whether a new version is worse than the one before")
+    let operation = Operation::get("/api/v1/gate", "Whether a new version is worse than the previous one")
         .description(
-            "Compares failures, durations and calls for each operation, messages of level warn or above, and what callers saw. \
-             It may be asked again and again without raising false alarms. The status is 200 for every verdict.",
+            "Compares failures, durations and calls for each operation, messages of level warn or above, and what \
+             callers saw. Polling does not cause false alarms. The status is 200 for every verdict.",
         )
         .json::<Gate>(200, "The verdict and the changes.");
     add_query(routes, operation, "gate", |ctx, params: GateParams| answer(ctx, &judged(ctx, &params)?));

@@ -22,10 +22,10 @@ where
     QueryState: FromRef<S>,
     Option<Arc<IncidentFile>>: FromRef<S>,
 {
-    let operation = Operation::get("/api/v1/incident/file", "Saves a range of time as an incident file")
+    let operation = Operation::get("/api/v1/incident/file", "Saves a time range as an incident file")
         .description(
-            "The file holds the caller's logs, spans, metrics and findings, masked. `outrigger incident open` shows the page on \
-             it. A range that does not fit the time or memory of one query is refused.",
+            "The file holds the caller's logs, spans, metrics and findings, masked. `outrigger incident open` opens \
+             it in the web UI. A range that exceeds the timeout or memory limit of one query is refused.",
         )
         .text(200, MEDIA_TYPE, "The file: a tar archive, compressed with zstd.");
     routes.add(operation.query::<SaveParams>().errors(&[400, 503]), save);

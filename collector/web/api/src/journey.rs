@@ -23,7 +23,7 @@ use std::collections::BTreeSet;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/api/v1/traces/{trace_id}/journey", "The path of a request, step by step")
-        .json::<Journey>(200, "The traces that it links to, the trace itself, and the traces that link to it.")
+        .json::<Journey>(200, "The trace, the traces that it links to, and the traces that link to it.")
         .errors(&[400, 404, 503]);
     routes.add(operation, show);
 }

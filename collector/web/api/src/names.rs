@@ -44,7 +44,7 @@ const NAMES_MAX: usize = 500;
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct NamesParams {
-    /// What was typed, up to 256 bytes. Without it the most frequent names are listed.
+    /// The text to complete, up to 256 bytes. Without it the most frequent names are listed.
     #[serde(default)]
     q: String,
     /// Only these kinds, separated by commas: `service`, `operation`, `metric`, `topic`, `namespace`, `field`, `value`.
@@ -73,7 +73,7 @@ where
     QueryState: FromRef<S>,
     Arc<NameIndexes>: FromRef<S>,
 {
-    let operation = Operation::get("/api/v1/names", "Finds names by their beginning, in spite of typing errors")
+    let operation = Operation::get("/api/v1/names", "Finds names by prefix, tolerating typos")
         .description("Topics need the scope `queue` as well, and cache namespaces the scope `cache`.")
         .query::<NamesParams>()
         .json::<Names>(200, "The names that match, best first.")

@@ -165,7 +165,7 @@ pub fn document(operations: &[Operation]) -> Value {
         title: "Outrigger collector",
         description: "Searches logs, traces and metrics, and reports on their ingestion. A caller sees the tenant of its token, \
                       or the tenant `default` without a token.",
-        error_description: "What is wrong, where, and what may have been meant.",
+        error_description: "The error, its location, and a suggestion if there is one.",
     };
     document.generate::<ErrorBody>(operations)
 }

@@ -69,7 +69,7 @@ where
 
     let operation = Operation::post(PATH, "Saves, replaces or renames a view")
         .description(
-            "A view is a named address of the page, shared within a tenant. It is durable before the answer is sent.",
+            "A view is a named web UI path, shared within a tenant. It is durable before the response is sent.",
         )
         .body::<Saved>()
         .json::<ViewList<'_>>(200, "All views, including this one.")

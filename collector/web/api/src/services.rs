@@ -36,8 +36,8 @@ struct ServicesParams {
 struct ServiceSeriesParams {
     #[serde(flatten)]
     filter: FilterParams,
-    /// The width of a bucket, such as `5m`; buckets start at multiples of it since 1970. When absent, the range is divided
-    /// into about 60 buckets of a round width. Whole minutes are the fastest.
+    /// The width of a bucket, such as `5m`; buckets start at multiples of it since 1970. By default, the range is
+    /// divided into about 60 buckets of a round width. Whole minutes are the fastest.
     interval: Option<String>,
     /// Only this service, and each of its `operations` too. This is faster than a condition in `q`.
     service: Option<String>,
@@ -62,13 +62,15 @@ pub(crate) fn declare(routes: &mut Routes) {
         );
     add_query(routes, operation.errors(QUERY_ERRORS), "series", series);
 
-    let operation =
-        Operation::get("/api/v1/services/{service}/operations", "The figures of each operation of a service")
-            .query::<ServicesParams>()
-            .json::<Operations<'_>>(200, "The operations; each of their spans counts as a request.");
+    let operation = Operation::get(
+        "/api/v1/services/{service}/operations",
+        "Requests, errors and durations of each operation of a service",
+    )
+    .query::<ServicesParams>()
+    .json::<Operations<'_>>(200, "The operations; each of their spans counts as a request.");
     routes.add(operation.errors(QUERY_ERRORS), get_operations);
 
-    let operation = Operation::get("/api/v1/services/graph", "Which service calls which")
+    let operation = Operation::get("/api/v1/services/graph", "The service graph")
         .json::<ServiceGraph<'_>>(200, "Services, with the databases, caches, queues and servers that they call.")
         .examples(&[Example::new(
             "all",

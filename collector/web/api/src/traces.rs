@@ -30,7 +30,7 @@ use std::sync::Arc;
 struct TracesParams {
     #[serde(flatten)]
     filter: FilterParams,
-    /// Maximum number of traces in the answer.
+    /// Maximum number of traces in the response.
     #[schemars(with = "Option<usize>", range(min = 1, max = TRACES_MAX), extend("default" = TRACES_DEFAULT))]
     limit: Option<String>,
     /// `slowest` returns the longest matches of the whole range.
@@ -66,9 +66,12 @@ pub(crate) fn declare(routes: &mut Routes) {
         .errors(QUERY_ERRORS);
     add_query(routes, operation, "traces", search);
 
-    let operation = Operation::get("/api/v1/traces/{trace_id}", "One trace with its logs, whatever its age")
+    let operation = Operation::get("/api/v1/traces/{trace_id}", "One trace with its logs, regardless of its age")
         .query::<TraceParams>()
-        .json::<Trace<SpanRecord<'_>, LogRecord<'_>, Source<'_>>>(200, "Its spans and log records, oldest first.")
+        .json::<Trace<SpanRecord<'_>, LogRecord<'_>, Source<'_>>>(
+            200,
+            "The trace's spans and log records, oldest first.",
+        )
         .errors(&[400, 404, 503]);
     routes.add(operation, one);
 }

@@ -35,7 +35,7 @@ use std::time::Duration;
 /// The default range of traces and dependencies.
 const LOOK_BACK: Duration = Duration::from_secs(24 * 3600);
 
-/// The envelope of every answer of Jaeger's API.
+/// The envelope of every response of Jaeger's API.
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
 struct Envelope<T> {
@@ -78,9 +78,9 @@ struct JaegerDependency<'a> {
 pub(crate) fn declare(routes: &mut Routes) {
     let get = |path, summary| Operation::get(path, summary).errors(&[503]);
     let operation = get("/api/services", "Jaeger: the services that have spans");
-    routes.add(operation.json::<Envelope<&str>>(200, "Their names."), services);
+    routes.add(operation.json::<Envelope<&str>>(200, "The names."), services);
     let operation = get("/api/services/{service}/operations", "Jaeger: the operations of a service");
-    routes.add(operation.json::<Envelope<&str>>(200, "Their names."), operation_names);
+    routes.add(operation.json::<Envelope<&str>>(200, "The names."), operation_names);
     let operation = get("/api/operations", "Jaeger: the operations of a service, with their span kinds");
     let operation = operation.json::<Envelope<JaegerOperation<'_>>>(200, "The operations.");
     add_query(routes, operation, "jaeger operations", operations);

@@ -39,18 +39,18 @@ const PLAIN_TEXT: &str = "text/plain; charset=utf-8";
 type Parameter = (&'static str, &'static str);
 
 const QUERY: Parameter = ("query", "The LogQL query.");
-const SELECTOR: Parameter = ("query", "A LogQL selector, with or without stages; every record when absent.");
+const SELECTOR: Parameter = ("query", "A LogQL selector, with or without stages; every record by default.");
 const START: Parameter =
-    ("start", "Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end when absent.");
-const END: Parameter = ("end", "Like `start`, and exclusive; now when absent.");
-const SINCE: Parameter = ("since", "A duration such as `15m`; 1h when absent, and 6h for labels and series.");
-const STEP: Parameter = ("step", "Seconds, or a duration such as `5m`; about 250 steps when absent.");
-const LIMIT: Parameter = ("limit", "Most results.");
-const LINE_LIMIT: Parameter = ("line_limit", "How many of the newest lines are examined; 1,000 when absent.");
-const TARGETS: Parameter = ("targetLabels", "Labels to group by, with commas; those of the selector when absent.");
+    ("start", "Nanoseconds or seconds since 1970, or RFC 3339; `since` before the end by default.");
+const END: Parameter = ("end", "Like `start`, and exclusive; now by default.");
+const SINCE: Parameter = ("since", "A duration such as `15m`; 1h by default, and 6h for labels and series.");
+const STEP: Parameter = ("step", "Seconds, or a duration such as `5m`; about 250 steps by default.");
+const LIMIT: Parameter = ("limit", "Maximum number of results.");
+const LINE_LIMIT: Parameter = ("line_limit", "How many of the newest lines are examined; 1,000 by default.");
+const TARGETS: Parameter = ("targetLabels", "Comma-separated labels to group by; those of the selector by default.");
 const AGGREGATE: Parameter = ("aggregateBy", "`series`, or `labels` for one result for each label's name.");
 
-/// The answer to `query_range`.
+/// The response to `query_range`.
 #[derive(JsonSchema)]
 #[serde(untagged)]
 #[expect(dead_code, reason = "describes what is streamed")]
@@ -62,12 +62,12 @@ enum LokiRangeResult {
 type Work = fn(&QueryContext<'_>, &Request) -> Result<BufferedResponse, ApiError>;
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let time = ("time", "Nanoseconds or seconds since 1970, or RFC 3339; now when absent.");
-    add::<Success<QueryResult>>(routes, "query", "Loki: a metric query at one moment", &[QUERY, time], instant);
+    let time = ("time", "Nanoseconds or seconds since 1970, or RFC 3339; now by default.");
+    add::<Success<QueryResult>>(routes, "query", "Loki: an instant query", &[QUERY, time], instant);
     let direction =
         ("direction", "`backward` for the newest lines, which is the default, or `forward` for the oldest.");
     let parameters = [QUERY, START, END, SINCE, STEP, LIMIT, direction];
-    add::<Success<LokiRangeResult>>(routes, "query_range", "Loki: lines, or a metric over time", &parameters, range);
+    add::<Success<LokiRangeResult>>(routes, "query_range", "Loki: a range query", &parameters, range);
     let selection = [SELECTOR, START, END, SINCE];
     for path in ["labels", "label"] {
         add::<Success<Vec<&str>>>(routes, path, "Loki: the labels of streams", &selection, listings::labels);
@@ -75,7 +75,7 @@ pub(crate) fn declare(routes: &mut Routes) {
     add::<Success<Vec<&str>>>(routes, "label/{name}/values", "Loki: a label's values", &selection, listings::values);
     let parameters = [("match[]", "A selector; may be repeated."), START, END, SINCE];
     add::<Success<Vec<Labels<'_>>>>(routes, "series", "Loki: the matching streams", &parameters, listings::series);
-    add::<volume::LokiStats>(routes, "index/stats", "Loki: how much a selector matches", &selection, volume::stats);
+    add::<volume::LokiStats>(routes, "index/stats", "Loki: statistics for a selector", &selection, volume::stats);
     let parameters = [SELECTOR, START, END, SINCE, LIMIT, TARGETS, AGGREGATE, STEP];
     type Volumes<'a> = Success<volume::LokiVolumes<'a>>;
     add::<Volumes<'_>>(routes, "index/volume", "Loki: bytes by labels", &parameters[..7], volume::total);
@@ -99,7 +99,7 @@ pub(crate) fn declare(routes: &mut Routes) {
 /// Routes an endpoint for GET, and for POST with a form. `A` is its response.
 fn add<A: JsonSchema>(routes: &mut Routes, path: &'static str, summary: &'static str, all: &[Parameter], work: Work) {
     for method in [Method::GET, Method::POST] {
-        let operation = operation(method, path, summary, all).json::<A>(200, "The answer, as Loki gives it.");
+        let operation = operation(method, path, summary, all).json::<A>(200, "The result, in Loki's format.");
         add_handler(routes, operation, path, work);
     }
 }

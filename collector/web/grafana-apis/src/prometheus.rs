@@ -58,9 +58,9 @@ type Parameter = (&'static str, &'static str);
 const QUERY: Parameter = ("query", "The PromQL expression.");
 const START: Parameter = ("start", "Seconds since 1970, or RFC 3339.");
 const END: Parameter = ("end", "Seconds since 1970, or RFC 3339.");
-const LOOKBACK: Parameter = ("lookback_delta", "How long a series keeps the value of its last sample; 5m when absent.");
+const LOOKBACK: Parameter = ("lookback_delta", "How long a series keeps the value of its last sample; 5m by default.");
 const MATCH: Parameter = ("match[]", "A series selector; may be repeated.");
-const LIMIT: Parameter = ("limit", "Most results; 0 for all.");
+const LIMIT: Parameter = ("limit", "Maximum number of results; 0 for no limit.");
 
 const GET: &[Method] = &[Method::GET];
 const GET_OR_POST: &[Method] = &[Method::GET, Method::POST];
@@ -75,11 +75,11 @@ struct Endpoint {
 
 pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
     let endpoint = |methods, path, summary, parameters| Endpoint { methods, path, summary, parameters };
-    let time = &[QUERY, ("time", "Seconds since 1970, or RFC 3339; now when absent."), LOOKBACK];
+    let time = &[QUERY, ("time", "Seconds since 1970, or RFC 3339; now by default."), LOOKBACK];
     endpoint(GET_OR_POST, "query", "Prometheus: an instant query", time)
         .add::<response::QueryResult, _>(routes, queries::instant);
     let steps =
-        &[QUERY, START, END, ("step", "Seconds, or a duration such as `5m`; about 240 steps when absent."), LOOKBACK];
+        &[QUERY, START, END, ("step", "Seconds, or a duration such as `5m`; about 240 steps by default."), LOOKBACK];
     endpoint(GET_OR_POST, "query_range", "Prometheus: a range query", steps)
         .add::<response::QueryResult, _>(routes, queries::range);
     endpoint(GET_OR_POST, "query_exemplars", "Prometheus: the exemplars of a query's series", &[QUERY, START, END])
@@ -116,7 +116,7 @@ impl Endpoint {
         handler: impl Handler<T, GrafanaState>,
     ) {
         for operation in self.operations() {
-            routes.add(operation.json::<Success<D>>(200, "The answer, as Prometheus gives it."), handler.clone());
+            routes.add(operation.json::<Success<D>>(200, "The result, in Prometheus' format."), handler.clone());
         }
     }
 

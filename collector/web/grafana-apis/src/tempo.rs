@@ -34,7 +34,7 @@ struct BuildInfo {
     revision: &'static str,
 }
 
-/// An answer is incomplete when its job is not completed.
+/// A result is incomplete when its job is not completed.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "TempoProgress")]
 #[serde(rename_all = "camelCase")]
@@ -46,13 +46,14 @@ struct Progress {
 pub(crate) fn declare(routes: &mut Routes) {
     let operation = Operation::get("/tempo/api/echo", "Tempo: tests the connection");
     routes.add(operation.text(200, "text/plain", "`echo`"), async |_: Access| "echo");
-    let operation = Operation::get("/tempo/api/status/buildinfo", "Tempo: the version whose API is answered");
+    let operation = Operation::get("/tempo/api/status/buildinfo", "Tempo: the version of this API");
     let info = async |_: Access| {
         Json(BuildInfo { version: TEMPO_VERSION, branch: "outrigger", revision: env!("CARGO_PKG_VERSION") })
     };
     routes.add(operation.json::<BuildInfo>(200, "The version."), info);
     for path in ["/tempo/api/metrics/query", "/tempo/api/metrics/query_range"] {
-        let operation = Operation::get(path, "Tempo: refuses TraceQL metrics, and names what to use instead");
+        let operation =
+            Operation::get(path, "Tempo: TraceQL metrics (not supported; the error suggests an alternative)");
         routes.add(operation.errors(&[400]), async |_: Access| {
             ApiError::parameter("q", traceql::unsupported(0..0, "metrics").message)
         });

@@ -25,13 +25,13 @@ const VIEW_DEFAULT: &str = "/ui/services";
 #[serde(deny_unknown_fields)]
 #[schemars(description = "")]
 pub struct SaveParams {
-    /// The start of the range: RFC 3339, `-1h`, or a time of day such as `12:00`. An hour before the end when absent.
+    /// The start of the range: RFC 3339, `-1h`, or a time of day such as `12:00`. An hour before the end by default.
     start: Option<String>,
-    /// The end of the range, exclusive; now when absent.
+    /// The end of the range, exclusive; now by default.
     end: Option<String>,
-    /// The time zone of times that name none: `Asia/Seoul`, `+09:00`. UTC when absent.
+    /// The time zone for times without an offset, such as `Asia/Seoul` or `+09:00`. Defaults to UTC.
     tz: Option<String>,
-    /// What happened, in a line.
+    /// A one-line description of the incident.
     #[serde(default)]
     about: String,
     /// Comma-separated fields whose values are masked.
@@ -40,7 +40,7 @@ pub struct SaveParams {
     /// Does not mask tokens, passwords, card numbers and resident numbers.
     #[schemars(with = "Option<bool>")]
     keep_secrets: Option<String>,
-    /// The page to open: a path below `/ui/` with its query. The services of the range when absent.
+    /// The page to open: a path below `/ui/` with its query. The services of the range by default.
     view: Option<String>,
 }
 

@@ -5,10 +5,10 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What an incident file says about itself.
+/// The metadata of an incident file.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 pub struct IncidentSummary {
-    /// What happened, in the words of the person who saved it.
+    /// The description given when the file was saved.
     pub about: String,
     /// The start of the range, in RFC 3339.
     pub start: String,
@@ -22,9 +22,9 @@ pub struct IncidentSummary {
     pub logs: u64,
     /// Spans, including those that complete the traces at both ends.
     pub spans: u64,
-    /// Series of metrics.
+    /// Metric series.
     pub series: u64,
-    /// Their samples.
+    /// Metric samples.
     pub samples: u64,
     /// The alerts that fired in the range, earliest first.
     pub alerts: Vec<FiredAlert>,
@@ -34,7 +34,7 @@ pub struct IncidentSummary {
     pub lacks: Vec<String>,
 }
 
-/// A time during which an alert fired.
+/// A period during which an alert fired.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 pub struct FiredAlert {
     /// Its labels; `alertname` is the name of its rule.
@@ -52,7 +52,7 @@ pub struct MaskedCount {
     pub kind: String,
     /// The name of the preset or field; empty for `values`.
     pub name: String,
-    /// The places that it masked in logs, spans and metrics.
+    /// The number of values masked in logs, spans and metrics.
     pub count: u64,
 }
 

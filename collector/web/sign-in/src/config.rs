@@ -29,68 +29,68 @@ const OWN_PARAMETERS: [&str; 9] = [
     "state",
 ];
 
-/// How people sign in to the page. Any token with the scope `query` signs in without further settings.
+/// Sign-in to the web UI. Any token with the scope `query` can sign in without further configuration.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SignInConfig {
-    /// A session ends this long after the sign-in.
+    /// The maximum lifetime of a session.
     #[schemars(extend("x-least" = "1s", "x-most" = "365d"))]
     pub max_age: ConfigDuration,
-    /// An OpenID Connect provider. With one, the page and the API always ask who is calling.
+    /// An OpenID Connect provider. If set, the web UI and the API always require authentication.
     pub oidc: Option<OidcConfig>,
 }
 
-/// An OpenID Connect provider, and the roles of the people it knows.
+/// An OpenID Connect provider, and the roles of its users.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct OidcConfig {
     /// The provider's name on the button: "Sign in with NAME". By default the host of the issuer.
     #[schemars(length(max = 64))]
     pub name: String,
-    /// The provider's issuer, exactly as it writes it: https://login.example/realms/fleet.
+    /// The issuer URL, exactly as the provider reports it: https://login.example/realms/fleet.
     pub issuer: String,
-    /// The id under which the provider knows this collector.
+    /// The client id registered with the provider.
     pub client_id: String,
-    /// A file that holds the client's secret, read at the start. Leave it out for a public client.
+    /// A file that contains the client secret, read at start-up. Omit for a public client.
     pub client_secret_file: Option<PathBuf>,
-    /// The authorities to trust for the provider, in PEM, instead of those of the system.
+    /// A PEM file with the CA certificates to trust for the provider. Defaults to the system's certificates.
     pub ca_file: Option<PathBuf>,
-    /// Where browsers reach this collector: https://outrigger.example. The provider must allow the redirect URI
+    /// The public URL of this collector: https://outrigger.example. The provider must allow the redirect URI
     /// PUBLIC_URL/api/v1/session/callback.
     pub public_url: String,
-    /// The scopes to ask the provider for. Some providers need `groups`, or `offline_access` for a refresh token.
+    /// The scopes to request from the provider. Some providers need `groups`, or `offline_access` for a refresh token.
     pub request_scopes: Vec<String>,
-    /// More parameters for the provider's login page, such as `access_type: offline`.
+    /// Additional parameters for the provider's login page, such as `access_type: offline`.
     pub request_parameters: BTreeMap<String, String>,
-    /// The claim that lists a person's groups: a name, or a path such as realm_access.roles.
+    /// The claim that lists a user's groups: a name, or a path such as realm_access.roles.
     #[schemars(length(min = 1))]
     pub groups_claim: String,
-    /// Who may do what. For each tenant, a person has the scopes of all their roles that include it.
+    /// Maps users to scopes. In each tenant, a user has the scopes of all matching roles.
     #[schemars(length(max = 256))]
     pub roles: Vec<RoleConfig>,
-    /// How often the provider is asked whether a person in a session still has their account and groups.
+    /// How often to verify a signed-in user's account and groups with the provider.
     #[schemars(extend("x-least" = "1s", "x-most" = "1d"))]
     pub recheck: ConfigDuration,
-    /// How long sessions keep working after a recheck was due, while the provider does not answer.
+    /// How long sessions stay valid after a recheck is due while the provider is unavailable.
     #[schemars(extend("x-least" = "1s", "x-most" = "7d"))]
     pub grace: ConfigDuration,
 }
 
-/// What some people may do.
+/// A role, which grants scopes to users.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleConfig {
     /// Members of any of these groups have the role.
     #[serde(default)]
     pub groups: Vec<String>,
-    /// So do these people: kim@example.com, or @example.com for a whole domain. The provider must have verified the
-    /// address.
+    /// Users with these email addresses have the role: kim@example.com, or @example.com for a whole domain. The
+    /// provider must have verified the address.
     #[serde(default)]
     pub emails: Vec<String>,
-    /// What they may do. The page needs `query`.
+    /// The scopes that the role grants. The web UI requires `query`.
     #[schemars(length(min = 1))]
     pub scopes: Vec<ScopeWord>,
-    /// The tenants they may do it for. `"*"` means every tenant.
+    /// The tenants that the role applies to. `"*"` means all tenants.
     #[serde(default = "default_tenants")]
     #[schemars(length(min = 1))]
     pub tenants: Vec<String>,

@@ -22,22 +22,22 @@ const FILE: &str = "sessions";
 const FORMAT: StateFormat =
     StateFormat { magic: *b"OTRSESSN", version: 1, bytes_max: FILE_BYTES_MAX, layout: StateLayout::Single };
 
-/// Why a session is over.
+/// Why a session ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, schemars::JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "SessionEnding")]
 pub(crate) enum Ending {
-    /// It has reached `collector.sign_in.max_age`.
+    /// The session has reached `collector.sign_in.max_age`.
     Expired,
-    /// The person signed out.
+    /// The user signed out.
     SignedOut,
     /// Its token was removed from the token file, or lost the scope `query`.
     TokenRevoked,
-    /// The identity provider no longer confirms it.
+    /// The identity provider no longer confirms the session.
     ProviderEnded,
-    /// The person's groups no longer give a role.
+    /// The user's groups no longer grant a role.
     RoleLost,
-    /// The server does not remember it.
+    /// The session is unknown to the server.
     Unknown,
 }
 

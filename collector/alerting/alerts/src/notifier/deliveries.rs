@@ -5,14 +5,14 @@ use model::LabelSet;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// What became of an alert at one receiver.
+/// The delivery status of an alert at one receiver.
 #[derive(Serialize, JsonSchema)]
 pub struct Delivery {
     receiver: String,
     /// `unsent` while the alert is pending or silenced, and after a restart until it is sent again.
     #[schemars(extend("enum" = ["sent", "waiting", "failing", "refused", "unsent"]))]
     state: &'static str,
-    /// Since the receiver first accepted it in this run of the process.
+    /// Seconds since the receiver first accepted the alert. Reset by a restart.
     sent_seconds_ago: Option<f64>,
     /// Why it is failing or was refused; only for callers with the scope `admin`.
     reason: Option<String>,

@@ -19,7 +19,7 @@ const LISTED_MAX: usize = 20;
 /// Room for the last line.
 const REST_BYTES: usize = 32;
 
-/// A chat whose form of messages is built in.
+/// A built-in chat message format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ChatFormat {
@@ -31,7 +31,7 @@ pub enum ChatFormat {
     RocketChat,
     /// Discord.
     Discord,
-    /// A workflow of Microsoft Teams.
+    /// A Microsoft Teams workflow.
     Teams,
     /// Google Chat.
     GoogleChat,

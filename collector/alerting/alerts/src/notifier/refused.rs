@@ -94,22 +94,22 @@ impl AlertReceivers {
 pub struct AlertReceiver {
     /// Its key in `collector.rules` and its address without the path: `chats[2] (discord) https://discord.com`.
     pub receiver: String,
-    /// Whether the last message could not be delivered, and is tried again.
+    /// Whether the last message could not be delivered, and is being retried.
     pub failing: bool,
     /// The last message that failed or was refused, even if later ones were delivered.
     pub last_failure: Option<ReceiverFailure>,
     /// Alerts that are not sent yet.
     pub waiting: u64,
-    /// Since the start of the process, like `refused`, `dropped` and `expired`.
+    /// Alerts sent since start-up. `refused`, `dropped` and `expired` cover the same period.
     pub sent: u64,
     pub refused: u64,
-    /// Not queued because too many others were waiting.
+    /// Alerts dropped because the queue was full.
     pub dropped: u64,
-    /// Refused alerts that were removed for their age or their memory.
+    /// Refused alerts that were removed by the age or memory limit.
     pub expired: u64,
     /// Refused alerts that are kept now.
     pub kept: u64,
-    /// The newest 100 of them.
+    /// The 100 most recent refused alerts.
     pub kept_alerts: Vec<RefusedAlert>,
 }
 

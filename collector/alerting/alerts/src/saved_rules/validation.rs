@@ -14,23 +14,23 @@ use service::ApiError;
 use service::tenant_file::one_line;
 use std::time::Duration;
 
-/// A rule as a caller sends it.
+/// A rule to save.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(description = "")]
 pub struct NewRule {
-    /// The name of its alert.
+    /// The alert name.
     #[schemars(length(min = 1, max = SAVED_RULE_NAME_CHARS_MAX))]
     name: String,
     #[schemars(extend("enum" = ["logs", "spans"]))]
     signal: String,
     /// A search without pipes.
     q: String,
-    /// It fires while more records than this match within the window.
+    /// The threshold: the alert fires while more records than this match within the window.
     above: u32,
     #[schemars(range(min = 1, max = SAVED_RULE_WINDOW_MINUTES_MAX))]
     window_minutes: u16,
-    /// The label `service` of its alert.
+    /// The `service` label of the alert.
     #[serde(default)]
     service: String,
 }

@@ -12,21 +12,21 @@ use serde::Deserialize;
 use service::ApiError;
 use service::tenant_file::one_line;
 
-/// A silence as a caller sends it.
+/// A silence to create.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(description = "")]
 pub struct NewSilence {
-    /// An alert is silenced if all of them match. At least one must not match an empty value.
+    /// An alert is silenced if all matchers match. At least one must not match an empty value.
     matchers: Vec<Matcher>,
-    /// How long it lasts, such as `4h`, up to 90 days. Give this or `until`.
+    /// The duration of the silence, such as `4h`, up to 90 days. Set either this or `until`.
     #[serde(rename = "for")]
     duration: Option<String>,
-    /// When it ends, in RFC 3339.
+    /// The end time, in RFC 3339.
     until: Option<String>,
     #[schemars(length(min = 1, max = SILENCE_REASON_CHARS_MAX))]
     reason: String,
-    /// Needed where callers have no credentials. Otherwise the name of the credential is used.
+    /// The author. Required without authentication; otherwise the name of the credential is used.
     by: Option<String>,
 }
 

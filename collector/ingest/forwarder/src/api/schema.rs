@@ -19,9 +19,9 @@ pub(super) struct ForwardRouteStatus {
     pub(super) signal: &'static str,
     /// Requests that are not sent yet.
     pub(super) waiting: u64,
-    /// Why the last attempt must be repeated.
+    /// Why the last attempt failed.
     pub(super) waiting_for: Option<String>,
-    /// Since the start of the process, like `refused`, `skipped` and `expired`.
+    /// Requests sent since start-up. `refused`, `skipped` and `expired` cover the same period.
     pub(super) sent: u64,
     pub(super) refused: u64,
     /// Requests that the write-ahead log could not keep any longer.
@@ -30,7 +30,7 @@ pub(super) struct ForwardRouteStatus {
     pub(super) expired: u64,
     /// Refused requests that are kept now.
     pub(super) kept: usize,
-    /// The newest 100 of them.
+    /// The 100 most recent refused alerts.
     pub(super) kept_requests: Vec<KeptRequest>,
 }
 
@@ -51,15 +51,16 @@ pub(super) struct RetriedRequests {
 
 /// Lists the operations that [`ForwardApi`](super::ForwardApi) answers.
 pub fn operations() -> [Operation; 2] {
-    let status = Operation::get(FORWARD_PATH, "Where telemetry is forwarded, and what was refused there")
+    let status = Operation::get(FORWARD_PATH, "Lists forwarding destinations and their refused requests")
         .description("Refused requests are kept in the data directory for 30 days, up to 256 MiB per route.")
         .json::<ForwardStatus>(200, "All routes.");
-    let retry = Operation::post(&format!("{FORWARD_PATH}/retry"), "Sends the refused requests of a destination again")
+    let retry = Operation::post(&format!("{FORWARD_PATH}/retry"), "Retries the refused requests of a destination")
         .description(
-            "They follow the requests in flight. A request that is refused again is kept, with the new reason.",
+            "The requests are sent after those in flight. A request that is refused again is kept, with the new \
+             reason.",
         )
         .query_parameter("destination", "Required: a name from `collector.forward`.")
-        .json::<RetriedRequests>(202, "They are queued.")
+        .json::<RetriedRequests>(202, "The requests are queued.")
         .errors(&[400]);
     [status, retry].map(|operation| operation.needs(Scope::Admin))
 }

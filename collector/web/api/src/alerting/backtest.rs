@@ -35,17 +35,18 @@ struct RulesCheckParams {
     /// Rule files, up to 1 MiB together.
     #[serde(default)]
     files: Vec<RuleFileText>,
-    /// How far back from now, such as `30d`. Excludes `start` and `end`. Without any of the three: one hour.
+    /// How far back from now, such as `30d`. Cannot be combined with `start` or `end`. The default range is the last
+    /// hour.
     since: Option<String>,
     /// The start of the range: RFC 3339, or `-1h`.
     start: Option<String>,
-    /// The end of the range; now when absent.
+    /// The end of the range; now by default.
     end: Option<String>,
-    /// The interval of groups that set none; `1m` when absent.
+    /// The evaluation interval of groups without their own; `1m` by default.
     interval: Option<String>,
-    /// The shortest time between two evaluations, for a faster and coarser answer.
+    /// The shortest time between two evaluations, for a faster and coarser result.
     step: Option<String>,
-    /// The `next` of the previous answer. Send its range too.
+    /// The `next` of the previous response. Send its range too.
     #[serde(default)]
     first: usize,
 }
@@ -58,8 +59,8 @@ struct RuleFileText {
 }
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = Operation::post("/api/v1/rules/check", "When the alerts of rule files would have fired")
-        .description("Runs the rules over what is stored. Nothing is sent or stored.")
+    let operation = Operation::post("/api/v1/rules/check", "Backtests alerting rules against stored data")
+        .description("Shows when the alerts would have fired. Nothing is sent or stored.")
         .body::<RulesCheckParams>()
         .json::<RulesCheck<CheckedRule<'_>>>(200, "The alerts of some or all alerting rules.")
         .errors(QUERY_ERRORS);

@@ -40,9 +40,9 @@ struct AlertingParams {
     /// Only alerts and rules that have all of these words in their name, labels, annotations or query.
     #[serde(default)]
     find: String,
-    /// How many alerts of each state are listed: 50 when absent, at most 5,000.
+    /// Maximum number of alerts per state: 50 by default, at most 5,000.
     limit: Option<usize>,
-    /// The id of an alert that is listed in any case, with its `deliveries`.
+    /// The id of an alert that is always listed, with its `deliveries`.
     #[serde(default)]
     open: String,
     /// Leaves out rules, silences and receivers.
@@ -53,18 +53,18 @@ struct AlertingParams {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 struct CurveParams {
-    /// The search of a rule. Leave out its last `where` to get the values below its limit too.
+    /// The search of a rule. Omit the last `where` to include values below the threshold.
     #[serde(default)]
     q: String,
-    /// `logs` when absent, or `spans`.
+    /// `logs` by default, or `spans`.
     signal: Option<String>,
-    /// The window of the rule, up to 31 days; 300 when absent.
+    /// The window of the rule, up to 31 days; 300 by default.
     window_seconds: Option<u32>,
-    /// The labels of an alert, as a JSON object. Only its curve is returned.
+    /// The labels of an alert, as a JSON object. Only that alert's series is returned.
     labels: Option<String>,
     /// RFC 3339, or `-1h`. Without a range: the last hour.
     start: Option<String>,
-    /// Now when absent.
+    /// Defaults to now.
     end: Option<String>,
 }
 
@@ -104,15 +104,15 @@ where
 {
     let operation = Operation::get("/api/v1/alerting", "Alerts with their rules, silences and receivers")
         .query::<AlertingParams>()
-        .json::<Alerting<'_, Delivery, Matcher, ReceiverHealth>>(200, "Those of the caller's tenant.")
+        .json::<Alerting<'_, Delivery, Matcher, ReceiverHealth>>(200, "The alerts of the caller's tenant.")
         .errors(&[400, 404, 503]);
     routes.add(operation, show);
 }
 
 pub(crate) fn declare_curves(routes: &mut Routes) {
-    let operation = Operation::get("/api/v1/alerting/curves", "The values that a search rule had over a range")
-        .description("Each value covers one window. A record counts at its own time.")
-        .json::<SearchCurves<'_>>(200, "A curve for each group of the search.");
+    let operation = Operation::get("/api/v1/alerting/curves", "The values of a search rule over a time range")
+        .description("Each value covers one window. Records are counted by their timestamp.")
+        .json::<SearchCurves<'_>>(200, "One series for each group of the search.");
     add_query(routes, operation, "search curves", curves);
 }
 

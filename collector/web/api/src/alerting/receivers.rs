@@ -22,11 +22,12 @@ where
             .json::<AlertReceiverList<AlertReceiver>>(200, "All receivers.");
     routes.add(operation.needs(Scope::Admin), show);
 
-    let operation = Operation::post("/api/v1/alerts/retry", "Sends refused alerts again")
+    let operation = Operation::post("/api/v1/alerts/retry", "Retries refused alerts")
         .description(
-            "Each goes to the receiver that refused it. An alert that is refused again is kept, with the new reason.",
+            "Each alert is sent to the receiver that refused it. An alert that is refused again is kept, with the \
+             new reason.",
         )
-        .json::<RetriedAlerts>(202, "They are queued.");
+        .json::<RetriedAlerts>(202, "The requests are queued.");
     routes.add(operation.needs(Scope::Admin), retry);
 }
 

@@ -31,7 +31,7 @@ struct PlannedRule {
     /// The name of a rule that is about to be saved, for `receivers`.
     #[serde(default)]
     name: String,
-    /// Its service.
+    /// The service of that rule.
     #[serde(default)]
     service: String,
 }
@@ -52,20 +52,20 @@ where
 {
     let operation = Operation::get("/api/v1/rules/saved", "The saved rules of the caller's tenant, as a rule file")
         .query::<PlannedRule>()
-        .json::<SavedRuleFile>(200, "The rules, and where a new one would be sent.")
+        .json::<SavedRuleFile>(200, "The rules, and the receivers that a new rule would notify.")
         .errors(&[400, 404, 500, 503]);
     routes.add(operation, export);
 
     let operation = Operation::post("/api/v1/rules/saved/add", "Saves a search as an alerting rule")
-        .description("It is durable before the answer is sent, and is evaluated from then on.")
+        .description("The rule is durable before the response is sent, and is evaluated from then on.")
         .body::<NewRule>()
-        .json::<RuleName>(200, "It is saved.")
+        .json::<RuleName>(200, "The rule is saved.")
         .errors(&[400, 404, 413, 500, 503]);
     routes.add(operation.needs(Scope::Alerts), add);
 
     let operation = Operation::post("/api/v1/rules/saved/remove", "Removes a saved rule")
         .body::<RuleName>()
-        .json::<RuleName>(200, "It is removed, and its alert is resolved.")
+        .json::<RuleName>(200, "The rule is removed, and its alert is resolved.")
         .errors(&[400, 404, 413, 500, 503]);
     routes.add(operation.needs(Scope::Alerts), remove);
 }

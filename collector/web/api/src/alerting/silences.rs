@@ -24,13 +24,16 @@ where
     Arc<RuleRegistry>: FromRef<S>,
     AlertReceivers: FromRef<S>,
 {
-    let operation = Operation::get("/api/v1/silences", "The silences of the caller's tenant that have not ended")
-        .json::<SilenceList<ShownSilence<Matcher>>>(200, "Those made here and in the Alertmanagers, by their end.")
+    let operation = Operation::get("/api/v1/silences", "The active silences of the caller's tenant")
+        .json::<SilenceList<ShownSilence<Matcher>>>(
+            200,
+            "Silences created here and in the Alertmanagers, ordered by end time.",
+        )
         .errors(&[404, 500, 503]);
     routes.add(operation, list);
 
-    let operation = Operation::post("/api/v1/silences/add", "Silences alerts for a while")
-        .description("It is durable before the answer is sent, and is then copied to each Alertmanager.")
+    let operation = Operation::post("/api/v1/silences/add", "Creates a silence")
+        .description("The silence is durable before the response is sent, and is then copied to each Alertmanager.")
         .body::<NewSilence>()
         .json::<AddedSilence>(200, "The silence is in effect.")
         .errors(&[400, 404, 413, 500, 503]);
@@ -38,7 +41,7 @@ where
 
     let operation = Operation::post("/api/v1/silences/end", "Ends a silence now")
         .body::<SilenceId>()
-        .json::<SilenceId>(200, "It has ended.")
+        .json::<SilenceId>(200, "The silence has ended.")
         .errors(&[400, 404, 413, 500, 503]);
     routes.add(operation.needs(Scope::Alerts), end);
 }

@@ -10,7 +10,7 @@ use service::openapi::Operation;
 
 #[derive(Serialize, JsonSchema)]
 pub(super) struct BridgeList<'a> {
-    /// Their names; `local` is the one in this process.
+    /// The bridge names; `local` is the one in this process.
     pub(super) bridges: Vec<&'a str>,
 }
 
@@ -18,21 +18,20 @@ type AnyObject = Map<String, Value>;
 
 pub(crate) fn declare(routes: &mut Routes) {
     let list = Operation::get(CACHES, "The cache-proxies that this collector can reach")
-        .json::<BridgeList<'_>>(200, "Those of `collector.bridges.caches`, or else the one in this process.");
+        .json::<BridgeList<'_>>(200, "The entries of `collector.bridges.caches`, or else the one in this process.");
     routes.describe(list.needs(Scope::Cache));
     let get = |rest: &str, summary| Operation::get(&format!("{CACHES}/{{bridge}}/{rest}"), summary);
     for operation in [
-        get("overview", "Counts, memory, namespaces and times of a cache since its start"),
+        get("overview", "Statistics of a cache since start-up: counts, memory, namespaces and latency"),
         get("hot", "The most used keys of a cache")
-            .query_parameter("limit", "Maximum number of keys: up to 100, and 10 when absent."),
-        get("key", "The type, remaining time and value of a key")
-            .query_parameter("key", "The whole key, such as `user:7`."),
+            .query_parameter("limit", "Maximum number of keys: up to 100, and 10 by default."),
+        get("key", "The type, TTL and value of a key").query_parameter("key", "The whole key, such as `user:7`."),
     ] {
         routes.describe(forwarded(operation).needs(Scope::Cache));
     }
 
     let list = Operation::get(QUEUES, "The queue-bridges that this collector can reach")
-        .json::<BridgeList<'_>>(200, "Those of `collector.bridges.queues`, or else the one in this process.");
+        .json::<BridgeList<'_>>(200, "The entries of `collector.bridges.queues`, or else the one in this process.");
     routes.describe(list.needs(Scope::Queue));
     let topics = format!("{QUEUES}/{{bridge}}/topics");
     let dead_letters = format!("{topics}/{{topic}}/subscriptions/{{subscription}}/dead-letters");
@@ -41,8 +40,8 @@ pub(crate) fn declare(routes: &mut Routes) {
         Operation::get(&topics, "The topics of a queue, with their subscriptions"),
         Operation::get(&dead_letters, "A page of the dead letters of a subscription")
             .query_parameter("from", "The first sequence.")
-            .query_parameter("limit", "Maximum number of dead letters: up to 1,000, and 100 when absent."),
-        post("redrive", "Delivers dead letters again, selected by `all`, `sequences` or `reason`"),
+            .query_parameter("limit", "Maximum number of dead letters: up to 1,000, and 100 by default."),
+        post("redrive", "Redrives dead letters, selected by `all`, `sequences` or `reason`"),
         post("delete", "Deletes dead letters, selected by `all`, `sequences` or `reason`"),
     ] {
         routes.describe(forwarded(operation).needs(Scope::Queue));
@@ -54,6 +53,6 @@ fn forwarded(operation: Operation) -> Operation {
         .description(
             "Forwarded to the bridge with the same credential. The bridge's own OpenAPI document describes the bodies.",
         )
-        .json::<AnyObject>(200, "The answer of the bridge.")
+        .json::<AnyObject>(200, "The bridge's response.")
         .errors(&[400, 404, 503])
 }

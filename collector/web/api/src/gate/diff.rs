@@ -41,12 +41,12 @@ const ROLES: [(StepRole, &str); 5] = [
 ];
 
 pub(super) fn declare(routes: &mut Routes) {
-    let side = Operation::get("/api/v1/diff/side", "What a service did in a range, for a comparison")
-        .json::<SideResponse>(200, "Its requests, their calls, and its messages, counted.");
+    let side = Operation::get("/api/v1/diff/side", "Summarises a service over a time range, for a comparison")
+        .json::<SideResponse>(200, "Counts of the service's requests, calls and log messages.");
     add_query(routes, side, "diff side", count);
-    let diff = Operation::post("/api/v1/diff", "What changed between two sides of a service")
+    let diff = Operation::post("/api/v1/diff", "Compares two summaries of a service")
         .body::<DiffSides>()
-        .json::<Diff>(200, "The changes that are clear and large enough to matter.")
+        .json::<Diff>(200, "The significant changes.")
         .errors(QUERY_ERRORS);
     routes.add(diff, async |State(state): State<QueryState>, access: Access, request: Request| {
         let body = state.read_body(&access, request.into_body(), DIFF_BODY_BYTES_MAX).await?;

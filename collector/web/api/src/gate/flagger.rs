@@ -17,23 +17,23 @@ use serde_json::{Map, Value};
 use service::ApiError;
 use service::openapi::Operation;
 
-/// What Flagger sends. Its other fields, such as `namespace` and `phase`, are not needed.
+/// Flagger's webhook payload. Its other fields, such as `namespace` and `phase`, are not needed.
 #[derive(Debug, Deserialize, JsonSchema)]
 struct FlaggerCall {
     /// The name of the Canary. It is the service unless `metadata` names one.
     name: String,
-    /// The parameters of `GET /api/v1/gate`, and `succeed_on`: the verdict that is answered with 200, `no_worse` or `worse`.
+    /// The parameters of `GET /api/v1/gate`, and `succeed_on`: the verdict that returns 200, `no_worse` or `worse`.
     metadata: Option<Map<String, Value>>,
 }
 
 pub(super) fn declare(routes: &mut Routes) {
-    let operation = Operation::post("/api/v1/gate/flagger", "The gate as a webhook of Flagger")
+    let operation = Operation::post("/api/v1/gate/flagger", "The deployment gate as a Flagger webhook")
         .description(
             "A hook of the type `rollback` sets `succeed_on: worse`, since Flagger rolls back when that hook succeeds.",
         )
         .body::<FlaggerCall>()
-        .json::<Gate>(200, "The verdict is that of `succeed_on`, by default `no_worse`.")
-        .text(412, "text/plain", "It is another one; Flagger shows this text in its events.")
+        .json::<Gate>(200, "The verdict matches `succeed_on`, by default `no_worse`.")
+        .text(412, "text/plain", "The verdict does not match; Flagger shows this text in its events.")
         .errors(QUERY_ERRORS);
     routes.add(operation, called);
 }

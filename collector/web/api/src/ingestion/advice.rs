@@ -17,7 +17,7 @@ use service::ApiError;
 use service::openapi::Operation;
 
 pub(crate) fn declare(routes: &mut Routes) {
-    let operation = Operation::get("/api/v1/ingest/advice", "What senders leave out or get wrong, and what to change")
+    let operation = Operation::get("/api/v1/ingest/advice", "Instrumentation problems, and how to fix them")
         .description("Log records and spans are checked within the range; metrics as they are now.")
         .json::<AdviceList>(200, "For the caller's tenant; at most 20 services for each problem.");
     add_query(routes, operation, "advice", answer);

@@ -35,15 +35,15 @@ struct CompareParams {
     filter: FilterParams,
     /// The query that selects among the matches of `q`.
     selected: Option<String>,
-    /// Selects only what began at this time or later.
+    /// Selects only records that start at or after this time.
     selected_start: Option<String>,
-    /// Selects only what began before this time.
+    /// Selects only records that start before this time.
     selected_end: Option<String>,
-    /// For spans: selects the slow spans of the operation in which they cost most time, and compares them with the other spans
-    /// of that operation. Excludes the other ways to select.
+    /// For spans: selects the slow spans of the operation in which they cost most time, and compares them with the
+    /// other spans of that operation. Cannot be combined with another selection.
     #[schemars(with = "Option<bool>")]
     slowest: Option<String>,
-    /// Maximum length of each list of fields in the answer.
+    /// Maximum length of each list of fields in the response.
     #[schemars(with = "Option<usize>", range(min = 1, max = DIFFERENCES_MAX), extend("default" = DIFFERENCES_DEFAULT))]
     limit: Option<String>,
 }
@@ -75,7 +75,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     add_query(routes, operation, "compare", compare);
     if signal == Signal::Spans {
         let operation = Operation::get(&signal_path(signal, "durations"), "Counts of spans, by time and duration")
-            .json::<SpanDurations<'_>>(200, "Exact counts, in six classes of duration for each power of ten.")
+            .json::<SpanDurations<'_>>(200, "Exact counts, in six duration buckets per power of ten.")
             .errors(QUERY_ERRORS);
         add_query(routes, operation, "durations", durations);
     }

@@ -33,7 +33,7 @@ struct ContextParams {
     /// `stream`: only records with the same resource and scope.
     #[schemars(extend("enum" = ["stream", "all"], "default" = "stream"))]
     of: Option<String>,
-    /// Adds `explain` to the answer: what was skipped and why, and what was read.
+    /// Adds `explain` to the response: what was skipped and why, and what was read.
     #[schemars(with = "Option<bool>")]
     explain: Option<String>,
 }

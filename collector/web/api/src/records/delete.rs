@@ -40,10 +40,10 @@ use std::time::Duration;
 #[serde(deny_unknown_fields)]
 #[schemars(extend("required" = ["q"]))]
 struct DeleteParams {
-    /// Which records; `*` for all. Pipes are not allowed.
+    /// The records to delete; `*` for all. Pipes are not allowed.
     #[serde(default)]
     q: String,
-    /// How far back from now, such as `15m`. Excludes `start` and `end`.
+    /// How far back from now, such as `15m`. Cannot be combined with `start` or `end`.
     since: Option<String>,
     /// The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
     #[serde(default, deserialize_with = "text_or_number")]
@@ -53,13 +53,14 @@ struct DeleteParams {
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<TextOrNumber>")]
     end: Option<String>,
-    /// The time zone of days and times that name none.
+    /// The time zone for dates and times without an offset.
     tz: Option<String>,
     /// Only counts the matches.
     #[serde(default)]
     dry_run: bool,
-    /// Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut short, or
-    /// data of another collector is missing. Repeat the request while the answer has `has_more` or `cut_short`.
+    /// Deletes what was found even if that is not everything: more than 1,048,576 records match, the search was cut
+    /// short, or data of another collector is missing. Repeat the request while the response has `has_more` or
+    /// `cut_short`.
     #[serde(default)]
     partial: bool,
 }
@@ -78,13 +79,13 @@ struct Deletion {
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let operation = Operation::post(&signal_path(signal, "delete"), "Deletes the matching records")
         .description(
-            "Once the answer is sent, the records appear in no result, even after a crash. They leave the disk within minutes. \
-             Either all stored matches are deleted or none is, unless `partial` is set.",
+            "Once the response is sent, the records appear in no result, even after a crash. They are removed from \
+             disk within minutes. Either all stored matches are deleted or none is, unless `partial` is set.",
         )
         .needs(Scope::Admin)
         .body::<DeleteParams>()
         .body_as::<DeleteParams>("application/x-www-form-urlencoded")
-        .json::<DeleteResponse>(200, "What was deleted, or would be.")
+        .json::<DeleteResponse>(200, "What was deleted, or would be deleted in a dry run.")
         .errors(QUERY_ERRORS);
     routes.add(operation, by_post);
 }

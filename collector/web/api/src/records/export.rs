@@ -56,7 +56,7 @@ struct ExportParams {
     q: String,
     #[serde(flatten)]
     time: RangeParams,
-    /// Maximum number of records; all when absent.
+    /// Maximum number of records; all by default.
     #[schemars(with = "Option<u64>", range(min = 1))]
     limit: Option<String>,
     /// `next` of an export or a search, to continue after it.
@@ -95,9 +95,10 @@ const CSV_EXAMPLE: Example = Example::new(
 
 pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let description = format!(
-        "The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, for \
-         `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export that breaks off \
-         without saying so has failed. At most {EXPORTS_MAX} run at once, {EXPORTS_PER_TENANT_MAX} per tenant."
+        "The export is streamed, and limited only by `limit`. It can be cut short for the same reasons as a search, \
+         for `stopping` when the collector stops, and for `revoked` when the token no longer permits it. An export \
+         that is interrupted without a reason has failed. At most {EXPORTS_MAX} run at once, \
+         {EXPORTS_PER_TENANT_MAX} per tenant."
     );
     let operation =
         Operation::get(&signal_path(signal, "export"), "All matching records, newest first, as NDJSON or CSV")

@@ -29,7 +29,7 @@ struct ValuesParams {
     field: Option<String>,
     #[serde(flatten)]
     filter: FilterParams,
-    /// Maximum number of values in the answer.
+    /// Maximum number of values in the response.
     #[schemars(with = "Option<usize>", range(min = 1, max = ROWS_MAX), extend("default" = VALUES_DEFAULT))]
     limit: Option<String>,
 }

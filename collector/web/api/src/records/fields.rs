@@ -20,7 +20,7 @@ use service::openapi::{Example, Operation};
 struct FieldsParams {
     #[serde(flatten)]
     filter: FilterParams,
-    /// Maximum number of fields in the answer.
+    /// Maximum number of fields in the response.
     #[schemars(with = "Option<usize>", range(min = 1, max = FIELDS_MAX), extend("default" = FIELDS_DEFAULT))]
     limit: Option<String>,
     /// How many of the newest matching records are sampled.

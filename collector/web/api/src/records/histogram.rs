@@ -23,8 +23,8 @@ use std::time::Duration;
 struct HistogramParams {
     #[serde(flatten)]
     filter: FilterParams,
-    /// The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. When absent, the range is divided
-    /// into about 60 buckets of a round width.
+    /// The width of a bucket, such as `30s`; buckets start at multiples of it since 1970. By default, the range is
+    /// divided into about 60 buckets of a round width.
     interval: Option<String>,
 }
 

@@ -25,11 +25,11 @@ use std::borrow::Cow;
 struct PatternsParams {
     #[serde(flatten)]
     filter: FilterParams,
-    /// Maximum number of patterns in the answer.
+    /// Maximum number of patterns in the response.
     #[schemars(with = "Option<usize>", range(min = 1, max = PATTERNS_MAX), extend("default" = PATTERNS_DEFAULT))]
     limit: Option<String>,
-    /// The width of a trend's buckets, such as `5m`; at most 500 fit in the range. When absent, the range is divided into
-    /// about 30 buckets of a round width.
+    /// The width of a trend's buckets, such as `5m`; at most 500 fit in the range. By default, the range is divided
+    /// into about 30 buckets of a round width.
     interval: Option<String>,
 }
 

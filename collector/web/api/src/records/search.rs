@@ -36,23 +36,23 @@ use std::time::Duration;
 pub(crate) struct SearchParams {
     #[serde(flatten)]
     pub(crate) filter: FilterParams,
-    /// Maximum number of records: up to 5,000, and 100 when absent. With pipes, of rows: up to 10,000, and 1,000 when
-    /// absent.
+    /// Maximum number of records: up to 5,000, and 100 by default. With pipes, of rows: up to 10,000, and 1,000 by
+    /// default.
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<usize>", range(min = 1))]
     pub(crate) limit: Option<String>,
-    /// `next` of the previous answer, to continue after it. Not with pipes.
+    /// `next` of the previous response, to continue after it. Not supported with pipes.
     pub(crate) cursor: Option<String>,
-    /// Only records that arrived later, whatever their time: `newest_sequence` of an earlier answer, or the sequence of a
-    /// record of this collector. Not with pipes.
+    /// Only records that arrived later, whatever their time: `newest_sequence` of an earlier response, or the sequence
+    /// of a record of this collector. Not supported with pipes.
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<TextOrNumber>")]
     pub(crate) after: Option<String>,
-    /// Adds `nothing`, which explains an empty answer or an empty column. It takes a few seconds at most.
+    /// Adds `nothing`, which explains an empty result or an empty column. It takes a few seconds at most.
     #[serde(default, deserialize_with = "text_or_flag")]
     #[schemars(with = "Option<bool>")]
     pub(crate) why: Option<String>,
-    /// When absent, the Accept header decides; the default is `json`.
+    /// By default, the Accept header decides; the default is `json`.
     #[schemars(extend("enum" = ["json", "ndjson"]))]
     pub(crate) format: Option<String>,
 }
@@ -83,7 +83,7 @@ pub(crate) fn declare(routes: &mut Routes, signal: Signal) {
     let path = signal_path(signal, "search");
     let responses = |operation: Operation, examples| {
         operation
-            .json::<SearchResponse<AnyRecord<'_>>>(200, "The records, and what it took to find them.")
+            .json::<SearchResponse<AnyRecord<'_>>>(200, "The records and query statistics.")
             .examples(log_examples(signal, examples))
             .text(200, NDJSON, "As NDJSON: one record per line, then a line with the key `summary`.")
             .errors(QUERY_ERRORS)

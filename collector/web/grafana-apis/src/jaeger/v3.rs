@@ -60,7 +60,7 @@ struct TracesData {
     resource_spans: Vec<Json>,
 }
 
-/// Why the answer is incomplete.
+/// Why the result is incomplete.
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
 #[serde(rename_all = "camelCase")]
@@ -112,7 +112,7 @@ impl<'de> Deserialize<'de> for SearchParams {
 pub(super) fn declare(routes: &mut Routes) {
     let get = |path, summary| Operation::get(path, summary).errors(&[503]);
     let operation = get("/api/v3/services", "Jaeger v3: the services that have spans");
-    routes.add(operation.json::<Services>(200, "Their names."), services);
+    routes.add(operation.json::<Services>(200, "The names."), services);
     let operation = get("/api/v3/operations", "Jaeger v3: the operations of a service");
     let operation = operation.json::<Operations<'_>>(200, "The operations.");
     add_query(routes, operation, "jaeger v3 operations", |ctx, params| {
@@ -120,9 +120,11 @@ pub(super) fn declare(routes: &mut Routes) {
             ctx.json(&Operations { operations, error: incomplete(cut_short), warnings: warnings(ctx) })
         })
     });
-    let operation = get("/api/v3/traces", "Jaeger v3: searches traces").json::<Traces>(200, "Their spans.");
+    let operation =
+        get("/api/v3/traces", "Jaeger v3: searches traces").json::<Traces>(200, "The spans of the matching traces.");
     add_query(routes, operation, "jaeger v3 traces", found);
-    let operation = get("/api/v3/traces/{trace_id}", "Jaeger v3: one trace").json::<Traces>(200, "Its spans.");
+    let operation =
+        get("/api/v3/traces/{trace_id}", "Jaeger v3: one trace").json::<Traces>(200, "The spans of the trace.");
     routes.add(operation.errors(&[400, 404]), trace);
 }
 

@@ -69,10 +69,10 @@ pub(super) fn build_info(ctx: &QueryContext<'_>, _: &Request) -> Result<Buffered
     ctx.json(&LokiBuildInfo { application: "outrigger", version: VERSION })
 }
 
-/// Which pages Logs Drilldown can show, and how much it may ask for.
+/// The features and limits that are available to Logs Drilldown.
 #[derive(Serialize, JsonSchema)]
 pub(super) struct DrilldownSettings {
-    /// Under the names of Loki's settings.
+    /// The limits, named as in Loki's configuration.
     limits: serde_json::Value,
     pattern_ingester_enabled: bool,
     version: &'static str,

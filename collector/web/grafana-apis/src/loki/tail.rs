@@ -38,13 +38,13 @@ use std::sync::Arc;
 const ENVELOPE_BYTES: u64 = 256;
 
 pub(super) fn declare(routes: &mut Routes) {
-    let limit = ("limit", "How many stored lines are sent first, the newest since `start`; 100 when absent.");
-    let operation = operation(Method::GET, "tail", "Loki: lines as they arrive", &[QUERY, START, limit])
+    let limit = ("limit", "How many stored lines are sent first, the newest since `start`; 100 by default.");
+    let operation = operation(Method::GET, "tail", "Loki: live tail", &[QUERY, START, limit])
         .description(
             "Each message has `streams`, and `dropped_entries` with one entry when lines were left out. When the data of another \
              collector begins to be missing, a message names it in `warnings`.",
         )
-        .empty(101, "The connection is a WebSocket from here on.");
+        .empty(101, "The connection is upgraded to a WebSocket.");
     routes.add(operation, by_get);
 }
 

@@ -46,7 +46,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 struct SeriesDeleteParams {
     /// A series selector, such as `http_requests_total{job="test"}`.
     q: String,
-    /// How far back from now, such as `15m`. Excludes `start` and `end`.
+    /// How far back from now, such as `15m`. Cannot be combined with `start` or `end`.
     since: Option<String>,
     /// The start of the range, inclusive: RFC 3339, a Unix time, or `-2h`.
     #[serde(default, deserialize_with = "text_or_number")]
@@ -56,7 +56,7 @@ struct SeriesDeleteParams {
     #[serde(default, deserialize_with = "text_or_number")]
     #[schemars(with = "Option<TextOrNumber>")]
     end: Option<String>,
-    /// The time zone of days and times that name none.
+    /// The time zone for dates and times without an offset.
     tz: Option<String>,
     /// Only counts the matches.
     #[serde(default)]
@@ -92,13 +92,13 @@ pub(crate) fn declare(routes: &mut Routes<GrafanaState>) {
         "Deletes the samples and exemplars of the matching series",
     )
     .description(
-        "Once the answer is sent, they appear in no result, even after a crash. They leave the disk within minutes. \
-             Samples that arrive later are stored as usual.",
+        "Once the response is sent, the samples appear in no result, even after a crash. They are removed from disk \
+         within minutes. Samples that arrive later are stored as usual.",
     )
     .needs(Scope::Admin)
     .body::<SeriesDeleteParams>()
     .body_as::<SeriesDeleteParams>("application/x-www-form-urlencoded")
-    .json::<SeriesDeleteResponse>(200, "What was deleted, or would be.")
+    .json::<SeriesDeleteResponse>(200, "What was deleted, or would be deleted in a dry run.")
     .errors(QUERY_ERRORS);
     routes.add(operation, by_post);
 }
@@ -110,14 +110,17 @@ pub(super) fn declare_of_prometheus(routes: &mut Routes<GrafanaState>) {
                 Operation::new(method.clone(), &format!("{prefix}/{path}"), summary)
                     .needs(Scope::Admin)
                     .empty(204, "Done.")
-                    .json::<PrometheusErrorBody>(503, "It timed out, or the collector is overloaded.")
+                    .json::<PrometheusErrorBody>(503, "The request timed out, or the collector is overloaded.")
             };
             let delete = operation("delete_series", "Prometheus: deletes the samples of series")
                 .json::<Success<()>>(
                     200,
                     "Done, with warnings about names that are not stored, or collectors that are behind.",
                 )
-                .json::<PrometheusErrorBody>(400, "A parameter is invalid, or only names match that are not stored.");
+                .json::<PrometheusErrorBody>(
+                    400,
+                    "A parameter is invalid, or the selector matches only computed series.",
+                );
             let parameters = [super::MATCH, super::START, super::END].into_iter();
             routes
                 .add(parameters.fold(delete, |delete, (name, text)| delete.query_parameter(name, text)), delete_series);

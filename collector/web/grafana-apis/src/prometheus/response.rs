@@ -16,7 +16,7 @@ use std::io::Write;
 /// A series is written in pieces of about this many bytes.
 const PIECE_BYTES: usize = 32 * 1024;
 
-/// The envelope of every successful answer.
+/// The envelope of every successful response.
 #[derive(Serialize, JsonSchema)]
 #[schemars(inline)]
 pub(crate) struct Success<T> {

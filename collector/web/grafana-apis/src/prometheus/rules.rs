@@ -31,7 +31,7 @@ struct RuleGroup<'a> {
     /// In seconds.
     interval: f64,
     last_evaluation: Time,
-    /// Most series of a rule; 0 means no limit.
+    /// Maximum number of series per rule; 0 means no limit.
     limit: usize,
     name: &'a str,
     rules: Vec<Rule<'a>>,

@@ -31,9 +31,9 @@ const FILTER_COPIES: usize = 3;
 struct SearchParams {
     /// A query in TraceQL.
     q: Option<String>,
-    /// Pairs in logfmt. Some span of the trace must contain each value, in any case.
+    /// Pairs in logfmt. Some span of the trace must contain each value (case-insensitive).
     tags: Option<String>,
-    /// The least duration of the trace, such as `100ms`.
+    /// The minimum duration of the trace, such as `100ms`.
     min_duration: Option<String>,
     max_duration: Option<String>,
     /// In seconds since 1970. Without it, the last 24 hours are searched.
@@ -41,7 +41,7 @@ struct SearchParams {
     end: Option<String>,
     /// Maximum number of traces.
     limit: Option<String>,
-    /// Maximum number of spans shown of each trace.
+    /// Maximum number of spans returned per trace.
     spss: Option<String>,
 }
 
@@ -83,7 +83,7 @@ struct TempoSpan {
     name: String,
     start_time_unix_nano: String,
     duration_nanos: String,
-    /// Those that the query names, as in OTLP's JSON.
+    /// The attributes used in the query, as in OTLP's JSON.
     attributes: Vec<serde_json::Value>,
 }
 

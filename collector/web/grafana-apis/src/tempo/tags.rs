@@ -31,9 +31,9 @@ const SCOPES: [&str; 6] = ["resource", "span", "event", "link", "instrumentation
 struct TagParams {
     /// For names: `resource`, `span`, `event`, `link`, `instrumentation` or `intrinsic`.
     scope: Option<String>,
-    /// One selector of TraceQL that the spans must match. Any other text is ignored, since it may still be incomplete.
+    /// A TraceQL selector that the spans must match. Any other text is ignored, since it may still be incomplete.
     q: Option<String>,
-    /// In seconds since 1970. Without it, the last 24 hours count.
+    /// In seconds since 1970. Without it, the last 24 hours are searched.
     start: Option<String>,
     end: Option<String>,
     /// Maximum number of values, or of names in each scope.
@@ -97,7 +97,7 @@ pub(super) fn declare(routes: &mut Routes) {
         ctx.json(&Values { tag_values: tag_values.into_iter().map(|typed| typed.value).collect(), metrics })
     });
     let operation =
-        Operation::get("/tempo/api/v2/search/tag/{tag}/values", "Tempo v2: the values of a name of TraceQL");
+        Operation::get("/tempo/api/v2/search/tag/{tag}/values", "Tempo v2: the values of a TraceQL attribute");
     let operation = operation.json::<Values<TempoValue>>(200, "The values with their types.");
     add_values(routes, operation, "tempo v2 values", |ctx, (tag, params)| {
         ctx.json(&values(ctx, &Attribute::named(&tag).unwrap_or_else(|| Attribute::unscoped(&tag)), &params)?)

@@ -40,12 +40,12 @@ struct Batches {
 #[schemars(inline)]
 #[expect(dead_code, reason = "describes what `write` streams")]
 struct Wrapped {
-    /// It has OTLP's `resourceSpans`, with ids in base64.
+    /// Contains OTLP's `resourceSpans`, with ids in base64.
     trace: Json,
     /// `PARTIAL` when spans are missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     status: Option<String>,
-    /// Why they are missing.
+    /// Why spans are missing.
     #[serde(skip_serializing_if = "Option::is_none")]
     message: Option<String>,
 }
@@ -64,9 +64,10 @@ struct Wanted {
 }
 
 pub(super) fn declare(routes: &mut Routes) {
-    let v1 = Operation::get("/tempo/api/traces/{trace_id}", "Tempo: one trace").json::<Batches>(200, "Its spans.");
-    let v2 =
-        Operation::get("/tempo/api/v2/traces/{trace_id}", "Tempo v2: one trace").json::<Wrapped>(200, "Its spans.");
+    let v1 = Operation::get("/tempo/api/traces/{trace_id}", "Tempo: one trace")
+        .json::<Batches>(200, "The spans of the trace.");
+    let v2 = Operation::get("/tempo/api/v2/traces/{trace_id}", "Tempo v2: one trace")
+        .json::<Wrapped>(200, "The spans of the trace.");
     for (operation, version) in [(v1, Version::V1), (v2, Version::V2)] {
         let handler = move |State(state): State<QueryState>,
                             access: Access,

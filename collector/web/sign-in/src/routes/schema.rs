@@ -10,26 +10,26 @@ use serde::{Deserialize, Serialize};
 use service::Secret;
 use service::openapi::Operation;
 
-/// Who is signed in, or how to sign in.
+/// The current session and the available sign-in methods.
 #[derive(Serialize, JsonSchema)]
 pub(super) struct SessionState {
-    /// Whether a token can be typed to sign in.
+    /// Whether sign-in with a token is available.
     pub(super) takes_tokens: bool,
     /// The name of the identity provider, if there is one.
     pub(super) provider: Option<String>,
     pub(super) signed_in: Option<SignedIn>,
-    /// Why the session of this request's cookie is over.
+    /// Why the session of this request's cookie ended.
     pub(super) ended: Option<Ending>,
     /// Why the last sign-in at the provider failed. It is reported once.
     pub(super) failure: Option<SignInFailure>,
 }
 
-/// The holder of a session.
+/// The signed-in user.
 #[derive(Serialize, JsonSchema)]
 pub(super) struct SignedIn {
-    /// The name of the token, or the person's address or user name.
+    /// The name of the token, or the user's email address or user name.
     name: String,
-    /// The tenants that may be searched. The first is meant when a request names none.
+    /// The tenants that may be searched. The first is the default.
     tenants: Vec<String>,
     /// Whether every other tenant may be searched too, except `_self`.
     any_tenant: bool,
@@ -42,20 +42,20 @@ impl SignedIn {
     }
 }
 
-/// Why a sign-in at the provider gave no session.
+/// Why a sign-in at the provider failed.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "reason", rename_all = "snake_case")]
 pub(super) enum SignInFailure {
     /// This browser did not begin the sign-in, or began it too long ago.
     NotBegunHere,
-    /// The provider refused, or its answer could not be used.
+    /// The provider refused, or its response could not be used.
     Provider { message: String },
-    /// No role with the scope `query` applies to the person.
+    /// No role with the scope `query` applies to the user.
     NoRole {
         name: String,
-        /// The groups that the provider named, as many as fit.
+        /// The groups that the provider reported; the list may be truncated.
         groups: Vec<String>,
-        /// How many it named besides.
+        /// The number of groups omitted from `groups`.
         more_groups: usize,
     },
 }
@@ -81,22 +81,23 @@ pub(super) struct TokenSignIn {
 pub(super) struct LoginRequest {
     /// The address below `/ui/` to show after the sign-in.
     pub(super) return_to: String,
-    /// Asks the provider to show its login form even if it knows the browser.
+    /// Asks the provider to show its login form even if the user is already signed in there.
     #[serde(default)]
     pub(super) other_account: bool,
 }
 
 #[derive(Serialize, JsonSchema)]
 pub(super) struct LoginPage {
-    /// Where the browser goes next.
+    /// The URL to redirect to.
     pub(super) url: String,
 }
 
 /// Lists the operations that [`SignIn::answer`](crate::SignIn::answer) serves.
 pub fn operations() -> Vec<Operation> {
-    const FOR_THE_PAGE: &str = "For the collector's own page: `Origin` must name it. Programs send a token instead.";
+    const FOR_THE_PAGE: &str =
+        "For the collector's web UI only: `Origin` must match. Other clients send a token instead.";
     let operations = [
-        Operation::get(SESSION_PATH, "Who is signed in, or how to sign in")
+        Operation::get(SESSION_PATH, "The current session and the available sign-in methods")
             .json::<SessionState>(200, "The session of the request's cookie."),
         Operation::post(SESSION_PATH, "Signs in with a token")
             .description(FOR_THE_PAGE)
@@ -110,12 +111,12 @@ pub fn operations() -> Vec<Operation> {
         Operation::post(LOGIN_PATH, "Begins a sign-in at the identity provider")
             .description(FOR_THE_PAGE)
             .body::<LoginRequest>()
-            .json::<LoginPage>(200, "The provider's login page, or this page at its public URL.")
+            .json::<LoginPage>(200, "The provider's login page, or the web UI at its public URL.")
             .errors(&[400, 403, 404, 503]),
-        Operation::get(CALLBACK_PATH, "Where the identity provider sends a browser back to")
+        Operation::get(CALLBACK_PATH, "The OpenID Connect callback")
             .query_parameter("code", "The authorization code.")
             .query_parameter("state", "The state of the sign-in.")
-            .empty(303, "Leads to the address where the sign-in began.")
+            .empty(303, "Redirects to the URL where the sign-in began.")
             .errors(&[404]),
     ];
     operations.map(Operation::open).into()
