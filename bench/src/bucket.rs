@@ -1,4 +1,4 @@
-//! `bench bucket`: what a bucket costs, and how soon collectors that share one answer. The store is MinIO, 20 ms away.
+//! `bench bucket`: what a bucket costs, and how soon collectors that share it respond. The store is MinIO, 20 ms away.
 //!
 //! Always true: a wrong count ends the run as failed. A figure that misses its goal does not.
 //!
@@ -184,6 +184,6 @@ fn count(process: &OutriggerProcess) -> io::Result<(u64, bool)> {
 fn wait_count(process: &OutriggerProcess, records: u64) -> io::Result<Instant> {
     wait_until(&format!("{records} records are found"), Duration::from_millis(20), || match count(process)? {
         (found, _) if found > records => Err(io::Error::other(format!("{found} records are found of {records} sent"))),
-        answer => Ok(answer == (records, true)),
+        result => Ok(result == (records, true)),
     })
 }

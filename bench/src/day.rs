@@ -6,12 +6,12 @@
 //!
 //! Start at [`DayRun::begin`].
 
-mod answers;
+mod client;
 mod feeding;
 mod sample;
 mod settings;
 
-pub(crate) use answers::{Answers, Asked, same};
+pub(crate) use client::{QueryClient, Timings, same};
 pub(crate) use feeding::{LOOK_INTERVAL, WORK, send, wake_machine};
 pub use settings::DaySettings;
 
@@ -86,7 +86,7 @@ impl<'s> DayRun<'s> {
         let mut plan = ProcessPlan::in_dir(dir);
         if let Some(timeout) = &settings.query_timeout {
             plan.collector_yaml = format!("  query: {{ timeout: {timeout} }}\n");
-            report.line(&format!("not the default configuration: questions may take {timeout}"));
+            report.line(&format!("not the default configuration: queries may take {timeout}"));
         }
         if let Some(age) = &settings.head_age {
             plan.collector_yaml.push_str(&format!("  {section}: {{ head_age: {age} }}\n"));
@@ -154,7 +154,7 @@ impl<'s> DayRun<'s> {
         ));
         self.tell_memory("ingestion", process)?;
         self.report.line(
-            "before the questions all processors are kept busy for 3 s by this program: after minutes of rest they are slow",
+            "before the queries all processors are kept busy for 3 s by this program: after minutes of rest they are slow",
         );
         feeding::wake_machine();
         let size = SizeOf { bytes: rest.files.bytes(), records: sealed };
@@ -176,7 +176,7 @@ impl<'s> DayRun<'s> {
         &mut self,
         name: &'static str,
         process: &OutriggerProcess,
-        ask: impl FnOnce() -> io::Result<Answers>,
+        ask: impl FnOnce() -> io::Result<Timings>,
     ) {
         self.phase(name, process);
         match ask() {

@@ -4,7 +4,7 @@
 //! 1. The spans of 60 services and a gateway ([`traces`]) and their log records ([`logs`]) are sent, for the last hour
 //!    and some minutes before it. One service fails during the last 20 minutes.
 //! 2. The collector is left alone until its seals and merges are done.
-//! 3. Findings, graph, services and patterns of the last hour are asked several times. Every count in the responses is
+//! 3. Findings, graph, services and patterns of the last hour are queried several times. Every count in the responses is
 //!    compared with that of the generator.
 //!
 //! With `--before BINARY` an earlier build is measured first. Its responses are not checked.
@@ -18,7 +18,7 @@ mod written;
 
 pub use settings::FleetPageSettings;
 
-use crate::day::{Asked, DayRun, TIMEOUT, now, same};
+use crate::day::{DayRun, QueryClient, TIMEOUT, now, same};
 use crate::figures::{SizeOf, median, millis};
 use crate::process::{cpu_of, syncs_of};
 use crate::report::scratch_dir;
@@ -44,8 +44,8 @@ const ROUNDS: usize = 5;
 const SHORT: Duration = Duration::from_millis(500);
 const SHORT_REPEATS: u32 = 4;
 
-/// What the page asks, each with its parameters besides the range.
-const QUESTIONS: [(&str, &str); 4] = [
+/// The web UI's queries, each with its parameters besides the range.
+const QUERIES: [(&str, &str); 4] = [
     ("fleet_findings_ms", "/api/v1/findings?tz=UTC"),
     ("fleet_graph_ms", "/api/v1/services/graph?tz=UTC"),
     ("fleet_services_ms", "/api/v1/services?tz=UTC"),
@@ -55,8 +55,8 @@ const QUESTIONS: [(&str, &str); 4] = [
 /// What one build took and answered.
 struct Measured {
     figures: Vec<(&'static str, String)>,
-    /// In the order of [`QUESTIONS`].
-    answers: Vec<Value>,
+    /// In the order of [`QUERIES`].
+    responses: Vec<Value>,
     logs: FleetLogs,
     syncs: u64,
 }
@@ -84,13 +84,13 @@ pub fn run(settings: &FleetPageSettings) -> io::Result<()> {
         before.figures.iter().for_each(|(name, value)| run.report.line(&format!("before: {name} {value}")));
     }
     let plan = ProcessPlan::in_dir(&run.plan.work_dir);
-    let Measured { figures, answers, logs, syncs } =
+    let Measured { figures, responses, logs, syncs } =
         measure(&mut run, &plan, &traces, FleetLogs::new(settings.logs, hour))?;
     let checks = [
-        check_findings(&answers[0]),
-        check_graph(&answers[1], &traces),
-        same("services", &counts_of(&answers[2]["services"], &["service"]), &traces.known.requests),
-        logs.check_patterns(&answers[3]),
+        check_findings(&responses[0]),
+        check_graph(&responses[1], &traces),
+        same("services", &counts_of(&responses[2]["services"], &["service"]), &traces.known.requests),
+        logs.check_patterns(&responses[3]),
     ];
     let errors: Vec<String> = checks.into_iter().filter_map(|check| Some(check.err()?.to_string())).collect();
     if !errors.is_empty() {
@@ -104,9 +104,9 @@ fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs:
     let process = OutriggerProcess::start_accepting(plan, TIMEOUT).map_err(io::Error::other)?;
     let stored_spans = run.store_in(&plan.data_dir, &process, traces)?;
     let stored_logs = run.store_in(&plan.data_dir, &process, &logs)?;
-    let (mut figures, mut answers, mut medians) = (Vec::new(), Vec::new(), Vec::new());
-    let mut asked = Asked::connect(process.web)?;
-    for (name, path) in QUESTIONS {
+    let (mut figures, mut responses, mut medians) = (Vec::new(), Vec::new(), Vec::new());
+    let mut client = QueryClient::connect(process.web)?;
+    for (name, path) in QUERIES {
         run.phase(name, &process);
         let mut calls = 0;
         let mut ask = |repeats: u32| -> io::Result<(Duration, Value)> {
@@ -116,7 +116,7 @@ fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs:
                 let end = traces.hour.end.saturating_sub(Duration::from_nanos(calls));
                 calls += 1;
                 response =
-                    asked.ask(name, &format!("{path}&start={}&end={}", text_of(traces.hour.start), text_of(end)))?.1;
+                    client.ask(name, &format!("{path}&start={}&end={}", text_of(traces.hour.start), text_of(end)))?.1;
             }
             Ok((cpu_of(process.id())?.saturating_sub(before) / repeats, response))
         };
@@ -127,11 +127,11 @@ fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs:
         run.report.line(&format!("{name}: first call {:.0} ms of processor time, then {rounds:.0?}", millis(first)));
         figures.push((name, format!("{median:.0}")));
         medians.push(median);
-        answers.push(response);
+        responses.push(response);
     }
     figures.extend([
         ("fleet_page_ms", format!("{:.0}", medians[..3].iter().sum::<f64>())),
-        ("fleet_graph_nodes", list(&answers[1]["nodes"]).len().to_string()),
+        ("fleet_graph_nodes", list(&responses[1]["nodes"]).len().to_string()),
         ("fleet_bytes_per_span", bytes_of(stored_spans.size)),
         ("fleet_bytes_per_log_record", bytes_of(stored_logs.size)),
         ("fleet_cpu_s_per_million_spans", format!("{:.2}", stored_spans.cpu_per_million)),
@@ -139,7 +139,7 @@ fn measure(run: &mut DayRun<'_>, plan: &ProcessPlan, traces: &FleetTraces, logs:
     ]);
     let syncs = syncs_of(&process, Signal::Logs)?;
     process.terminate(TIMEOUT).map_err(io::Error::other)?;
-    Ok(Measured { figures, answers, logs, syncs })
+    Ok(Measured { figures, responses, logs, syncs })
 }
 
 /// The failing service is named by a fault, by a new message and by a release.

@@ -3,26 +3,26 @@
 //! One run, on one set of files, with a collector in default configuration:
 //! 1. The fleet is gone through once without a collector, to know every response ([`known`]).
 //! 2. It is sent over OTLP/HTTP on 4 connections, and the collector left alone until it has come to rest ([`feeding`]).
-//! 3. Queries are asked one at a time, each another one, and each answer is checked ([`asking`]).
+//! 3. Queries run one at a time, all different, and each result is checked ([`latency`]).
 //! 4. A sample of the records, as the API writes them, is compressed ([`sample`]).
 //! 5. Live load: how soon records can be seen, and what queries cost senders ([`live`]).
 //! 6. The collector is started again, and its first needle counted in bytes.
-//! 7. Given an older build, queries about fields are asked of both in turns ([`fields`]); this can also be done alone.
+//! 7. Given an older build, queries about fields run on both in turn ([`fields`]); this can also be done alone.
 //!
 //! A figure whose responses were wrong or cut short is not printed; the run then ends as failed. What is being done, and to
 //! which process, goes to standard error, for those who attach a profiler.
 //!
 //! Start at [`run`].
 
-mod asking;
 mod fields;
 mod known;
+mod latency;
 mod live;
-mod questions;
+mod queries;
 mod settings;
 
-pub(crate) use asking::Asker;
 pub(crate) use known::{NEWEST, Needle, needles};
+pub(crate) use latency::RangeClient;
 pub use settings::{Before, Compared, LogsSettings};
 
 use crate::day::{Day, DayRun, SPAN, TIMEOUT, mib, now, range_of, yesterday};
@@ -30,11 +30,11 @@ use crate::figures::millis;
 use crate::fleet::{Fleet, FleetSettings};
 use crate::process::{peak_memory_kib_of, read_bytes_of, syncs_of};
 use crate::report::scratch_dir;
-use asking::{Asking, FIGURES};
 use basics::Timestamp;
 use known::Known;
+use latency::{FIGURES, Workload};
 use model::Signal;
-use questions::Questions;
+use queries::QueryCases;
 use std::io;
 use testkit::outrigger_process::OutriggerProcess;
 
@@ -45,7 +45,7 @@ const BATCH_RECORDS: u64 = 1_000;
 /// Attribute keys besides the usual ones.
 const RARE_KEYS: u32 = 300;
 /// Different queries behind each figure.
-const QUESTIONS: usize = 50;
+const QUERIES: usize = 50;
 
 /// Runs the phases that are wanted, prints each figure once, and keeps everything.
 pub fn run(settings: &LogsSettings) -> io::Result<()> {
@@ -69,8 +69,8 @@ pub fn run(settings: &LogsSettings) -> io::Result<()> {
 fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
     let fleet = fleet_of(records, yesterday());
     run.say("going through the fleet");
-    let questions = Questions::choose(QUESTIONS, SEED);
-    let known = Known::of(&fleet, &questions, needles(&fleet, QUESTIONS));
+    let cases = QueryCases::choose(QUERIES, SEED);
+    let known = Known::of(&fleet, &cases, needles(&fleet, QUERIES));
     run.report.line(&format!(
         "{} records in requests of {BATCH_RECORDS}, {} bytes each; one in sixteen has one of {RARE_KEYS} rare keys",
         fleet.records(),
@@ -80,21 +80,21 @@ fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
     let mut process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     let stored = run.store(&process, &fleet)?;
     run.put("logs_cpu_s_per_million", format!("{:.3}", stored.cpu_per_million));
-    let asking = Asking { questions: &questions, known: &known, range: range_of(&fleet) };
-    let mut asker = Asker::connect(process.web, range_of(&fleet))?;
+    let workload = Workload { cases: &cases, known: &known, range: range_of(&fleet) };
+    let mut client = RangeClient::connect(process.web, range_of(&fleet))?;
     for figure in FIGURES {
-        run.ask(figure.name, &process, || (figure.ask)(&asking, &mut asker));
+        run.ask(figure.name, &process, || (figure.ask)(&workload, &mut client));
     }
-    match asking::loki_over_own(&asking, &mut asker) {
+    match latency::loki_over_own(&workload, &mut client) {
         Ok(ratio) => run.put("q_loki_over_own_p50", format!("{ratio:.2}")),
         Err(error) => {
             run.report.line(&format!("q_loki_over_own_p50: {error}"));
             run.miss(&["q_loki_over_own_p50"]);
         }
     }
-    run.tell_memory("the questions", &process)?;
+    run.tell_memory("the queries", &process)?;
     run.compress(&process, &fleet, stored.size, ["logs_bytes_per_record", "logs_bytes_over_zstd19"])?;
-    send_live(run, &process, &fleet, &questions, stored.per_second);
+    send_live(run, &process, &fleet, &cases, stored.per_second);
     let syncs = syncs_of(&process, Signal::Logs)?;
 
     run.tell_memory("the live load", &process)?;
@@ -105,14 +105,14 @@ fn measure_day(run: &mut DayRun<'_>, records: u64) -> io::Result<u64> {
     run.phase("needles after a restart", &process);
     count_bytes(run, &process, &fleet, &known)?;
     let peak_after = peak_memory_kib_of(process.id())?;
-    run.tell_memory("a restart and its questions", &process)?;
+    run.tell_memory("a restart and its queries", &process)?;
     run.put("rss_mib_max", format!("{:.1}", mib(peak_before.max(peak_after))));
     process.terminate(TIMEOUT).map_err(io::Error::other)?;
     Ok(syncs)
 }
 
 /// Sends records of now. What fails here is told, and the figures so far are kept.
-fn send_live(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, queries: &Questions, per_second: f64) {
+fn send_live(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, queries: &QueryCases, per_second: f64) {
     run.phase("live load", process);
     match live::measure(process, queries, range_of(fleet), now(), per_second) {
         Ok(live) => {
@@ -129,11 +129,11 @@ fn send_live(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, qu
 
 /// What a needle reads in a collector that has answered nothing yet.
 fn count_bytes(run: &mut DayRun<'_>, process: &OutriggerProcess, fleet: &Fleet, known: &Known) -> io::Result<()> {
-    let mut asker = Asker::connect(process.web, range_of(fleet))?;
+    let mut client = RangeClient::connect(process.web, range_of(fleet))?;
     let mut read = Vec::new();
     for needle in &known.needles {
         let before = read_bytes_of(process.id())?;
-        asker.needle(needle)?;
+        client.needle(needle)?;
         read.push(read_bytes_of(process.id())?.saturating_sub(before));
     }
     let Some((first, others)) = read.split_first() else { return Ok(()) };

@@ -40,7 +40,7 @@ const MANY_SERIES: usize = 100_000;
 const MANY_STEPS: usize = 8;
 /// Samples in a request, as Prometheus sends them.
 const BATCH: usize = 2_000;
-const ASKED: usize = 9;
+const QUERY_RUNS: usize = 9;
 const TIMEOUT: Duration = Duration::from_secs(300);
 /// A program that uses less of a processor over so long has nothing left to do.
 const IDLE: (f64, Duration) = (0.05, Duration::from_secs(3));
@@ -93,16 +93,16 @@ pub fn run(hours: u64) -> io::Result<()> {
     sides.all()?;
     let query = percent_encoded("sum by (job) (rate(bench_requests_total[5m]))");
     // `nocache`: victoria-metrics would else answer the same query from memory.
-    let question = format!(
+    let case = format!(
         "/api/v1/query_range?query={query}&start={}&end={}&step=60&nocache=1",
         start_ms / 1_000,
         end_ms / 1_000
     );
     let mut times: Vec<Vec<f64>> = vec![Vec::new(); Side::ALL.len()];
-    for round in 0..ASKED {
+    for round in 0..QUERY_RUNS {
         for (side, times) in Side::ALL.into_iter().zip(&mut times) {
             let begun = Instant::now();
-            let response = http_client::get(sides.address(side), &question, TIMEOUT)?;
+            let response = http_client::get(sides.address(side), &case, TIMEOUT)?;
             let took = millis(begun.elapsed());
             let jobs = response.json()?["data"]["result"].as_array().map_or(0, Vec::len);
             if response.status != 200 || jobs != series::JOBS {

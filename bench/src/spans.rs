@@ -3,23 +3,23 @@
 //! One run, on one set of files, with a collector in default configuration:
 //! 1. The traces are gone through once without a collector, to know every response ([`known`]).
 //! 2. They are sent over OTLP/HTTP on 4 connections, and the collector left alone until it has come to rest ([`crate::day`]).
-//! 3. Queries are asked one at a time, each another one, and each answer is checked ([`asking`]).
+//! 3. Queries run one at a time, all different, and each result is checked ([`latency`]).
 //! 4. A sample of the spans, as the API writes them, is compressed.
 //!
 //! Start at [`run`]; what is sent is made in [`traces`].
 
-mod asking;
 mod known;
+mod latency;
 mod services;
 mod traces;
 mod written;
 
-use crate::day::{Asked, Day, DayRun, DaySettings, TIMEOUT, mib, range_of, yesterday};
+use crate::day::{Day, DayRun, DaySettings, QueryClient, TIMEOUT, mib, range_of, yesterday};
 use crate::process::{peak_memory_kib_of, syncs_of};
 use crate::report::scratch_dir;
-use asking::{Asking, FIGURES};
 use basics::Timestamp;
 use known::Known;
+use latency::{FIGURES, Workload};
 use model::Signal;
 use std::io;
 use std::time::Duration;
@@ -32,7 +32,7 @@ const SEED: u64 = 13;
 /// Traces that agents send together, in four requests of about a thousand spans each.
 const BATCH_TRACES: u64 = 288;
 /// Different queries behind each figure.
-const QUESTIONS: usize = 50;
+const QUERIES: usize = 50;
 /// When traces begin: the longest takes four seconds, and none goes beyond the day.
 const BEGINNINGS: Duration = Duration::from_secs(86_390);
 
@@ -43,7 +43,7 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
     run.put("generator_hash", hash().to_string());
     let day = SpanDay::new(settings.records, yesterday());
     run.say("going through the traces");
-    let known = Known::of(&day.traces, QUESTIONS);
+    let known = Known::of(&day.traces, QUERIES);
     let bytes: usize = day.batch(0).iter().map(Vec::len).sum();
     let spans: usize = (0..BATCH_TRACES.min(day.traces.count())).map(|number| day.traces.size(number)).sum();
     run.report.line(&format!(
@@ -56,12 +56,12 @@ pub fn run(settings: &DaySettings) -> io::Result<()> {
     let process = OutriggerProcess::start_accepting(&run.plan, TIMEOUT).map_err(io::Error::other)?;
     let stored = run.store(&process, &day)?;
     run.put("spans_cpu_s_per_million", format!("{:.3}", stored.cpu_per_million));
-    let asking = Asking { traces: &day.traces, known: &known, range: range_of(&day), questions: QUESTIONS };
-    let mut asked = Asked::connect(process.web)?;
+    let workload = Workload { traces: &day.traces, known: &known, range: range_of(&day), cases: QUERIES };
+    let mut client = QueryClient::connect(process.web)?;
     for figure in FIGURES {
-        run.ask(figure.name, &process, || (figure.ask)(&asking, &mut asked));
+        run.ask(figure.name, &process, || (figure.ask)(&workload, &mut client));
     }
-    run.tell_memory("the questions", &process)?;
+    run.tell_memory("the queries", &process)?;
     run.compress(&process, &day, stored.size, ["spans_bytes_per_span", "spans_bytes_over_zstd19"])?;
     run.put("rss_mib_max", format!("{:.1}", mib(peak_memory_kib_of(process.id())?)));
     let syncs = syncs_of(&process, Signal::Spans)?;

@@ -1,9 +1,9 @@
-//! `bench ui`: how long a person at the page waits, in Chromium, over ten million log records and a million spans.
+//! `bench ui`: how long a user of the web UI waits, in Chromium, over ten million log records and a million spans.
 //!
 //! 1. A day of logs and a tenth as many spans are sent, as `bench logs` and `bench spans` send them, and one trace of
 //!    [`WATERFALL`] spans.
 //! 2. A browser opens pages, searches, scrolls, follows new lines and reads the large trace, and waits for a finding of the
-//!    demo over a poor connection. `ui/browser.mjs` says how it measures; Node runs it, with the packages of the page.
+//!    demo over a poor connection. `ui/browser.mjs` says how it measures; Node runs it, with the packages of the web UI.
 //! 3. Each figure is held against its goal.
 //!
 //! Start at [`run`].
@@ -26,7 +26,7 @@ use testkit::outrigger_process::{OutriggerProcess, binary_path};
 
 /// Log records for each span.
 const LOGS_A_SPAN: u64 = 10;
-/// Spans of the largest trace that the page draws.
+/// Spans of the largest trace that the web UI draws.
 const WATERFALL: usize = 10_000;
 /// Words that are searched for, each in about one of 40 records.
 const WORDS: usize = 30;

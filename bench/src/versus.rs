@@ -7,7 +7,7 @@
 //!
 //! Start at [`run`].
 
-mod questions;
+mod queries;
 mod settings;
 mod side;
 mod table;
@@ -21,7 +21,7 @@ use crate::machine;
 use crate::process::{cpu_of, peak_memory_kib_of};
 use crate::report::{Report, scratch_dir};
 use model::TimeRange;
-use questions::{KINDS, Question};
+use queries::{KINDS, QueryCase};
 use side::{Program, Side};
 use std::fs;
 use std::io;
@@ -35,7 +35,7 @@ struct Input {
     records: u64,
     range: TimeRange,
     /// For each of [`KINDS`], its queries. The first one warms up and is not timed.
-    questions: Vec<Vec<Question>>,
+    cases: Vec<Vec<QueryCase>>,
 }
 
 /// Runs the comparison and prints its table.
@@ -98,8 +98,8 @@ fn prepare(settings: &VersusSettings, report: &mut Report) -> io::Result<Input> 
     })?;
     lines.describe().iter().for_each(|line| report.line(line));
     let requests: Vec<Vec<u8>> = (0..lines.batches()).flat_map(|number| lines.batch(number)).collect();
-    let questions = questions::choose(&requests)?;
-    Ok(Input { requests, records: lines.records(), range: range_of(&lines), questions })
+    let cases = queries::choose(&requests)?;
+    Ok(Input { requests, records: lines.records(), range: range_of(&lines), cases })
 }
 
 /// Takes the figures of sides that have all requests.
@@ -113,7 +113,7 @@ fn measure(sides: &[Side], input: &Input, report: &mut Report) -> io::Result<Vec
     }
     wake_machine();
     let mut counts_ms = vec![[0.0; KINDS.len()]; sides.len()];
-    for (kind, queries) in input.questions.iter().enumerate() {
+    for (kind, queries) in input.cases.iter().enumerate() {
         for (side, delay) in ask_in_turns(sides, queries, input.range, report)?.into_iter().enumerate() {
             counts_ms[side][kind] = delay;
         }
@@ -127,22 +127,22 @@ fn measure(sides: &[Side], input: &Input, report: &mut Report) -> io::Result<Vec
     Ok(figures)
 }
 
-/// Returns each side's median in milliseconds. No query is asked twice, so a cache of responses would not help.
-fn ask_in_turns(sides: &[Side], queries: &[Question], range: TimeRange, report: &mut Report) -> io::Result<Vec<f64>> {
+/// Returns each side's median in milliseconds. No query runs twice, so a cache of responses would not help.
+fn ask_in_turns(sides: &[Side], queries: &[QueryCase], range: TimeRange, report: &mut Report) -> io::Result<Vec<f64>> {
     let mut connections = sides.iter().map(Side::connect).collect::<io::Result<Vec<_>>>()?;
     let mut delays = vec![Vec::new(); sides.len()];
-    for (number, question) in queries.iter().enumerate() {
+    for (number, case) in queries.iter().enumerate() {
         let mut times = Vec::new();
         for turn in (0..sides.len()).map(|place| (place + number) % sides.len()) {
             let side = &sides[turn];
-            let query = side.query_of(question);
+            let query = side.query_of(case);
             let (delay, count) = side.count(&mut connections[turn], query, range)?;
-            same(&format!("{query} in {}", side.name), &count, &question.count)?;
+            same(&format!("{query} in {}", side.name), &count, &case.count)?;
             delays[turn].push(millis(delay));
             times.push(format!("{} {:.1} ms", side.name, millis(delay)));
         }
         times.sort();
-        report.line(&format!("{}: {} records; {}", question.ours, question.count, times.join(", ")));
+        report.line(&format!("{}: {} records; {}", case.ours, case.count, times.join(", ")));
     }
     Ok(delays.iter().map(|delays| median(&delays[1..])).collect())
 }

@@ -125,13 +125,13 @@ impl Side {
     }
 
     /// Hands a body over and wakes the calling thread once it is durable.
-    fn submit(&self, body: &Bytes, ticket: &Arc<Ticket>) {
-        let ticket = ticket.clone();
+    fn submit(&self, body: &Bytes, completion: &Arc<Completion>) {
+        let completion = completion.clone();
         match self {
             Side::Bare(bare) => {
                 let done = move |result: io::Result<()>| {
                     result.unwrap_or_else(|error| panic!("a body was not written: {error}"));
-                    ticket.answer();
+                    completion.complete();
                 };
                 bare.append(body.clone(), Box::new(done));
             }
@@ -139,7 +139,7 @@ impl Side {
                 let entry = NewEntry { kind: 1, slices: vec![body.clone()] };
                 let done = move |result: Result<wal::Position, wal::WalError>| {
                     result.unwrap_or_else(|error| panic!("an entry was not written: {error}"));
-                    ticket.answer();
+                    completion.complete();
                 };
                 log.append(entry, Box::new(done)).unwrap_or_else(|error| panic!("an entry was refused: {error}"));
                 let before = appended.fetch_add(body.len() as u64, Ordering::AcqRel);
@@ -152,13 +152,13 @@ impl Side {
 }
 
 /// What a writer waits on.
-struct Ticket {
+struct Completion {
     is_answered: AtomicBool,
     thread: Thread,
 }
 
-impl Ticket {
-    fn answer(&self) {
+impl Completion {
+    fn complete(&self) {
         self.is_answered.store(true, Ordering::Release);
         self.thread.unpark();
     }
@@ -178,11 +178,12 @@ fn drive(load: Load, side: &Side, time: Duration) -> Speed {
             let acks = &acks;
             scope.spawn(move || {
                 let body = Bytes::from(vec![u8::try_from(writer % 251).unwrap_or(0); load.body_bytes]);
-                let ticket = Arc::new(Ticket { is_answered: AtomicBool::new(false), thread: thread::current() });
+                let completion =
+                    Arc::new(Completion { is_answered: AtomicBool::new(false), thread: thread::current() });
                 let mut count = 0;
                 while begun.elapsed() < time {
-                    side.submit(&body, &ticket);
-                    ticket.wait();
+                    side.submit(&body, &completion);
+                    completion.wait();
                     count += 1;
                 }
                 acks.fetch_add(count, Ordering::AcqRel);

@@ -16,7 +16,7 @@ use service::{Access, Refusal, ResponseBody, Scope, full};
 /// The gRPC health check that load balancers and sidecars call.
 const GRPC_HEALTH: &str = "/grpc.health.v1.Health/Check";
 
-/// Names the OTLP ports in a message that exporters print. These are the default ports; the page shows the configured
+/// Names the OTLP ports in a message that exporters print. These are the default ports; the web UI shows the configured
 /// ones.
 const OTLP_IS_ELSEWHERE: &str = "this port does not accept OTLP; send it to port 4317 (gRPC) or 4318 (HTTP)";
 
@@ -26,7 +26,7 @@ pub(crate) fn otlp(_method: &Method, path: &str) -> Access {
     if path == GRPC_HEALTH { Access::Open } else { Access::Needs(Scope::Ingest) }
 }
 
-/// Access rules of the web listener, which serves the page and the API.
+/// Access rules of the web listener, which serves the web UI and the API.
 pub(crate) fn web(method: &Method, path: &str) -> Access {
     match path {
         // These show no stored data, and health probes carry no token.

@@ -16,7 +16,7 @@ use std::time::Instant;
 use tower_service::Service;
 use ui::Endpoints;
 
-pub(crate) type Answer<B> = Pin<Box<dyn Future<Output = Result<Response<B>, Infallible>> + Send>>;
+pub(crate) type ResponseFuture<B> = Pin<Box<dyn Future<Output = Result<Response<B>, Infallible>> + Send>>;
 
 /// OTLP, gRPC and HTTP alike.
 #[derive(Clone)]
@@ -28,7 +28,7 @@ pub(crate) struct OtlpApp {
 impl Service<Request<Body>> for OtlpApp {
     type Response = Response<ReplyBody>;
     type Error = Infallible;
-    type Future = Answer<ReplyBody>;
+    type Future = ResponseFuture<ReplyBody>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         Poll::Ready(Ok(()))
@@ -97,7 +97,7 @@ impl WebApp {
 impl Service<Request<Body>> for WebApp {
     type Response = Response<ResponseBody>;
     type Error = Infallible;
-    type Future = Answer<ResponseBody>;
+    type Future = ResponseFuture<ResponseBody>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         Poll::Ready(Ok(()))

@@ -204,13 +204,13 @@ pub(crate) fn open(settings: ComponentSettings, resources: Resources) -> Result<
     let Resources { disk, clock, budget, salt_seed } = resources;
     // Searches have their own memory, so data stays searchable when it fills the rest of the budget.
     let query_memory_bytes = settings.api.query_memory_bytes.min(budget.limit_bytes() / QUERY_SHARE_OF_BUDGET);
-    let intake = budget.share(budget.limit_bytes() - query_memory_bytes).with_headroom();
+    let ingestion = budget.share(budget.limit_bytes() - query_memory_bytes).with_headroom();
     let tenants = Arc::new(TenantDirectory::open(disk.clone(), &settings.data_dir)?);
     let wal::Opened { wal, writer, preparer, recovery } = open_log(&disk, &settings, salt_seed)?;
     let log = Arc::new(TelemetryLog::new(wal, clock.clone()).remembering_retries(disk.clone(), &settings.data_dir));
     let id = open_collector_id(&*disk, &settings.data_dir, salt_seed).map_err(CollectorError::Id)?;
     let ledger = Arc::new(Ledger::new());
-    let admission = Ingest::new(Signal::Logs, log.clone(), ledger, tenants.clone(), intake, settings.ingest.clone());
+    let admission = Ingest::new(Signal::Logs, log.clone(), ledger, tenants.clone(), ingestion, settings.ingest.clone());
     let (logs, logs_plan) = open_signal(id, Signal::Logs, &settings, &disk, &budget, &admission)?;
     let (spans, spans_plan) = open_signal(id, Signal::Spans, &settings, &disk, &budget, &admission)?;
     let metrics_settings = MetricsSettings {

@@ -87,7 +87,7 @@ impl Prepared {
         left.filter_map(|left| left.days).min_by(f64::total_cmp)
     }
 
-    /// Adds the bridges of this process, which the page shows unless the configuration names others.
+    /// Adds the bridges of this process, which the web UI shows unless the configuration names others.
     pub fn beside(self, beside: LocalBridges) -> Prepared {
         Prepared { beside, ..self }
     }

@@ -106,7 +106,7 @@ impl Listeners {
         self.otlp.stop(within).await
     }
 
-    /// Stops serving the API and the page.
+    /// Stops serving the API and the web UI.
     pub(crate) async fn stop_web(&self, within: Duration) -> Vec<&'static str> {
         self.web.stop(within).await
     }
@@ -123,7 +123,7 @@ pub(crate) fn bind_one(
     bind(BindRequest { key, address, has_credentials, tls: environment.tls.clone() })
 }
 
-/// The access control of the page and the API.
+/// The access control of the web UI and the API.
 pub(crate) fn web_front(web: &WebApp, environment: &Environment) -> Arc<AccessControl> {
     let (receiver, sign_in) = (web.receiver.clone(), web.sign_in.clone());
     let refuse = Arc::new(move |refusal: &_, request: &_| access::refuse_and_note(&receiver, refusal, request));

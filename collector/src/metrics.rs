@@ -112,7 +112,7 @@ pub enum Metric {
     BucketBytes,
     /// Bucket: disk space of the cache.
     BucketCacheBytes,
-    /// Bucket: blocks that were asked of the cache.
+    /// Bucket: blocks that were requested from the cache.
     BucketCacheRequests,
     /// Publishing: bytes that wait for the bucket.
     UnpublishedBytes,

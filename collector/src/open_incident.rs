@@ -1,4 +1,4 @@
-//! Serves the page and the API on an incident file.
+//! Serves the web UI and the API on an incident file.
 //!
 //! The file's data goes straight into the heads of empty stores. No thread of a collector runs, so nothing is received, sealed,
 //! expired or evaluated, and the directory is not used again once [`OpenIncident::load`] has returned. The clock stands still at
@@ -28,7 +28,7 @@ const RETENTION: Duration = Duration::from_secs(250 * 365 * 86_400);
 pub struct OpenIncident {
     /// What the file says about itself.
     pub file: Arc<IncidentFile>,
-    /// Where the page and the API are.
+    /// Where the web UI and the API are.
     pub address: SocketAddr,
     components: Components,
     listeners: ListenerGroup,
@@ -57,7 +57,7 @@ impl OpenIncident {
 
         let address = listener.address();
         components.api.configure(|state| state.incident = Some(file.clone()));
-        let web = WebApp::without_intake(&components, &config, address, environment)?;
+        let web = WebApp::without_ingestion(&components, &config, address, environment)?;
         let timing = HeaderValue::try_from(format!("incident;desc={}", file.end.0 / 1_000_000)).ok();
         let app = ReadOnly { web, refusal: "an incident file is read-only", timing };
         let guard = environment.guard.clone().with_names_in(access::routes_with_names());

@@ -1,4 +1,4 @@
-//! Serves the page and the API from a bucket alone: `outrigger --read-only`.
+//! Serves the web UI and the API from a bucket alone: `outrigger --read-only`.
 //!
 //! The process has empty stores of its own, and a replica of every collector. It follows views, silences, rules and
 //! alerts. Nothing is received, sealed, published or evaluated.
@@ -6,7 +6,7 @@
 //! Always true: nothing is written to the bucket, and everything in the data directory can be deleted.
 
 use crate::access;
-use crate::apps::{Answer, WebApp};
+use crate::apps::{ResponseFuture, WebApp};
 use crate::bucket::{BucketUse, OpenBucket, follow, share};
 use crate::components::{self, Components, Resources};
 use crate::config::{CollectorConfig, LocalBridges, WEB_KEY};
@@ -62,13 +62,13 @@ pub(crate) struct ReadOnly {
     pub(crate) web: WebApp,
     /// The message of a refusal.
     pub(crate) refusal: &'static str,
-    /// For an incident file: the `Server-Timing` of every response. The page can read this header of its own HTML before it
+    /// For an incident file: the `Server-Timing` of every response. The web UI can read this header of its own HTML before it
     /// draws anything, without another request.
     pub(crate) timing: Option<HeaderValue>,
 }
 
 impl PreparedReader {
-    /// The address of the page and the API, with the actual port.
+    /// The address of the web UI and the API, with the actual port.
     pub fn address(&self) -> SocketAddr {
         self.listener.address()
     }
@@ -125,7 +125,7 @@ impl BucketReader {
         let settings = CollectorConfig { forward: Vec::new(), ..config.clone() }.component_settings(dir)?;
         let (mut components, mut workers) = components::open(settings, Resources { disk, clock, budget, salt_seed })?;
         let follower = follow::connect(&bucket, None, &mut components, &environment);
-        let web = WebApp::without_intake(&components, config, listener.address(), &environment)?;
+        let web = WebApp::without_ingestion(&components, config, listener.address(), &environment)?;
         share::connect(Some(&bucket), &components, &mut workers, &environment);
         let threads = Threads::start_read_only(workers)?;
         Ok(PreparedReader { components, listener, web, bucket, follower, threads, environment })
@@ -144,8 +144,8 @@ impl BucketReader {
 }
 
 impl WebApp {
-    /// The page and the API of a process that has no other port.
-    pub(crate) fn without_intake(
+    /// The web UI and the API of a process that has no other port.
+    pub(crate) fn without_ingestion(
         components: &Components,
         config: &CollectorConfig,
         address: SocketAddr,
@@ -177,7 +177,7 @@ impl WebApp {
 impl Service<Request<Body>> for ReadOnly {
     type Response = Response<ResponseBody>;
     type Error = Infallible;
-    type Future = Answer<ResponseBody>;
+    type Future = ResponseFuture<ResponseBody>;
 
     fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         Poll::Ready(Ok(()))
@@ -193,10 +193,10 @@ impl Service<Request<Body>> for ReadOnly {
             let refusal = access::error_page(StatusCode::FORBIDDEN, ErrorClass::Forbidden, self.refusal);
             return Box::pin(std::future::ready(Ok(refusal)));
         }
-        let answer = self.web.call(request);
-        let Some(timing) = self.timing.clone() else { return answer };
+        let pending = self.web.call(request);
+        let Some(timing) = self.timing.clone() else { return pending };
         Box::pin(async move {
-            let mut response = answer.await?;
+            let mut response = pending.await?;
             response.headers_mut().insert(HeaderName::from_static("server-timing"), timing);
             // Another server may have this port tomorrow.
             response.headers_mut().insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));

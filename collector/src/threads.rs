@@ -121,7 +121,7 @@ impl Threads {
 
     fn start_sharing(&self, Sharing { entries, leases }: Sharing) -> Result<(), CollectorError> {
         let stop = self.alerts_stop.clone();
-        // Without its keeper, a collector would believe for ever that it has a lease, or that another has.
+        // Without its renewer, a collector would believe for ever that it has a lease, or that another has.
         writer(&self.parts, "leases", move || leases.run())?;
         writer(&self.parts, "shared entries", move || entries.run(&stop))
     }

@@ -18,12 +18,12 @@ use tests::object_store::{PREFIX, Store};
 use tests::oracle::check_kept;
 use tests::senders::{History, LoadPlan, Outcome, Senders};
 
-mod answers;
 mod damage;
 mod expiry;
 mod machines;
 mod operations;
 mod owner;
+mod queries;
 mod released;
 mod requests;
 mod rules;

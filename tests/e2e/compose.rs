@@ -186,13 +186,13 @@ mod suite_compose {
         // Their clients: Grafana, each other, and an existing Prometheus.
         let scraped = yaml(&file("docker/prometheus.yaml"));
         let jobs = scraped["scrape_configs"].as_array().unwrap();
-        let mut asked: Vec<String> =
+        let mut queries: Vec<String> =
             jobs.iter().flat_map(|job| texts(&job["static_configs"][0]["targets"])).map(str::to_owned).collect();
-        assert_eq!(asked.len(), 4, "{asked:?}");
+        assert_eq!(queries.len(), 4, "{queries:?}");
         let configs = all_yaml_below(&repository().join("docker")) + &all_yaml_below(&repository().join("dashboards"));
         let urls = configs.split(|sign: char| sign.is_whitespace() || "\"'{},".contains(sign));
-        asked.extend(urls.filter_map(|word| word.strip_prefix("http://")).map(str::to_owned));
-        for target in &asked {
+        queries.extend(urls.filter_map(|word| word.strip_prefix("http://")).map(str::to_owned));
+        for target in &queries {
             let (name, port) = target.split('/').next().unwrap().split_once(':').unwrap();
             assert!(ours[name].contains(&port.parse().unwrap()), "nobody listens on {target}");
         }
@@ -369,7 +369,7 @@ mod suite_compose {
     }
 
     #[test]
-    fn boards_and_data_sources_know_each_other() {
+    fn dashboards_and_data_sources_know_each_other() {
         let sources = yaml(&file("dashboards/provisioning/datasources/outrigger.yaml"));
         let sources = sources["datasources"].as_array().unwrap();
         let uids: Vec<&str> = sources.iter().filter_map(|source| source["uid"].as_str()).collect();
@@ -396,9 +396,9 @@ mod suite_compose {
             (Some("trace_id"), Some(uids[2]))
         );
         assert_eq!(sources[2]["jsonData"]["tracesToMetrics"]["datasourceUid"], uids[0]);
-        // A board begins with the source that has its metrics.
-        let board: Value = serde_json::from_str(&file("dashboards/collector.json")).unwrap();
-        let chosen = board["templating"]["list"].as_array().unwrap().iter().take(2);
+        // A dashboard begins with the source that has its metrics.
+        let dashboard: Value = serde_json::from_str(&file("dashboards/collector.json")).unwrap();
+        let chosen = dashboard["templating"]["list"].as_array().unwrap().iter().take(2);
         let chosen: Vec<_> = chosen.filter_map(|variable| variable["current"]["value"].as_str()).collect();
         assert_eq!(chosen, [uids[1], uids[0]]);
     }

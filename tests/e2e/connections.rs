@@ -13,13 +13,13 @@ const SILENT: usize = 970;
 /// Far more than a response takes, and far less than the deadlines of silent connections.
 const AT_ONCE: Duration = Duration::from_secs(2);
 
-fn answers(at: SocketAddr, method: &str, path: &str) -> Duration {
-    let asked = Instant::now();
+fn response_time(at: SocketAddr, method: &str, path: &str) -> Duration {
+    let started = Instant::now();
     let body: &[u8] = if method == "POST" { b"{}" } else { b"" };
     let mut connection = HttpConnection::connect(at, DEADLINE).unwrap();
     let response = connection.request(method, path, &[("content-type", "application/json")], body).unwrap();
     assert_eq!(response.status, 200, "{path}: {}", response.text());
-    asked.elapsed()
+    started.elapsed()
 }
 
 #[test]
@@ -62,7 +62,7 @@ mod suite_limits {
                 (cache, "GET", "/healthz"),
                 (queue, "GET", "/healthz"),
             ] {
-                let took = answers(at, method, path);
+                let took = response_time(at, method, path);
                 assert!(took < AT_ONCE, "{path} at {at} took {took:?} beside silent connections to {port}");
             }
         }

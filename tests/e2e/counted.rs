@@ -1,6 +1,6 @@
 //! Series that are counted from spans and log records agree with what the spans and records themselves say.
 
-use crate::dashboards::{counts, questions};
+use crate::dashboards::{counts, panel_queries};
 use crate::endings::stopped_cleanly;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -19,15 +19,16 @@ pub(crate) fn api(process: &OutriggerProcess, path: &str) -> Value {
     get(process.web, path, DEADLINE).unwrap().json().unwrap()
 }
 
-/// After `outrigger demo`: the board's rates and p95 are those of `outrigger services`, for each quarter of the past hour.
+/// After `outrigger demo`: the dashboard's rates and p95 are those of `outrigger services`, for each quarter of the past hour.
 pub(crate) fn check_past_hour(process: &OutriggerProcess) {
-    let (ours, board) = (Prometheus::at(process.web, None), questions(&repository().join("dashboards/services.json")));
-    let of_board = |beginning: &str| {
+    let (ours, dashboard) =
+        (Prometheus::at(process.web, None), panel_queries(&repository().join("dashboards/services.json")));
+    let of_dashboard = |beginning: &str| {
         let is_meant = |expression: &&String| expression.starts_with(beginning) && expression.contains("[4m]");
-        board.iter().map(|question| &question.expression).find(is_meant).unwrap().replace("[4m]", "[735s]")
+        dashboard.iter().map(|panel_query| &panel_query.expression).find(is_meant).unwrap().replace("[4m]", "[735s]")
     };
-    let rate = of_board("sum by (service) (rate(traces_spanmetrics_calls_total");
-    let p95 = of_board("histogram_quantile(0.95, sum by (service) (rate(traces_spanmetrics_latency");
+    let rate = of_dashboard("sum by (service) (rate(traces_spanmetrics_calls_total");
+    let p95 = of_dashboard("histogram_quantile(0.95, sum by (service) (rate(traces_spanmetrics_latency");
     let last = now().as_secs() / 15 * 15 - 60;
     for end in (0..4).map(|quarter| last - quarter * 720) {
         // The first sample in the range is the end of the slot before these twelve minutes.

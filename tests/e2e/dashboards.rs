@@ -1,4 +1,4 @@
-//! The boards of `dashboards/`, as Grafana would fill them: its types, a real fleet behind a real Prometheus, and where a click
+//! The dashboards of `dashboards/`, as Grafana would fill them: its types, a real fleet behind a real Prometheus, and where a click
 //! on a panel leads.
 
 use crate::cache::CacheProcess;
@@ -25,17 +25,17 @@ const LOGS: &str = "${logs}";
 /// The panels of this row need a bucket; `bucket/operations.rs` fills them.
 pub(crate) const BUCKET_ROW: &str = "Bucket";
 
-fn board_files() -> Vec<PathBuf> {
+fn dashboard_files() -> Vec<PathBuf> {
     let files = fs::read_dir(repository().join("dashboards")).unwrap().map(|entry| entry.unwrap().path());
-    let mut boards: Vec<PathBuf> = files.filter(|path| path.extension().is_some_and(|end| end == "json")).collect();
-    boards.sort();
-    assert!(boards.len() >= 5, "{boards:?}");
-    boards
+    let mut dashboards: Vec<PathBuf> = files.filter(|path| path.extension().is_some_and(|end| end == "json")).collect();
+    dashboards.sort();
+    assert!(dashboards.len() >= 5, "{dashboards:?}");
+    dashboards
 }
 
 /// A query of a panel, or of a variable.
-pub(crate) struct Question {
-    /// Board and panel.
+pub(crate) struct PanelQuery {
+    /// Dashboard and panel.
     pub(crate) place: String,
     /// The title of the row that the panel is in.
     pub(crate) row: String,
@@ -48,18 +48,18 @@ pub(crate) struct Question {
     links: Vec<String>,
 }
 
-impl Question {
+impl PanelQuery {
     /// True for LogQL, which Prometheus' API does not answer.
     pub(crate) fn is_of_logs(&self) -> bool {
         self.source == LOGS
     }
 }
 
-/// All queries of a board, with every variable at "All".
-pub(crate) fn questions(path: &Path) -> Vec<Question> {
-    let board: Value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
+/// All queries of a dashboard, with every variable at "All".
+pub(crate) fn panel_queries(path: &Path) -> Vec<PanelQuery> {
+    let dashboard: Value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
     let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    let variables = list(&board["templating"]["list"]);
+    let variables = list(&dashboard["templating"]["list"]);
     let names: Vec<String> = variables.iter().map(|variable| format!("${}", text(&variable["name"]))).collect();
     let filled = |expression: &str| {
         let mut filled = expression.replace("$__rate_interval", "1m").replace("$__range", "4m");
@@ -67,13 +67,13 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
         assert!(!filled.replace("\"$1\"", "").contains('$'), "{}: a variable is unknown: {filled}", path.display());
         filled
     };
-    let mut questions = Vec::new();
+    let mut panel_queries = Vec::new();
     for variable in variables.iter().filter(|variable| variable["type"] == "query") {
         let query = text(&variable["query"]["query"]);
         let (metric, label) =
             query.trim_start_matches("label_values(").trim_end_matches(')').rsplit_once(", ").unwrap();
-        questions.push(Question {
-            place: format!("{} / variable {}", text(&board["title"]), text(&variable["name"])),
+        panel_queries.push(PanelQuery {
+            place: format!("{} / variable {}", text(&dashboard["title"]), text(&variable["name"])),
             row: String::new(),
             expression: format!("count by ({label}) ({})", filled(metric)),
             source: text(&variable["datasource"]["uid"]).to_owned(),
@@ -82,7 +82,7 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
         });
     }
     let mut row = String::new();
-    for panel in list(&board["panels"]) {
+    for panel in list(&dashboard["panels"]) {
         if panel["type"] == "row" {
             text(&panel["title"]).clone_into(&mut row);
         }
@@ -91,8 +91,8 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
         let of_columns = overrides.filter(|property| property["id"] == "links").flat_map(|one| list(&one["value"]));
         let links = list(&field["defaults"]["links"]).into_iter().chain(of_columns);
         let links: Vec<String> = links.map(|link| text(&link["url"]).to_owned()).collect();
-        questions.extend(list(&panel["targets"]).into_iter().map(|target| Question {
-            place: format!("{} / {}", text(&board["title"]), text(&panel["title"])),
+        panel_queries.extend(list(&panel["targets"]).into_iter().map(|target| PanelQuery {
+            place: format!("{} / {}", text(&dashboard["title"]), text(&panel["title"])),
             row: row.clone(),
             expression: filled(text(&target["expr"])),
             source: text(&target.get("datasource").unwrap_or(&panel["datasource"])["uid"]).to_owned(),
@@ -100,14 +100,14 @@ pub(crate) fn questions(path: &Path) -> Vec<Question> {
             links: links.clone(),
         }));
     }
-    questions
+    panel_queries
 }
 
 /// The queries that Grafana sends when a user goes from a span to the metrics of its service, or to the logs of its trace.
-fn questions_of_spans(trace_id: &str) -> Vec<Question> {
+fn span_queries(trace_id: &str) -> Vec<PanelQuery> {
     let sources = fs::read_to_string(repository().join("dashboards/provisioning/datasources/outrigger.yaml")).unwrap();
     let queries = sources.lines().filter_map(|line| line.trim_start().strip_prefix("query: "));
-    let question = |query: &str| Question {
+    let panel_query = |query: &str| PanelQuery {
         place: "from a span".to_owned(),
         row: String::new(),
         expression: query
@@ -118,9 +118,9 @@ fn questions_of_spans(trace_id: &str) -> Vec<Question> {
         is_of_now: false,
         links: Vec::new(),
     };
-    let questions: Vec<Question> = queries.map(question).collect();
-    assert_eq!(questions.len(), 6, "three for each source of traces");
-    questions
+    let panel_queries: Vec<PanelQuery> = queries.map(panel_query).collect();
+    assert_eq!(panel_queries.len(), 6, "three for each source of traces");
+    panel_queries
 }
 
 fn text(value: &Value) -> &str {
@@ -136,7 +136,7 @@ fn promtool_passes(tests: &Value) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// The labels of Istio's standard metrics that the board reads, for requests to `cart`.
+/// The labels of Istio's standard metrics that the dashboard reads, for requests to `cart`.
 fn istio_labels(reporter: &str, source: &str, code: u16, flags: &str) -> [(&'static str, String); 6] {
     [
         ("reporter", reporter.to_owned()),
@@ -274,7 +274,7 @@ pub(crate) fn counts(prometheus: &Prometheus, query: &str, wanted: f64) {
 
 /// Looks until a query has a response with a number in it.
 #[track_caller]
-pub(crate) fn answer(prometheus: &Prometheus, query: &Question) -> Vec<Series> {
+pub(crate) fn evaluate(prometheus: &Prometheus, query: &PanelQuery) -> Vec<Series> {
     let expression = &query.expression;
     eventually(&format!("{} has data for {expression}", query.place), || {
         let found = if query.is_of_now { prometheus.now(expression) } else { prometheus.lately(expression) };
@@ -285,12 +285,12 @@ pub(crate) fn answer(prometheus: &Prometheus, query: &Question) -> Vec<Series> {
 
 /// Looks until a query about logs finds lines.
 #[track_caller]
-fn finds_lines(process: &OutriggerProcess, query: &Question) {
+fn finds_lines(process: &OutriggerProcess, query: &PanelQuery) {
     let has_lines = || !crate::loki::panel_lines(process.web, &query.expression).is_empty();
     eventually(&format!("{} has lines for {}", query.place, query.expression), has_lines);
 }
 
-/// Follows a link to the page as it is for a series: its query must find what it promises.
+/// Follows a link to the web UI as it is for a series: its query must find what it promises.
 #[track_caller]
 fn follow(process: &OutriggerProcess, link: &str, labels: &BTreeMap<String, String>, place: &str) {
     let Some((page, parameters)) =
@@ -333,7 +333,7 @@ fn promtool_reads(address: SocketAddr, path: &str) {
 }
 
 #[test]
-fn the_boards_of_cache_and_queue_are_filled_by_processes_that_report_by_otlp() {
+fn the_dashboards_of_cache_and_queue_are_filled_by_processes_that_report_by_otlp() {
     let [dir, queue_dir, other_dir] = [(); 3].map(|()| tempfile::tempdir().unwrap());
     let collector = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     let telemetry =
@@ -344,8 +344,10 @@ fn the_boards_of_cache_and_queue_are_filled_by_processes_that_report_by_otlp() {
     assert!(use_cache(cache.resp, "").contains("kim"));
     use_queue(queue.address);
     let ours = Prometheus::at(collector.web, None);
-    for board in ["cache.json", "queue.json"] {
-        questions(&repository().join("dashboards").join(board)).iter().for_each(|query| drop(answer(&ours, query)));
+    for dashboard in ["cache.json", "queue.json"] {
+        panel_queries(&repository().join("dashboards").join(dashboard))
+            .iter()
+            .for_each(|query| drop(evaluate(&ours, query)));
     }
     assert!(ours.now("min_over_time(outrigger_queue_wal_limit_bytes[4m]) == 0").is_empty(), "a gauge began at 0");
 }
@@ -354,19 +356,19 @@ mod suite_prometheus {
     use super::*;
 
     #[test]
-    fn boards_say_only_what_grafana_knows() {
+    fn dashboards_say_only_what_grafana_knows() {
         let dir = real_input_dir().join("boards");
         assert!(dir.join("prepared").is_file(), "Grafana's types are not installed; run `cargo xtask test prometheus`");
-        let output = Command::new("node").arg(dir.join("check.mjs")).args(board_files()).output().unwrap();
+        let output = Command::new("node").arg(dir.join("check.mjs")).args(dashboard_files()).output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
     }
 
     #[test]
-    fn a_new_version_of_a_service_is_marked_on_the_board_of_services() {
+    fn a_new_version_of_a_service_is_marked_on_the_dashboard_of_services() {
         require_program("promtool");
-        let board = fs::read_to_string(repository().join("dashboards/services.json")).unwrap();
-        let board: Value = serde_json::from_str(&board).unwrap();
-        let mark = text(&board["annotations"]["list"][0]["target"]["expr"]).replace("$service", "checkout|cart");
+        let dashboard = fs::read_to_string(repository().join("dashboards/services.json")).unwrap();
+        let dashboard: Value = serde_json::from_str(&dashboard).unwrap();
+        let mark = text(&dashboard["annotations"]["list"][0]["target"]["expr"]).replace("$service", "checkout|cart");
         let version = |job: &str, version: &str, values: &str| json!({ "series": format!("target_info{{job=\"{job}\",service_version=\"{version}\"}}"), "values": values });
         // The new version begins in minute 10, where the old one ends.
         let series = [
@@ -384,7 +386,7 @@ mod suite_prometheus {
     }
 
     #[test]
-    fn the_board_of_gateways_counts_a_request_that_two_sidecars_of_istio_report_once() {
+    fn the_dashboard_of_gateways_counts_a_request_that_two_sidecars_of_istio_report_once() {
         require_program("promtool");
         let series = |reporter: &str, source: &str, code: u16, flags: &str, each_second: u32| {
             let labels = istio_labels(reporter, source, code, flags).map(|(name, value)| format!("{name}=\"{value}\""));
@@ -396,9 +398,9 @@ mod suite_prometheus {
             series("source", "checkout", 503, "UO", 2),
             series("destination", "unknown", 200, "-", 1),
         ];
-        let questions = questions(&repository().join("dashboards/gateway.json"));
+        let panel_queries = panel_queries(&repository().join("dashboards/gateway.json"));
         let check = |(panel, value): (&str, f64)| {
-            let query = questions.iter().find(|query| query.place.ends_with(&format!("/ {panel}"))).unwrap();
+            let query = panel_queries.iter().find(|query| query.place.ends_with(&format!("/ {panel}"))).unwrap();
             let samples = json!([{ "labels": "{}", "value": value }]);
             json!({ "expr": format!("round(100 * sum({})) / 100", query.expression), "eval_time": "4m", "exp_samples": samples })
         };
@@ -508,32 +510,32 @@ mod suite_prometheus {
             assert_eq!(found.status, 200, "{metric}: {}", found.text());
         }
 
-        // The boards work over the collector's own history as they do over a Prometheus. What it measures of itself is its own tenant's.
+        // The dashboards work over the collector's own history as they do over a Prometheus. What it measures of itself is its own tenant's.
         let ours = [None, Some("_self")].map(|tenant| Prometheus::at(process.web, tenant));
-        for path in board_files() {
+        for path in dashboard_files() {
             let is_of_fleet = ["services.json", "gateway.json"].iter().any(|name| path.ends_with(name));
-            for query in questions(&path).into_iter().filter(|query| query.row != BUCKET_ROW) {
+            for query in panel_queries(&path).into_iter().filter(|query| query.row != BUCKET_ROW) {
                 if query.is_of_logs() {
                     finds_lines(&process, &query);
                     continue;
                 }
-                let found = answer(&prometheus, &query);
+                let found = evaluate(&prometheus, &query);
                 query.links.iter().for_each(|link| follow(&process, link, &found[0].labels, &query.place));
                 if is_of_fleet {
-                    answer(&ours[0], &query);
+                    evaluate(&ours[0], &query);
                 } else if path.ends_with("collector.json") {
-                    answer(&ours[usize::from(query.source != "${fleet}")], &query);
+                    evaluate(&ours[usize::from(query.source != "${fleet}")], &query);
                 }
             }
         }
         let traced = get(process.web, "/api/v1/logs/search?q=trace_id:*&limit=1", DEADLINE).unwrap().json().unwrap();
-        for query in questions_of_spans(traced["records"][0]["trace_id"].as_str().unwrap()) {
+        for query in span_queries(traced["records"][0]["trace_id"].as_str().unwrap()) {
             if query.is_of_logs() {
                 finds_lines(&process, &query);
                 continue;
             }
-            answer(&prometheus, &query);
-            answer(&ours[0], &query);
+            evaluate(&prometheus, &query);
+            evaluate(&ours[0], &query);
         }
         fleet.stop();
         balanced_spans(&process);

@@ -129,7 +129,7 @@ fn check_command_line(fleet: &Fleet, process: &OutriggerProcess, reader: &Token)
     fs::write(&token, &reader.secret).unwrap();
     let (authority, certificate, key) =
         (fleet.path("authority.pem"), fleet.path("gateway.pem"), fleet.path("gateway.key"));
-    let asked = |scheme: &str, more: &[&str]| {
+    let run = |scheme: &str, more: &[&str]| {
         let mut command = Command::new(binary_path());
         command.args(["logs", "tunnel", "--token-file", &token, "--url", &format!("{scheme}://{}", process.web)]);
         for variable in ["URL", "TOKEN_FILE", "CA_FILE", "CERTIFICATE_FILE", "KEY_FILE"] {
@@ -139,14 +139,14 @@ fn check_command_line(fleet: &Fleet, process: &OutriggerProcess, reader: &Token)
         (output.status.code(), format!("{}{}", text(&output.stdout), text(&output.stderr)))
     };
     let shown = ["--ca-file", &authority, "--certificate-file", &certificate, "--key-file", &key];
-    let (code, told) = asked("https", &shown);
+    let (code, told) = run("https", &shown);
     assert!(code == Some(0) && told.contains("through the tunnel"), "{code:?} {told}");
     for (scheme, more, want) in [
         ("https", &shown[2..], "--ca-file FILE, or OUTRIGGER_CA_FILE"),
         ("https", &shown[..2], "--certificate-file FILE --key-file FILE"),
         ("http", &[][..], "if the server uses TLS, use an https:// URL"),
     ] {
-        let (code, told) = asked(scheme, more);
+        let (code, told) = run(scheme, more);
         let host = format!("request to {} failed: ", process.web);
         assert!(code == Some(69) && told.contains(&host) && told.contains(want), "{want}: {code:?} {told}");
     }

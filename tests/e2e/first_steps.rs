@@ -48,9 +48,9 @@ fn stop_under_load() -> Duration {
     };
     let senders = Senders::start(process.otlp_http, &load, &history);
     history.wait_for_more(200);
-    let asked = Instant::now();
+    let started = Instant::now();
     let status = process.terminate(DEADLINE).unwrap();
-    let took = asked.elapsed();
+    let took = started.elapsed();
     assert_eq!(status.code(), Some(0), "{status}");
     senders.stop();
     let mut process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();

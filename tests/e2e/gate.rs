@@ -180,12 +180,10 @@ mod suite_proofs {
         fleet.check("outrigger gate checkout 2.9.1-b5 --for 6m", 2, "the problem is in payment");
         fleet.check("outrigger gate payment 2.14.0-b5 --for 6m --at -45m", 2, "has not sent any spans");
 
-        let asked =
-            |version, verdict| fleet.flagger(&json!({ "version": version, "for": "6m", "succeed_on": verdict }));
-        let statuses =
-            ["3.4.0-b3", "3.4.0-b8", "9"].map(|version| ["no_worse", "worse"].map(|it| asked(version, it).0));
+        let run = |version, verdict| fleet.flagger(&json!({ "version": version, "for": "6m", "succeed_on": verdict }));
+        let statuses = ["3.4.0-b3", "3.4.0-b8", "9"].map(|version| ["no_worse", "worse"].map(|it| run(version, it).0));
         assert_eq!(statuses, [[200, 412], [412, 200], [412, 412]]);
-        assert!(asked("3.4.0-b8", "no_worse").1.starts_with("cart 3.4.0-b8 is worse: GET /carts/{id}: "));
+        assert!(run("3.4.0-b8", "no_worse").1.starts_with("cart 3.4.0-b8 is worse: GET /carts/{id}: "));
         assert_eq!((fleet.flagger(&Value::Null).0, fleet.flagger(&json!({ "fro": "1m" })).0), (412, 400));
 
         fleet.check("outrigger diff stock 1.31.0-b4 --against 1.31.0-b2", 0, "better    GET /products/{sku}: p");

@@ -1,7 +1,7 @@
 //! Native histograms through the real program: from a real SDK, from spans, to and from a real Prometheus, and by remote
 //! write 2.0.
 
-use crate::dashboards::{counts, questions};
+use crate::dashboards::{counts, panel_queries};
 use crate::endings::stopped_cleanly;
 use codecs::MessageWriter;
 use codecs::deflate::deflate;
@@ -99,7 +99,7 @@ fn classic_series_count_each_delta_once_however_seldom_they_come() {
 }
 
 #[test]
-fn the_board_of_services_names_the_percentiles_of_outrigger_services() {
+fn the_dashboard_of_services_names_the_percentiles_of_outrigger_services() {
     let dir = tempfile::tempdir().unwrap();
     let process = start(dir.path(), "");
     // Service, role of its proxy, kind, the group of the parent, and typical seconds. Some groups are no requests.
@@ -144,10 +144,10 @@ fn the_board_of_services_names_the_percentiles_of_outrigger_services() {
     let ours = Prometheus::at(process.web, None);
     counts(&ours, "histogram_count(traces_spanmetrics_latency{is_request!='false'})", 18_000.0);
     let services = get(process.web, "/api/v1/services?since=10m", DEADLINE).unwrap().json().unwrap();
-    let board = questions(&repository().join("dashboards/services.json"));
+    let dashboard = panel_queries(&repository().join("dashboards/services.json"));
     for (share, figure) in [("0.5", "p50_nano"), ("0.95", "p95_nano")] {
         let beginning = format!("histogram_quantile({share}, sum by (service) (rate(traces_spanmetrics_latency");
-        let found = ours.now(&board.iter().find(|one| one.expression.starts_with(&beginning)).unwrap().expression);
+        let found = ours.now(&dashboard.iter().find(|one| one.expression.starts_with(&beginning)).unwrap().expression);
         assert_eq!(found.len(), 4, "{found:?}");
         for series in found {
             let name = &series.labels["service"];
@@ -236,14 +236,14 @@ fn remote_write_2_is_counted_stored_replayed_masked_and_forwarded() {
             let metadata = json!([{ "type": "counter", "help": "Orders so far.", "unit": "" }]);
             assert_eq!(server.ask("metadata")["orders_total"], metadata);
         };
-        let check_answer = |process: &OutriggerProcess| {
+        let check_result = |process: &OutriggerProcess| {
             let (status, written, text) = write(process, SECOND, &body);
             assert_eq!((status, &*written), (400, "1 1 1"));
             assert!(text.contains("1 of 3") && text.contains("do not add up"), "{text}");
         };
         let edge = start(dirs[1].path(), &yaml);
-        check_answer(&edge);
-        check_answer(&edge);
+        check_result(&edge);
+        check_result(&edge);
         assert_eq!(check_ledger(&edge, 1), 2, "a retry is stored once");
         check_stored(&edge);
         check_stored(&central);
@@ -261,7 +261,7 @@ fn remote_write_2_is_counted_stored_replayed_masked_and_forwarded() {
         for _ in 0..2 {
             let edge = start(dirs[1].path(), &yaml);
             check_stored(&edge);
-            check_answer(&edge);
+            check_result(&edge);
             stopped_cleanly(edge);
         }
         stopped_cleanly(central);

@@ -74,16 +74,16 @@ mod suite_proofs {
         let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
         let during = LoadPlan { name: "during".to_owned(), requests_max: 5, records_per_request: 10, ..load };
         let senders = Senders::start(process.otlp_http, &during, &history);
-        let (begun, mut replaying_answers) = (Instant::now(), 0);
+        let (begun, mut replaying_responses) = (Instant::now(), 0);
         let last = eventually("the replay has ended", || {
             let last = search_all(process.web, "load.id=\"before-s1-199999\"").unwrap();
             let Some(reason) = &last.cut_short else { return Some(last) };
             assert_eq!(reason, "replaying");
-            replaying_answers += 1;
+            replaying_responses += 1;
             None
         });
         assert_eq!(last.records.len(), 1, "an answer without the record did not say that it is cut short");
-        println!("{replaying_answers} answers said that the log was being replayed, for {:?}", begun.elapsed());
+        println!("{replaying_responses} answers said that the log was being replayed, for {:?}", begun.elapsed());
         senders.join();
         let requests = history.so_far();
         assert!(requests.iter().all(|request| request.outcome == Outcome::Acknowledged), "a request was not taken");

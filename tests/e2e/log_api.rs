@@ -37,7 +37,7 @@ fn text(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn records_are_exported_and_answers_explained_in_a_terminal() {
+fn records_are_exported_and_responses_explained_in_a_terminal() {
     let dir = tempfile::tempdir().unwrap();
     let process = OutriggerProcess::start_accepting(&ProcessPlan::in_dir(dir.path()), DEADLINE).unwrap();
     send(&process, &["payment timeout 1", "payment timeout 2", "disk full, \\\"really\\\""]);

@@ -59,7 +59,7 @@ fn services_of(records: &Value) -> BTreeSet<String> {
 }
 
 #[track_caller]
-fn check_answers(process: &OutriggerProcess) {
+fn check_results(process: &OutriggerProcess) {
     let found = |query: &str| Value::from(search_all(process.web, query).unwrap().records);
     let ask = |target: &str| get(process.web, target, DEADLINE).unwrap().json().unwrap();
     let all_but = |is_other: &dyn Fn(&str) -> bool| -> BTreeSet<String> {
@@ -122,12 +122,12 @@ fn the_errors_of_every_logger_are_found_in_memory_after_a_replay_and_in_parts() 
     let span = json!({ "traceId": TRACE, "spanId": "00f067aa0ba902b7", "name": "pay", "startTimeUnixNano": start, "endTimeUnixNano": start });
     send(&process, "/v1/traces", &json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": [span] }] }] }));
     crate::endings::balanced_spans(&process);
-    check_answers(&process);
+    check_results(&process);
     process.kill().unwrap();
 
     let mut process = OutriggerProcess::start_accepting(&plan.clone().without_sealing(), DEADLINE).unwrap();
     process.wait_replayed(DEADLINE).unwrap();
-    check_answers(&process);
+    check_results(&process);
     process.kill().unwrap();
 
     let mut process = OutriggerProcess::start_accepting(&plan.with_small_heads(), DEADLINE).unwrap();
@@ -137,6 +137,6 @@ fn the_errors_of_every_logger_are_found_in_memory_after_a_replay_and_in_parts() 
         || Ok(get(web, "/metrics", DEADLINE)?.text().contains("outrigger_head_records{signal=\"logs\"} 0\n"));
     process.wait_until("sealed its head", DEADLINE, is_sealed).unwrap();
     balanced(&process);
-    check_answers(&process);
+    check_results(&process);
     stopped_cleanly(process);
 }

@@ -49,12 +49,12 @@ pub(crate) struct Place {
     queue_token: String,
     is_over: Arc<AtomicBool>,
     /// The responses to the present attack, counted by status.
-    answers: Arc<Mutex<BTreeMap<String, usize>>>,
+    responses: Arc<Mutex<BTreeMap<String, usize>>>,
 }
 
 impl Place {
-    fn count_answer(&self, status: String) {
-        *self.answers.lock().unwrap().entry(status).or_default() += 1;
+    fn count_response(&self, status: String) {
+        *self.responses.lock().unwrap().entry(status).or_default() += 1;
     }
 
     fn is_over(&self) -> bool {
@@ -111,8 +111,8 @@ fn the_worst_that_one_caller_may_do_costs_that_caller() {
         senders.refusals.len(),
         senders.requests
     );
-    let board = crowds::open_board(&place);
-    println!("board_refused {} of {}", board.refusals.len(), board.requests);
+    let dashboard = crowds::open_dashboard(&place);
+    println!("board_refused {} of {}", dashboard.refusals.len(), dashboard.requests);
     let figures = run(&process, &place, &lengths, &refusers);
     let Figures { quiet_ms, worst_ms, peak_mib, unanswered } = figures;
     let lost = refusers.lost(&place, dir.path());
@@ -123,7 +123,11 @@ fn the_worst_that_one_caller_may_do_costs_that_caller() {
     );
     assert!(unanswered.is_empty(), "witnesses were not served: {unanswered:#?}\n{}", process.printed());
     assert!(lost.is_empty(), "accepted, and neither there, delivered nor kept with a reason: {lost:?}");
-    assert_eq!((senders.refusals.first(), board.refusals.first()), (None, None), "senders, and people at the board");
+    assert_eq!(
+        (senders.refusals.first(), dashboard.refusals.first()),
+        (None, None),
+        "senders, and people at the board"
+    );
     assert!(peak_mib <= 512, "{peak_mib} MiB were resident");
     if is_soak() {
         assert!(senders.worst_wait.as_millis() <= 500, "a sender waited for {:?}", senders.worst_wait);
@@ -171,7 +175,7 @@ fn start(dir: &std::path::Path, refusers: &Refusers) -> (OutriggerProcess, Place
         cache_token: cache_token.secret,
         queue_token: queue_token.secret,
         is_over: Arc::default(),
-        answers: Arc::default(),
+        responses: Arc::default(),
     };
     (process, place)
 }
@@ -205,7 +209,7 @@ fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths, refusers: &
         if number == 3 || number == 5 {
             refusers.set_broker_alarm(number == 3);
         }
-        let place = Place { is_over: Arc::default(), answers: Arc::default(), ..place.clone() };
+        let place = Place { is_over: Arc::default(), responses: Arc::default(), ..place.clone() };
         let begun = Instant::now();
         thread::scope(|scope| {
             for number in 0..*threads {
@@ -220,10 +224,10 @@ fn run(process: &OutriggerProcess, place: &Place, lengths: &Lengths, refusers: &
             place.is_over.store(true, Ordering::Release);
         });
         let seen = witnesses.take();
-        let answers = place.answers.lock().unwrap();
-        println!("{name:<34} {seen}{} MiB  {answers:?}", peak_mib(process));
+        let responses = place.responses.lock().unwrap();
+        println!("{name:<34} {seen}{} MiB  {responses:?}", peak_mib(process));
         if is_soak() && name.ends_with("generated") {
-            assert!(answers.contains_key("200") || answers.contains_key("+OK"), "{name}: no input was valid");
+            assert!(responses.contains_key("200") || responses.contains_key("+OK"), "{name}: no input was valid");
         }
         worst_ms = worst_ms.max(seen.worst_ms());
         unanswered.extend(seen.unanswered().into_iter().map(|what| format!("{name}: {what}")));

@@ -1,4 +1,4 @@
-//! The page, in a real Chromium against the real server. What is looked at stands in `collector/web/ui/web/tests`.
+//! The web UI, in a real Chromium against the real server. The tests are in `collector/web/ui/web/tests`.
 
 mod bridges;
 mod pictures;
@@ -107,7 +107,7 @@ mod suite_browser {
     fn an_operator_opens_and_silences_an_alert_and_makes_one_from_a_search() {
         let dir = tempfile::tempdir().unwrap();
         let rules = Path::new(env!("CARGO_MANIFEST_DIR")).join("../collector/web/ui/web/tests/alerts.yml");
-        // The page shows the path, and docs/findings.md has pictures of it.
+        // The web UI shows the path, and docs/findings.md has pictures of it.
         std::fs::copy(rules, dir.path().join("alerts.yml")).unwrap();
         // Nothing listens on the port of the webhook.
         let rules = r#"{ files: [alerts.yml], interval: 1s, webhooks: ["http://127.0.0.1:1/hook"] }"#;

@@ -13,7 +13,7 @@ use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::{DEADLINE, eventually, reserve_address};
 use tests::certificates::Authority;
 use tests::environment::require_program;
-use tests::real_input::Guest;
+use tests::real_input::ExternalProcess;
 
 const HOSTS: &str = "127.0.0.1 proxy.test\n127.0.0.1 central.test\n127.0.0.1 direct.test\n1.2.3.4 public.test\n";
 /// The proxy's password, with one character percent-encoded.
@@ -21,7 +21,7 @@ const PASSWORD: &str = "open%2Dsesame";
 const ALLOWED_HOSTS: &str = "security: { allowed_hosts: [central.test, direct.test] }\n";
 
 struct Proxy {
-    process: Guest,
+    process: ExternalProcess,
     /// The variables that make a program resolve [`HOSTS`].
     resolver: [String; 2],
     dir: tempfile::TempDir,
@@ -39,7 +39,7 @@ impl Proxy {
         let resolver = ["LD_PRELOAD=libnss_wrapper.so".to_owned(), format!("NSS_WRAPPER_HOSTS={}", hosts.display())];
         let mut command = Command::new("env");
         command.args(&resolver).args(["tinyproxy", "-d", "-c"]).arg(config);
-        Proxy { process: Guest::start("tinyproxy", command, address, dir.path()), resolver, dir }
+        Proxy { process: ExternalProcess::start("tinyproxy", command, address, dir.path()), resolver, dir }
     }
 
     fn variable(&self, name: &str, password: &str) -> String {

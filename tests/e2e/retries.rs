@@ -33,12 +33,12 @@ fn what_is_sent_again_after_a_kill_is_stored_once() {
         let run = |(number, answered)| move || Sender::new(target, number).run(is_over, answered, repeated);
         let senders: Vec<_> = (0..).zip(&answered).map(|sender| scope.spawn(run(sender))).collect();
         for round in 0..rounds(6, 100) {
-            wait_for_answers(&answered);
+            wait_for_responses(&answered);
             thread::sleep(Duration::from_millis(300 + 150 * (round as u64 % 4)));
             process.kill().unwrap();
             process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
         }
-        wait_for_answers(&answered);
+        wait_for_responses(&answered);
         is_over.store(true, Ordering::Relaxed);
         let history: Vec<_> = senders.into_iter().flat_map(|sender| sender.join().unwrap()).collect();
         (process, history)
@@ -50,9 +50,9 @@ fn what_is_sent_again_after_a_kill_is_stored_once() {
     stopped_cleanly(process);
 }
 
-/// Waits until the running process has answered each sender. The first answer may still be from the process before it.
+/// Waits until the running process has answered each sender. The first response may still be from the process before it.
 #[track_caller]
-fn wait_for_answers(answered: &[AtomicU64]) {
+fn wait_for_responses(answered: &[AtomicU64]) {
     for count in answered {
         let wanted = count.load(Ordering::Relaxed) + 2;
         eventually("a sender is answered", || count.load(Ordering::Relaxed) >= wanted);

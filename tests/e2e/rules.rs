@@ -14,7 +14,7 @@ use testkit::http_client::{HttpConnection, get, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::{repository, require_program};
-use tests::real_input::Guest;
+use tests::real_input::ExternalProcess;
 
 /// Notifications that may wait to be read.
 const HEARD_MAX: usize = 64;
@@ -80,12 +80,12 @@ pub(crate) fn webhook(refusals: usize) -> (SocketAddr, mpsc::Receiver<Value>) {
     (address, received)
 }
 
-fn alertmanager(dir: &Path) -> (Guest, SocketAddr) {
+fn alertmanager(dir: &Path) -> (ExternalProcess, SocketAddr) {
     let address = reserve_address().unwrap();
     (alertmanager_at(dir, address, &["--cluster.listen-address=".to_owned()]), address)
 }
 
-fn alertmanager_at(dir: &Path, address: SocketAddr, cluster: &[String]) -> Guest {
+fn alertmanager_at(dir: &Path, address: SocketAddr, cluster: &[String]) -> ExternalProcess {
     require_program("prometheus-alertmanager");
     let config = dir.join("alertmanager.yml");
     fs::write(&config, "route: { receiver: nobody }\nreceivers: [{ name: nobody }]\n").unwrap();
@@ -99,7 +99,7 @@ fn alertmanager_at(dir: &Path, address: SocketAddr, cluster: &[String]) -> Guest
         .arg(format!("--config.file={}", config.display()))
         .arg(format!("--storage.path={}", dir.join("alerts").display()));
     command.arg(format!("--web.listen-address={address}")).arg("--log.level=warn").args(cluster);
-    Guest::start("alertmanager", command, address, dir)
+    ExternalProcess::start("alertmanager", command, address, dir)
 }
 
 #[test]
@@ -418,7 +418,7 @@ mod suite_prometheus {
     #[test]
     fn an_alert_reaches_alertmanager_and_a_webhook_and_so_does_its_end() {
         let dir = tempfile::tempdir().unwrap();
-        let (_guest, manager) = alertmanager(dir.path());
+        let (_process, manager) = alertmanager(dir.path());
         let (hook, received) = webhook(0);
         let rules = dir.path().join("rules.yml");
         fs::write(&rules, RULES).unwrap();

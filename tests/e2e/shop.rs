@@ -11,14 +11,14 @@ use testkit::http_client::{HttpConnection, get, percent_encoded};
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan};
 use testkit::{DEADLINE, eventually, reserve_address};
 use tests::environment::repository;
-use tests::real_input::Guest;
+use tests::real_input::ExternalProcess;
 
 /// Long enough to be noticed, and over before the test ends.
 const FAULT_SECONDS: u64 = 45;
 
 /// A shop that closes in an orderly way whatever becomes of the test.
 struct Shop {
-    guest: Option<Guest>,
+    running: Option<ExternalProcess>,
     address: SocketAddr,
 }
 
@@ -35,7 +35,7 @@ impl Shop {
         ] {
             command.args([option, &address.to_string()]);
         }
-        Shop { guest: Some(Guest::start("shop", command, address, dir)), address }
+        Shop { running: Some(ExternalProcess::start("shop", command, address, dir)), address }
     }
 
     fn post(&self, path: &str, body: &str) -> Value {
@@ -47,7 +47,7 @@ impl Shop {
 
 impl Drop for Shop {
     fn drop(&mut self) {
-        self.guest.take().into_iter().for_each(Guest::stop);
+        self.running.take().into_iter().for_each(ExternalProcess::stop);
     }
 }
 

@@ -101,7 +101,7 @@ fn a_listener_open_to_the_network_is_refused_with_the_line_to_add() {
     check_refusal(&plan, 78, &["collector.otlp.http.listen", "token_file"]);
 }
 
-const MISTAKEN: &str = "\
+const INVALID_CONFIG: &str = "\
 data_dir: ${env:OUTRIGGER_TEST_MISSING}
 colector: {}
 collector:
@@ -119,7 +119,7 @@ telemetry: { log: { level: loud } }
 ";
 
 /// Where each error is, and a word of what is allowed or meant.
-const MISTAKES: [(&str, &str); 12] = [
+const ERRORS: [(&str, &str); 12] = [
     ("1:11", "OUTRIGGER_TEST_MISSING"),
     ("2:1", "collector"),
     ("5:19", "MiB"),
@@ -137,11 +137,11 @@ const MISTAKES: [(&str, &str); 12] = [
 #[test]
 fn all_errors_of_a_configuration_are_named_at_once_with_their_places() {
     let dir = tempfile::tempdir().unwrap();
-    fs::write(dir.path().join("mistaken.yaml"), MISTAKEN).unwrap();
+    fs::write(dir.path().join("mistaken.yaml"), INVALID_CONFIG).unwrap();
     let output = outrigger(dir.path(), &["check", "--config", "mistaken.yaml"]);
     let printed = all_printed(&output);
     assert_eq!(output.status.code(), Some(78), "{printed}");
-    for (place, word) in MISTAKES {
+    for (place, word) in ERRORS {
         let place = format!("mistaken.yaml:{place}");
         let line = printed.lines().find(|line| line.contains(&place));
         let line = line.unwrap_or_else(|| panic!("nothing at {place} in:\n{printed}"));

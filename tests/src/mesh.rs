@@ -6,7 +6,7 @@
 //! Start at [`Mesh::start`].
 
 use crate::environment::{real_input_dir, repository};
-use crate::real_input::{Encoding, Guest};
+use crate::real_input::{Encoding, ExternalProcess};
 use basics::ignore_error;
 use std::fs;
 use std::io::{BufRead, BufReader, Write};
@@ -28,7 +28,7 @@ const NO_TOKENS: &str = r#"{ match: { prefix: /stock/limited }, route: { cluster
 #[derive(Debug)]
 pub struct Mesh {
     gateway: SocketAddr,
-    programs: Vec<Guest>,
+    programs: Vec<ExternalProcess>,
 }
 
 /// The configuration of one Envoy.
@@ -52,8 +52,8 @@ impl Mesh {
         );
         let [gateway, checkout_in, checkout_out, cart_in, stock_in] =
             [(); 5].map(|()| reserve_address().expect("a port is free"));
-        let cart = Guest::node_service(work_dir, collector.otlp_http, Encoding::HttpJson);
-        let checkout = Guest::python_service(work_dir, collector.otlp_grpc, Encoding::Grpc, checkout_out);
+        let cart = ExternalProcess::node_service(work_dir, collector.otlp_http, Encoding::HttpJson);
+        let checkout = ExternalProcess::python_service(work_dir, collector.otlp_grpc, Encoding::Grpc, checkout_out);
 
         let mut of_gateway = Proxy::of("istio-ingressgateway", true);
         let routes = [
@@ -97,7 +97,7 @@ impl Mesh {
 
     /// Ends all of them.
     pub fn stop(self) {
-        self.programs.into_iter().for_each(Guest::stop);
+        self.programs.into_iter().for_each(ExternalProcess::stop);
     }
 }
 
@@ -139,7 +139,7 @@ impl Proxy {
             .replace("@HAS_ATTEMPT_SPANS@", &self.is_gateway.to_string());
     }
 
-    fn start(self, name: &'static str, address: SocketAddr, work_dir: &Path, otlp_grpc: SocketAddr) -> Guest {
+    fn start(self, name: &'static str, address: SocketAddr, work_dir: &Path, otlp_grpc: SocketAddr) -> ExternalProcess {
         let (node_type, namespace) = if self.is_gateway { ("router", "istio-system") } else { ("sidecar", "shop") };
         let config = template("proxy.yaml")
             .replace("@LISTENERS@", &self.listeners)
@@ -153,7 +153,7 @@ impl Proxy {
         let mut command = Command::new(real_input_dir().join("venv/bin/envoy"));
         command.arg("--config-path").arg(config_path);
         command.args(["--disable-hot-restart", "--concurrency", "1", "--log-level", "warning"]);
-        Guest::start(name, command, address, work_dir)
+        ExternalProcess::start(name, command, address, work_dir)
     }
 }
 

@@ -9,7 +9,7 @@
 use crate::certificates::Authority;
 use crate::environment::{is_soak, real_input_dir, require_program};
 use crate::network::{HUB, Network};
-use crate::real_input::Guest;
+use crate::real_input::ExternalProcess;
 use parking_lot::Mutex;
 use serde_json::json;
 use std::collections::BTreeSet;
@@ -64,7 +64,7 @@ pub enum ObjectStore {
 
 /// A server of MinIO or SeaweedFS.
 pub struct RealStore {
-    server: Guest,
+    server: ExternalProcess,
     authority: Option<Authority>,
     /// The keys of collectors, and of [`READER`].
     keys: [Variables; 2],
@@ -180,7 +180,7 @@ impl RealStore {
             command.args(["-master.volumeSizeLimitMB=256", "-volume.max=64"]);
             command.envs([("AWS_ACCESS_KEY_ID", ROOT_KEY), ("AWS_SECRET_ACCESS_KEY", ROOT_SECRET)]);
         }
-        let server = Guest::start("store", command, address, dir.path());
+        let server = ExternalProcess::start("store", command, address, dir.path());
         let root = key_variables([ROOT_KEY, ROOT_SECRET, ""]);
         let mut store = RealStore { server, authority, keys: [root.clone(), root], _dir: dir };
         store.as_root("s3", BUCKET, &["--request", "PUT"]);

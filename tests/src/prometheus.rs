@@ -6,7 +6,7 @@
 //! Start at [`Prometheus::start`].
 
 use crate::environment::{repository, require_program};
-use crate::real_input::Guest;
+use crate::real_input::ExternalProcess;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fs;
@@ -26,7 +26,7 @@ pub struct Prometheus {
     address: SocketAddr,
     tenant: Option<&'static str>,
     /// Ends with it.
-    _guest: Option<Guest>,
+    _process: Option<ExternalProcess>,
 }
 
 /// A series of a response.
@@ -41,7 +41,7 @@ pub struct Series {
 impl Prometheus {
     /// Asks another server, for a tenant if one is named.
     pub fn at(address: SocketAddr, tenant: Option<&'static str>) -> Prometheus {
-        Prometheus { address, tenant, _guest: None }
+        Prometheus { address, tenant, _process: None }
     }
 
     /// Starts one that looks every second and shows the token in `token_file`, and waits until it has looked at everything once:
@@ -64,8 +64,8 @@ impl Prometheus {
         command.arg(format!("--storage.tsdb.path={}", work_dir.join("prometheus").display()));
         command.arg(format!("--web.listen-address={address}"));
         command.args([&format!("--enable-feature={features}"), "--log.level=warn"]);
-        let guest = Guest::start("prometheus", command, address, work_dir);
-        let prometheus = Prometheus { _guest: Some(guest), ..Prometheus::at(address, None) };
+        let running = ExternalProcess::start("prometheus", command, address, work_dir);
+        let prometheus = Prometheus { _process: Some(running), ..Prometheus::at(address, None) };
         let jobs = config.matches("job_name").count();
         // It refuses queries until its store is open.
         let is_ready = || get(address, "/-/ready", DEADLINE).is_ok_and(|response| response.status == 200);

@@ -33,8 +33,8 @@ pub enum Encoding {
 pub struct Fleet {
     /// Where requests come in.
     pub gateway: Gateway,
-    python: Guest,
-    node: Guest,
+    python: ExternalProcess,
+    node: ExternalProcess,
 }
 
 impl Fleet {
@@ -42,16 +42,16 @@ impl Fleet {
     pub fn start(work_dir: &Path, collector: &OutriggerProcess, python: Encoding, node: Encoding) -> Fleet {
         let is_prepared = real_input_dir().join("prepared").is_file();
         assert!(is_prepared, "the real senders are not installed; run {}", suite_command());
-        let node = Guest::node_service(work_dir, collector.otlp_http, node);
+        let node = ExternalProcess::node_service(work_dir, collector.otlp_http, node);
         let target = if python == Encoding::Grpc { collector.otlp_grpc } else { collector.otlp_http };
-        let python = Guest::python_service(work_dir, target, python, node.address);
+        let python = ExternalProcess::python_service(work_dir, target, python, node.address);
         let gateway = Gateway::start(work_dir, collector.otlp_grpc, &python, &node);
         Fleet { gateway, python, node }
     }
 
     /// Ends all of them, each after it has sent what it held.
     pub fn stop(self) {
-        self.gateway.guest.stop();
+        self.gateway.running.stop();
         self.python.stop();
         self.node.stop();
     }
@@ -59,7 +59,7 @@ impl Fleet {
 
 /// A program of others that runs for a test.
 #[derive(Debug)]
-pub struct Guest {
+pub struct ExternalProcess {
     name: &'static str,
     child: Child,
     log_path: PathBuf,
@@ -67,9 +67,14 @@ pub struct Guest {
     pub address: SocketAddr,
 }
 
-impl Guest {
+impl ExternalProcess {
     /// Starts the service that reports through the OpenTelemetry SDK for Python. It asks `cart`.
-    pub(crate) fn python_service(work_dir: &Path, otlp: SocketAddr, encoding: Encoding, cart: SocketAddr) -> Guest {
+    pub(crate) fn python_service(
+        work_dir: &Path,
+        otlp: SocketAddr,
+        encoding: Encoding,
+        cart: SocketAddr,
+    ) -> ExternalProcess {
         let address = reserve_address().expect("a port is free");
         let mut command = Command::new(real_input_dir().join("venv/bin/python"));
         let protocol = match encoding {
@@ -80,11 +85,11 @@ impl Guest {
         command.arg(repository().join("tests/real-input/python-service/checkout.py"));
         let (port, cart_port) = (address.port().to_string(), cart.port().to_string());
         command.args([&port, &format!("http://{otlp}"), protocol, &cart_port]);
-        Guest::start("checkout", command, address, work_dir)
+        ExternalProcess::start("checkout", command, address, work_dir)
     }
 
     /// Starts the service that reports through the OpenTelemetry SDK for JavaScript.
-    pub(crate) fn node_service(work_dir: &Path, otlp: SocketAddr, encoding: Encoding) -> Guest {
+    pub(crate) fn node_service(work_dir: &Path, otlp: SocketAddr, encoding: Encoding) -> ExternalProcess {
         let address = reserve_address().expect("a port is free");
         let encoding = match encoding {
             Encoding::HttpJson => "json",
@@ -95,20 +100,20 @@ impl Guest {
         // The program stands beside its packages, because that is where Node looks for them.
         command.arg(real_input_dir().join("node/cart.js"));
         command.args([&address.port().to_string(), &format!("http://{otlp}"), encoding]);
-        Guest::start("cart", command, address, work_dir)
+        ExternalProcess::start("cart", command, address, work_dir)
     }
 
     /// Starts `command` and waits until it listens on `address`.
-    pub fn start(name: &'static str, mut command: Command, address: SocketAddr, work_dir: &Path) -> Guest {
+    pub fn start(name: &'static str, mut command: Command, address: SocketAddr, work_dir: &Path) -> ExternalProcess {
         let log_path = work_dir.join(format!("{name}.log"));
         let log = File::create(&log_path).expect("the work directory can be written");
         let log_too = log.try_clone().expect("a file can be shared");
         command.stdin(Stdio::null()).stdout(log).stderr(log_too);
         let child =
             command.spawn().unwrap_or_else(|error| panic!("cannot start {name} ({error}); run {}", suite_command()));
-        let mut guest = Guest { name, child, log_path, address };
-        guest.wait_listening();
-        guest
+        let mut running = ExternalProcess { name, child, log_path, address };
+        running.wait_listening();
+        running
     }
 
     fn wait_listening(&mut self) {
@@ -135,7 +140,7 @@ impl Guest {
     }
 }
 
-impl Drop for Guest {
+impl Drop for ExternalProcess {
     fn drop(&mut self) {
         ignore_error(self.child.kill(), "the guest has ended already");
         ignore_error(self.child.wait(), "the guest has been waited for already");
@@ -148,12 +153,12 @@ impl Drop for Guest {
 /// A real Envoy in front of the two services.
 #[derive(Debug)]
 pub struct Gateway {
-    guest: Guest,
+    running: ExternalProcess,
 }
 
 impl Gateway {
     /// Starts it; its access log, its spans and its statistics go to `otlp_grpc`.
-    fn start(work_dir: &Path, otlp_grpc: SocketAddr, python: &Guest, node: &Guest) -> Gateway {
+    fn start(work_dir: &Path, otlp_grpc: SocketAddr, python: &ExternalProcess, node: &ExternalProcess) -> Gateway {
         let address = reserve_address().expect("a port is free");
         let admin = reserve_address().expect("a port is free");
         let mut config = fs::read_to_string(repository().join("tests/real-input/gateway/envoy.yaml"))
@@ -172,18 +177,18 @@ impl Gateway {
         let mut command = Command::new(real_input_dir().join("venv/bin/envoy"));
         command.arg("--config-path").arg(config_path);
         command.args(["--use-dynamic-base-id", "--concurrency", "1", "--log-level", "warning"]);
-        Gateway { guest: Guest::start("edge", command, address, work_dir) }
+        Gateway { running: ExternalProcess::start("edge", command, address, work_dir) }
     }
 
     /// Sends a request through the gateway, within the trace `trace_id` (32 hex digits).
     pub fn get(&self, path: &str, trace_id: &str) -> HttpResponse {
         let traceparent = format!("00-{trace_id}-00f067aa0ba902b7-01");
-        let mut connection = HttpConnection::connect(self.guest.address, DEADLINE).expect("the gateway listens");
+        let mut connection = HttpConnection::connect(self.running.address, DEADLINE).expect("the gateway listens");
         connection.request("GET", path, &[("traceparent", &traceparent)], &[]).expect("the gateway answers")
     }
 
     /// Sends a request through the gateway without a trace; the gateway begins one.
     pub fn get_untraced(&self, path: &str) -> HttpResponse {
-        http_client::get(self.guest.address, path, DEADLINE).expect("the gateway answers")
+        http_client::get(self.running.address, path, DEADLINE).expect("the gateway answers")
     }
 }

@@ -1,6 +1,6 @@
 //! Makes traces for a collector to keep, as OTLP's JSON.
 //!
-//! A request is a trace: the service `shop` is asked, asks `stock`, which asks `shop` again, and so on, a client's and a
+//! A request is a trace: the service `shop` is called, calls `stock`, which calls `shop` again, and so on, a client's and a
 //! server's span in turn. Like a log record of [`testkit::log_load`], each span carries its identity in `load.id`, and in
 //! `load.check` a hash by which an oracle sees that its name is the one sent.
 //!

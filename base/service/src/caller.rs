@@ -122,7 +122,7 @@ impl Caller {
 /// What a route requires of its caller. A route that declares nothing is [`Access::Denied`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Access {
-    /// Open to all callers: health checks and the shell of the page.
+    /// Open to all callers: health checks and the shell of the web UI.
     Open,
     /// Callers with this scope.
     Needs(Scope),

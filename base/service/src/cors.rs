@@ -33,8 +33,8 @@ const ALLOW_PRIVATE_NETWORK: HeaderName = HeaderName::from_static("access-contro
 /// A preflight carries no credential, so it is answered before authentication. The actual request is then checked like
 /// any other.
 pub(crate) fn preflight(request: &Parts) -> Option<Response<ResponseBody>> {
-    let is_question = request.method == Method::OPTIONS && request.headers.contains_key(ACCESS_CONTROL_REQUEST_METHOD);
-    if !is_question {
+    let is_preflight = request.method == Method::OPTIONS && request.headers.contains_key(ACCESS_CONTROL_REQUEST_METHOD);
+    if !is_preflight {
         return None;
     }
     let mut response = Response::new(full(""));

@@ -13,9 +13,9 @@ const PORTABLE_OPEN_FILES_MAX: u64 = 10_240;
 /// How many connections of each kind there may be at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ConnectionPlan {
-    /// For each HTTP port except that of the page.
+    /// For each HTTP port except that of the web UI.
     pub per_port: usize,
-    /// For the port of the page and API.
+    /// For the port of the web UI and API.
     pub page: usize,
     /// Cache clients that use the Redis protocol.
     pub cache_clients: usize,

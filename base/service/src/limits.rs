@@ -74,11 +74,11 @@ pub(crate) const STALLED_REQUEST_GRACE: Duration = Duration::from_secs(1);
 /// Descriptors reserved for our own files and outgoing connections, if there are enough. A collector with 58 parts
 /// holds 50 while it ingests, merges and searches: parts are open only while they are read.
 pub(crate) const OWN_FILES_MAX: usize = 4_096;
-/// HTTP ports of a process: two for OTLP, one each for the page, the cache and the queue. (One more receives the
+/// HTTP ports of a process: two for OTLP, one each for the web UI, the cache and the queue. (One more receives the
 /// process's own telemetry, over a connection or two.)
 pub(crate) const HTTP_PORTS: usize = 5;
-/// The port of the page and API has this many times the slots of another port: a browser opens six connections for a
-/// board, and a Grafana in front of us makes the requests of all its viewers.
+/// The port of the web UI and API has this many times the slots of another port: a browser opens six connections for a
+/// dashboard, and a Grafana in front of us makes the requests of all its viewers.
 pub(crate) const PAGE_SHARES: usize = 3;
 /// Most connections to each HTTP port. At the limit the one that has kept us waiting longest is evicted.
 pub(crate) const CONNECTIONS_PER_PORT_MAX: usize = 1_024;

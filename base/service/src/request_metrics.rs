@@ -108,7 +108,7 @@ impl Metric {
 pub struct RequestMetrics {
     seconds: Histogram,
     /// 2xx, 3xx, 4xx, 5xx.
-    answers: [Counter; 4],
+    responses: [Counter; 4],
 }
 
 const STATUS_CLASSES: [&str; 4] = ["2xx", "3xx", "4xx", "5xx"];
@@ -117,14 +117,14 @@ impl RequestMetrics {
     /// Creates the metrics of the listener with this name.
     pub fn new(registry: &Registry, listener: &str) -> RequestMetrics {
         let seconds = registry.histogram(&Metric::RequestSeconds.def(), &[listener]);
-        let answers = STATUS_CLASSES.map(|class| registry.counter(&Metric::Requests.def(), &[listener, class]));
-        RequestMetrics { seconds, answers }
+        let responses = STATUS_CLASSES.map(|class| registry.counter(&Metric::Requests.def(), &[listener, class]));
+        RequestMetrics { seconds, responses }
     }
 
     /// Counts a response by its status, or by the HTTP equivalent of a gRPC status in its header.
     pub fn note(&self, status: StatusCode, headers: &HeaderMap, took: Duration) {
         self.seconds.observe(took.as_secs_f64());
-        let [ok, moved, refused, failed] = &self.answers;
+        let [ok, moved, refused, failed] = &self.responses;
         let counter = match status_of(status, headers) {
             300..=399 => moved,
             400..=499 => refused,

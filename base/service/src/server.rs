@@ -63,7 +63,7 @@ pub struct Server {
     pub counts: Arc<ServerCounts>,
     /// The connection slots of all ports.
     ports: Arc<Mutex<Vec<Arc<Connections>>>>,
-    /// The settings of the port of the page and API, which has more slots and smaller windows.
+    /// The settings of the port of the web UI and API, which has more slots and smaller windows.
     page: Arc<ServerSettings>,
 }
 
@@ -116,7 +116,7 @@ impl Server {
         Arc::new(Server { connections, ..self.clone() })
     }
 
-    /// The server for the port of the page and API: [`Server::for_port`] on the result uses that port's settings.
+    /// The server for the port of the web UI and API: [`Server::for_port`] on the result uses that port's settings.
     #[must_use]
     pub fn for_page(&self) -> Arc<Server> {
         Arc::new(Server { settings: (*self.page).clone(), ..self.clone() })

@@ -185,7 +185,7 @@ fn assemble(
     };
     let filter = TelemetryFilter::new(config.log.level, spans_wanted, Arc::clone(&repeats), Arc::clone(&clock));
     let console = Console::new(config.log.format, has_colour, clock, sink);
-    // The last layer is asked first, and the others never see what it refuses.
+    // The last layer runs first, and the others never see what it refuses.
     let subscriber = tracing_subscriber::registry().with(span_bridge).with(log_bridge).with(spans.clone());
     let subscriber = subscriber.with(console).with(filter);
     let dispatch = Dispatch::new(subscriber);

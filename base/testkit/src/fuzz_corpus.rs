@@ -67,15 +67,15 @@ pub fn replay(target: &str, effort: Effort, run: impl Fn(&[u8])) {
         attempt(&format!("{target}: seed {}", seed.name), &seed.bytes, &run);
     }
     let end = Instant::now() + effort.time;
-    let mut dice = Dice(0x9E37_79B9_7F4A_7C15);
+    let mut rng = Xorshift(0x9E37_79B9_7F4A_7C15);
     for number in 0..effort.mutations {
         if Instant::now() >= end {
             return;
         }
-        let seed = dice.pick(&seeds);
+        let seed = rng.pick(&seeds);
         let mut input = seed.bytes.clone();
-        for _ in 0..=dice.below(EDITS_MAX) {
-            mutate(&mut input, &dice.pick(&seeds).bytes, &mut dice);
+        for _ in 0..=rng.below(EDITS_MAX) {
+            mutate(&mut input, &rng.pick(&seeds).bytes, &mut rng);
         }
         input.truncate(INPUT_BYTES_MAX);
         attempt(&format!("{target}: mutation {number}, of {}", seed.name), &input, &run);
@@ -105,27 +105,27 @@ fn attempt(what: &str, input: &[u8], run: &impl Fn(&[u8])) {
 }
 
 /// One edit, at a random place.
-fn mutate(input: &mut Vec<u8>, other: &[u8], dice: &mut Dice) {
-    let at = dice.index(input.len() + 1);
-    match dice.below(8) {
-        0 => flip(input, at, 1 << dice.below(8)),
-        1 => flip(input, at, dice.byte()),
-        2 => input.insert(at, *dice.pick(TELLING_BYTES)),
+fn mutate(input: &mut Vec<u8>, other: &[u8], rng: &mut Xorshift) {
+    let at = rng.index(input.len() + 1);
+    match rng.below(8) {
+        0 => flip(input, at, 1 << rng.below(8)),
+        1 => flip(input, at, rng.byte()),
+        2 => input.insert(at, *rng.pick(TELLING_BYTES)),
         3 => {
             if let Some(byte) = input.get_mut(at) {
-                *byte = *dice.pick(TELLING_BYTES);
+                *byte = *rng.pick(TELLING_BYTES);
             }
         }
-        4 => drop(input.drain(at..(at + 1 + dice.index(8)).min(input.len()))),
+        4 => drop(input.drain(at..(at + 1 + rng.index(8)).min(input.len()))),
         5 => input.truncate(at),
         6 => {
-            let end = (at + 1 + dice.index(32)).min(input.len());
-            let repeated = input[at..end].repeat(1 + dice.index(16));
+            let end = (at + 1 + rng.index(32)).min(input.len());
+            let repeated = input[at..end].repeat(1 + rng.index(16));
             input.splice(at..at, repeated);
         }
         _ => {
-            let start = dice.index(other.len() + 1);
-            let end = (start + 1 + dice.index(64)).min(other.len());
+            let start = rng.index(other.len() + 1);
+            let end = (start + 1 + rng.index(64)).min(other.len());
             input.splice(at..at, other[start..end].iter().copied());
         }
     }
@@ -138,9 +138,9 @@ fn flip(input: &mut [u8], at: usize, bits: u8) {
 }
 
 /// Chance that repeats itself (xorshift64*).
-struct Dice(u64);
+struct Xorshift(u64);
 
-impl Dice {
+impl Xorshift {
     fn next(&mut self) -> u64 {
         self.0 ^= self.0 >> 12;
         self.0 ^= self.0 << 25;

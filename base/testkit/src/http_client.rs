@@ -1,7 +1,7 @@
 //! A small blocking HTTP/1.1 client for tests and load generators: one connection, one request at a time.
 //!
 //! It is written on `std::net` alone, so that a test sees each byte that the product sends and no client of a
-//! library repairs a wrong answer. Not done here: TLS, redirects, pipelining, trailers.
+//! library repairs a wrong response. Not done here: TLS, redirects, pipelining, trailers.
 //!
 //! Start at [`HttpConnection::request`].
 

@@ -8,7 +8,7 @@ use crate::day::{CONNECTIONS, SPAN, range_of};
 use crate::figures::{median, millis, p50, p95};
 use crate::fleet::user_name;
 use crate::load::{OverHttp, Target, closed_loop};
-use crate::logs::{Asker, NEWEST, Needle, needles};
+use crate::logs::{NEWEST, Needle, RangeClient, needles};
 use crate::process::{FilesOf, metric_of};
 use basics::Timestamp;
 use bytes::Bytes;
@@ -54,10 +54,10 @@ pub(super) fn measure(run: &mut Run<'_>, load: &Load) -> io::Result<()> {
             let middle = Timestamp(pair[kind % 2].times[0]);
             let start = middle.saturating_sub(half).max(day.start);
             let range = TimeRange { start, end: start.saturating_add(2 * half) };
-            timed.push(time(run, &owner, range, &question(load, kind, pair, range))?);
+            timed.push(time(run, &owner, range, &case(load, kind, pair, range))?);
         }
         let firsts: Vec<Duration> = timed.iter().map(|timed| timed.first).collect();
-        let whole = time(run, &owner, day, &question(load, kind, &needles, day))?;
+        let whole = time(run, &owner, day, &case(load, kind, &needles, day))?;
         run.line(&format!(
             "{name}: first p50 {:.0} ms, most {:.0} ms, {:.1} MB fetched; again {:.2}; over all parts {:.0} ms, {:.1} MB",
             millis(p50(&firsts)),
@@ -93,7 +93,7 @@ fn store(run: &mut Run<'_>, load: &Load) -> io::Result<OutriggerProcess> {
 }
 
 /// A query of one of [`KINDS`], with its response. `needles` begin with a trace and a rare word.
-fn question(load: &Load, kind: usize, needles: &[Needle], range: TimeRange) -> Needle {
+fn case(load: &Load, kind: usize, needles: &[Needle], range: TimeRange) -> Needle {
     let is_within = |time: i64| (range.start.0..range.end.0).contains(&time);
     match kind {
         0 | 1 => needles[kind].clone(),
@@ -115,13 +115,15 @@ fn time(run: &Run<'_>, owner: &OutriggerProcess, range: TimeRange, needle: &Need
     let reader = OutriggerProcess::start(&plan).map_err(io::Error::other)?;
     super::wait_following(&reader, 1)?;
     wait_until("the reader answers", Duration::from_millis(20), || {
-        Ok(Asker::connect(reader.web, TimeRange { start: Timestamp(1), end: Timestamp(2) })?.search("", 1).is_ok())
+        Ok(RangeClient::connect(reader.web, TimeRange { start: Timestamp(1), end: Timestamp(2) })?
+            .search("", 1)
+            .is_ok())
     })?;
     if metric_of(&reader, "outrigger_bucket_cache_bytes")? > 0 {
         return Err(io::Error::other("the reader has fetched parts before its first query"));
     }
     let fetched = || metric_of(&reader, "outrigger_bucket_bytes_total{operation=\"read\"}");
-    let (mut remote, mut local) = (Asker::connect(reader.web, range)?, Asker::connect(owner.web, range)?);
+    let (mut remote, mut local) = (RangeClient::connect(reader.web, range)?, RangeClient::connect(owner.web, range)?);
     let (before, first) = (fetched()?, remote.needle(needle)?);
     let (mut again, mut at_owner) = (Vec::new(), Vec::new());
     for _ in 0..REPEATS {

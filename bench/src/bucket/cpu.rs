@@ -22,7 +22,7 @@ const SENDERS: usize = 4;
 /// This much memory is touched and freed before each side. A virtual machine pays extra for the first use of a page, which
 /// would burden the side that runs first.
 const WARMED_BYTES: usize = 2 << 30;
-/// Each of the two collectors is asked this often. The one alone gets the queries of both.
+/// Each of the two collectors is queried this often. The one alone gets the queries of both.
 const QUERY_INTERVAL: Duration = Duration::from_secs(3);
 
 /// Sends the requests of all senders to the collectors in turn.
@@ -79,9 +79,9 @@ fn seconds_of(
     }
     let before = cpu()?;
     thread::scope(|scope| {
-        let asker = scope.spawn(|| ask(processes, load, queries));
+        let client = scope.spawn(|| ask(processes, load, queries));
         let sent = open_loop(&mut senders, &load.bodies, load.requests(), duration.div_f64(load.requests() as f64));
-        sent.and(asker.join().expect("the asker does not panic"))
+        sent.and(client.join().expect("the asker does not panic"))
     })?;
     processes.iter().try_for_each(wait_sealed)?;
     let used = cpu()?.saturating_sub(before);

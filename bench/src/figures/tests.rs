@@ -18,7 +18,7 @@ fn one_of_a_hundred_may_exceed_the_p99() {
 }
 
 #[test]
-fn of_fifty_answers_the_third_slowest_is_the_p95() {
+fn of_fifty_responses_the_third_slowest_is_the_p95() {
     let delays: Vec<_> = (1..=50).map(Duration::from_millis).collect();
     assert_eq!(p95(&delays), Duration::from_millis(48));
     assert_eq!(p50(&delays), Duration::from_millis(25));

@@ -1,13 +1,13 @@
 //! Queries about fields, asked of this build and of an older one in turns, on the same records.
 //!
 //! Each build has a directory of its own. They are filled one after the other, and only then do both run. Every query
-//! goes first to one and then to the other, which of them begins changes, and both answers are checked. No query is asked
+//! goes first to one and then to the other, which of them begins changes, and both results are checked. No query is run
 //! twice: values differ, and so do the ranges, most of which begin somewhere within the data, as those of people do.
 //!
-//! Start at [`compare`]; what is asked stands in [`questions`].
+//! Start at [`compare`]; the queries are in [`queries`].
 
-mod answer;
-mod questions;
+mod expected;
+mod queries;
 mod sides;
 
 use super::known::fields::KnownFields;
@@ -15,7 +15,7 @@ use super::settings::{Before, Compared};
 use crate::day::{DayRun, range_of};
 use crate::figures::{median, millis, p50, p95};
 use crate::fleet::Fleet;
-use questions::{KINDS, Kind, Measure, Question};
+use queries::{KINDS, Kind, Measure, QueryCase};
 use sides::{NAMES, Side, Sides};
 use std::io;
 use std::time::Duration;
@@ -57,7 +57,7 @@ pub(super) fn compare(run: &mut DayRun<'_>, before: &Before, records: u64) -> io
 
 /// Asks all queries of a kind, in turns: what this build took, and what the older one took.
 fn ask_both(kind: &Kind, known: &KnownFields<'_>, fleet: &Fleet, both: &[Side; 2]) -> io::Result<[Taken; 2]> {
-    let queries: Vec<Question> = (kind.questions)(known, range_of(fleet));
+    let queries: Vec<QueryCase> = (kind.cases)(known, range_of(fleet));
     let mut taken = [Taken::nothing(), Taken::nothing()];
     let cpu_before = [both[0].cpu()?, both[1].cpu()?];
     for (number, query) in queries.iter().enumerate() {
@@ -102,7 +102,7 @@ impl Taken {
 fn tell(run: &mut DayRun<'_>, kind: &Kind, taken: &[Taken; 2]) {
     let [this, before] = taken;
     run.report.line(&format!(
-        "{}: {} questions, answered by both builds as expected; the older one took {:.2} times as long, and {:.2} times the \
+        "{}: {} queries, answered by both builds as expected; the older one took {:.2} times as long, and {:.2} times the \
          processor time",
         kind.name,
         this.delays.len(),

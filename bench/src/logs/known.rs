@@ -7,7 +7,7 @@
 
 pub(super) mod fields;
 
-use super::questions::{Question, Questions};
+use super::queries::{QueryCase, QueryCases};
 use crate::fleet::{Fleet, FleetRecord, FleetRequest, USERS};
 use basics::Timestamp;
 use regex::{Regex, RegexSet, RegexSetBuilder};
@@ -76,7 +76,7 @@ struct Patterns {
 
 impl Known {
     /// Goes through the whole fleet, on all cores.
-    pub(super) fn of(fleet: &Fleet, queries: &Questions, needles: Vec<Needle>) -> Known {
+    pub(super) fn of(fleet: &Fleet, queries: &QueryCases, needles: Vec<Needle>) -> Known {
         let patterns = Patterns {
             words: set(&queries.words),
             substrings: set(&queries.substrings),
@@ -95,7 +95,7 @@ impl Known {
         known
     }
 
-    fn nothing(queries: &Questions, needles: Vec<Needle>) -> Known {
+    fn nothing(queries: &QueryCases, needles: Vec<Needle>) -> Known {
         let users = KnownUsers { later: vec![0; USERS], early: Vec::new(), first_minutes: queries.words.len() };
         let word = KnownWord { minutes: vec![0; MINUTES], newest: BinaryHeap::new() };
         Known {
@@ -235,7 +235,7 @@ impl Needle {
     }
 }
 
-fn set(queries: &[Question]) -> RegexSet {
+fn set(queries: &[QueryCase]) -> RegexSet {
     let patterns = queries.iter().map(|query| &query.pattern);
     RegexSetBuilder::new(patterns).dfa_size_limit(STATES_BYTES).build().expect("patterns of our own")
 }

@@ -2,8 +2,8 @@
 //!
 //! Start at [`measure`].
 
-use super::asking::Asker;
-use super::questions::Questions;
+use super::latency::RangeClient;
+use super::queries::QueryCases;
 use super::{BATCH_RECORDS, RARE_KEYS, SEED};
 use crate::day::TIMEOUT;
 use crate::figures::{millis, p50, p99};
@@ -38,7 +38,7 @@ const PROBE_PAUSE: Duration = Duration::from_millis(25);
 /// Pause between two looks for one.
 const LOOK_PAUSE: Duration = Duration::from_millis(1);
 /// Queries asked at the same time: as many as the collector answers at once.
-const ASKERS: usize = 2;
+const QUERY_CLIENTS: usize = 2;
 /// Times of live records begin so long ago, and end half as long ago.
 const AGE: Duration = Duration::from_secs(60);
 /// The records whose visibility is measured are newer, so that a search for them need not read the others: how long a
@@ -57,7 +57,7 @@ pub(super) struct Live {
 /// long as memory takes it.
 pub(super) fn measure(
     process: &OutriggerProcess,
-    queries: &Questions,
+    queries: &QueryCases,
     range: TimeRange,
     now: Timestamp,
     per_second: f64,
@@ -76,12 +76,12 @@ pub(super) fn measure(
 
     let visible = visibility(process, &mut senders, &bodies, interval, now)?;
     ledger_at_rest(process.web, "default", TIMEOUT)?;
-    let (mut quiet, mut asked) = (Vec::new(), Vec::new());
+    let (mut quiet, mut queried) = (Vec::new(), Vec::new());
     let mut answered = 0;
     for _ in 0..SLICES {
         quiet.extend(open_loop(&mut senders, &bodies, SLICE_REQUESTS, interval)?);
-        let (delays, responses) = under_questions(process, &mut senders, &bodies, interval, queries, range)?;
-        asked.extend(delays);
+        let (delays, responses) = under_queries(process, &mut senders, &bodies, interval, queries, range)?;
+        queried.extend(delays);
         answered += responses;
     }
     let lines = vec![
@@ -93,15 +93,15 @@ pub(super) fn measure(
             millis(p99(&visible))
         ),
         format!(
-            "yes: p50 {:.3} ms, p99 {:.3} ms; while {ASKERS} askers count substrings and regular expressions of the day \
+            "yes: p50 {:.3} ms, p99 {:.3} ms; while {QUERY_CLIENTS} askers count substrings and regular expressions of the day \
              ({answered} answers): p50 {:.3} ms, p99 {:.3} ms",
             millis(p50(&quiet)),
             millis(p99(&quiet)),
-            millis(p50(&asked)),
-            millis(p99(&asked))
+            millis(p50(&queried)),
+            millis(p99(&queried))
         ),
     ];
-    let ack_ratio = p99(&asked).as_secs_f64() / p99(&quiet).as_secs_f64();
+    let ack_ratio = p99(&queried).as_secs_f64() / p99(&quiet).as_secs_f64();
     Ok(Live { visible_p99: p99(&visible), ack_ratio, lines })
 }
 
@@ -136,7 +136,7 @@ fn visibility(
 fn probe(process: &OutriggerProcess, probes: &Fleet, is_over: &AtomicBool) -> io::Result<Vec<Duration>> {
     let mut sender = OverHttp::connect(process.otlp_http)?;
     let range = TimeRange { start: probes.start(), end: probes.start().saturating_add(PROBE_AGE) };
-    let mut asker = Asker::connect(process.web, range)?;
+    let mut client = RangeClient::connect(process.web, range)?;
     let mut delays = Vec::new();
     for number in 0..probes.requests() {
         let request = probes.request(number);
@@ -145,7 +145,7 @@ fn probe(process: &OutriggerProcess, probes: &Fleet, is_over: &AtomicBool) -> io
         let query = format!("trace_id:{digits}");
         sender.send(&Bytes::from(request.body))?;
         let acknowledged = Instant::now();
-        while asker.search(&query, 1)?.1.is_empty() {
+        while client.search(&query, 1)?.1.is_empty() {
             if acknowledged.elapsed() > TIMEOUT {
                 return Err(io::Error::other(format!("{query} was acknowledged and is never found")));
             }
@@ -160,22 +160,22 @@ fn probe(process: &OutriggerProcess, probes: &Fleet, is_over: &AtomicBool) -> io
     Ok(delays)
 }
 
-/// A slice of load while askers ask without a pause; also how often they were answered.
-fn under_questions(
+/// A slice of load while clients query continuously; also the number of responses.
+fn under_queries(
     process: &OutriggerProcess,
     senders: &mut [OverHttp],
     bodies: &Bodies,
     interval: Duration,
-    queries: &Questions,
+    queries: &QueryCases,
     range: TimeRange,
 ) -> io::Result<(Vec<Duration>, usize)> {
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
-        let askers: Vec<_> = (0..ASKERS)
+        let clients: Vec<_> = (0..QUERY_CLIENTS)
             .map(|number| {
                 let is_over = &is_over;
                 scope.spawn(move || -> io::Result<usize> {
-                    let mut asker = Asker::connect(process.web, range)?;
+                    let mut client = RangeClient::connect(process.web, range)?;
                     let heavy = queries.substrings.iter().zip(&queries.regexes);
                     let heavy = heavy.flat_map(|(substring, regex)| [substring, regex]).cycle().skip(number * 7);
                     let mut responses = 0;
@@ -183,7 +183,7 @@ fn under_questions(
                         if is_over.load(Ordering::Relaxed) {
                             break;
                         }
-                        asker.histogram(&query.query, "1h")?;
+                        client.histogram(&query.query, "1h")?;
                         responses += 1;
                     }
                     Ok(responses)
@@ -193,7 +193,7 @@ fn under_questions(
         let sent = open_loop(senders, bodies, SLICE_REQUESTS, interval);
         is_over.store(true, Ordering::Relaxed);
         let responses: io::Result<usize> =
-            askers.into_iter().map(|asker| asker.join().expect("an asker does not panic")).sum();
+            clients.into_iter().map(|client| client.join().expect("an asker does not panic")).sum();
         Ok((sent?, responses?))
     })
 }

@@ -56,13 +56,13 @@ impl EngineSide {
             on_ready: Box::new(|_| ()),
         };
         let opened = queue_engine::open(EngineSettings::new(dir), environment).map_err(io::Error::other)?;
-        let (writer, preparer, keeper) = (opened.wal_writer, opened.segment_preparer, opened.engine.clone());
+        let (writer, preparer, maintainer) = (opened.wal_writer, opened.segment_preparer, opened.engine.clone());
         let (stop, stopped) = sync_channel(1);
         let thread = |name: &str| thread::Builder::new().name(name.to_owned());
         let threads = vec![
             thread("queue-writer").spawn(move || writer.run())?,
             thread("queue-preparer").spawn(move || preparer.run())?,
-            thread("queue-upkeep").spawn(move || look_after(&keeper, &stopped))?,
+            thread("queue-upkeep").spawn(move || look_after(&maintainer, &stopped))?,
         ];
         Ok(EngineSide { engine: opened.engine, threads, stop, rounds: AtomicU32::new(0) })
     }

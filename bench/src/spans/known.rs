@@ -47,9 +47,9 @@ impl Known {
             }
         };
         let mut all = thread::scope(|scope| {
-            let hands = thread::available_parallelism().map_or(1, usize::from);
-            let hands: Vec<_> = (0..hands).map(|_| scope.spawn(look)).collect();
-            let mut found = hands.into_iter().map(|hand| hand.join().expect("looking does not panic"));
+            let threads = thread::available_parallelism().map_or(1, usize::from);
+            let threads: Vec<_> = (0..threads).map(|_| scope.spawn(look)).collect();
+            let mut found = threads.into_iter().map(|thread| thread.join().expect("looking does not panic"));
             let first = found.next().expect("there is a hand");
             found.fold(first, Known::with)
         });

@@ -1,11 +1,11 @@
-//! The services that send spans, what they are asked, and whom they ask.
+//! The services that send spans, their operations, and the services that they call.
 
 /// A service.
 pub(super) struct Service {
     pub(super) name: &'static str,
     pub(super) namespace: &'static str,
     pub(super) language: &'static str,
-    /// What it is asked: method and route.
+    /// Its operations: method and route.
     pub(super) routes: &'static [(&'static str, &'static str)],
     /// Numbers of the services that it asks. Always higher than its own, so that no request comes back.
     pub(super) calls: &'static [usize],
@@ -20,7 +20,7 @@ pub(super) struct Store {
     pub(super) namespace: &'static str,
     pub(super) host: &'static str,
     pub(super) port: u64,
-    /// What it is asked: operation, collection, and the text of the query.
+    /// Its requests: operation, collection, and the text of the query.
     pub(super) queries: [(&'static str, &'static str, &'static str); 4],
 }
 

@@ -70,9 +70,9 @@ fn what_is_known_is_what_the_spans_say() {
     durations.sort_unstable();
     durations.reverse();
     assert_eq!(known.slowest(3, 5), durations[..20]);
-    let asked = spans.filter(|span| matches!(span.work, Work::Call { .. } | Work::Query(_)));
+    let calls = spans.filter(|span| matches!(span.work, Work::Call { .. } | Work::Query(_)));
     let hours: u64 = (0..24).flat_map(|hour| known.calls(hour * 60)).map(|(_, _, requests, _)| requests).sum();
-    assert_eq!(hours, asked.count() as u64);
+    assert_eq!(hours, calls.count() as u64);
     let failed = known.failed(0, i64::MAX);
     let newest = all.iter().rev().find(|trace| trace.spans[0].fate != Fate::Fine).unwrap();
     assert_eq!((failed.len(), failed[0]), (20, newest.id));

@@ -4,7 +4,7 @@
 //!
 //! Start at [`Side::start`].
 
-use super::questions::Question;
+use super::queries::QueryCase;
 use crate::day::{CONNECTIONS, LOOK_INTERVAL, TIMEOUT, WORK, send};
 use crate::process::{FilesOf, cpu_of, head_records_of, syncs_of};
 use model::{Signal, TimeRange};
@@ -186,7 +186,7 @@ impl Side {
     }
 
     /// The filter in this server's language.
-    pub(super) fn query_of<'q>(&self, query: &'q Question) -> &'q str {
+    pub(super) fn query_of<'q>(&self, query: &'q QueryCase) -> &'q str {
         match &self.process {
             Process::Outrigger(_) => &query.ours,
             Process::VictoriaLogs(_) => &query.peers,

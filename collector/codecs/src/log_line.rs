@@ -48,7 +48,7 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
     let names: Vec<_> = batch.attributes.keys.iter().map(|key| names::of(key)).collect();
     let has_names = names.iter().flatten().any(|name| !name.meaning.is_only_a_clue());
     let has_names_for_all = names.iter().flatten().any(|name| !name.meaning.is_only_for_lines());
-    let mut room = Room(bounds.head_bytes.saturating_sub(charged_bytes(batch)));
+    let mut allowance = Allowance(bounds.head_bytes.saturating_sub(charged_bytes(batch)));
     let mut severity_texts = batch.severity.contains(&0).then(|| TextColumn::with_capacity(batch.len(), 0));
     let (mut reader, mut exceptions, mut resources) = (Reader::default(), Exceptions::default(), Resources::default());
     let times = batch.time_unix_nano.iter_mut().zip(&batch.observed_time_unix_nano);
@@ -81,10 +81,10 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
             *trace_id = reader.trace_id.value.unwrap_or(*trace_id);
             *span_id = reader.span_id.value.filter(|_| *trace_id != [0; 16]).unwrap_or(*span_id);
             if reader.texts.has_any() {
-                *stream = resources.stream_of(&reader.texts, *stream, &mut batch.streams, &mut room);
+                *stream = resources.stream_of(&reader.texts, *stream, &mut batch.streams, &mut allowance);
                 // Without a level, a field named `error` may mean anything.
                 if *severity != 0 && !reader.has_sent_exception {
-                    exceptions.add(row, &reader.texts, &mut room);
+                    exceptions.add(row, &reader.texts, &mut allowance);
                 }
             }
         }
@@ -100,9 +100,9 @@ pub fn fill(batch: &mut DecodedRecords, bounds: &Bounds) {
 }
 
 /// The bytes of validation's estimate that are still free.
-struct Room(u64);
+struct Allowance(u64);
 
-impl Room {
+impl Allowance {
     /// Takes `bytes`, and tells whether they were free.
     fn take(&mut self, bytes: u64) -> bool {
         self.0.checked_sub(bytes).map(|left| self.0 = left).is_some()

@@ -57,7 +57,7 @@ impl ProxyRefusal {
         ProxyRefusal::NoRoute,
     ];
 
-    /// As in answers and labels.
+    /// As in responses and labels.
     pub fn name(self) -> &'static str {
         match self {
             ProxyRefusal::CircuitBreaker => "circuit_breaker",

@@ -85,7 +85,7 @@ impl SpanKind {
         self as u8
     }
 
-    /// As in answers and queries; empty when it was not set.
+    /// As in responses and queries; empty when it was not set.
     pub fn name(self) -> &'static str {
         match self {
             SpanKind::Unspecified => "",
@@ -134,7 +134,7 @@ impl SpanStatus {
         self as u8
     }
 
-    /// As in answers and queries; empty when it was not set.
+    /// As in responses and queries; empty when it was not set.
     pub fn name(self) -> &'static str {
         match self {
             SpanStatus::Unset => "",
@@ -173,7 +173,7 @@ impl AddedAttribute {
         AddedAttribute::DroppedLinks,
     ];
 
-    /// The key, which is the name in answers and queries too.
+    /// The key, which is the name in responses and queries too.
     pub fn key(self) -> &'static str {
         match self {
             AddedAttribute::StatusMessage => "status_message",

@@ -2,29 +2,29 @@ use super::*;
 use crate::whole_body::json_of;
 use http::Request;
 
-fn asked(table: fn(&Method, &str) -> Access, path: &str) -> Access {
+fn access_of(table: fn(&Method, &str) -> Access, path: &str) -> Access {
     table(&Method::GET, path)
 }
 
 #[test]
 fn health_and_the_page_ask_for_nothing_and_data_asks_for_a_scope() {
     for path in ["/", "/graph", "/ui/", "/ui/logs", "/ui/index.js", "/healthz", "/readyz", "/api/v1/openapi.json"] {
-        assert_eq!(asked(web, path), Access::Open, "{path}");
+        assert_eq!(access_of(web, path), Access::Open, "{path}");
     }
     let pages = ["/api/v1/ingest", "/api/v1/collectors"];
     for path in ["/api/v1/logs/search", "/api/v1/logs/query", "/api/v1/logs/histogram"].into_iter().chain(pages) {
-        assert_eq!(asked(web, path), Access::Needs(Scope::Query), "{path}");
+        assert_eq!(access_of(web, path), Access::Needs(Scope::Query), "{path}");
     }
-    assert_eq!(asked(web, "/metrics"), Access::Needs(Scope::Admin), "it names all tenants");
-    assert_eq!(asked(web, "/api/v1/logs/delete"), Access::Needs(Scope::Admin), "who searches may not delete");
-    assert_eq!(asked(otlp, "/v1/logs"), Access::Needs(Scope::Ingest));
-    assert_eq!(asked(otlp, "/grpc.health.v1.Health/Check"), Access::Open);
+    assert_eq!(access_of(web, "/metrics"), Access::Needs(Scope::Admin), "it names all tenants");
+    assert_eq!(access_of(web, "/api/v1/logs/delete"), Access::Needs(Scope::Admin), "who searches may not delete");
+    assert_eq!(access_of(otlp, "/v1/logs"), Access::Needs(Scope::Ingest));
+    assert_eq!(access_of(otlp, "/grpc.health.v1.Health/Check"), Access::Open);
 }
 
 #[test]
 fn a_path_that_nobody_declared_is_closed_even_beside_a_declared_one() {
     for path in ["/api/v1/logs/search/", "/api/v1/logs/deleted", "/METRICS", "/healthz/x", "/metrics/x", ""] {
-        assert_eq!(asked(web, path), Access::Denied, "{path}");
+        assert_eq!(access_of(web, path), Access::Denied, "{path}");
     }
 }
 

@@ -12,7 +12,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often the publisher is asked whether it has reached the bucket.
+/// How often the publisher is polled to see whether it has reached the bucket.
 const PUBLISHER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The inboxes of the other collectors, as the API uses them.
@@ -33,7 +33,7 @@ impl Peers for PeerInboxes {
         deletes: Vec<(Arc<Peer>, PeerDelete)>,
     ) -> Pin<Box<dyn Future<Output = PeerDeleteResult> + Send + '_>> {
         Box::pin(async move {
-            let (inboxes, asked_at, mut sent) = (self.follower.inboxes(), self.clock.now(), Vec::new());
+            let (inboxes, requested_at, mut sent) = (self.follower.inboxes(), self.clock.now(), Vec::new());
             for (peer, delete) in deletes {
                 let deleted = match delete {
                     PeerDelete::Records { signal, sequences, times } => Deleted::Records { signal, sequences, times },
@@ -41,7 +41,7 @@ impl Peers for PeerInboxes {
                         Deleted::Series { selectors, range_ms, hashes }
                     }
                 };
-                let request = DeleteRequest { owner: peer.id, asked_at, tenant: tenant.clone(), deleted };
+                let request = DeleteRequest { owner: peer.id, requested_at, tenant: tenant.clone(), deleted };
                 let number = inboxes.send(&peer.name, request).await.map_err(|error| refusal(&peer.name, &error))?;
                 sent.push((peer.name.clone(), number));
             }

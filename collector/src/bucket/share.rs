@@ -11,7 +11,7 @@ use basics::{ByteReader, ErrorClass, StateFormat, StateLayout, error_chain, igno
 use bucket::Bucket;
 use bytes::Bytes;
 use parking_lot::Mutex;
-use replication::shared::{Document, Lease, LeaseKeeper, Proof, SharedError};
+use replication::shared::{Document, Lease, LeaseRenewer, Proof, SharedError};
 use service::tenant_file::{AlterEntries, SharedEntries, TenantEntries};
 use service::{Environment, Shutdown};
 use std::sync::Arc;
@@ -37,12 +37,12 @@ const MALFORMED: (ErrorClass, &str) = (
 /// The bodies of the two threads that keep documents and leases up to date.
 pub(crate) struct Sharing {
     pub(crate) entries: EntryFollower,
-    pub(crate) leases: LeaseKeepers,
+    pub(crate) leases: LeaseRenewers,
 }
 
 pub(crate) struct EntryFollower(Bucket, Vec<(Arc<SharedFile>, Arc<dyn TenantEntries>)>);
 
-pub(crate) struct LeaseKeepers(Bucket, [LeaseKeeper; 2]);
+pub(crate) struct LeaseRenewers(Bucket, [LeaseRenewer; 2]);
 
 struct SharedFile {
     bucket: Bucket,
@@ -92,12 +92,12 @@ pub(crate) fn connect(
         ("alerts", RuleSource::Files, &mut of_files.leadership),
         ("saved-rule-alerts", RuleSource::Saved, &mut of_saved.leadership),
     ];
-    let keepers = duties.map(|(name, source, leadership)| {
-        let (lease, keeper) = Lease::new(document(name), components.logs.store.collector());
+    let renewers = duties.map(|(name, source, leadership)| {
+        let (lease, renewer) = Lease::new(document(name), components.logs.store.collector());
         *leadership = Leadership::leased(lease, source, resources.clone());
-        keeper
+        renewer
     });
-    workers.sharing = Some(Sharing { entries, leases: LeaseKeepers(open.bucket.clone(), keepers) });
+    workers.sharing = Some(Sharing { entries, leases: LeaseRenewers(open.bucket.clone(), renewers) });
 }
 
 /// The token of the data directory, which is made at its first use.
@@ -114,10 +114,10 @@ fn token(Environment { disk, data_dir, .. }: &Environment) -> u64 {
     })
 }
 
-impl LeaseKeepers {
+impl LeaseRenewers {
     /// Runs until the threads of the rules have ended, and then releases their leases.
     pub(crate) fn run(self) {
-        let LeaseKeepers(bucket, [one, other]) = self;
+        let LeaseRenewers(bucket, [one, other]) = self;
         bucket.wait(async { tokio::join!(one.run(), other.run()) });
     }
 }

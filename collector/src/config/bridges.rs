@@ -1,4 +1,4 @@
-//! The section `collector.bridges`: the caches and queues that the page shows.
+//! The section `collector.bridges`: the caches and queues that the web UI shows.
 
 use api::{BridgesOfKind, RemoteBridge};
 use http::Uri;

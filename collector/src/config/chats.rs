@@ -132,20 +132,20 @@ impl ChatConfig {
     }
 
     fn body(&self) -> Result<ChatBody, ChatError> {
-        let mistake = |key, message: &str, allowed| Err((key, message.to_owned(), allowed));
+        let invalid = |key, message: &str, allowed| Err((key, message.to_owned(), allowed));
         if self.chat_id.is_some() != (self.format == Some(ChatFormat::Telegram)) {
             let allowed = "with `format: telegram`, an id such as \"-1001234567890\"";
-            return mistake("chat_id", "`chat_id` is required for Telegram and not allowed for other formats", allowed);
+            return invalid("chat_id", "`chat_id` is required for Telegram and not allowed for other formats", allowed);
         }
         match (self.format, &self.template, self.content_type.as_deref()) {
             (Some(format), None, None) => {
                 Ok(ChatBody::Ready { format, chat_id: self.chat_id.clone().unwrap_or_default() })
             }
             (Some(_), None, Some(_)) => {
-                mistake("content_type", "`format` already determines the content type", "only with `template`")
+                invalid("content_type", "`format` already determines the content type", "only with `template`")
             }
             (None, Some(_), Some(text)) if http::HeaderValue::from_str(text).is_err() => {
-                mistake("content_type", "invalid header value", "a type such as text/plain")
+                invalid("content_type", "invalid header value", "a type such as text/plain")
             }
             (None, Some(text), content_type) => {
                 let template =
@@ -153,7 +153,7 @@ impl ChatConfig {
                 self.try_out(&template)?;
                 Ok(ChatBody::Template { template, content_type: content_type.unwrap_or("application/json").to_owned() })
             }
-            _ => mistake("format", "a chat needs exactly one message format", "either `format` or `template`"),
+            _ => invalid("format", "a chat needs exactly one message format", "either `format` or `template`"),
         }
     }
 }

@@ -13,7 +13,7 @@ fn facts(waiting: &[(&str, &str)]) -> ReadinessFacts {
 }
 
 #[test]
-fn a_collector_that_replays_takes_requests_and_says_that_answers_are_not_whole() {
+fn a_collector_that_replays_takes_requests_and_says_that_responses_are_not_whole() {
     let response = answer(&facts(&[]));
     assert_eq!(response.status(), 200);
     let want = json!({

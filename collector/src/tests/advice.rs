@@ -124,7 +124,7 @@ async fn replicas_without_an_id_have_their_true_increase_and_are_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_metric_that_is_asked_for_by_its_scraped_name_points_to_the_name_it_has() {
+async fn a_metric_that_is_requested_by_its_scraped_name_points_to_the_name_it_has() {
     let collector = Harness::start();
     let points = json!([{ "asInt": 3, "timeUnixNano": nanos(1_000) }]);
     let sum = json!({ "aggregationTemporality": 2, "isMonotonic": true, "dataPoints": points });

@@ -1,4 +1,4 @@
-//! The OpenAPI document: each example is asked and must be answered as written, and real answers must fit their schemas.
+//! The OpenAPI document: each example is sent and must be answered as written, and real responses must fit their schemas.
 //!
 //! An example has `x-target`, and `x-body` where it is posted. What differs from run to run (times, sequences, durations,
 //! bytes) is compared by its kind only.
@@ -122,7 +122,7 @@ async fn every_example_is_answered_as_it_says() {
     let (_, document) = collector.get("/api/v1/openapi.json").await;
     let disk = collector.record("disk").await;
     let id = disk["id"].as_str().unwrap();
-    let (mut asked, mut wrong) = (0, String::new());
+    let (mut checked, mut wrong) = (0, String::new());
     let mut seen_paths = std::collections::BTreeSet::new();
     for (path, methods) in document["paths"].as_object().unwrap() {
         for operation in methods.as_object().unwrap().values() {
@@ -130,7 +130,7 @@ async fn every_example_is_answered_as_it_says() {
             // What is only begun has no response yet.
             for (kind, content) in ok["content"].as_object().into_iter().flatten() {
                 for (name, example) in content["examples"].as_object().into_iter().flatten() {
-                    asked += 1;
+                    checked += 1;
                     seen_paths.insert(path.clone());
                     let target = example["x-target"].as_str().unwrap().replace("{id of disk}", id);
                     let label = format!("{path} {name}");
@@ -171,14 +171,14 @@ async fn every_example_is_answered_as_it_says() {
         .as_object()
         .unwrap()
         .iter()
-        // What changes something is asked by tests of its own.
+        // Operations that change state have their own tests.
         .filter(|(path, item)| path.contains("/logs/") && item["get"].is_object() && !seen_paths.contains(*path))
         .map(|(path, _)| path)
         .collect();
-    assert!(asked >= 18 && without.is_empty(), "{asked} examples, none of {without:?}");
+    assert!(checked >= 18 && without.is_empty(), "{checked} examples, none of {without:?}");
 }
 
-/// The query strings with which a path is asked. Together they reach each form of the responses that are streamed.
+/// The query strings with which a path is requested. Together they reach each form of the responses that are streamed.
 fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
     let now = prometheus::now_ms() / 1_000;
     let range = format!("query=up&start={}&end={now}", now - 600);
@@ -210,18 +210,18 @@ fn query_strings(path: &str, ids: &[String; 2]) -> Vec<String> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn every_json_answer_fits_the_schema_of_its_operation() {
+async fn every_json_response_fits_the_schema_of_its_operation() {
     let collector = stored().await;
     let samples = [(prometheus::now_ms() - 120_000, 1.0), (prometheus::now_ms() - 60_000, 2.0)];
     prometheus::write(&collector, &prometheus::series(&[("__name__", "up"), ("job", "shop")], &samples)).await;
     prometheus::ask(&collector, "up").await;
     let document = crate::openapi_document();
-    let check = |method: &str, path: &str, want: u16, (status, answer): (http::StatusCode, Value)| {
-        assert_eq!(status, want, "{method} {path}: {answer}");
+    let check = |method: &str, path: &str, want: u16, (status, body): (http::StatusCode, Value)| {
+        assert_eq!(status, want, "{method} {path}: {body}");
         let response = resolved(&document, &document["paths"][path][method]["responses"][status.as_str()]);
         let schema = &response["content"]["application/json"]["schema"];
         assert!(!schema.is_null(), "{method} {path} does not declare {status}");
-        assert_eq!(errors(&document, schema, &answer, path), [""; 0]);
+        assert_eq!(errors(&document, schema, &body, path), [""; 0]);
     };
     let view = json!({ "name": "errors", "path": "/ui/logs?q=level:error" });
     check("post", "/api/v1/views", 200, collector.ask_by_post("/api/v1/views", &view).await);
@@ -243,7 +243,7 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
 
     let span = collector.get("/api/v1/spans/search").await.1["records"][0].clone();
     let ids = [collector.record("disk").await, span].map(|record| record["id"].as_str().unwrap().to_owned());
-    let mut asked = 0;
+    let mut checked = 0;
     for (path, methods) in document["paths"].as_object().unwrap() {
         // Bridges, forwarding and sessions are answered outside the router that this harness has.
         let is_routed = !["/api/v1/caches", "/api/v1/queues", "/api/v1/forward", "/api/v1/session"]
@@ -261,10 +261,10 @@ async fn every_json_answer_fits_the_schema_of_its_operation() {
             .replace("{name}", "job");
         for query in query_strings(path, &ids) {
             check("get", path, 200, collector.get(&format!("{target}?{query}")).await);
-            asked += 1;
+            checked += 1;
         }
     }
-    assert!(asked >= 70, "{asked} requests");
+    assert!(checked >= 70, "{checked} requests");
 }
 
 #[tokio::test(flavor = "multi_thread")]

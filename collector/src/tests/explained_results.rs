@@ -212,7 +212,7 @@ async fn a_field_that_no_record_has_is_named() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_mistaken_parameter_of_these_pages_is_named() {
+async fn an_invalid_parameter_of_these_pages_is_named() {
     let collector = Harness::start();
     for (path, parameter) in [
         ("fields?limit=0", "limit"),
@@ -296,8 +296,8 @@ async fn another_tenant_is_told_nothing_of_these_records() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_posted_query_may_ask_for_an_explanation_and_why() {
     let collector = stored().await;
-    let asked = json!({ "q": "unheard", "since": "2h", "explain": true, "why": true });
-    let (status, response) = collector.ask_by_post("/api/v1/logs/search", &asked).await;
+    let request = json!({ "q": "unheard", "since": "2h", "explain": true, "why": true });
+    let (status, response) = collector.ask_by_post("/api/v1/logs/search", &request).await;
     assert_eq!(status, 200, "{response}");
     assert!(response["explain"].is_object() && response["nothing"].is_object(), "{response}");
 }

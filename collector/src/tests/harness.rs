@@ -125,7 +125,7 @@ fn copy_dir(from: &Path, to: &Path) {
 }
 
 /// A response, read whole.
-pub(super) struct Answer {
+pub(super) struct TestResponse {
     pub(super) status: StatusCode,
     pub(super) headers: HeaderMap,
     pub(super) body: Bytes,
@@ -231,7 +231,7 @@ impl Harness {
     }
 
     /// Sends as `caller` instead of the local caller.
-    pub(super) async fn otlp_as(&self, caller: Option<Caller>, mut request: Request<Full<Bytes>>) -> Answer {
+    pub(super) async fn otlp_as(&self, caller: Option<Caller>, mut request: Request<Full<Bytes>>) -> TestResponse {
         if let Some(caller) = caller {
             request.extensions_mut().insert(caller);
         }
@@ -247,17 +247,17 @@ impl Harness {
         (response.status, json)
     }
 
-    pub(super) async fn otlp(&self, request: Request<Full<Bytes>>) -> Answer {
+    pub(super) async fn otlp(&self, request: Request<Full<Bytes>>) -> TestResponse {
         self.otlp_as(Some(caller()), request).await
     }
 
     /// POSTs to `/v1/logs` with these headers.
-    pub(super) async fn post(&self, headers: &[(&str, &str)], body: impl Into<Bytes>) -> Answer {
+    pub(super) async fn post(&self, headers: &[(&str, &str)], body: impl Into<Bytes>) -> TestResponse {
         self.otlp(post("/v1/logs", headers, body)).await
     }
 
     /// Calls Export with one message, compressed when `encoding` names something.
-    pub(super) async fn export(&self, message: &[u8], encoding: Option<&str>) -> Answer {
+    pub(super) async fn export(&self, message: &[u8], encoding: Option<&str>) -> TestResponse {
         let mut headers = vec![("content-type", "application/grpc"), ("te", "trailers")];
         headers.extend(encoding.map(|name| ("grpc-encoding", name)));
         self.otlp(post(EXPORT, &headers, grpc_frame(message, encoding.is_some()))).await
@@ -508,7 +508,7 @@ pub(super) fn post(path: &str, headers: &[(&str, &str)], body: impl Into<Bytes>)
     request.body(Full::new(body.into())).unwrap()
 }
 
-pub(super) async fn read<B>(response: Response<B>) -> Answer
+pub(super) async fn read<B>(response: Response<B>) -> TestResponse
 where
     B: http_body::Body<Data = Bytes>,
     B::Error: std::fmt::Debug,
@@ -516,10 +516,10 @@ where
     let (parts, body) = response.into_parts();
     let collected = body.collect().await.unwrap();
     let trailers = collected.trailers().cloned().unwrap_or_default();
-    Answer { status: parts.status, headers: parts.headers, body: collected.to_bytes(), trailers }
+    TestResponse { status: parts.status, headers: parts.headers, body: collected.to_bytes(), trailers }
 }
 
-impl Answer {
+impl TestResponse {
     pub(super) fn header(&self, name: &str) -> &str {
         self.headers.get(name).map_or("", |value| value.to_str().unwrap())
     }
@@ -586,7 +586,7 @@ pub(super) fn encoded(text: &str) -> String {
         .collect()
 }
 
-/// Unused by the faces here; names the body that the server hands them.
+/// Unused by the handlers here; names the body that the server hands them.
 #[expect(dead_code, reason = "keeps the harness honest about the type that production uses")]
 fn accepts_the_body_of_the_kit(receiver: &receivers::OtlpReceiver, request: Request<Body>) -> impl Future {
     receiver.handle(request)

@@ -1,6 +1,6 @@
 //! Hostile requests get the right answer, use little memory, and do not block other clients.
 
-use super::harness::{Answer, EXPORT, Harness, JSON, PROTOBUF, encoded_request, grpc_frame, gzip, post, record};
+use super::harness::{EXPORT, Harness, JSON, PROTOBUF, TestResponse, encoded_request, grpc_frame, gzip, post, record};
 use basics::MIB;
 use opentelemetry_proto::tonic::logs::v1::LogRecord;
 use testkit::allocation::{Counting, measure};
@@ -38,7 +38,7 @@ impl Attack {
     }
 
     #[track_caller]
-    fn answer(&self, send: impl Future<Output = Answer>) -> Answer {
+    fn answer(&self, send: impl Future<Output = TestResponse>) -> TestResponse {
         let (answer, taken) = measure(|| self.runtime.block_on(send));
         assert!(taken.peak_bytes <= ATTACK_BYTES_MAX, "{taken:?}");
         answer
@@ -46,7 +46,7 @@ impl Attack {
 
     /// Sends a body over HTTP: its status.
     #[track_caller]
-    fn http(&self, kind: &str, coding: &str, body: Vec<u8>) -> Answer {
+    fn http(&self, kind: &str, coding: &str, body: Vec<u8>) -> TestResponse {
         self.answer(self.collector.post(&[("content-type", kind), ("content-encoding", coding)], body))
     }
 

@@ -1,4 +1,4 @@
-//! Answers say what they are: whole or cut short, mistaken and where, empty because nothing is there.
+//! Responses say whether a result is complete, where a query is invalid, and why a result is empty.
 
 use super::harness::{
     Harness, JSON, PROTOBUF, Setup, TokenHolder, api_settings, attribute, caller, encoded, encoded_request, post,
@@ -98,7 +98,7 @@ fn check_error(response: &(StatusCode, Value), query: &str, place: &str, suggest
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_mistaken_query_is_answered_with_its_place_and_a_suggestion() {
+async fn an_invalid_query_is_answered_with_its_place_and_a_suggestion() {
     let collector = Harness::start();
     for (query, place, suggestion) in [
         ("검색 level:eror", "eror", Some("error")),
@@ -117,7 +117,7 @@ async fn a_mistaken_query_is_answered_with_its_place_and_a_suggestion() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_mistaken_parameter_is_named() {
+async fn an_invalid_parameter_is_named() {
     let collector = Harness::start();
     for (path, parameter) in [
         ("/api/v1/logs/search?limit=0", "limit"),

@@ -1,4 +1,4 @@
-//! Answers that go on for as long as their readers like: the live tail and the export.
+//! Responses that go on for as long as their readers like: the live tail and the export.
 
 use super::harness::{
     Harness, PROTOBUF, Setup, TokenHolder, api_settings, attribute, caller, encoded_request, record, text,

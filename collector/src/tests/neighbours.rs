@@ -64,7 +64,7 @@ async fn telemetry_that_one_tenant_never_finishes_leaves_memory_for_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unfinished_queries_and_unread_answers_are_charged() {
+async fn unfinished_queries_and_unread_responses_are_charged() {
     let collector = Harness::start();
     let mut held = Vec::new();
     for (path, content_type) in [("/api/v1/query", FORM), ("/api/v1/logs/query", JSON), ("/api/v1/views", JSON)] {
@@ -106,7 +106,7 @@ async fn regular_expressions_of_searches_are_charged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn exemplars_are_charged_and_only_those_of_the_metric_that_is_asked_for() {
+async fn exemplars_are_charged_and_only_those_of_the_metric_that_is_requested() {
     let collector = Harness::with_memory(32 * MIB);
     let exemplar = |value| json!({ "asInt": value, "traceId": "a".repeat(32), "spanId": "b".repeat(16) });
     let point = |id: u32| {

@@ -331,7 +331,7 @@ async fn point_20_string_indexes_outside_of_profiles_are_absent_and_warned_of() 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn point_22_a_request_repeated_after_a_lost_answer_is_stored_once() {
+async fn point_22_a_request_repeated_after_a_lost_response_is_stored_once() {
     let collector = Harness::start();
     let now = basics::Clock::now(&service::SystemClock::new()).0.cast_unsigned();
     let timed = |body: &str| LogRecord { time_unix_nano: now, ..record(body) };

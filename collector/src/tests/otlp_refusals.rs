@@ -1,7 +1,7 @@
 //! What each sender must hear: the columns of OTLP over gRPC and HTTP in docs/reference/otlp.md, cell by cell.
 
 use super::harness::{
-    Answer, EXPORT, Harness, JSON, PROTOBUF, Setup, caller, encoded_request, grpc_frame, gzip, post, record,
+    EXPORT, Harness, JSON, PROTOBUF, Setup, TestResponse, caller, encoded_request, grpc_frame, gzip, post, record,
 };
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
@@ -19,7 +19,7 @@ const PROFILES: &str = "/opentelemetry.proto.collector.profiles.v1development.Pr
 const GOOD_JSON: &str = r#"{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"good"}}]}]}]}"#;
 
 /// Sends one request over HTTP in both formats.
-async fn by_http(collector: &Harness, protobuf: Vec<u8>, json: &str) -> [Answer; 2] {
+async fn by_http(collector: &Harness, protobuf: Vec<u8>, json: &str) -> [TestResponse; 2] {
     [
         collector.post(&[("content-type", PROTOBUF)], protobuf).await,
         collector.post(&[("content-type", JSON)], json.to_owned()).await,
@@ -28,7 +28,7 @@ async fn by_http(collector: &Harness, protobuf: Vec<u8>, json: &str) -> [Answer;
 
 /// A refusal over HTTP: its status, a Status in the format of the request, a hint exactly when one is due.
 #[track_caller]
-fn check_http(response: &Answer, status: u16, code: i32, has_hint: bool) -> Status {
+fn check_http(response: &TestResponse, status: u16, code: i32, has_hint: bool) -> Status {
     assert_eq!(response.status.as_u16(), status);
     let body = match response.header("content-type") {
         PROTOBUF => Status::from_protobuf(&response.body).unwrap(),
@@ -52,7 +52,7 @@ fn check_http(response: &Answer, status: u16, code: i32, has_hint: bool) -> Stat
 
 /// A refusal over gRPC: its code, and RetryInfo of at least a second exactly when a retry helps.
 #[track_caller]
-fn check_grpc(response: &Answer, code: i32, has_hint: bool) -> Option<Status> {
+fn check_grpc(response: &TestResponse, code: i32, has_hint: bool) -> Option<Status> {
     assert_eq!((response.status.as_u16(), response.header("content-type")), (200, "application/grpc"));
     assert_eq!(response.grpc_status(), code.to_string());
     assert!(!response.header("grpc-message").is_empty());
@@ -359,7 +359,7 @@ async fn a_stranger_learns_nothing_about_files_from_a_refusal() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_person_at_the_port_for_telemetry_is_told_what_to_do() {
     let collector = Harness::start();
-    let told = |response: Answer, status, code| check_http(&response, status, code, false).message;
+    let told = |response: TestResponse, status, code| check_http(&response, status, code, false).message;
     let mut visit = post("/", &[], "");
     *visit.method_mut() = http::Method::GET;
     let browser = told(collector.otlp(visit).await, 404, 12);

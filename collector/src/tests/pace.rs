@@ -8,7 +8,7 @@ use std::time::Duration;
 /// Smaller than any head with a record in it.
 const SMALL: u64 = 1;
 
-async fn send(collector: &Harness, body: &str) -> super::harness::Answer {
+async fn send(collector: &Harness, body: &str) -> super::harness::TestResponse {
     collector.post(&[("content-type", PROTOBUF)], encoded_request(vec![record(body)])).await
 }
 

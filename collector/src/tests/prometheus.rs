@@ -1,4 +1,4 @@
-//! What a Prometheus is asked and sent, asked here and sent here.
+//! The Prometheus query API and remote write.
 
 use super::harness::{Harness, JSON, Setup, caller, post};
 use serde_json::{Value, json};
@@ -107,7 +107,7 @@ async fn a_bad_sample_is_told_and_costs_no_other() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn answers_have_the_frame_that_grafana_reads() {
+async fn responses_have_the_frame_that_grafana_reads() {
     let collector = Harness::start();
     let (now, name) = (now_ms(), ("__name__", "orders_total"));
     let samples: Vec<(i64, f64)> =

@@ -1,5 +1,5 @@
 //! Lists the files of `dist`, so that the program holds them. They are built by `npm run build` in `web` and committed:
-//! whoever builds the program needs no Node.
+//! building the program needs no Node.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};

@@ -155,7 +155,7 @@ pub(crate) fn cut_short_text(reason: &str, missing: &[MissingCollector]) -> Stri
         let whose =
             missing.collector.as_ref().map_or("other collectors".to_owned(), |name| format!("collector {name}"));
         let since = missing.since.map(|since| format!(" since {since}")).unwrap_or_default();
-        view::escaped(&format!("; data of {whose}{since} may be missing"))
+        view::escaped(&format!("; data from {whose}{since} may be missing"))
     });
     let advice = match reason {
         "replaying" => "the collector is still replaying its write-ahead log after a restart; try again in a moment",

@@ -1,7 +1,7 @@
-//! Objects that rot or vanish are named in answers, and never make a wrong one.
+//! Objects that rot or vanish are named in responses, and never make a wrong one.
 
-use super::answers::{finds, missing, sees, send_logs};
 use super::owner::{dir, has_uploaded_logs, local_parts};
+use super::queries::{finds, missing, sees, send_logs};
 use super::{Fleet, count, eventually, start};
 use crate::endings::stopped_cleanly;
 use serde_json::json;
@@ -102,12 +102,12 @@ mod suite_bucket {
         eventually(&owner, "deleted a merged part", || fleet.bucket.object(&first).is_none());
         fleet.shows_all(&owner);
 
-        let asked = || fleet.bucket.seen(&Requests::of("reader").about(&first)).len();
-        let before = asked();
+        let requests = || fleet.bucket.seen(&Requests::of("reader").about(&first)).len();
+        let before = requests();
         eventually(&reader, "asked for the deleted part", || {
             let found = search_all(reader.web, "").unwrap();
             assert!(matches!(found.cut_short.as_deref(), Some("unreachable" | "missing")), "{found:?}");
-            asked() > before
+            requests() > before
         });
         fleet.mend("reader");
         fleet.shows_all(&reader);

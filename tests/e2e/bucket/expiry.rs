@@ -1,8 +1,8 @@
 //! Data leaves the bucket only through its owner: by retention, by deletes, and when an adopted collector has expired.
 
-use super::answers::{finds, gauge, logs_at, now_ns, post, sees, send_logs};
 use super::damage::{log_parts, sealing_plan};
 use super::owner::{local_parts, printed};
+use super::queries::{finds, gauge, logs_at, now_ns, post, sees, send_logs};
 use super::{Fleet, ask, count, eventually, send_json, start};
 use crate::endings::{all_spans, stopped_cleanly};
 use serde_json::json;

@@ -8,8 +8,8 @@
 
 mod witness;
 
-use super::answers::missing;
 use super::owner::{adopt_into, printed};
+use super::queries::missing;
 use super::{Fleet, start};
 use rustix::process::Signal;
 use std::net::{Ipv4Addr, SocketAddr};

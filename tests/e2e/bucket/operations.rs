@@ -1,8 +1,8 @@
-//! What an operator sees of a bucket: its board, warnings about settings that differ, and documents of an earlier version.
+//! What an operator sees of a bucket: its dashboard, warnings about settings that differ, and documents of an earlier version.
 
-use super::answers::post;
+use super::queries::post;
 use super::{Fleet, ask, eventually, start};
-use crate::dashboards::{BUCKET_ROW, answer, questions};
+use crate::dashboards::{BUCKET_ROW, evaluate, panel_queries};
 use crate::endings::stopped_cleanly;
 use serde_json::{Value, json};
 use std::fs;
@@ -19,7 +19,7 @@ fn start_with_rules(fleet: &Fleet, name: &str, rules: &str) -> OutriggerProcess 
     start(&plan)
 }
 
-/// The first alert, as the page gets it when it is opened.
+/// The first alert, as the web UI gets it when it is opened.
 fn opened_alert(process: &OutriggerProcess) -> Value {
     let listed = ask(process, "/api/v1/alerting")["alerts"][0]["id"].clone();
     ask(process, &format!("/api/v1/alerting?open={}", listed.as_str().unwrap_or_default()))["alerts"][0].clone()
@@ -29,7 +29,7 @@ mod suite_bucket {
     use super::*;
 
     #[test]
-    fn a_collector_says_who_sends_its_alerts_and_that_its_rule_files_differ_and_fills_its_board() {
+    fn a_collector_says_who_sends_its_alerts_and_that_its_rule_files_differ_and_fills_its_dashboard() {
         let fleet = Fleet::new();
         let a = start_with_rules(&fleet, "a", RULES);
         eventually(&a, "shown its deliveries", || opened_alert(&a)["deliveries"] == json!([]));
@@ -43,10 +43,10 @@ mod suite_bucket {
         assert_eq!(problems(&a), "[]");
         fs::write(fleet.machine("b").work_dir.join("rules.yml"), RULES).unwrap();
 
-        let mut panels = questions(&repository().join("dashboards/collector.json"));
+        let mut panels = panel_queries(&repository().join("dashboards/collector.json"));
         panels.retain(|query| query.row == BUCKET_ROW);
         assert!(panels.len() >= 6);
-        panels.iter().for_each(|query| drop(answer(&Prometheus::at(b.web, Some("_self")), query)));
+        panels.iter().for_each(|query| drop(evaluate(&Prometheus::at(b.web, Some("_self")), query)));
         eventually(&b, "ended the warning", || problems(&b) == "[]");
     }
 

@@ -1,6 +1,6 @@
 //! The data directory in tests/formats/published-1 continues with its bucket: `published` and `bucket-token` are still read.
 
-use super::answers::post;
+use super::queries::post;
 use super::{Fleet, ask, eventually, start};
 use crate::endings::stopped_cleanly;
 use serde_json::json;

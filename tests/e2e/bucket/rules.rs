@@ -1,7 +1,7 @@
 //! One collector evaluates rules for all, and what is saved at one holds on all.
 
-use super::answers::{gauge, post};
 use super::owner::printed;
+use super::queries::{gauge, post};
 use super::{Fleet, ask, eventually, send_json, start};
 use crate::endings::stopped_cleanly;
 use crate::rules::webhook;

@@ -40,7 +40,7 @@ impl RedisServer {
         RedisServer::run(&program, address, &[])
     }
 
-    /// A Sentinel that knows the primary as `shop`, and replaces it after it has been silent for `patience`.
+    /// A Sentinel that knows the primary as `shop`, and replaces it after it has been silent for the given time.
     pub(super) fn sentinel(address: SocketAddr, primary: SocketAddr, dir: &Path, timeout: Duration) -> RedisServer {
         let file = dir.join("sentinel.conf");
         let config = format!(

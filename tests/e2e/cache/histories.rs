@@ -106,7 +106,7 @@ fn errors(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<Strin
                     let told = client.say(&format!("get near:own:{key}"));
                     reads.fetch_add(1, Ordering::Relaxed);
                     let version = told.parse::<u64>().unwrap_or(0);
-                    // An error is no wrong answer.
+                    // An error is not a wrong reply.
                     let is_wrong = version < known || version > own.begun[key].load(Ordering::SeqCst);
                     if is_wrong && !told.starts_with("UNAVAILABLE") {
                         found.push(format!("own {key}: {told:?} after {known}"));
@@ -116,9 +116,9 @@ fn errors(cache: &CacheProcess, server: SocketAddr, time: Duration) -> Vec<Strin
                     let version = told.parse::<u64>().unwrap_or(0);
                     if version < known && !told.starts_with("UNAVAILABLE") {
                         // The news may be on its way, but not for long.
-                        let asked = Instant::now();
+                        let started = Instant::now();
                         while client.say(&format!("get near:foreign:{key}")).parse::<u64>().unwrap_or(0) < known {
-                            if asked.elapsed() > NEWS_WITHIN {
+                            if started.elapsed() > NEWS_WITHIN {
                                 found.push(format!("foreign {key}: {told:?} long after {known}"));
                                 break;
                             }

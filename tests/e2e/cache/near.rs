@@ -105,11 +105,11 @@ mod suite_redis {
         clients.iter_mut().for_each(|client| assert_eq!(client.say("ping"), "PONG"));
         server.freeze();
         std::thread::scope(|threads| {
-            let asking: Vec<_> =
+            let readers: Vec<_> =
                 clients.iter_mut().map(|client| threads.spawn(|| client.say("get page:home"))).collect();
             std::thread::sleep(Duration::from_millis(200));
             server.thaw();
-            assert!(asking.into_iter().all(|client| client.join().unwrap() == "one"));
+            assert!(readers.into_iter().all(|client| client.join().unwrap() == "one"));
         });
         assert_eq!(gets(&mut control), known + 1);
         cache.stop();

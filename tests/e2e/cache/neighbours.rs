@@ -186,7 +186,7 @@ mod suite_limits {
     use super::*;
 
     #[test]
-    fn answers_that_nobody_reads_and_bytes_that_are_only_announced_stay_within_the_memory_budget() {
+    fn responses_that_nobody_reads_and_bytes_that_are_only_announced_stay_within_the_memory_budget() {
         let cache = CacheProcess::start("memory: { budget: 256MiB }\n");
         let value = "x".repeat(12_000_000);
         assert_eq!(ask(&cache, "PUT", "/v1/cache/big/1", &[], &value).0, 204);

@@ -84,7 +84,7 @@ fn read_until_over(place: &Place, stream: &mut TcpStream) {
             Ok(count) if std::mem::take(&mut is_first) => {
                 // The status of HTTP, or the `+OK` of a login.
                 let start = bytes[..count].strip_prefix(b"HTTP/1.1 ").unwrap_or(&bytes[..count]);
-                place.count_answer(String::from_utf8_lossy(&start[..start.len().min(3)]).into_owned());
+                place.count_response(String::from_utf8_lossy(&start[..start.len().min(3)]).into_owned());
             }
             Ok(_) => {}
             Err(error) if matches!(error.kind(), std::io::ErrorKind::WouldBlock | std::io::ErrorKind::TimedOut) => {}
@@ -321,5 +321,5 @@ fn ask_protobuf(place: &Place, body: &[u8]) -> std::io::Result<()> {
     let headers = [("content-type", "application/x-protobuf"), ("authorization", bearer.as_str())];
     connection
         .request("POST", "/v1/logs", &headers, body)
-        .map(|response| place.count_answer(response.status.to_string()))
+        .map(|response| place.count_response(response.status.to_string()))
 }

@@ -1,7 +1,7 @@
 //! Callers that mean no harm and come all at once. None of them may be refused.
 
 use super::{Place, ask, ask_on};
-use crate::dashboards::questions;
+use crate::dashboards::panel_queries;
 use std::sync::Barrier;
 use std::thread;
 use std::time::{Duration, Instant, UNIX_EPOCH};
@@ -25,7 +25,7 @@ pub(super) struct Served {
     pub(super) refusals: Vec<String>,
 }
 
-/// Sends spans, of which the series are made that the board shows.
+/// Sends spans, of which the series are made that the dashboard shows.
 pub(super) fn send_spans(place: &Place) {
     let mut load = SpanLoad::new("board", start_time());
     for _ in 0..20 {
@@ -34,9 +34,9 @@ pub(super) fn send_spans(place: &Place) {
     }
 }
 
-/// Twenty people open the charts of the board of services. Their time ranges differ, so they share no response.
-pub(super) fn open_board(place: &Place) -> Served {
-    let mut queries = questions(&repository().join("dashboards/services.json"));
+/// Twenty people open the charts of the dashboard of services. Their time ranges differ, so they share no response.
+pub(super) fn open_dashboard(place: &Place) -> Served {
+    let mut queries = panel_queries(&repository().join("dashboards/services.json"));
     queries.retain(|query| !query.is_of_logs());
     let now = UNIX_EPOCH.elapsed().unwrap().as_secs();
     let bodies = (0..PEOPLE * CONNECTIONS_PER_PERSON).map(|number| {

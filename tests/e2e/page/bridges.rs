@@ -10,7 +10,7 @@ use testkit::DEADLINE;
 use testkit::http_client::HttpConnection;
 use testkit::outrigger_process::{OutriggerProcess, ProcessPlan, binary_path};
 
-/// A process whose cache and queue can be asked over HTTP.
+/// A process whose cache and queue can be queried over HTTP.
 struct Whole {
     process: OutriggerProcess,
     cache: SocketAddr,

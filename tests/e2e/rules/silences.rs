@@ -126,7 +126,7 @@ mod suite_prometheus {
     #[test]
     fn a_silence_holds_for_a_webhook_and_in_alertmanager_until_it_is_ended() {
         let dir = tempfile::tempdir().unwrap();
-        let ((_guest, manager), (hook, received)) = (alertmanager(dir.path()), webhook(0));
+        let ((_process, manager), (hook, received)) = (alertmanager(dir.path()), webhook(0));
         let rules = dir.path().join("rules.yml");
         fs::write(&rules, RULES).unwrap();
         let receivers = [manager, hook].map(|address| [format!("http://{address}")]);
@@ -193,7 +193,7 @@ mod suite_prometheus {
         for _ in 0..2 {
             // Each round has new folders, so the Alertmanagers begin without silences.
             let folders = [(); 2].map(|()| tempfile::tempdir().unwrap());
-            let _guests = [0, 1].map(|place| {
+            let _processes = [0, 1].map(|place| {
                 let cluster =
                     [format!("--cluster.listen-address={}", peers[place]), format!("--cluster.peer={}", peers[0])];
                 alertmanager_at(folders[place].path(), managers[place], &cluster)
@@ -215,7 +215,7 @@ mod suite_prometheus {
     #[test]
     fn a_copy_that_is_edited_is_restored_and_one_that_is_refused_does_not_fail_the_alertmanager() {
         let dir = tempfile::tempdir().unwrap();
-        let (_guest, manager) = alertmanager(dir.path());
+        let (_process, manager) = alertmanager(dir.path());
         let plan = plan(dir.path(), json!({ "alertmanagers": [format!("http://{manager}")] }));
         let process = OutriggerProcess::start_accepting(&plan, DEADLINE).unwrap();
         // Alertmanager before 0.27 refuses this name of a label.
@@ -243,7 +243,7 @@ mod suite_prometheus {
     #[test]
     fn a_tenant_saves_rules_and_silences_only_its_own_alerts_in_a_shared_alertmanager() {
         let dir = tempfile::tempdir().unwrap();
-        let (_guest, manager) = alertmanager(dir.path());
+        let (_process, manager) = alertmanager(dir.path());
         let [home, shop, bank] =
             ["default", "shop", "bank"].map(|name| new_token(name, "ingest,query,alerts", &[name]));
         let (reader, file) = (new_token("reader", "query", &["shop"]), dir.path().join("tokens.yaml"));

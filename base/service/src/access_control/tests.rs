@@ -112,8 +112,8 @@ async fn an_unproven_caller_of_an_open_route_may_do_nothing_else() {
 
 #[tokio::test]
 async fn paths_that_can_be_read_in_two_ways_are_refused_before_any_route_is_looked_up() {
-    let asked = Arc::new(std::sync::atomic::AtomicBool::new(false));
-    let seen = Arc::clone(&asked);
+    let was_called = Arc::new(std::sync::atomic::AtomicBool::new(false));
+    let seen = Arc::clone(&was_called);
     let table: AccessTable = Arc::new(move |_, _| {
         seen.store(true, std::sync::atomic::Ordering::Relaxed);
         Access::Open
@@ -122,7 +122,7 @@ async fn paths_that_can_be_read_in_two_ways_are_refused_before_any_route_is_look
     for path in ["//healthz", "/./healthz", "/x/../healthz", "/%2e%2e/healthz", "/x%2Fhealthz", "/healthz%00"] {
         assert_eq!(admitted(&access_control, path, &[("host", "localhost")]).await, Err(Refusal::Path), "{path}");
     }
-    assert!(!asked.load(std::sync::atomic::Ordering::Relaxed));
+    assert!(!was_called.load(std::sync::atomic::Ordering::Relaxed));
 }
 
 #[test]

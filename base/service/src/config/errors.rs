@@ -97,7 +97,7 @@ impl ValidationErrors {
         self.listed.is_empty()
     }
 
-    /// Tells whether a key or one below it is mistaken.
+    /// Tells whether a key or one below it is invalid.
     pub(crate) fn is_invalid(&self, key: &str) -> bool {
         let is_below =
             |found: &str| found.strip_prefix(key).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']));

@@ -60,7 +60,7 @@ struct Http {
     /// Connections at once.
     #[schemars(range(min = 1, max = 100000))]
     connections_max: u32,
-    /// From an answer to the next request.
+    /// From a response to the next request.
     #[schemars(extend("x-least" = "1s", "x-most" = "1h"))]
     idle: ConfigDuration,
     /// Whether to compress answers.
@@ -334,7 +334,7 @@ fn anchors_aliases_tags_and_second_documents_are_refused() {
 }
 
 #[test]
-fn a_pair_is_not_blamed_when_one_of_it_is_mistaken_already() {
+fn a_pair_is_not_blamed_when_one_of_it_is_invalid_already() {
     check(
         "wal:\n  segment_size: 3GiB\n  budget: 4XB\n",
         "3:11: wal.budget: \"4XB\" is not a size: unknown unit \"XB\": expected B, KiB, MiB, GiB, TiB, kB, MB, GB or TB; allowed: a size such as 64KiB, 16MiB, 4GiB",

@@ -119,7 +119,7 @@ impl Pacer {
         let since = match self.waiting {
             Some(since) => since,
             None => {
-                let deadline = now + patience(&self.pace, self.received_bytes, self.waited);
+                let deadline = now + read_timeout(&self.pace, self.received_bytes, self.waited);
                 match &mut self.alarm {
                     Some(alarm) => alarm.as_mut().reset(deadline),
                     None => self.alarm = Some(Box::pin(tokio::time::sleep_until(deadline))),
@@ -132,7 +132,7 @@ impl Pacer {
         match alarm.as_mut().poll(cx) {
             Poll::Pending => Poll::Pending,
             Poll::Ready(()) => {
-                self.watch.close_after_answer();
+                self.watch.close_after_response();
                 let waited = self.waited + (now - since);
                 Poll::Ready(BodyError::TooSlow { received_bytes: self.received_bytes, waited_ms: waited.as_millis() })
             }
@@ -149,7 +149,7 @@ impl Drop for Pacer {
 }
 
 /// How long a sender may keep us waiting for its next byte.
-fn patience(pace: &Pace, received_bytes: u64, waited: Duration) -> Duration {
+fn read_timeout(pace: &Pace, received_bytes: u64, waited: Duration) -> Duration {
     let earned_ms = received_bytes.saturating_mul(1_000) / pace.bytes_per_second_min.max(1);
     let allowed = pace.grace.saturating_add(Duration::from_millis(earned_ms));
     pace.idle.min(allowed.saturating_sub(waited))

@@ -120,9 +120,9 @@ impl Connection {
         if let Some(reason) = retired {
             self.server.note_timeout(reason, &watch);
         }
-        let patience = if retired.is_some() { settings.retired.max(settings.drain) } else { settings.drain };
+        let grace = if retired.is_some() { settings.retired.max(settings.drain) } else { settings.drain };
         tokio::select! {
-            () = self.server.take_leave(connection, &watch, age_max, patience, &self.shutdown) => {}
+            () = self.server.take_leave(connection, &watch, age_max, grace, &self.shutdown) => {}
             // Evicted connections that linger keep new ones out.
             () = slot.evicted() => {}
         }

@@ -124,7 +124,7 @@ impl RequestHandler {
         origin: Option<&HeaderValue>,
         in_flight: InFlightGuard,
     ) -> Response<WatchedBody> {
-        in_flight.watch.note_answer_waits(in_flight.number);
+        in_flight.watch.note_response_waits(in_flight.number);
         self.access_control.finish(response, origin).map(|inner| WatchedBody::new(inner, in_flight))
     }
 }
@@ -227,7 +227,7 @@ impl AsRef<[u8]> for OutgoingPiece {
 
 impl Drop for OutgoingPiece {
     fn drop(&mut self) {
-        self.in_flight.watch.note_answer_taken(self.in_flight.number);
+        self.in_flight.watch.note_response_taken(self.in_flight.number);
     }
 }
 
@@ -238,7 +238,7 @@ impl WatchedBody {
 
     fn next_piece(&mut self) -> Bytes {
         let bytes = self.rest.split_to(self.rest.len().min(PIECE_BYTES));
-        self.in_flight.watch.note_answer_waits(self.in_flight.number);
+        self.in_flight.watch.note_response_waits(self.in_flight.number);
         Bytes::from_owner(OutgoingPiece { bytes, in_flight: Arc::clone(&self.in_flight) })
     }
 }
@@ -259,12 +259,12 @@ impl HttpBody for WatchedBody {
                     Poll::Ready(Some(Ok(Frame::data(this.next_piece()))))
                 }
                 Err(trailers) => {
-                    this.in_flight.watch.note_answer_waits(this.in_flight.number);
+                    this.in_flight.watch.note_response_waits(this.in_flight.number);
                     Poll::Ready(Some(Ok(trailers)))
                 }
             },
             ended => {
-                this.in_flight.watch.note_answer_moves(this.in_flight.number);
+                this.in_flight.watch.note_response_moves(this.in_flight.number);
                 ended
             }
         }

@@ -27,7 +27,7 @@ use crate::tls::{Tls, TlsFiles};
 /// A deadline that is meant to pass, and that a well-behaved client meets on a busy machine too.
 const SHORT: Duration = Duration::from_secs(1);
 
-/// A face that answers what it read, hangs, floods or panics, as the path says.
+/// A handler that echoes what it read, hangs, floods or panics, as the path says.
 #[derive(Clone)]
 struct Echo;
 

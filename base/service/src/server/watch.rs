@@ -78,7 +78,7 @@ pub(crate) fn verdict(notes: &Notes, settings: &ServerSettings, age_max: Duratio
         return Verdict::Abort("silent");
     }
     if notes.is_stranger && notes.age >= settings.header {
-        // A response under way, such as a file of the page, gets some time to end.
+        // A response under way, such as a file of the web UI, gets some time to end.
         let is_overdue = notes.age >= settings.header * 2;
         return if is_overdue { Verdict::Abort("stranger") } else { Verdict::Retire("stranger") };
     }
@@ -205,7 +205,7 @@ impl Watch {
     }
 
     /// Notes that the response to request `number` waits for the peer to take it.
-    pub(crate) fn note_answer_waits(&self, number: u64) {
+    pub(crate) fn note_response_waits(&self, number: u64) {
         let now = self.moment();
         let mut unsent = self.unsent();
         match unsent.iter_mut().find(|(waiting, _)| *waiting == number) {
@@ -216,7 +216,7 @@ impl Watch {
     }
 
     /// Notes that the peer took some of the response to request `number`. What it has not taken goes on waiting.
-    pub(crate) fn note_answer_taken(&self, number: u64) {
+    pub(crate) fn note_response_taken(&self, number: u64) {
         let now = self.moment();
         let mut unsent = self.unsent();
         if let Some((_, since)) = unsent.iter_mut().find(|(waiting, _)| *waiting == number) {
@@ -226,13 +226,13 @@ impl Watch {
     }
 
     /// Notes that the response to request `number` waits for us, or is out.
-    pub(crate) fn note_answer_moves(&self, number: u64) {
+    pub(crate) fn note_response_moves(&self, number: u64) {
         let mut unsent = self.unsent();
         unsent.retain(|(waiting, _)| *waiting != number);
         self.note_activity(&unsent);
     }
 
-    pub(crate) fn close_after_answer(&self) {
+    pub(crate) fn close_after_response(&self) {
         self.must_close.store(true, Ordering::Relaxed);
     }
 

@@ -178,7 +178,7 @@ fn body(record: &LogRecord) -> &str {
     }
 }
 
-/// The server, the face and the caller share one thread here, so what the face says would be exported if it could be.
+/// The server, the handler and the caller share one thread here, so what the handler logs would be exported if it could be.
 #[tokio::test]
 async fn own_log_records_arrive_as_tenant_self_and_their_arrival_says_nothing() {
     let running = start(None);

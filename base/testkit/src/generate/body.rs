@@ -47,10 +47,10 @@ fn entries(inner: impl Strategy<Value = Value>) -> impl Strategy<Value = Value> 
 /// A JSON object as others write it: with white space, escapes and numbers of all forms; one in five is broken.
 pub fn json_body() -> impl Strategy<Value = String> {
     let style = (vec(0..6u8, 1..12), proptest::option::weighted(0.2, (any::<Index>(), select(BREAKS))));
-    (object(), style).prop_map(|(object, (dice, damage))| {
-        let mut dice = dice.into_iter().cycle();
+    (object(), style).prop_map(|(object, (rng, damage))| {
+        let mut rng = rng.into_iter().cycle();
         let mut out = String::new();
-        write_json(&object, &mut out, &mut || dice.next().unwrap_or(0));
+        write_json(&object, &mut out, &mut || rng.next().unwrap_or(0));
         if let Some((at, put)) = damage {
             let mut characters: Vec<char> = out.chars().collect();
             let at = at.index(characters.len());
@@ -63,53 +63,53 @@ pub fn json_body() -> impl Strategy<Value = String> {
 
 const BREAKS: &[&str] = &["", "", "\"", "\\", "{", "}", ",", "[", "]", ":", "0", "-", " ", "\n", "\u{1}", "x", "null"];
 
-fn write_json(value: &Value, out: &mut String, dice: &mut dyn FnMut() -> u8) {
-    let white = |out: &mut String, dice: &mut dyn FnMut() -> u8| {
-        out.push_str(["", "", "", " ", "\n", "\t "][usize::from(dice())])
+fn write_json(value: &Value, out: &mut String, rng: &mut dyn FnMut() -> u8) {
+    let white = |out: &mut String, rng: &mut dyn FnMut() -> u8| {
+        out.push_str(["", "", "", " ", "\n", "\t "][usize::from(rng())])
     };
-    white(out, dice);
+    white(out, rng);
     match value {
         Value::Empty | Value::Bytes(_) => out.push_str("null"),
         Value::Bool(flag) => out.push_str(if *flag { "true" } else { "false" }),
         Value::Int(number) => out.push_str(&number.to_string()),
         Value::Double(number) if number.is_finite() => {
             let forms = [format!("{number:?}"), format!("{number:e}"), format!("{number:E}")];
-            out.push_str(&forms[usize::from(dice()) % 3]);
+            out.push_str(&forms[usize::from(rng()) % 3]);
         }
         Value::Double(_) => {
-            out.push_str(["123456789012345678901234567890", "-0", "1.50", "2E+2", "0.0", "-1e-2"][usize::from(dice())])
+            out.push_str(["123456789012345678901234567890", "-0", "1.50", "2E+2", "0.0", "-1e-2"][usize::from(rng())])
         }
-        Value::Str(text) => write_json_string(text, out, dice),
+        Value::Str(text) => write_json_string(text, out, rng),
         Value::Array(values) => {
             out.push('[');
             for (index, value) in values.iter().enumerate() {
                 out.push_str(if index > 0 { "," } else { "" });
-                write_json(value, out, dice);
+                write_json(value, out, rng);
             }
-            white(out, dice);
+            white(out, rng);
             out.push(']');
         }
         Value::Map(entries) => {
             out.push('{');
             for (index, (key, value)) in entries.iter().enumerate() {
                 out.push_str(if index > 0 { "," } else { "" });
-                white(out, dice);
-                write_json_string(key, out, dice);
-                white(out, dice);
+                white(out, rng);
+                write_json_string(key, out, rng);
+                white(out, rng);
                 out.push(':');
-                write_json(value, out, dice);
+                write_json(value, out, rng);
             }
-            white(out, dice);
+            white(out, rng);
             out.push('}');
         }
     }
-    white(out, dice);
+    white(out, rng);
 }
 
-fn write_json_string(text: &str, out: &mut String, dice: &mut dyn FnMut() -> u8) {
+fn write_json_string(text: &str, out: &mut String, rng: &mut dyn FnMut() -> u8) {
     out.push('"');
     for character in text.chars() {
-        let is_escaped = dice() == 0;
+        let is_escaped = rng() == 0;
         match character {
             '"' => out.push_str("\\\""),
             '\\' => out.push_str("\\\\"),

@@ -1,4 +1,4 @@
-//! Answers are read as RFC 9112 frames them.
+//! Responses are read as RFC 9112 frames them.
 
 use super::{percent_encoded, read_response};
 
@@ -17,12 +17,12 @@ fn a_body_ends_where_its_length_or_its_last_chunk_says() {
 }
 
 #[test]
-fn an_interim_answer_is_passed_over() {
+fn an_interim_response_is_passed_over() {
     check("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\nx", 200, "x");
 }
 
 #[test]
-fn a_cut_answer_is_an_error() {
+fn a_cut_response_is_an_error() {
     for sent in ["", "HTTP/1.1 200", "HTTP/1.1 200 OK\r\ncontent-length: 3\r\n\r\nab", "SSH-2.0\r\n\r\n"] {
         assert!(read_response(&mut sent.as_bytes()).is_err(), "sent: {sent:?}");
     }

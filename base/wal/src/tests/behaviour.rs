@@ -20,7 +20,7 @@ fn all_that_waits_is_one_write_and_one_sync_and_is_answered_in_order() {
     assert_eq!(log.step(), Step::Worked);
     assert_eq!(log.disk.calls()[calls..], [Call::Write, Call::Sync]);
     let want: Vec<_> = (1..=100).map(|number| (number, Ok(number as u64 + 1))).collect();
-    assert_eq!(log.answers(), want);
+    assert_eq!(log.completions(), want);
     assert_eq!(log.step(), Step::Idle);
     assert_eq!((log.stats().syncs, log.stats().entries), (2, 101));
 }
@@ -29,7 +29,7 @@ fn all_that_waits_is_one_write_and_one_sync_and_is_answered_in_order() {
 fn nothing_is_answered_before_its_step_and_a_reader_sees_only_what_is_durable() {
     let mut log = PlainLog::new();
     log.append(1, 100).unwrap();
-    assert!(log.answers().is_empty() && log.read_all().is_empty());
+    assert!(log.completions().is_empty() && log.read_all().is_empty());
     log.step();
     log.append(2, 100).unwrap();
     assert_eq!(log.read_all(), [(1, 1)]);
@@ -109,7 +109,7 @@ fn a_full_log_refuses_until_it_is_trimmed() {
     assert_eq!(log.stats().state, WalState::Refusing { reason: RefusalReason::LogFull });
     log.opened.wal.trim(log.stats().next).unwrap();
     assert_eq!(log.stats().state, WalState::Ok);
-    log.answers();
+    log.completions();
     log.add(number, 6_000);
 }
 
@@ -135,7 +135,7 @@ fn a_failed_sync_moves_the_batch_to_a_new_segment() {
         log.disk.fail_at(log.disk.call_count() + 1, fault);
         let calls = log.disk.call_count();
         log.step();
-        assert_eq!(log.answers(), [(2, Ok(2))]);
+        assert_eq!(log.completions(), [(2, Ok(2))]);
         let made: Vec<Call> = log.disk.calls()[calls..].to_vec();
         let want = [
             // The batch, and the sync that fails.
@@ -175,7 +175,7 @@ fn a_second_failure_makes_the_log_read_only_until_a_probe_succeeds() {
     log.append(5, 8_100).unwrap();
     log.disk.fail_from(log.disk.call_count(), Fault::LostSync);
     log.step();
-    let responses = log.answers();
+    let responses = log.completions();
     assert_eq!(
         responses.iter().map(|(number, _)| *number).collect::<Vec<_>>(),
         [2, 3, 4, 5],
@@ -206,7 +206,7 @@ fn a_closed_log_takes_nothing_and_writes_what_waits() {
     let error = log.append(2, 100).unwrap_err();
     assert!(matches!(error, WalError::Closed) && error.class() == ErrorClass::Unavailable);
     assert_eq!((log.step(), log.step(), log.step()), (Step::Worked, Step::Closed, Step::Closed));
-    assert_eq!(log.answers(), [(1, Ok(1))]);
+    assert_eq!(log.completions(), [(1, Ok(1))]);
     assert_eq!(log.opened.preparer.step(), Step::Closed);
     assert_eq!(log.restarted().read_all(), [(1, 1)]);
 }
@@ -361,7 +361,7 @@ fn fail_twice(log: &mut PlainLog, number: usize) {
     let moved = [Call::Length, Call::Open, Call::Write, Call::Sync];
     let want = [&[Call::Write, Call::Sync][..], &moved, &[Call::Write, Call::Sync, Call::Length]].concat();
     assert_eq!(made, want, "the spare's header, and the batch once more");
-    assert!(matches!(&log.answers()[..], [(_, Err(_))]));
+    assert!(matches!(&log.completions()[..], [(_, Err(_))]));
     log.disk.fail_no_more();
 }
 
@@ -420,7 +420,7 @@ fn abandoned_with_an_entry() -> (PlainLog, std::path::PathBuf) {
     // The next segment cannot be begun at first, which uses up an id.
     log.disk.fail_at(log.disk.call_count() + 5, Fault::LyingSync);
     log.step();
-    assert!(matches!(&log.answers()[..], [(2, Err(_))]));
+    assert!(matches!(&log.completions()[..], [(2, Err(_))]));
     log.disk.fail_no_more();
     log.opened.writer.probe();
     log.add(3, 100);

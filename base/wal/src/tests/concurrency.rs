@@ -20,13 +20,13 @@ fn settings_of_threads() -> WalSettings {
 /// Waits for the response to one entry.
 #[derive(Default)]
 struct Told {
-    answer: Mutex<Option<Result<Position, WalError>>>,
+    completion: Mutex<Option<Result<Position, WalError>>>,
     bell: Condvar,
 }
 
 impl Told {
     fn wait(&self) -> Result<Position, WalError> {
-        let response = self.answer.lock().unwrap();
+        let response = self.completion.lock().unwrap();
         self.bell.wait_while(response, |response| response.is_none()).unwrap().take().unwrap()
     }
 }
@@ -39,7 +39,7 @@ fn append(wal: &Wal, number: usize, responses: &AtomicUsize) -> Result<Position,
     wal.append(
         entry,
         Box::new(move |result| {
-            assert!(teller.answer.lock().unwrap().replace(result).is_none(), "one answer each");
+            assert!(teller.completion.lock().unwrap().replace(result).is_none(), "one answer each");
             teller.bell.notify_one();
         }),
     )?;

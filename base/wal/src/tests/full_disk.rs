@@ -19,7 +19,7 @@ fn full(capacity: u64, reserve_bytes: u64) -> (PlainLog, usize) {
             break;
         }
         log.step();
-        acknowledged += log.answers().iter().filter(|(_, result)| result.is_ok()).count();
+        acknowledged += log.completions().iter().filter(|(_, result)| result.is_ok()).count();
     }
     assert_eq!(log.stats().state, FULL);
     (log, acknowledged)

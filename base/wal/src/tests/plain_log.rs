@@ -8,17 +8,17 @@ use std::sync::{Arc, Mutex};
 use testkit::faulty_disk::FaultyDisk;
 
 /// The number of an entry, and what was answered.
-type Answer = (usize, Result<Position, WalError>);
+type Completion = (usize, Result<Position, WalError>);
 
 pub(super) struct PlainLog {
     pub(super) disk: FaultyDisk,
     pub(super) settings: WalSettings,
     pub(super) opened: Opened,
-    answers: Arc<Mutex<Vec<Answer>>>,
+    completions: Arc<Mutex<Vec<Completion>>>,
 }
 
 /// What was answered, in order: the number of the entry, and its position or the error.
-pub(super) type Answers = Vec<(usize, Result<u64, String>)>;
+pub(super) type Completions = Vec<(usize, Result<u64, String>)>;
 
 impl PlainLog {
     pub(super) fn new() -> PlainLog {
@@ -31,7 +31,7 @@ impl PlainLog {
 
     pub(super) fn on(disk: FaultyDisk, settings: WalSettings) -> PlainLog {
         let opened = crate::open(Arc::new(disk.clone()), settings.clone(), 7).unwrap();
-        PlainLog { disk, settings, opened, answers: Arc::default() }
+        PlainLog { disk, settings, opened, completions: Arc::default() }
     }
 
     /// Ends the process and starts another one.
@@ -48,7 +48,7 @@ impl PlainLog {
     }
 
     pub(super) fn append(&self, number: usize, length: usize) -> Result<(), WalError> {
-        let responses = self.answers.clone();
+        let responses = self.completions.clone();
         let entry = NewEntry { kind: kind(number), slices: vec![body(number, length)] };
         self.opened.wal.append(entry, Box::new(move |result| responses.lock().unwrap().push((number, result))))
     }
@@ -61,19 +61,19 @@ impl PlainLog {
     pub(super) fn add(&mut self, number: usize, length: usize) -> u64 {
         self.append(number, length).unwrap();
         self.step();
-        let responses = self.answers();
+        let responses = self.completions();
         let (answered, position) = responses.last().unwrap();
         assert_eq!(*answered, number);
         *position.as_ref().unwrap()
     }
 
-    pub(super) fn answers(&self) -> Answers {
-        let answers = std::mem::take(&mut *self.answers.lock().unwrap());
+    pub(super) fn completions(&self) -> Completions {
+        let completions = std::mem::take(&mut *self.completions.lock().unwrap());
         let said = |result: Result<Position, WalError>| match result {
             Ok(position) => Ok(position.0),
             Err(error) => Err(error.to_string()),
         };
-        answers.into_iter().map(|(number, result)| (number, said(result))).collect()
+        completions.into_iter().map(|(number, result)| (number, said(result))).collect()
     }
 
     /// Positions and numbers of all entries; each must be what was appended.

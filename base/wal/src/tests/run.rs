@@ -15,7 +15,7 @@ use testkit::faulty_disk::{FaultyDisk, Unsynced};
 /// How often something is tried again that a passing fault can make fail.
 const TRIES: usize = 4;
 
-type Answers = Arc<Mutex<Vec<(usize, Result<Position, WalError>)>>>;
+type Completions = Arc<Mutex<Vec<(usize, Result<Position, WalError>)>>>;
 
 /// How the process that used the log ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -63,7 +63,7 @@ pub(super) struct Run {
     held: Option<(WalReader, Range<u64>)>,
     /// Calls go on failing for the time being, so that not being able to read is no surprise.
     pub(super) is_in_outage: bool,
-    answers: Answers,
+    completions: Completions,
     starts: u64,
     /// What was done, and before which call.
     pub(super) diary: Vec<String>,
@@ -82,7 +82,7 @@ impl Run {
             log: None,
             held: None,
             is_in_outage: false,
-            answers: Answers::default(),
+            completions: Completions::default(),
             starts: 0,
             diary: Vec::new(),
         }
@@ -126,7 +126,7 @@ impl Run {
         self.write_down(&format!("{end:?}"));
         self.held = None;
         self.log = None;
-        self.answers.lock().unwrap().clear();
+        self.completions.lock().unwrap().clear();
         match end {
             End::Kill => self.disk.start_again(),
             End::PowerCut(unsynced) => self.disk.cut_power(unsynced),
@@ -206,7 +206,7 @@ impl Run {
         let Some(log) = &self.log else { return Ok(()) };
         for _ in 0..count {
             let number = self.oracle.sends(bytes);
-            let responses = self.answers.clone();
+            let responses = self.completions.clone();
             let done = move |result| responses.lock().unwrap().push((number, result));
             let entry = NewEntry { kind: kind(number), slices: in_slices(body(number, bytes)) };
             if let Err(error) = log.wal.append(entry, Box::new(done)) {
@@ -240,7 +240,7 @@ impl Run {
     }
 
     fn hear(&mut self) -> Verdict {
-        for (number, result) in std::mem::take(&mut *self.answers.lock().unwrap()) {
+        for (number, result) in std::mem::take(&mut *self.completions.lock().unwrap()) {
             // After an error the outcome is open, which is what a sender knows who was told nothing.
             if let Ok(position) = result {
                 self.oracle.hears_yes(number, position)?;

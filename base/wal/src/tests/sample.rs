@@ -39,7 +39,7 @@ fn make() -> FaultyDisk {
             log.opened.wal.trim(Position(KEPT_FROM)).unwrap();
         }
     }
-    assert!(log.answers().iter().all(|(number, result)| *result == Ok(*number as u64)));
+    assert!(log.completions().iter().all(|(number, result)| *result == Ok(*number as u64)));
     log.opened.preparer.step();
     log.reopened().disk
 }

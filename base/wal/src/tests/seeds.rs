@@ -62,6 +62,6 @@ pub(super) fn seeds(count: u64) -> Verdict<u64> {
 
 #[test]
 fn what_was_acknowledged_survives_whatever_the_lot_brings() {
-    let asked = std::env::var("OUTRIGGER_SOAK_SEEDS").ok().and_then(|seeds| seeds.parse().ok());
-    println!("{} seeds", seeds(asked.unwrap_or(u64::from(testkit::random_cases::scaled(SEEDS)))).unwrap());
+    let requested = std::env::var("OUTRIGGER_SOAK_SEEDS").ok().and_then(|seeds| seeds.parse().ok());
+    println!("{} seeds", seeds(requested.unwrap_or(u64::from(testkit::random_cases::scaled(SEEDS)))).unwrap());
 }

@@ -4,8 +4,8 @@
 //!
 //! Start at [`Sides::plan`].
 
-use super::questions::{Manner, Question};
-use crate::day::{Asked, DayRun, TIMEOUT, wake_machine, yesterday};
+use super::queries::{Manner, QueryCase};
+use crate::day::{DayRun, QueryClient, TIMEOUT, wake_machine, yesterday};
 use crate::fleet::Fleet;
 use crate::logs::fleet_of;
 use crate::process::{cpu_of, syncs_of};
@@ -104,7 +104,7 @@ impl Side {
 
     /// Asks a query and checks the responses: how long it took, and how long each of its requests. Connections are opened
     /// for it beforehand, as one that waits for its turn too long is closed at the other end.
-    pub(super) fn ask(&self, query: &Question) -> io::Result<(Duration, Vec<Duration>)> {
+    pub(super) fn ask(&self, query: &QueryCase) -> io::Result<(Duration, Vec<Duration>)> {
         let responses = match query.manner {
             Manner::InTurn => self.ask_in_turn(query)?,
             Manner::AtOnce => self.ask_at_once(query)?,
@@ -120,19 +120,19 @@ impl Side {
         Ok((took, delays))
     }
 
-    fn ask_in_turn(&self, query: &Question) -> io::Result<Vec<(Duration, Value)>> {
-        let mut connection = Asked::connect(self.process.web)?;
+    fn ask_in_turn(&self, query: &QueryCase) -> io::Result<Vec<(Duration, Value)>> {
+        let mut connection = QueryClient::connect(self.process.web)?;
         query.requests.iter().map(|request| connection.ask(&request.query, &request.target)).collect()
     }
 
-    fn ask_at_once(&self, query: &Question) -> io::Result<Vec<(Duration, Value)>> {
-        let connect = |_| Asked::connect(self.process.web);
+    fn ask_at_once(&self, query: &QueryCase) -> io::Result<Vec<(Duration, Value)>> {
+        let connect = |_| QueryClient::connect(self.process.web);
         let mut connections = query.requests.iter().map(connect).collect::<io::Result<Vec<_>>>()?;
         thread::scope(|scope| {
-            let asked = connections.iter_mut().zip(&query.requests);
-            let asking: Vec<_> =
-                asked.map(|(one, request)| scope.spawn(|| one.ask(&request.query, &request.target))).collect();
-            asking.into_iter().map(|asking| asking.join().expect("asking does not panic")).collect()
+            let requests = connections.iter_mut().zip(&query.requests);
+            let threads: Vec<_> =
+                requests.map(|(one, request)| scope.spawn(|| one.ask(&request.query, &request.target))).collect();
+            threads.into_iter().map(|thread| thread.join().expect("a query does not panic")).collect()
         })
     }
 

@@ -71,7 +71,7 @@ pub struct AlertBatch {
     /// Firing or resolved.
     pub alerts: Vec<Alert>,
     /// How long a firing alert stays valid without an update.
-    pub patience: Duration,
+    pub validity: Duration,
     /// The address at which people reach this collector; may be empty.
     pub external_url: String,
 }
@@ -137,7 +137,7 @@ enum ReceiverKind {
 struct UnsentAlerts {
     alerts: BTreeMap<LabelSet, Alert>,
     /// How long a firing alert stays valid at the receiver.
-    patience: Duration,
+    validity: Duration,
     external_url: String,
     /// The tenant of the last message to a webhook or a chat. Tenants take turns, however many alerts each has.
     last_tenant: String,
@@ -175,7 +175,7 @@ impl UnsentAlerts {
 
     /// Queues alerts, replacing older states of the same ones. Returns how many were dropped.
     fn add(&mut self, news: &AlertBatch, chat: Option<&Chat>) -> u64 {
-        self.patience = news.patience;
+        self.validity = news.validity;
         self.external_url.clone_from(&news.external_url);
         let mut dropped = 0;
         for alert in chat.map_or_else(|| news.alerts.iter().collect(), |chat| self.heard.select(chat, news)) {
@@ -294,7 +294,7 @@ impl Notifier {
                 managers.zip(0..).map(|(manager, place)| manager.copy_silences(self.silences.clone(), place)).collect();
             while let Some(news) = self.news.recv().await {
                 let (silenced, alerts) = split_silenced(&self.silences, &news.alerts).await;
-                let audible = AlertBatch { alerts, patience: news.patience, external_url: news.external_url.clone() };
+                let audible = AlertBatch { alerts, validity: news.validity, external_url: news.external_url.clone() };
                 for receiver in &self.receivers {
                     match receiver.kind {
                         ReceiverKind::Alertmanager => receiver.add(&news),
@@ -352,7 +352,7 @@ impl Receiver {
                     ReceiverKind::Webhook => unsent.next_group(MESSAGE_ALERTS_MAX),
                     ReceiverKind::Chat(_) => unsent.next_group(UNSENT_MAX),
                 };
-                (alerts, unsent.patience, unsent.is_last)
+                (alerts, unsent.validity, unsent.is_last)
             };
             if alerts.is_empty() {
                 if is_last {

@@ -426,14 +426,14 @@ impl Evaluator {
             alert
         };
         let (alerts, external_url) = (evaluated.told.into_iter().map(labelled).collect(), self.external.url.clone());
-        Some((AlertBatch { alerts, patience: group.patience(), external_url }, evaluated.is_changed))
+        Some((AlertBatch { alerts, validity: group.validity(), external_url }, evaluated.is_changed))
     }
 
     /// Ends the alerts of `own` that the collector with the rules `other` will never end.
     fn send_ends(&self, tenant: &TenantName, hand_over: &HandOver, own: &RuleSet, other: &RuleSet) {
         let mut alerts = hand_over.ends(own, other, self.clock.now().0.div_euclid(1_000_000));
         alerts.iter_mut().for_each(|alert| alert.labels = self.book.sent_labels(tenant, &alert.labels));
-        self.send(AlertBatch { alerts, patience: TIMEOUT_MIN, external_url: self.external.url.clone() });
+        self.send(AlertBatch { alerts, validity: TIMEOUT_MIN, external_url: self.external.url.clone() });
     }
 
     fn send(&self, news: AlertBatch) {

@@ -187,7 +187,7 @@ impl Entry for Silence {
 /// The silences of all tenants, and those that were made in the Alertmanagers.
 pub struct Silences {
     pub(crate) file: Arc<TenantFile<Silence>>,
-    /// By the name of the Alertmanager that was asked. They stay while it does not answer, unless another one ends them.
+    /// By the name of the Alertmanager that was queried. They stay while it does not answer, unless another one ends them.
     foreign: Mutex<BTreeMap<String, Arc<Vec<Silence>>>>,
     clock: Arc<dyn Clock>,
     /// Another collector sends the alerts, and copies the silences to Alertmanagers.

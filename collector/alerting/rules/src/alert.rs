@@ -44,7 +44,7 @@ pub enum AlertState {
 }
 
 impl AlertState {
-    /// As in the label `alertstate` and in answers.
+    /// As in the label `alertstate` and in responses.
     pub fn name(self) -> &'static str {
         match self {
             AlertState::Pending => "pending",

@@ -1,6 +1,6 @@
 //! Runs alerting rules over stored data, to show when they would have fired. Nothing is sent or stored.
 //!
-//! The results of many evaluations come from one range query or one scan ([`answers`]). They then go through the same
+//! The results of many evaluations come from one range query or one scan ([`source`]). They then go through the same
 //! state machine as live answers.
 //!
 //! Always true:
@@ -10,7 +10,7 @@
 //!
 //! Start at [`Backtest::run`].
 
-mod answers;
+mod source;
 
 use crate::alert::{AlertState, millis};
 use crate::file::RuleFile;
@@ -21,9 +21,9 @@ use crate::limits::{BACKTEST_ALERTS_MAX, BACKTEST_CHUNK_STEPS, BACKTEST_QUERIES_
 use crate::rule::{AlertRule, Rule, RuleKind, RuleQuery};
 use crate::search::{SearchRequest, Table};
 use crate::template::Expander;
-use answers::Answers;
 use model::{LabelSet, QueryWatch};
 use promql::{Engine, Point, Series, Steps};
+use source::BacktestSource;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -130,7 +130,7 @@ impl Backtest<'_> {
                 let last_ms = end_ms.min(first_ms.saturating_add(step_ms.saturating_mul(BACKTEST_CHUNK_STEPS - 1)));
                 let steps = Steps { first_ms, last_ms, step_ms };
                 let done = archive.with_engine(&mut |engine| {
-                    let mut results = Answers::new(self.files, archive, engine);
+                    let mut results = BacktestSource::new(self.files, archive, engine);
                     let series = results.series(query, steps)?;
                     for (selector, has_matched) in results.into_selectors() {
                         *selectors.entry(selector).or_default() |= has_matched;
@@ -243,14 +243,14 @@ impl Run<'_> {
     fn evaluate(
         &mut self,
         points: &[Point],
-        asked_ms: i64,
+        query_ms: i64,
         hold: &mut dyn FnMut(isize) -> Result<(), String>,
     ) -> Result<Result<(), String>, String> {
         if let Err(error) = self.group.check_limit(points.len()) {
             return Ok(Err(error));
         }
-        let (name, now_ms) = (&*self.alert.name, asked_ms + millis(self.group.offset));
-        let mut expander = Expander::new(self.archive, &self.group.external, asked_ms);
+        let (name, now_ms) = (&*self.alert.name, query_ms + millis(self.group.offset));
+        let mut expander = Expander::new(self.archive, &self.group.external, query_ms);
         let mut seen = BTreeMap::new();
         for point in points {
             let labels = with(point, &self.rule.labels, ("alertname", name), &mut expander);

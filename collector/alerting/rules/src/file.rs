@@ -92,7 +92,7 @@ impl RuleFile {
         });
         let groups = match groups {
             Ok(groups) => groups,
-            Err(mistake) => return RuleFile::with_problem(name, Problem::of(name, mistake), interval),
+            Err(cause) => return RuleFile::with_problem(name, Problem::of(name, cause), interval),
         };
         let mut file = RuleFile {
             name: name.to_owned(),

@@ -170,7 +170,7 @@ impl Group {
 
     /// Evaluates all rules at one time, passes their samples to `sink`, and returns the alerts to send.
     pub fn evaluate(&mut self, now_ms: i64, querier: &dyn Querier, sink: &mut LendSink<'_>) -> Evaluated {
-        let asked_ms = now_ms - millis(self.offset);
+        let query_ms = now_ms - millis(self.offset);
         let (mut evaluated, before) = (Evaluated::default(), self.digest());
         let (mut rules, is_receiver_behind) = (std::mem::take(&mut self.rules), querier.is_receiver_behind());
         for state in &mut rules {
@@ -181,14 +181,14 @@ impl Group {
             let points = match &state.rule.query {
                 _ if self.is_removed => Ok(Vec::new()),
                 Ok(RuleQuery::Metrics(query)) => {
-                    querier.ask(query, asked_ms).map_err(|error| error.to_string()).and_then(points_of)
+                    querier.ask(query, query_ms).map_err(|error| error.to_string()).and_then(points_of)
                 }
                 Ok(RuleQuery::Records(search)) => {
-                    state.search(&search.clone(), self.interval, late_after.clone(), asked_ms, querier)
+                    state.search(&search.clone(), self.interval, late_after.clone(), query_ms, querier)
                 }
                 Err(invalid) => Err(invalid.reason.clone()),
             };
-            let mut expander = Expander::new(querier, &self.external, asked_ms);
+            let mut expander = Expander::new(querier, &self.external, query_ms);
             let samples = points.and_then(|points| {
                 self.check_limit(points.len())?;
                 if !self.is_removed {
@@ -200,10 +200,10 @@ impl Group {
                 state.take(points, now_ms, &mut expander)
             });
             // A later rule may ask for them at once.
-            let error = samples.map(|samples| state.write(samples, asked_ms, sink)).err();
+            let error = samples.map(|samples| state.write(samples, query_ms, sink)).err();
             state.history.alerts.retain(|_, alert| !alert.is_expired(now_ms, is_receiver_behind));
             state.history.forget_oldest_ends();
-            state.date_new_alerts(late_after, now_ms, asked_ms, querier);
+            state.date_new_alerts(late_after, now_ms, query_ms, querier);
             let name = state.rule.name();
             if let Some(error) = error.as_ref().filter(|error| state.error.as_ref() != Some(error)) {
                 evaluated.failed.push((name.to_owned(), error.clone()));
@@ -283,7 +283,7 @@ impl Group {
     }
 
     /// How long a receiver may consider an alert valid without an update.
-    pub fn patience(&self) -> Duration {
+    pub fn validity(&self) -> Duration {
         4 * self.interval.max(Duration::from_millis(TOLD_AGAIN_MS.unsigned_abs()))
     }
 }
@@ -442,13 +442,13 @@ impl RuleState {
     }
 
     /// Finds how far back the links of new alerts must reach to show records that arrived late.
-    fn date_new_alerts(&mut self, late_after: Option<Sequences>, now_ms: i64, asked_ms: i64, querier: &dyn Querier) {
+    fn date_new_alerts(&mut self, late_after: Option<Sequences>, now_ms: i64, query_ms: i64, querier: &dyn Querier) {
         let (Some(search), Some(records)) = (self.rule.search(), querier.records()) else { return };
         if self.search_took > LINK_SEARCH_MAX {
             return;
         }
         let mut new = self.history.alerts.values_mut().filter(|alert| alert.active_ms == now_ms).peekable();
-        let Some(Ok(request)) = new.peek().map(|_| search.request(asked_ms)) else { return };
+        let Some(Ok(request)) = new.peek().map(|_| search.request(query_ms)) else { return };
         let oldest_ms = Search::oldest_ms(SearchRequest { late_after, ..request }, records);
         new.for_each(|alert| alert.earliest_ms = oldest_ms.unwrap_or(now_ms));
     }

@@ -1,4 +1,4 @@
-//! Links from an alert to the page, with the fixed range of time in which it happened.
+//! Links from an alert to the web UI, with the fixed range of time in which it happened.
 
 use crate::alert::{Alert, AlertState, millis};
 use crate::rule::RuleQuery;

@@ -27,7 +27,7 @@ pub enum RuleQuery {
     Records(Search),
 }
 
-/// A rule with an error. It is listed with its error, and keeps the alerts that it had before the error was made.
+/// An invalid rule. It is listed with its error, and keeps the alerts that it had while it was valid.
 #[derive(Debug, Clone)]
 pub struct InvalidRule {
     /// Its query as it was written.

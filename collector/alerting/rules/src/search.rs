@@ -56,7 +56,7 @@ pub struct SearchRequest {
     pub regex_bytes: usize,
 }
 
-/// The result to a search.
+/// The result of a search.
 #[derive(Debug, Clone, Default)]
 pub struct Table {
     /// The names of the columns.

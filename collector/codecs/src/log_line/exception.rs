@@ -1,6 +1,6 @@
 //! Exceptions, under the attribute names that OpenTelemetry has for them.
 
-use super::Room;
+use super::Allowance;
 use super::names::Text;
 use super::reader::Texts;
 use crate::limits::{ATTRIBUTE_CHARGE_BYTES, EXCEPTION_KEYS_CHARGE_BYTES};
@@ -22,7 +22,7 @@ pub(super) struct Exceptions {
 
 impl Exceptions {
     /// Notes the exception of a record, if it has one and there is room for it.
-    pub(super) fn add(&mut self, row: usize, texts: &Texts, room: &mut Room) {
+    pub(super) fn add(&mut self, row: usize, texts: &Texts, allowance: &mut Allowance) {
         let (kind, message, stack) =
             (texts.get(Text::ExceptionType), texts.get(Text::ExceptionMessage), texts.get(Text::StackTrace));
         let (kind, message) = match (kind, headline(stack).or_else(|| headline(message))) {
@@ -33,7 +33,7 @@ impl Exceptions {
         let values = [kind, message, stack];
         let present = values.iter().filter(|value| !value.is_empty());
         let bytes: u64 = present.map(|value| ATTRIBUTE_CHARGE_BYTES + value.len() as u64).sum();
-        if bytes > 0 && room.take(bytes + if self.rows.is_empty() { EXCEPTION_KEYS_CHARGE_BYTES } else { 0 }) {
+        if bytes > 0 && allowance.take(bytes + if self.rows.is_empty() { EXCEPTION_KEYS_CHARGE_BYTES } else { 0 }) {
             self.rows.push(row);
             values.iter().for_each(|value| self.texts.push(value));
         }

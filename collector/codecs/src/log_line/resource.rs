@@ -3,7 +3,7 @@
 //! Fluent Bit sends the metadata of Kubernetes with each record, and ECS loggers write their service into each line. In
 //! other lines `service.name` may be any service, so it counts only for records that would otherwise have none.
 
-use super::Room;
+use super::Allowance;
 use super::names::Text;
 use super::reader::Texts;
 use crate::limits::{LINE_STREAMS_MAX, NODE_CHARGE_BYTES, STREAM_CHARGE_BYTES};
@@ -51,7 +51,13 @@ pub(super) struct Resources {
 
 impl Resources {
     /// The stream of a record that was sent in stream `sent`. At a limit it stays there.
-    pub(super) fn stream_of(&mut self, texts: &Texts, sent: u32, streams: &mut Vec<Stream>, room: &mut Room) -> u32 {
+    pub(super) fn stream_of(
+        &mut self,
+        texts: &Texts,
+        sent: u32,
+        streams: &mut Vec<Stream>,
+        allowance: &mut Allowance,
+    ) -> u32 {
         let service = self.service_of(texts, sent, streams);
         if service.is_empty() && ATTRIBUTES.iter().all(|(text, _)| texts.get(*text).is_empty()) {
             return sent;
@@ -71,7 +77,7 @@ impl Resources {
         };
         let added = missing(texts, service, stream);
         let mut number = sent;
-        if !added.is_empty() && room.take(charged_bytes(stream) + attributes_bytes(&added)) {
+        if !added.is_empty() && allowance.take(charged_bytes(stream) + attributes_bytes(&added)) {
             let mut stream = stream.clone();
             if added.iter().any(|(key, _)| **key == *SERVICE_NAME) {
                 stream.resource.retain(|(key, _)| **key != *SERVICE_NAME);

@@ -1,4 +1,4 @@
-//! Answers to OTLP exports, in protobuf and JSON.
+//! Responses to OTLP exports, in protobuf and JSON.
 //!
 //! A success says nothing at all (no bytes, `{}`) unless records were rejected or something is odd; a failure is a
 //! `google.rpc.Status`, whatever its reason. Which failure gets which code and hint is decided by the receivers.

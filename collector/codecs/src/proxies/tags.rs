@@ -67,7 +67,7 @@ pub(super) struct Spans<'a> {
     by_id: OnceCell<Vec<usize>>,
     /// Sorted. Few requests need it.
     parent_ids: OnceCell<Vec<[u8; 8]>>,
-    /// By row, for the parents that were asked about.
+    /// By row, for the parents that were looked up.
     directions: OnceCell<Vec<OnceCell<ProxyRole>>>,
 }
 

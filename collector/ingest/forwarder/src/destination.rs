@@ -67,28 +67,29 @@ impl Destination {
     /// Sends a request exactly as it was received.
     pub(crate) async fn send(&self, signal: Telemetry, request: &SentRequest) -> Outcome {
         let path = path_of(request.format, signal);
-        let mut asked = Request::post(format!("{}{path}", self.url)).header(CONTENT_TYPE, content_type(request.format));
+        let mut builder =
+            Request::post(format!("{}{path}", self.url)).header(CONTENT_TYPE, content_type(request.format));
         if request.format == Format::RemoteWrite2 {
-            asked = asked.header("x-prometheus-remote-write-version", "2.0.0");
+            builder = builder.header("x-prometheus-remote-write-version", "2.0.0");
         }
         if request.is_compressed() {
-            asked = asked.header(CONTENT_ENCODING, request.coding.name());
+            builder = builder.header(CONTENT_ENCODING, request.coding.name());
         }
         match self.token_file.as_deref().map(token).transpose() {
             Ok(token) => {
                 if let Some(token) = token {
-                    asked = asked.header(AUTHORIZATION, token);
+                    builder = builder.header(AUTHORIZATION, token);
                 }
             }
             Err(error) => {
                 return Outcome::Later(format!("its token cannot be read: {error}"), None);
             }
         }
-        let Ok(asked) = asked.body(Full::new(request.body.clone())) else {
+        let Ok(outgoing) = builder.body(Full::new(request.body.clone())) else {
             return Outcome::Later("its address is invalid".to_owned(), None);
         };
-        let proxy_may_respond = asked.uri().scheme_str() == Some("http") && is_proxied(asked.uri());
-        match tokio::time::timeout(DEADLINE, self.client.request(asked)).await {
+        let proxy_may_respond = outgoing.uri().scheme_str() == Some("http") && is_proxied(outgoing.uri());
+        match tokio::time::timeout(DEADLINE, self.client.request(outgoing)).await {
             Ok(Ok(response)) => {
                 let (parts, body) = response.into_parts();
                 // The status counts even if the body never arrives.

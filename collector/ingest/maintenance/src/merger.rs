@@ -7,7 +7,7 @@ use engine::{MergeOutcome, MergeReport, PartId};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// How often a store without work is asked again.
+/// How often a store without work is polled again.
 const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 /// Indexes are prefetched when no part was written for this long. While parts keep coming, most are merged before a query reads them.
 const QUIET: Duration = Duration::from_secs(3);

@@ -15,8 +15,8 @@ use crate::outbox::BLANK_REQUEST;
 use crate::pace::{Pacer, StoreState};
 use crate::quota::{Cost, Quotas};
 use crate::retries::{Done, KnownRequest, RequestKey, RetryStatus, Waiter};
-use crate::series_limit::{SeriesRoom, SeriesVerdict};
-use crate::store_queue::{Answer, Doubt, Pending};
+use crate::series_limit::{SeriesCapacity, SeriesVerdict};
+use crate::store_queue::{Doubt, OnVerdict, Pending};
 use crate::telemetry_log::TelemetryLog;
 use crate::tenant_directory::TenantDirectory;
 use basics::{MemoryBudget, Reservation, TenantId, Timestamp};
@@ -102,7 +102,7 @@ pub struct Ingest {
     pub(crate) settings: IngestSettings,
     retention: RetentionRules,
     pace: Option<Pace>,
-    series_room: Option<Arc<SeriesRoom>>,
+    series_capacity: Option<Arc<SeriesCapacity>>,
     /// A store writer takes from the queue, so a small request can be answered once its records are searchable.
     is_fed: bool,
 }
@@ -128,7 +128,7 @@ impl Ingest {
             retention: RetentionRules::uniform(settings.retention),
             settings,
             pace: None,
-            series_room: None,
+            series_capacity: None,
             is_fed: false,
         }
     }
@@ -145,7 +145,7 @@ impl Ingest {
             settings: self.settings.clone(),
             retention,
             pace: None,
-            series_room: None,
+            series_capacity: None,
             is_fed: false,
         }
     }
@@ -163,7 +163,7 @@ impl Ingest {
 
     /// Tells senders of metrics when these stores drop points at a limit of series.
     pub fn limited_by(mut self, fleet: Arc<LiveSeries>, history: Arc<MetricStore>) -> Ingest {
-        self.series_room = Some(Arc::new(SeriesRoom::new(fleet, history)));
+        self.series_capacity = Some(Arc::new(SeriesCapacity::new(fleet, history)));
         self.feeding()
     }
 
@@ -283,7 +283,7 @@ impl Ingest {
             RetryStatus::First { done, is_doubtful } => return Some((done, is_doubtful)),
             RetryStatus::Answered { done, receipt, position } => {
                 self.ledger.retry(tenant, self.signal);
-                self.log.when_safe(tenant, position, move |is_safe| done(answer_of(&receipt, is_safe)));
+                self.log.when_safe(tenant, position, move |is_safe| done(outcome_of(&receipt, is_safe)));
             }
             RetryStatus::Waits => {}
             RetryStatus::Crowded { done } => {
@@ -302,10 +302,10 @@ impl Ingest {
 
     /// Makes a verdict durable, and then answers its sender. If the log refuses the verdict, the sender is answered anyway, and a
     /// replay stores the dropped points too.
-    pub(crate) fn append_verdict(&self, verdict: SeriesVerdict, answer: Answer) {
-        let Some(mut prepared) = self.prepare_blank() else { return answer(Some(&verdict)) };
+    pub(crate) fn append_verdict(&self, verdict: SeriesVerdict, on_verdict: OnVerdict) {
+        let Some(mut prepared) = self.prepare_blank() else { return on_verdict(Some(&verdict)) };
         prepared.entry.series = Some(SeriesNote::Verdict(verdict.clone()));
-        self.append(prepared, None, Box::new(move |_| answer(Some(&verdict))));
+        self.append(prepared, None, Box::new(move |_| on_verdict(Some(&verdict))));
     }
 
     fn prepare_blank(&self) -> Option<PreparedRequest> {
@@ -439,9 +439,9 @@ impl Ingest {
             reservation: Some(reservation),
             doubt: None,
             claim: None,
-            answer: None,
+            on_verdict: None,
         };
-        pending.claim = self.series_room.as_ref().map(|room| room.claim(&pending));
+        pending.claim = self.series_capacity.as_ref().map(|capacity| capacity.claim(&pending));
         entry.series = pending.claim.as_ref().map(|claim| SeriesNote::Request {
             budget_bytes: self.budget.limit_bytes(),
             awaits_verdict: claim.may_reach_limit,
@@ -483,8 +483,8 @@ impl Ingest {
         let quotas = self.quotas.clone();
         // The response can be given in two ways, which share it: later by the log, or immediately when the log refuses
         // the entry (it then drops its callback without calling it).
-        let answer = Arc::new(parking_lot::Mutex::new(Some((in_flight, done))));
-        let later = answer.clone();
+        let responder = Arc::new(parking_lot::Mutex::new(Some((in_flight, done))));
+        let later = responder.clone();
         let new_entry = NewEntry { kind: entry_kind(self.signal), slices };
         let for_bucket = self.log.outbox.get().map(|outbox| (outbox.clone(), new_entry.clone()));
         let on_durable = move |result: Result<wal::Position, wal::WalError>| {
@@ -502,20 +502,20 @@ impl Ingest {
                     // The request is remembered before it can be sealed, because a seal saves the remembered requests.
                     let waiters = in_flight.end(position.0, received_at, &receipt);
                     let log = in_flight.log.clone();
-                    let answer = move |verdict: Option<&SeriesVerdict>| {
+                    let on_verdict = move |verdict: Option<&SeriesVerdict>| {
                         let receipt = in_flight.amend(receipt, verdict);
                         in_flight.log.clone().when_safe(tenant, position.0, move |is_safe| {
-                            done(answer_of(&receipt, is_safe));
+                            done(outcome_of(&receipt, is_safe));
                             in_flight.answer(waiters, &receipt, is_safe);
                         });
                     };
                     let pending = Pending { position: position.0, ..pending };
                     let may_reach_limit = pending.claim.as_ref().is_some_and(|claim| claim.may_reach_limit);
                     if is_fed && (may_reach_limit || log.queue.stores_at_once(&pending)) {
-                        log.queue.push(Pending { answer: Some(Box::new(answer)), ..pending });
+                        log.queue.push(Pending { on_verdict: Some(Box::new(on_verdict)), ..pending });
                     } else {
                         log.queue.push(pending);
-                        answer(None);
+                        on_verdict(None);
                     }
                 }
                 Err(error) => {
@@ -526,7 +526,7 @@ impl Ingest {
         };
         let taken = self.log.wal.append(new_entry, Box::new(on_durable));
         if let Err(error) = taken
-            && let Some((in_flight, done)) = take(&answer)
+            && let Some((in_flight, done)) = take(&responder)
         {
             self.quotas.give_back(tenant, cost);
             in_flight.refuse(done, error.into());
@@ -613,7 +613,7 @@ impl InFlightRequest {
     fn answer(&self, waiters: Vec<Waiter>, receipt: &Receipt, is_safe: bool) {
         for waiter in waiters {
             self.ledger.retry(self.tenant, self.signal);
-            (waiter.done)(answer_of(receipt, is_safe));
+            (waiter.done)(outcome_of(receipt, is_safe));
         }
     }
 
@@ -629,7 +629,7 @@ impl InFlightRequest {
 }
 
 /// The response to a request that is durable on this disk. See [`TelemetryLog::when_safe`].
-fn answer_of(receipt: &Receipt, is_safe: bool) -> Result<Receipt, IngestError> {
+fn outcome_of(receipt: &Receipt, is_safe: bool) -> Result<Receipt, IngestError> {
     if is_safe { Ok(receipt.clone()) } else { Err(IngestError::Unpublished) }
 }
 

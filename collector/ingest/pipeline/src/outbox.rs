@@ -40,7 +40,7 @@ pub struct OutboxEntries {
 }
 
 /// Called with true when an entry is in the bucket, and with false when the wait for that has ended.
-type Answer = Box<dyn FnOnce(bool) + Send>;
+type OnPublished = Box<dyn FnOnce(bool) + Send>;
 
 /// The part of an [`Outbox`] that the log owns.
 pub(crate) struct OutboxState {
@@ -58,7 +58,7 @@ struct Queues {
     recent: VecDeque<(u64, NewEntry)>,
     recent_memory: Reservation,
     /// The position and the deadline of each waiting sender, oldest first.
-    waiters: VecDeque<(u64, Duration, Answer)>,
+    waiters: VecDeque<(u64, Duration, OnPublished)>,
     /// A sender has met its deadline, and nothing was published since.
     is_stalled: bool,
     is_closed: bool,

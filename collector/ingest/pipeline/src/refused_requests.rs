@@ -79,9 +79,9 @@ impl RefusedRequests {
     /// The lines of a tenant, or of all, the newest first.
     pub fn newest(&self, tenant: Option<&TenantName>) -> Vec<(TenantName, RefusedLine)> {
         let all = self.lock();
-        let asked = all.iter().filter(|(name, _)| tenant.is_none_or(|tenant| tenant == *name));
+        let selected = all.iter().filter(|(name, _)| tenant.is_none_or(|tenant| tenant == *name));
         let mut lines: Vec<_> =
-            asked.flat_map(|(name, lines)| lines.iter().map(|line| (name.clone(), line.clone()))).collect();
+            selected.flat_map(|(name, lines)| lines.iter().map(|line| (name.clone(), line.clone()))).collect();
         drop(all);
         lines.sort_by_key(|(_, line)| std::cmp::Reverse(line.last));
         lines

@@ -6,7 +6,7 @@
 //!
 //! Whether a request may reach a limit is an estimate. Points that are dropped although their sender did not wait are still counted.
 //!
-//! Start at [`SeriesRoom::claim`], then [`SeriesVerdict`].
+//! Start at [`SeriesCapacity::claim`], then [`SeriesVerdict`].
 
 use crate::admission::Receipt;
 use crate::entry::{IngestEntry, SeriesNote, entry_kind};
@@ -63,7 +63,7 @@ impl SeriesVerdict {
 }
 
 /// The room that the stores have for new series, and what admitted requests may take of it.
-pub(crate) struct SeriesRoom {
+pub(crate) struct SeriesCapacity {
     fleet: Arc<LiveSeries>,
     history: Arc<MetricStore>,
     claimed_series: AtomicU64,
@@ -72,7 +72,7 @@ pub(crate) struct SeriesRoom {
 
 /// What a request takes if all of its series are new. It is released on drop.
 pub(crate) struct SeriesClaim {
-    room: Arc<SeriesRoom>,
+    room: Arc<SeriesCapacity>,
     series: u64,
     bytes: u64,
     /// The request and those before it may not all fit.
@@ -81,9 +81,9 @@ pub(crate) struct SeriesClaim {
     pub(crate) is_behind_replay: bool,
 }
 
-impl SeriesRoom {
-    pub(crate) fn new(fleet: Arc<LiveSeries>, history: Arc<MetricStore>) -> SeriesRoom {
-        SeriesRoom { fleet, history, claimed_series: AtomicU64::new(0), claimed_bytes: AtomicU64::new(0) }
+impl SeriesCapacity {
+    pub(crate) fn new(fleet: Arc<LiveSeries>, history: Arc<MetricStore>) -> SeriesCapacity {
+        SeriesCapacity { fleet, history, claimed_series: AtomicU64::new(0), claimed_bytes: AtomicU64::new(0) }
     }
 
     /// Claims room for a request until it is stored.

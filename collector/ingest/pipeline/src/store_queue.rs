@@ -42,11 +42,11 @@ pub(crate) struct Pending {
     /// For metrics: the room that its series may need.
     pub(crate) claim: Option<SeriesClaim>,
     /// Set when the sender waits until its records are stored.
-    pub(crate) answer: Option<Answer>,
+    pub(crate) on_verdict: Option<OnVerdict>,
 }
 
 /// Answers a sender, and tells it of the points that were dropped.
-pub(crate) type Answer = Box<dyn FnOnce(Option<&SeriesVerdict>) + Send>;
+pub(crate) type OnVerdict = Box<dyn FnOnce(Option<&SeriesVerdict>) + Send>;
 
 /// What is needed to decide whether a request is a retry, and to count it then.
 pub(crate) struct Doubt {

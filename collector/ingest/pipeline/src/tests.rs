@@ -261,7 +261,7 @@ impl Reply {
         self.0.lock().unwrap().is_empty()
     }
 
-    /// The one answer.
+    /// The one response.
     #[track_caller]
     pub(crate) fn take(&self) -> Result<Receipt, IngestError> {
         let mut responses = self.0.lock().unwrap();

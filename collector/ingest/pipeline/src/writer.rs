@@ -200,8 +200,8 @@ impl StoreWriter {
 
     /// Stores requests that were taken from the queue, and answers the senders that wait for that.
     pub(crate) fn store_queued(&self, mut requests: Vec<Pending>) {
-        let answer_of = |pending: &mut Pending| Some((pending.position, pending.answer.take()?));
-        let responses: Vec<_> = requests.iter_mut().filter_map(answer_of).collect();
+        let callback_of = |pending: &mut Pending| Some((pending.position, pending.on_verdict.take()?));
+        let responses: Vec<_> = requests.iter_mut().filter_map(callback_of).collect();
         let is_behind_replay = requests.iter().flat_map(|pending| &pending.claim).any(|claim| claim.is_behind_replay);
         let mut spill = if is_behind_replay { self.routes.iter().find_map(SignalRoute::spill) } else { None };
         let step = WriteStep { requests, handled: Vec::new() };

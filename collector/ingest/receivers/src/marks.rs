@@ -68,7 +68,7 @@ where
         .and_then(|mark| record(&mark))
     {
         Ok(record) => Bytes::from(record),
-        Err(mistake) => return failure(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &format!("{mistake}; {EXAMPLE}")),
+        Err(cause) => return failure(StatusCode::BAD_REQUEST, ErrorClass::Invalid, &format!("{cause}; {EXAMPLE}")),
     };
     let body = ReservedBody { raw: vec![record.clone()], plain: record, reservation };
     match shared.admit(Telemetry::Logs, (&caller, tenant), Format::Json, Coding::Identity, body).await {

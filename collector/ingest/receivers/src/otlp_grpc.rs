@@ -73,14 +73,14 @@ where
         return plain_status(StatusCode::METHOD_NOT_ALLOWED);
     }
     match request.uri().path() {
-        LOGS_EXPORT => answer(shared, export(shared, Telemetry::Logs, request).await),
-        TRACES_EXPORT => answer(shared, export(shared, Telemetry::Spans, request).await),
-        METRICS_EXPORT => answer(shared, export(shared, Telemetry::Metrics, request).await),
+        LOGS_EXPORT => respond(shared, export(shared, Telemetry::Logs, request).await),
+        TRACES_EXPORT => respond(shared, export(shared, Telemetry::Spans, request).await),
+        METRICS_EXPORT => respond(shared, export(shared, Telemetry::Metrics, request).await),
         path => unimplemented(&format!("unknown gRPC method {path}")),
     }
 }
 
-fn answer(shared: &ReceiverState, outcome: Result<Receipt, CallError>) -> Response<ReplyBody> {
+fn respond(shared: &ReceiverState, outcome: Result<Receipt, CallError>) -> Response<ReplyBody> {
     match outcome {
         Ok(receipt) => success(&receipt),
         Err(refusal) => with_reason(refused(shared, &refusal), refusal.reason()),

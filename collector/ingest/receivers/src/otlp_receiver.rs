@@ -117,7 +117,7 @@ pub(crate) enum ReceiveError {
         wait: Duration,
     },
     /// The log's writer ended without answering.
-    NoAnswer,
+    Unconfirmed,
 }
 
 impl ReceiveError {
@@ -129,7 +129,7 @@ impl ReceiveError {
             ReceiveError::Tenant(error) => error.class(),
             ReceiveError::NewTenantsWait => ErrorClass::Overloaded,
             ReceiveError::TooManyNewTenants { .. } => ErrorClass::Quota,
-            ReceiveError::NoAnswer => ErrorClass::Internal,
+            ReceiveError::Unconfirmed => ErrorClass::Internal,
         }
     }
 
@@ -145,7 +145,7 @@ impl ReceiveError {
             | ReceiveError::Tenant(_)
             | ReceiveError::NewTenantsWait
             | ReceiveError::TooManyNewTenants { .. }
-            | ReceiveError::NoAnswer => "",
+            | ReceiveError::Unconfirmed => "",
         }
     }
 
@@ -159,7 +159,7 @@ impl ReceiveError {
             | ReceiveError::NotAllowed
             | ReceiveError::Tenant(_)
             | ReceiveError::NewTenantsWait
-            | ReceiveError::NoAnswer => hints.next_seconds(),
+            | ReceiveError::Unconfirmed => hints.next_seconds(),
         }
     }
 
@@ -177,7 +177,7 @@ impl ReceiveError {
             ReceiveError::TooManyNewTenants { .. } => {
                 "this credential has reached its hourly limit of new tenants; try again later".to_owned()
             }
-            ReceiveError::NoAnswer => {
+            ReceiveError::Unconfirmed => {
                 "the write-ahead log did not confirm the request; its outcome is unknown".to_owned()
             }
         }
@@ -282,7 +282,7 @@ impl ReceiverState {
         drop(thread);
         match response.await {
             Ok(verdict) => verdict.map_err(ReceiveError::Ingest),
-            Err(_) => Err(ReceiveError::NoAnswer),
+            Err(_) => Err(ReceiveError::Unconfirmed),
         }
     }
 

@@ -55,7 +55,7 @@ impl ReceiveError {
             ReceiveError::Tenant(_) | ReceiveError::NewTenantsWait | ReceiveError::TooManyNewTenants { .. } => {
                 "new_tenant"
             }
-            ReceiveError::NoAnswer => "internal",
+            ReceiveError::Unconfirmed => "internal",
         }
     }
 }

@@ -69,7 +69,7 @@ impl Fixture {
         }
     }
 
-    async fn ask(&self, caller: Caller, path: &str, headers: &[(&str, &str)], body: Frames) -> Answer {
+    async fn ask(&self, caller: Caller, path: &str, headers: &[(&str, &str)], body: Frames) -> TestResponse {
         let mut request = Request::post(path);
         for (name, value) in headers {
             request = request.header(*name, *value);
@@ -79,15 +79,15 @@ impl Fixture {
         let reply = self.receiver.handle(request).await;
         let (parts, body) = reply.into_parts();
         let body = body.collect().await.unwrap().to_bytes();
-        Answer { status: parts.status.as_u16(), headers: parts.headers, body }
+        TestResponse { status: parts.status.as_u16(), headers: parts.headers, body }
     }
 
-    async fn json(&self, caller: Caller, headers: &[(&str, &str)], body: Frames) -> Answer {
+    async fn json(&self, caller: Caller, headers: &[(&str, &str)], body: Frames) -> TestResponse {
         let headers = [&[("content-type", "application/json")], headers].concat();
         self.ask(caller, "/v1/logs", &headers, body).await
     }
 
-    async fn grpc(&self, caller: Caller, body: Frames) -> Answer {
+    async fn grpc(&self, caller: Caller, body: Frames) -> TestResponse {
         self.ask(caller, EXPORT, &[("content-type", "application/grpc")], body).await
     }
 
@@ -97,13 +97,13 @@ impl Fixture {
     }
 }
 
-struct Answer {
+struct TestResponse {
     status: u16,
     headers: HeaderMap,
     body: Bytes,
 }
 
-impl Answer {
+impl TestResponse {
     fn header(&self, name: &str) -> &str {
         self.headers.get(name).map_or("", |value| value.to_str().unwrap())
     }

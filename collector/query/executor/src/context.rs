@@ -14,7 +14,7 @@ use model::{Filter, Record, RecordPosition, TimeRange};
 use record_store::Snapshot;
 use std::time::Duration;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ContextRequest {
     /// The record.

@@ -13,7 +13,7 @@ use record_store::{RecordColumns, Snapshot};
 use std::collections::BinaryHeap;
 use std::ops::ControlFlow;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ExportRequest {
     /// What must match.

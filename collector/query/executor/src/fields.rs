@@ -17,7 +17,7 @@ use model::{Amount, BodyPath, Field, Filter, ParseSyntax, Record, RecordField, S
 use record_store::{RecordColumns, Snapshot};
 use std::collections::HashMap;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FieldsRequest {
     /// What must match.

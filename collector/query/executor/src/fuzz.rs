@@ -15,7 +15,7 @@ const TENANT: TenantId = TenantId(16);
 const NOW: Timestamp = Timestamp(1_795_516_200_000_000_000);
 const MEMORY_BYTES: u64 = 64 << 20;
 /// Queries for a fuzzed part; each reads something different from it.
-const QUESTIONS: [&str; 6] = [
+const QUERIES: [&str; 6] = [
     "",
     "timeout NOT node-3",
     "user:x OR trace_id:05050505050505050505050505050505",
@@ -53,7 +53,7 @@ pub fn part(disk: Arc<dyn Disk>, input: &[u8]) {
     let dir = Path::new("store");
     lay_out(&disk, dir, TENANT, FuzzedFiles { records, index }).expect("a disk without faults takes files");
     let store = RecordStore::open(model::Signal::Logs, disk, dir).expect("the manifest is sound");
-    for compiled in QUESTIONS {
+    for compiled in QUERIES {
         ask(&store.snapshot(TENANT), compiled);
     }
     for part in store.parts().quarantine_damaged() {
@@ -199,16 +199,16 @@ fn has_regex(filter: &Filter) -> bool {
 }
 
 fn ask(snapshot: &Snapshot, compiled: &str) {
-    let (filter, pipes) = search_lang::parse_pipeline(compiled, NOW).expect("the questions are sound");
+    let (filter, pipes) = search_lang::parse_pipeline(compiled, NOW).expect("the queries are sound");
     let range = TimeRange::ALL;
     let request = PipelineRequest { filter: filter.clone(), pipes, range, rows_max: 100, now: NOW };
-    pipeline(snapshot, &request, &guard()).expect("a sound question is answered");
+    pipeline(snapshot, &request, &guard()).expect("a sound query is answered");
     let request = SearchRequest { filter: filter.clone(), range, limit: 100, before: None, after_sequence: None };
-    search(snapshot, &request, &guard()).expect("a sound question is answered");
+    search(snapshot, &request, &guard()).expect("a sound query is answered");
     let range = TimeRange { start: Timestamp(NOW.0 - 1_000_000_000), end: Timestamp(NOW.0 + 1_000_000_000) };
     let bucket = model::TimeStep::utc(Duration::from_secs(3_600));
     let request = PatternsRequest { filter: filter.clone(), range, count: 10, bucket, now: NOW };
-    patterns(snapshot, &request, &guard()).expect("a sound question is answered");
+    patterns(snapshot, &request, &guard()).expect("a sound query is answered");
     let request = HistogramRequest { filter, range, bucket: model::TimeStep::utc(Duration::from_millis(10)) };
-    histogram(snapshot, &request, &guard()).expect("a sound question is answered");
+    histogram(snapshot, &request, &guard()).expect("a sound query is answered");
 }

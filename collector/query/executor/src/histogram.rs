@@ -10,7 +10,7 @@ use filter::{CompiledFilter, CutShort, QueryError, QueryGuard, Stop};
 use model::{Filter, Level, Severity, TimeRange, TimeStep};
 use record_store::{RecordColumns, Snapshot};
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct HistogramRequest {
     /// What must match.

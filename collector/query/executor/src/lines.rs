@@ -28,7 +28,7 @@ use model::{Field, Record, RecordPosition, TimeRange, Value};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::BinaryHeap;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone)]
 pub struct LinesRequest<'p> {
     /// The query.
@@ -50,7 +50,7 @@ pub fn lines(snapshot: &Snapshot, request: &LinesRequest<'_>, guard: &QueryGuard
     let mut newest = NewestLines { steps: LineSteps::new(request.plan)?, newest: Newest::new(request.limit) };
     let progress = scan.newest_first(&mut newest, guard);
     let (found, _memory) = newest.newest.into_sorted(progress.stopped_at());
-    answer_of(&scan, &found, progress.scanned, progress.stop, guard)
+    result_of(&scan, &found, progress.scanned, progress.stop, guard)
 }
 
 /// A scan cannot read oldest first. So growing shares of the range are read in any order, until one holds enough lines.
@@ -73,13 +73,13 @@ fn oldest_lines(
             found.sort_unstable();
             // After a stop, an older line may be missing before any of them.
             found.truncate(if progress.stop.is_some() { 0 } else { request.limit });
-            return answer_of(&scan, &found, scanned, progress.stop, guard);
+            return result_of(&scan, &found, scanned, progress.stop, guard);
         }
     }
     unreachable!("the last share is the whole range")
 }
 
-fn answer_of(
+fn result_of(
     scan: &Scan,
     found: &[FoundRecord],
     scanned: u64,

@@ -10,7 +10,7 @@ use record_store::{RecordColumns, Snapshot};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct MatchingRequest {
     /// What must match.
@@ -61,10 +61,10 @@ pub fn matches_of(
     guard: &QueryGuard,
 ) -> Result<(MatchingResult, Option<Stop>), QueryError> {
     let limit = Limit { records_max, seen: AtomicUsize::new(0) };
-    let make = || Ok(MatchList { limit: &limit, answer: MatchingResult::default() });
+    let make = || Ok(MatchList { limit: &limit, output: MatchingResult::default() });
     let (outputs, progress) = scan.in_any_order(guard, make)?;
-    let answer = outputs.into_iter().reduce(MatchingResult::and).unwrap_or_default();
-    Ok((MatchingResult { scanned: progress.scanned, has_more: limit.is_exceeded(), ..answer }, progress.stop))
+    let output = outputs.into_iter().reduce(MatchingResult::and).unwrap_or_default();
+    Ok((MatchingResult { scanned: progress.scanned, has_more: limit.is_exceeded(), ..output }, progress.stop))
 }
 
 /// How many records all workers together may list.
@@ -88,14 +88,14 @@ impl Limit {
 /// The matches of one worker.
 struct MatchList<'a> {
     limit: &'a Limit,
-    answer: MatchingResult,
+    output: MatchingResult,
 }
 
 impl ParallelAccumulator for MatchList<'_> {
     type Output = MatchingResult;
 
     fn finish(self) -> MatchingResult {
-        self.answer
+        self.output
     }
 }
 
@@ -109,10 +109,10 @@ impl Accumulator for MatchList<'_> {
         let (times, sequences) = (batch.times(), batch.sequences());
         for row in matches.rows().take(self.limit.admit(matches.count())) {
             if self.limit.records_max.is_some() {
-                self.answer.name(batch.collector(), sequences[row], guard)?;
+                self.output.name(batch.collector(), sequences[row], guard)?;
             }
-            self.answer.matched += 1;
-            self.answer.include_time(Timestamp(times[row]));
+            self.output.matched += 1;
+            self.output.include_time(Timestamp(times[row]));
         }
         Ok(())
     }

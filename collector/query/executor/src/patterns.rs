@@ -28,7 +28,7 @@ use std::collections::HashMap;
 use tally::NewestRecord;
 use text_index::PLACEHOLDER;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PatternsRequest {
     /// What must match.
@@ -144,7 +144,7 @@ fn facts(counted: &CountedPattern) -> PatternFacts {
 fn add_examples(
     sources: &Sources,
     shown: &[CountedPattern],
-    answer: &mut PatternsResult,
+    output: &mut PatternsResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let newest = |pattern: &CountedPattern| {
@@ -154,7 +154,7 @@ fn add_examples(
     };
     let found: Vec<FoundRecord> = shown.iter().map(newest).collect();
     let mut rows = FoundRows::new(sources, &found);
-    let mut in_order: Vec<(&FoundRecord, &mut PatternFacts)> = found.iter().zip(&mut answer.patterns).collect();
+    let mut in_order: Vec<(&FoundRecord, &mut PatternFacts)> = found.iter().zip(&mut output.patterns).collect();
     in_order.sort_unstable_by_key(|(found, _)| found.source);
     let mut memory = ResultMemory::new(guard)?;
     let result = in_order.into_iter().try_for_each(|(found, pattern)| {
@@ -169,7 +169,7 @@ fn add_examples(
         }
         Ok(())
     });
-    answer.memory.push(memory.settle());
+    output.memory.push(memory.settle());
     result
 }
 

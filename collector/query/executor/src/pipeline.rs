@@ -58,7 +58,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use step::RowStep;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct PipelineRequest {
     /// What must match.

@@ -17,7 +17,7 @@ use model::{CollectorId, Filter, Record, TimeRange};
 use record_store::{RecordColumns, Snapshot};
 use std::collections::{BTreeMap, BinaryHeap};
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, Copy)]
 pub struct SampleRequest<'a> {
     /// What must match.

@@ -13,7 +13,7 @@ use model::{Filter, Record, RecordPosition, TimeRange};
 use record_store::{RecordColumns, Snapshot};
 use std::cmp::Reverse;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SearchRequest {
     /// What must match.
@@ -103,8 +103,10 @@ pub fn search(snapshot: &Snapshot, request: &SearchRequest, guard: &QueryGuard) 
 /// Divides a window into stages, the newest first, so that a search fetches old parts from the bucket only when the newer
 /// ones do not fill its page. The last stage reaches back to the start of the window, and is not listed.
 fn stage_starts(snapshot: &Snapshot, window: &Window) -> Vec<Timestamp> {
-    let asked = snapshot.parts().iter().filter(|part| window.may_hold_times(part.time_range(), part.entry().extent()));
-    let mut ends: Vec<Timestamp> = asked.filter(|part| part.is_remote()).map(|part| part.time_range().end).collect();
+    let candidates =
+        snapshot.parts().iter().filter(|part| window.may_hold_times(part.time_range(), part.entry().extent()));
+    let mut ends: Vec<Timestamp> =
+        candidates.filter(|part| part.is_remote()).map(|part| part.time_range().end).collect();
     ends.sort_unstable_by_key(|end| Reverse(*end));
     let counts = std::iter::successors(Some(FIRST_REMOTE_PARTS), |count| count.checked_mul(4));
     counts.map_while(|count| ends.get(count).copied()).filter(|end| window.range.contains(*end)).collect()
@@ -140,7 +142,7 @@ fn newest_of(scan: &Scan, limit: usize, guard: &QueryGuard) -> Result<SearchResu
 pub(crate) fn materialise(
     sources: &Sources,
     found: &[FoundRecord],
-    answer: &mut SearchResult,
+    output: &mut SearchResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let mut memory = ResultMemory::new(guard)?;
@@ -157,10 +159,10 @@ pub(crate) fn materialise(
         let record = columns.record(row);
         if !sources.is_damaged(found.source, &batch) {
             memory.charge(&record);
-            answer.records.push(record);
+            output.records.push(record);
         }
         Ok(())
     });
-    answer.memory = Some(memory.settle());
+    output.memory = Some(memory.settle());
     result
 }

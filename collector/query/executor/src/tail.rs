@@ -17,7 +17,7 @@ use record_store::{RecordColumns, Snapshot};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TailRequest {
     /// What must match.
@@ -136,11 +136,11 @@ fn materialise(
     sources: &Sources,
     backlog: &[FoundRecord],
     records_max: usize,
-    answer: &mut TailResult,
+    output: &mut TailResult,
     guard: &QueryGuard,
 ) -> Result<(), Stop> {
     let mut memory = ResultMemory::new(guard)?;
-    let mut next = answer.next.clone();
+    let mut next = output.next.clone();
     for RecordPosition { sequence, collector, .. } in backlog.iter().rev().map(|found| found.position) {
         match sequence.checked_sub(1) {
             Some(before) => next.after.insert(collector, before),
@@ -153,8 +153,8 @@ fn materialise(
         let columns = RecordColumns::of(&batch);
         match memory.expect(&columns, row, guard) {
             Err(Stop::OUT_OF_MEMORY) => {
-                if answer.records.is_empty() {
-                    answer.missed += 1;
+                if output.records.is_empty() {
+                    output.missed += 1;
                     next.pass(position);
                 }
                 has_more = true;
@@ -165,14 +165,14 @@ fn materialise(
         let record = columns.record(row);
         if !sources.is_damaged(source, &batch) {
             memory.charge(&record);
-            answer.records.push(record);
+            output.records.push(record);
         }
         next.pass(position);
     }
     if has_more {
-        answer.next = next;
+        output.next = next;
     }
-    (answer.start, answer.has_more, answer.memory) = (start, has_more, Some(memory.settle()));
+    (output.start, output.has_more, output.memory) = (start, has_more, Some(memory.settle()));
     Ok(())
 }
 

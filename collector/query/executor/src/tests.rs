@@ -1,6 +1,5 @@
 //! Searches and histograms over a store, against the naive reference.
 
-mod answers;
 mod behind_escapes;
 mod bit_rot;
 mod collectors;
@@ -13,6 +12,7 @@ mod histograms;
 mod hostile;
 mod language_page;
 mod pace;
+mod results;
 mod sample_part;
 mod simulated_day;
 mod word_counts;

@@ -32,7 +32,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 use summary::{Gathered, Summaries, Summarized};
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TracesRequest {
     /// What a span must match for its trace to be found.

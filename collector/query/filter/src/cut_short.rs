@@ -16,7 +16,7 @@ pub enum CutShort {
 }
 
 impl CutShort {
-    /// The reason as it is written in answers.
+    /// The reason as it is written in results.
     pub fn name(self) -> &'static str {
         match self {
             CutShort::Replaying => "replaying",

@@ -1,5 +1,5 @@
 //! `service=cart.shop`: a service by the label that answers give it, where that is more than its name.
-//! `service=shop/cart`: a service by the `job` of its metrics, which is all that a board knows of it.
+//! `service=shop/cart`: a service by the `job` of its metrics, which is all that a dashboard knows of it.
 //!
 //! A label is compared whole, so `service:shop` does not find every service of that namespace.
 

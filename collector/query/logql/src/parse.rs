@@ -74,14 +74,14 @@ impl<'t> Parser<'t> {
     }
 
     /// An error at the next token.
-    fn mistake(&self, message: impl Into<String>) -> LogqlError {
+    fn error_here(&self, message: impl Into<String>) -> LogqlError {
         LogqlError::at(self.text, self.peek().offset, message)
     }
 
     fn expected(&self, what: &str) -> LogqlError {
         match self.peek().written {
-            "" => self.mistake(format!("unexpected end of query; expected {what}")),
-            found => self.mistake(format!("unexpected `{found}`; expected {what}")),
+            "" => self.error_here(format!("unexpected end of query; expected {what}")),
+            found => self.error_here(format!("unexpected `{found}`; expected {what}")),
         }
     }
 
@@ -98,7 +98,7 @@ impl<'t> Parser<'t> {
     /// Reads a string with `read`, whose complaint is reported at the string.
     fn string<T>(&mut self, read: impl FnOnce(&mut Self, &str) -> Result<T, String>) -> Result<T, LogqlError> {
         let Kind::Text(text) = self.peek().kind.clone() else { return Err(self.expected("a quoted string")) };
-        let value = read(self, &text).map_err(|message| self.mistake(message))?;
+        let value = read(self, &text).map_err(|message| self.error_here(message))?;
         self.at += 1;
         Ok(value)
     }
@@ -108,7 +108,7 @@ impl<'t> Parser<'t> {
         let mut items = vec![item(self)?];
         while self.take(",") {
             if items.len() == ITEMS_MAX {
-                return Err(self.mistake(format!("a list can have at most {ITEMS_MAX} items")));
+                return Err(self.error_here(format!("a list can have at most {ITEMS_MAX} items")));
             }
             items.push(item(self)?);
         }
@@ -118,7 +118,7 @@ impl<'t> Parser<'t> {
     /// Reads what follows an opening parenthesis, and the closing one.
     fn nested<T>(&mut self, inner: fn(&mut Self) -> Result<T, LogqlError>) -> Result<T, LogqlError> {
         if self.depth == DEPTH_MAX {
-            return Err(self.mistake(format!("parentheses can be nested at most {DEPTH_MAX} levels deep")));
+            return Err(self.error_here(format!("parentheses can be nested at most {DEPTH_MAX} levels deep")));
         }
         self.depth += 1;
         let value = inner(self)?;

@@ -64,7 +64,7 @@ impl Engine<'_> {
                 }
             },
         };
-        Ok(evaluator.answer(query, value))
+        Ok(evaluator.into_output(query, value))
     }
 
     /// The values of a query at each step; always a matrix.
@@ -80,7 +80,7 @@ impl Engine<'_> {
         }
         let evaluator = Evaluator::new(self, query.plan(), grid, steps.last_ms);
         let series = evaluator.series(query.plan(), grid)?;
-        Ok(evaluator.answer(query, Value::Matrix(series)))
+        Ok(evaluator.into_output(query, Value::Matrix(series)))
     }
 }
 
@@ -107,7 +107,7 @@ fn grid_of(steps: Steps) -> Result<Grid, PromqlError> {
 }
 
 impl Evaluator<'_> {
-    fn answer(self, query: &Query, value: Value) -> QueryOutput {
+    fn into_output(self, query: &Query, value: Value) -> QueryOutput {
         let samples_read = self.meter.samples_read();
         let (warnings, infos) = self.notes.texts(query.text());
         QueryOutput { value, warnings, infos, samples_read }

@@ -24,12 +24,12 @@ pub fn promql(data: &[u8]) {
 }
 
 fn evaluate(query: &Query, settings: &Settings) {
-    let (dataset, watch) = (Dataset::new(), Patience::default());
+    let (dataset, watch) = (Dataset::new(), WorkLimit::default());
     let engine = Engine { source: &dataset, watch: &watch, workers: &Alone, settings };
     if let Ok(result) = engine.instant(query, 400_000) {
         check(&result.value);
     }
-    let watch = Patience::default();
+    let watch = WorkLimit::default();
     let steps = Steps { first_ms: -60_000, last_ms: 600_000, step_ms: 70_000 };
     if let Ok(result) = (Engine { watch: &watch, ..engine }).range(query, steps) {
         check(&result.value);
@@ -139,12 +139,12 @@ impl SeriesSource for Dataset {
 
 /// Ends a query that would keep the fuzzer waiting.
 #[derive(Default)]
-struct Patience {
+struct WorkLimit {
     worked: AtomicUsize,
     held: AtomicIsize,
 }
 
-impl QueryWatch for Patience {
+impl QueryWatch for WorkLimit {
     fn worked(&self, samples: usize) -> Result<(), SeriesError> {
         match self.worked.fetch_add(samples, Ordering::Relaxed) {
             0..2_000_000 => Ok(()),

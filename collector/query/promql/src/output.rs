@@ -3,7 +3,7 @@
 use model::{LabelSet, NativeHistogram, Sample, SampleValue, Samples};
 use std::sync::Arc;
 
-/// The result to a query, and what its reader should know about it.
+/// The result of a query, and what its reader should know about it.
 #[derive(Debug, Clone)]
 pub struct QueryOutput {
     /// What was asked for.
@@ -35,7 +35,7 @@ pub enum Value {
     },
     /// One sample for each series, in the order of the query: `sort` and `topk` decide it.
     Vector(Vec<Point>),
-    /// Samples of each series, sorted by labels. The result to every range query.
+    /// Samples of each series, sorted by labels. The result of every range query.
     Matrix(Vec<Series>),
 }
 

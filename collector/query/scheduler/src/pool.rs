@@ -66,12 +66,12 @@ type Unbegun<R> = Mutex<HashMap<(TenantName, String), Arc<SharedQuery<R>>>>;
 /// A query that several callers wait for.
 struct SharedQuery<R> {
     number: u64,
-    asked: Duration,
+    submitted: Duration,
     /// Changed under the lock of all that have not begun.
     callers: AtomicUsize,
     has_begun: Arc<AtomicBool>,
     is_cancelled: Arc<AtomicBool>,
-    answer: Arc<ResponseSlot<R>>,
+    response: Arc<ResponseSlot<R>>,
     is_answered: watch::Receiver<bool>,
 }
 
@@ -182,7 +182,7 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
     }
 
     /// Like [`QueryPool::run`], for a query whose result is text. `key` must contain everything the result depends
-    /// on: equal queries that a tenant sends before the work starts share one answer, so no result predates its
+    /// on: equal queries that a tenant sends before the work starts share one result, so no result predates its
     /// request. `work` may run more than once.
     pub async fn run_shared(
         &self,
@@ -195,12 +195,12 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
         let mut is_answered = together.is_answered.clone();
         let wait = async {
             let is_answered = is_answered.wait_for(|is_answered| *is_answered).await.is_ok();
-            let answer = if is_answered { together.answer.lock().clone() } else { None };
-            answer.unwrap_or_else(|| Err(panicked()))
+            let response = if is_answered { together.response.lock().clone() } else { None };
+            response.unwrap_or_else(|| Err(panicked()))
         };
         tokio::pin!(wait);
         match tokio::time::timeout(self.settings.query_timeout, &mut wait).await {
-            Ok(answer) => answer,
+            Ok(response) => response,
             Err(_) if !together.has_begun.load(Ordering::Acquire) => Err(no_turn()),
             Err(_) => {
                 // If it is parked it runs next, and ends with its partial result.
@@ -218,13 +218,13 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
     ) -> Result<Arc<SharedQuery<R>>, ApiError> {
         let (now, key) = (self.clock.monotonic(), (tenant.clone(), key));
         let mut unbegun = self.unbegun.lock();
-        if let Some(known) = unbegun.get(&key).filter(|known| now.saturating_sub(known.asked) < JOIN_WITHIN) {
+        if let Some(known) = unbegun.get(&key).filter(|known| now.saturating_sub(known.submitted) < JOIN_WITHIN) {
             known.callers.fetch_add(1, Ordering::AcqRel);
             return Ok(known.clone());
         }
         let (sender, is_answered) = watch::channel(false);
-        let answer = Arc::new(ResponseSlot::default());
-        let place = answer.clone();
+        let response = Arc::new(ResponseSlot::default());
+        let place = response.clone();
         let (is_cancelled, has_begun) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicBool::new(false)));
         let (all, begins, own_key) = (self.unbegun.clone(), has_begun.clone(), key.clone());
         let text_bytes = key.1.len() as u64 * WAITING_TEXT_COPIES;
@@ -243,7 +243,7 @@ impl<R: Clone + Send + 'static> QueryPool<R> {
         let number = self.enter(self.job_spec(tenant), text_bytes, &is_cancelled, work)?;
         let callers = AtomicUsize::new(1);
         let together =
-            Arc::new(SharedQuery { number, asked: now, callers, has_begun, is_cancelled, answer, is_answered });
+            Arc::new(SharedQuery { number, submitted: now, callers, has_begun, is_cancelled, response, is_answered });
         unbegun.insert(key, together.clone());
         Ok(together)
     }
@@ -301,7 +301,7 @@ impl<R> Drop for SharedQueryCaller<'_, R> {
         }
         drop(unbegun);
         self.together.is_cancelled.store(true, Ordering::Release);
-        drop(self.together.answer.lock().take());
+        drop(self.together.response.lock().take());
         if !*self.together.is_answered.borrow() {
             self.pool.turns.leave(self.together.number);
         }

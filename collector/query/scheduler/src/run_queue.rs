@@ -25,7 +25,7 @@ const OLDEST_EVERY: u32 = 4;
 /// A query that waits for a turn.
 #[derive(Debug)]
 pub(crate) struct Waiting<W> {
-    /// Queries are numbered as they are asked.
+    /// Queries are numbered in order of arrival.
     pub(crate) number: u64,
     /// Its place in that order: its number, or a later one when it starts over.
     pub(crate) rank: u64,

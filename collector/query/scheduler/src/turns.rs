@@ -28,7 +28,7 @@ pub(crate) struct Turns {
     scheduler: Mutex<Scheduler<Wake>>,
     /// The length of the queue, readable without the lock.
     waiting: AtomicUsize,
-    asked: AtomicU64,
+    submitted: AtomicU64,
     threads: BackgroundThreads,
     clock: Arc<dyn Clock>,
 }
@@ -76,7 +76,7 @@ impl Turns {
         Turns {
             scheduler: Mutex::new(Scheduler::new(count.max(1), QUERIES_STARTED_MAX)),
             waiting: AtomicUsize::new(0),
-            asked: AtomicU64::new(1),
+            submitted: AtomicU64::new(1),
             threads: BackgroundThreads::new("query"),
             clock,
         }
@@ -95,7 +95,7 @@ impl Turns {
         worked: Duration,
         work: impl FnOnce(Arc<QueryJob>) + Send + 'static,
     ) -> u64 {
-        let number = self.asked.fetch_add(1, Ordering::Relaxed);
+        let number = self.submitted.fetch_add(1, Ordering::Relaxed);
         let (rank, worked_micros) = (AtomicU64::new(number), AtomicU64::new(micros(worked)));
         let job = Arc::new(QueryJob { turns: self.clone(), tenant: tenant.clone(), number, rank, worked_micros });
         let wake = Wake::Begin(job, Box::new(work));
@@ -138,7 +138,7 @@ impl Turns {
 impl QueryJob {
     /// Gives up the turn of the calling thread, and waits behind all queries that its tenant has asked so far.
     pub(crate) fn go_last(&self) {
-        self.rank.store(self.turns.asked.fetch_add(1, Ordering::Relaxed), Ordering::Relaxed);
+        self.rank.store(self.turns.submitted.fetch_add(1, Ordering::Relaxed), Ordering::Relaxed);
         self.worked_micros.fetch_max(micros(LONG), Ordering::Relaxed);
         self.wait(LONG, Scheduler::wait_again);
     }
@@ -269,7 +269,7 @@ fn micros(time: Duration) -> u64 {
 
 impl fmt::Debug for QueryJob {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.debug_struct("Question").field("tenant", &self.tenant).field("number", &self.number).finish_non_exhaustive()
+        out.debug_struct("Query").field("tenant", &self.tenant).field("number", &self.number).finish_non_exhaustive()
     }
 }
 

@@ -7,7 +7,7 @@ use std::ops::Range;
 /// An error in a query, and where it is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SearchLangError {
-    /// The mistaken bytes of the query. Both ends are character boundaries; empty only in an empty query.
+    /// The invalid bytes of the query. Both ends are character boundaries; empty only in an empty query.
     pub span: Range<usize>,
     /// What is wrong with them.
     pub message: String,

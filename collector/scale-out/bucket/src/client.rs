@@ -91,7 +91,7 @@ pub(crate) struct Client {
     /// Set when a probe found that the store ignores conditions.
     pub(crate) is_unsafe: AtomicBool,
     is_away: AtomicBool,
-    answers: AtomicU64,
+    responses: AtomicU64,
     /// Requests, failures and bytes of each operation.
     counters: [[AtomicU64; 3]; 4],
 }
@@ -135,7 +135,7 @@ impl Bucket {
             uploads: Semaphore::new(UPLOADS_AT_ONCE),
             is_unsafe: AtomicBool::new(false),
             is_away: AtomicBool::new(false),
-            answers: AtomicU64::new(0),
+            responses: AtomicU64::new(0),
             counters: Default::default(),
         };
         let mut builder = tokio::runtime::Builder::new_multi_thread();
@@ -432,7 +432,7 @@ impl Client {
         key: &Key,
         request: impl Fn() -> F,
     ) -> Result<T, BucketError> {
-        let (mut attempts, responses) = (Attempts::new(), self.answers.load(Relaxed));
+        let (mut attempts, responses) = (Attempts::new(), self.responses.load(Relaxed));
         loop {
             let error = match self.once(operation, key, request()).await {
                 Err(error) if error.class().is_retryable() => error,
@@ -440,7 +440,7 @@ impl Client {
             };
             // A single quick failure is no reason to fail readers.
             let is_lasting = attempts.count >= 2 || attempts.begun.elapsed() > RETRY_WITHIN / 4;
-            if is_lasting && self.answers.load(Relaxed) == responses {
+            if is_lasting && self.responses.load(Relaxed) == responses {
                 self.is_away.store(true, Relaxed);
             }
             if !attempts.pause().await {
@@ -463,7 +463,7 @@ impl Client {
                 failures.fetch_add(1, Relaxed);
             }
             _ => {
-                self.answers.fetch_add(1, Relaxed);
+                self.responses.fetch_add(1, Relaxed);
                 self.is_away.store(false, Relaxed);
             }
         }

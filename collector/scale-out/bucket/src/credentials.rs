@@ -42,7 +42,7 @@ struct ProfileKeys {
 struct Role {
     from: &'static str,
     provider: AwsCredentialProvider,
-    /// The instance is asked on every machine, so its silence means that there are no credentials.
+    /// The instance is queried on every machine, so its silence means that there are no credentials.
     is_a_guess: std::sync::atomic::AtomicBool,
 }
 
@@ -58,7 +58,7 @@ impl Profile {
         let mut profile = Profile { name: name.unwrap_or_else(|| "default".into()), files, values: BTreeMap::new() };
         profile.read();
         if is_named && profile.values.is_empty() && variable("AWS_ACCESS_KEY_ID").is_none() {
-            return Err(profile.mistake(
+            return Err(profile.error(
                 "was not found in any readable file: correct AWS_PROFILE, or add the profile to ~/.aws/credentials",
             ));
         }
@@ -89,10 +89,10 @@ impl Profile {
     }
 
     fn keys(&self) -> Result<Option<AwsCredential>, BucketError> {
-        keys(&|name| self.get(&name.to_ascii_lowercase())).map_err(|what| self.mistake(what))
+        keys(&|name| self.get(&name.to_ascii_lowercase())).map_err(|what| self.error(what))
     }
 
-    fn mistake(&self, what: &str) -> BucketError {
+    fn error(&self, what: &str) -> BucketError {
         BucketError::Settings(format!("the AWS profile {:?} {what}", self.name))
     }
 }
@@ -109,14 +109,14 @@ pub(crate) fn find(
     profile: &Profile,
     builder: AmazonS3Builder,
 ) -> Result<AwsCredentialProvider, BucketError> {
-    let mistake = |what| BucketError::Settings(format!("the environment {what}"));
-    if let Some(keys) = keys(variable).map_err(mistake)? {
+    let error = |what| BucketError::Settings(format!("the environment {what}"));
+    if let Some(keys) = keys(variable).map_err(error)? {
         return Ok(Arc::new(StaticCredentialProvider::new(keys)));
     }
     let identity = |get: Variables<'_>, file, role| Some((get(file)?, get(role)?));
     let of_profile = identity(&|name| profile.get(name), "web_identity_token_file", "role_arn");
     if let Some(setting) = UNSUPPORTED.iter().find(|name| of_profile.is_none() && profile.get(name).is_some()) {
-        return Err(profile.mistake(&format!(
+        return Err(profile.error(&format!(
             "uses {setting}, which is not supported: put its keys into the environment with \
              `aws configure export-credentials --format env`"
         )));
@@ -218,7 +218,7 @@ impl CredentialProvider for Role {
         self.is_a_guess.fetch_and(found.is_err(), Relaxed);
         found.map_err(|error| {
             let reason = match BucketError::of("", String::new(), &error) {
-                BucketError::Refused { answer, .. } => format!("it returned {} {}", answer.status, answer.code),
+                BucketError::Refused { refusal, .. } => format!("it returned {} {}", refusal.status, refusal.code),
                 BucketError::Unreachable { reason, .. } => reason,
                 other => other.to_string(),
             };

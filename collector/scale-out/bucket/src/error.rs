@@ -42,14 +42,14 @@ pub enum BucketError {
         reason: String,
     },
     /// The store answered with an error.
-    #[error("cannot {action} {url}: {answer}")]
+    #[error("cannot {action} {url}: {refusal}")]
     Refused {
         /// What was attempted.
         action: &'static str,
         /// The object or folder.
         url: String,
         /// The response of the store.
-        answer: Refusal,
+        refusal: Refusal,
     },
     /// An object that must exist is missing, or shorter than the range that was read.
     #[error("{url} is not in the bucket, or is shorter than expected")]
@@ -115,7 +115,7 @@ impl BucketError {
             | BucketError::Unreachable { .. }
             | BucketError::Disk { .. }
             | BucketError::Thread(_) => ErrorClass::Unavailable,
-            BucketError::Refused { answer, .. } => answer.class(),
+            BucketError::Refused { refusal, .. } => refusal.class(),
             BucketError::Missing { .. } => ErrorClass::NotFound,
             BucketError::TooLarge { .. } => ErrorClass::TooLarge,
         }
@@ -134,8 +134,8 @@ impl BucketError {
                 Some(&BucketError::TooLarge { limit, unit, .. }) => return BucketError::TooLarge { url, limit, unit },
                 _ => {}
             }
-            if let Some(answer) = cause.downcast_ref::<Refusal>() {
-                return BucketError::Refused { action, url, answer: answer.clone() };
+            if let Some(refusal) = cause.downcast_ref::<Refusal>() {
+                return BucketError::Refused { action, url, refusal: refusal.clone() };
             }
             if cause.is::<object_store::client::HttpError>() {
                 transport = cause.source();
@@ -149,12 +149,12 @@ impl BucketError {
 
     /// The status with which the store refused.
     pub(crate) fn status(&self) -> Option<u16> {
-        if let BucketError::Refused { answer, .. } = self { Some(answer.status) } else { None }
+        if let BucketError::Refused { refusal, .. } = self { Some(refusal.status) } else { None }
     }
 
     /// Tells whether the store said that the object does not exist, while the bucket does.
     pub(crate) fn is_absent(&self) -> bool {
-        matches!(self, BucketError::Refused { answer, .. } if answer.status == 404 && answer.code != "NoSuchBucket")
+        matches!(self, BucketError::Refused { refusal, .. } if refusal.status == 404 && refusal.code != "NoSuchBucket")
     }
 }
 

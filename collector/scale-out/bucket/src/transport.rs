@@ -49,8 +49,8 @@ impl HttpConnector for Connector {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<object_store::client::HttpClient> {
         // The library gives its deadline as text. It asks for one second for the address of an instance.
         let seconds = options.get_config_value(&ClientConfigKey::ConnectTimeout);
-        let asked = seconds.and_then(|text| text.strip_suffix('s')?.parse().ok()).map(Duration::from_secs);
-        let http = self.client(asked.unwrap_or(CONNECT_TIMEOUT).min(CONNECT_TIMEOUT));
+        let requested = seconds.and_then(|text| text.strip_suffix('s')?.parse().ok()).map(Duration::from_secs);
+        let http = self.client(requested.unwrap_or(CONNECT_TIMEOUT).min(CONNECT_TIMEOUT));
         let http = http.map_err(|error| object_store::Error::Generic { store: "TLS", source: error.into() })?;
         let allows_plain_http = options.get_config_value(&ClientConfigKey::AllowHttp).is_some_and(|is| is == "true");
         Ok(object_store::client::HttpClient::new(Transport { http, allows_plain_http }))

@@ -3,8 +3,8 @@
 //! One task lists the collectors, and one task for each of them reads its log (`reader`) into its stores (`replica`).
 //!
 //! Always true:
-//! - a collector whose data a response may lack is named in [`MissingData`], from before the first answer on;
-//! - following pauses before it takes memory that intake needs;
+//! - a collector whose data a response may lack is named in [`MissingData`], from before the first response on;
+//! - following pauses before it takes memory that ingestion needs;
 //! - nothing is written to the bucket.
 //!
 //! Start at [`Follower::run`]; `progress` decides what is missing.
@@ -60,7 +60,7 @@ pub struct Follower {
     resources: FollowerResources,
     /// Charged for the heads of all replicas.
     budget: MemoryBudget,
-    /// Leaves half of the processors to intake, however many collectors there are.
+    /// Leaves half of the processors to ingestion, however many collectors there are.
     decoders: Semaphore,
     known: Mutex<KnownPeers>,
     inboxes: Arc<Inboxes>,

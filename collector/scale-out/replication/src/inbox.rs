@@ -236,7 +236,7 @@ impl Inboxes {
                     tokio::task::block_in_place(|| self.hide_own(request, stores, attempt >= INBOX_APPLY_ATTEMPTS))
                 }
                 Deleted::Series { selectors, range_ms, hashes } => {
-                    let (tenant, range_ms) = (&request.tenant, until_asked(*range_ms, request));
+                    let (tenant, range_ms) = (&request.tenant, until_requested(*range_ms, request));
                     let delete = |hashes| delete_series(tenant.clone(), selectors.clone(), range_ms, hashes);
                     match delete(None).await {
                         Err((class, error)) if is_final(class) || attempt + 1 >= INBOX_SEARCH_ATTEMPTS => delete(Some(
@@ -284,7 +284,7 @@ impl Inboxes {
         let hidden = store.parts().snapshot(tenant).hidden().clone();
         let sequences =
             sequences.iter().copied().filter(|sequence| *sequence < end && !hidden.hides(*sequence)).collect();
-        let hidden = store.hide(tenant, sequences, *times, request.asked_at);
+        let hidden = store.hide(tenant, sequences, *times, request.requested_at);
         let records = hidden.map_err(|error| (ErrorClass::Unavailable, error_chain(&error)))?;
         let (tenant, signal) = (request.tenant.as_str(), signal.name());
         tracing::warn!(target: service::telemetry::AUDIT_TARGET, tenant, signal, records, "records deleted for another collector");
@@ -336,8 +336,8 @@ fn is_final(class: ErrorClass) -> bool {
 }
 
 /// An owner may apply a delete much later, and keeps the samples from after it was asked for.
-fn until_asked((first_ms, last_ms): (i64, i64), request: &DeleteRequest) -> (i64, i64) {
-    (first_ms, last_ms.min(request.asked_at.0.div_euclid(1_000_000)))
+fn until_requested((first_ms, last_ms): (i64, i64), request: &DeleteRequest) -> (i64, i64) {
+    (first_ms, last_ms.min(request.requested_at.0.div_euclid(1_000_000)))
 }
 
 /// A request of a newer program is not damaged, and must not be skipped.
@@ -376,10 +376,10 @@ impl Inbox {
         if let Some(metrics) = self.metrics.upgrade() {
             metrics.hide_requested(requests().filter_map(|(tenant, request)| {
                 let Deleted::Series { range_ms, hashes, .. } = &request.deleted else { return None };
-                let (first_ms, last_ms) = until_asked(*range_ms, request);
+                let (first_ms, last_ms) = until_requested(*range_ms, request);
                 let [time_min, time_max] = [first_ms, last_ms].map(|ms| Timestamp(ms.saturating_mul(1_000_000)));
                 let deleted =
-                    DeletedSeries { tenant, series: hashes.clone(), time_min, time_max, now: request.asked_at };
+                    DeletedSeries { tenant, series: hashes.clone(), time_min, time_max, now: request.requested_at };
                 (first_ms <= last_ms).then_some(deleted)
             }));
         }

@@ -49,7 +49,7 @@ pub(crate) const PARTS_AT_ONCE: usize = 4;
 pub(crate) const BACKLOG_TIME: Duration = Duration::from_secs(10);
 /// The folder is listed for unnamed objects at least this often.
 pub(crate) const CLEAN_UP_INTERVAL_MAX: Duration = Duration::from_secs(900);
-/// Metrics that were not sealed for this long are made to. With any intake they are sealed every ten minutes.
+/// Metrics that were not sealed for this long are made to. With any ingestion they are sealed every ten minutes.
 pub(crate) const IDLE_SEAL_AFTER: Duration = Duration::from_secs(1_200);
 
 /// How often a watched collector's next log object is asked for.

@@ -10,7 +10,7 @@
 
 mod lease;
 
-pub use lease::{Lease, LeaseKeeper, Need, Role};
+pub use lease::{Lease, LeaseRenewer, Need, Role};
 
 use crate::format::{FormatError, frame};
 use crate::keys::number_of;

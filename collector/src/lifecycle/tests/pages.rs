@@ -73,9 +73,9 @@ async fn a_page_of_a_listed_origin_may_call_and_read_the_response() {
         assert_eq!(permission.header("access-control-allow-private-network"), Some("true"));
     }
     let sent = call(otlp_http, "POST", "/v1/logs", &[("content-type", JSON), LISTED], ONE_RECORD).await;
-    let asked = call(web, "GET", "/api/v1/logs/search", &[LISTED, ("sec-fetch-site", "cross-site")], "").await;
-    let mistaken = call(web, "GET", "/api/v1/logs/search?limit=0", &[LISTED], "").await;
-    for (response, status) in [(&sent, 200), (&asked, 200), (&mistaken, 400)] {
+    let listed = call(web, "GET", "/api/v1/logs/search", &[LISTED, ("sec-fetch-site", "cross-site")], "").await;
+    let invalid = call(web, "GET", "/api/v1/logs/search?limit=0", &[LISTED], "").await;
+    for (response, status) in [(&sent, 200), (&listed, 200), (&invalid, 400)] {
         assert_eq!(response.status, status, "{}", response.text());
         assert_eq!(response.header("access-control-allow-origin"), Some(LISTED.1), "mistakes can be read too");
         assert_eq!(response.header("vary"), Some("origin"), "no cache gives it to another page");

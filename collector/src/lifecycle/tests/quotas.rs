@@ -170,7 +170,7 @@ async fn over_grpc_each_tenant_hears_resource_exhausted_with_its_own_retry_info(
     let environment = Environment { clock: clock.clone(), auth, ..environment(dir.path()) };
     let collector = Collector::start(&config, environment).await.unwrap();
     let frame = harness::grpc_frame(&protobuf_of_length(400), false).to_vec();
-    // The face asks for no version of HTTP, and a refusal is nothing but headers: the small client can read it.
+    // The receiver accepts any HTTP version, and a refusal is nothing but headers: the small client can read it.
     let export = |token: &str| {
         let (address, token, frame) = (collector.addresses().otlp_grpc, token.to_owned(), frame.clone());
         async move {

@@ -88,12 +88,12 @@ pub(crate) struct Edge {
 
 impl Edge {
     /// `None` for calls within a service, and for those to an unknown callee.
-    pub(crate) fn of(call: &Side, result: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
+    pub(crate) fn of(call: &Side, callee: Option<&Side>, names: &ServiceNames) -> Option<Edge> {
         let client = call.service.label.clone();
-        if let Some(result) = result {
-            let connection = result.is_message.then_some("messaging_system");
-            let server = result.service.label.clone();
-            return (!call.service.id.may_be(&result.service.id)).then_some(Edge { client, server, connection });
+        if let Some(callee) = callee {
+            let connection = callee.is_message.then_some("messaging_system");
+            let server = callee.service.label.clone();
+            return (!call.service.id.may_be(&callee.service.id)).then_some(Edge { client, server, connection });
         }
         let peer = call.peer.as_ref()?;
         if peer.kind == PeerKind::External
@@ -131,9 +131,9 @@ pub(crate) fn key_of(trace_id: &[u8; 16], span_id: &[u8; 8]) -> Option<SpanKey> 
 pub(crate) enum Outcome {
     /// The caller's side and the callee's.
     Answered(Side, Side),
-    /// No result came in time.
+    /// The callee's span did not arrive in time.
     Unanswered(Side),
-    /// There was no space to wait for the result.
+    /// There was no space to wait for the callee's span.
     Evicted(Side),
     /// A proxy has repeated its call this many times.
     Retried(Side, u32),
@@ -145,7 +145,7 @@ pub(crate) enum Outcome {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {
     Call,
-    Answer,
+    Callee,
     Consumer,
 }
 
@@ -153,7 +153,7 @@ pub(crate) enum Role {
 #[derive(Debug, Default)]
 struct Waiting {
     call: Option<Side>,
-    answer: Option<Side>,
+    callee: Option<Side>,
     /// The call of a proxy that was paired. It stays to count the retries.
     paired: Option<Box<Side>>,
     answers: u32,
@@ -227,12 +227,12 @@ impl Calls {
     }
 
     /// Adds the callee's side, by its parent.
-    pub(crate) fn answer(&mut self, parent: SpanKey, side: Side, now: Timestamp) -> Option<Outcome> {
+    pub(crate) fn add_callee(&mut self, parent: SpanKey, side: Side, now: Timestamp) -> Option<Outcome> {
         let key = self.attempts.by_key.get(&parent).copied().unwrap_or(parent);
         let waiting = self.waiting.get_or_insert(key, now, Box::default);
         waiting.answers = waiting.answers.saturating_add(u32::from(!side.is_outbound()));
-        if waiting.paired.is_none() && waiting.answer.as_ref().is_none_or(Side::is_outbound) {
-            waiting.answer = Some(side);
+        if waiting.paired.is_none() && waiting.callee.as_ref().is_none_or(Side::is_outbound) {
+            waiting.callee = Some(side);
         }
         self.pair(key)
     }
@@ -276,7 +276,7 @@ impl Calls {
     /// All sides that wait, in no order.
     pub(crate) fn waiting_sides(&self) -> impl Iterator<Item = (Role, SpanKey, &Side)> {
         let pairs = self.waiting.by_key.iter().flat_map(|(key, waiting)| {
-            let sides = [(Role::Call, &waiting.call), (Role::Answer, &waiting.answer)];
+            let sides = [(Role::Call, &waiting.call), (Role::Callee, &waiting.callee)];
             sides.into_iter().filter_map(|(role, side)| Some((role, *key, side.as_ref()?)))
         });
         let consumers = self.consumers.by_key.iter();
@@ -287,7 +287,7 @@ impl Calls {
     pub(crate) fn restore(&mut self, role: Role, key: SpanKey, side: Side, now: Timestamp) {
         match role {
             Role::Call => self.call(key, side, now),
-            Role::Answer => self.answer(key, side, now),
+            Role::Callee => self.add_callee(key, side, now),
             Role::Consumer => self.consume(key, side, now),
         };
     }
@@ -300,8 +300,8 @@ impl Calls {
         self.attempts.get_or_insert(key, now, || parent);
         let waiting = self.waiting.get_or_insert(parent, now, Box::default);
         waiting.attempts = waiting.attempts.saturating_add(1);
-        let result = self.waiting.by_key.remove(&key)?.answer?;
-        self.answer(parent, result, now)
+        let callee = self.waiting.by_key.remove(&key)?.callee?;
+        self.add_callee(parent, callee, now)
     }
 
     /// Remembers the service of a request, for answers that have it as their parent.
@@ -311,15 +311,15 @@ impl Calls {
 
     fn pair(&mut self, key: SpanKey) -> Option<Outcome> {
         let waiting = self.waiting.by_key.get_mut(&key)?;
-        if !waiting.answer.as_ref()?.answers(waiting.call.as_ref()?) {
+        if !waiting.callee.as_ref()?.answers(waiting.call.as_ref()?) {
             return None;
         }
-        let (call, result) = waiting.call.take().zip(waiting.answer.take())?;
+        let (call, callee) = waiting.call.take().zip(waiting.callee.take())?;
         match call.service.proxy {
             Some(_) => waiting.paired = Some(Box::new(call.clone())),
             None => drop(self.waiting.by_key.remove(&key)),
         }
-        Some(Outcome::Answered(call, result))
+        Some(Outcome::Answered(call, callee))
     }
 
     /// Removes the calls that have waited long enough, and those beyond the limit.
@@ -327,7 +327,7 @@ impl Calls {
         let oldest = now.saturating_sub(CALL_WAIT);
         let mut ended = Vec::new();
         while let Some((key, waiting, since)) = self.waiting.expire_next(oldest, WAITING_CALLS_MAX) {
-            let Waiting { call, answer, paired, answers, attempts } = *waiting;
+            let Waiting { call, callee, paired, answers, attempts } = *waiting;
             let caller = paired.as_deref().or(call.as_ref());
             let tries = match caller.and_then(|caller| caller.service.proxy) {
                 None => 0,
@@ -336,17 +336,17 @@ impl Calls {
                 Some(ProxyRole::Outbound | ProxyRole::Gateway) => attempts.max(answers),
             };
             ended.extend(caller.filter(|_| tries > 1).map(|proxy| Outcome::Retried(proxy.clone(), tries - 1)));
-            match (call, answer) {
+            match (call, callee) {
                 (Some(call), _) if since < oldest => ended.push(Outcome::Unanswered(call)),
                 (Some(call), _) => ended.push(Outcome::Evicted(call)),
-                (None, Some(answer)) => {
+                (None, Some(callee)) => {
                     let Some(service) = self.requests.by_key.get(&key).cloned() else { continue };
-                    ended.push(Outcome::Answered(Side { service, ..answer.clone() }, answer));
+                    ended.push(Outcome::Answered(Side { service, ..callee.clone() }, callee));
                 }
                 (None, None) => {}
             }
         }
-        // A request is looked up only after a result has timed out, so it must stay twice as long.
+        // A request is looked up only after a callee's span has timed out, so it must stay twice as long.
         while self.requests.expire_next(oldest.saturating_sub(CALL_WAIT), WAITING_CALLS_MAX).is_some() {}
         while self.attempts.expire_next(oldest, WAITING_CALLS_MAX).is_some() {}
         while self.producers.expire_next(now.saturating_sub(MESSAGE_WAIT), producers_max).is_some() {}

@@ -268,7 +268,7 @@ impl Table {
             SpanKind::Client => own.and_then(|own| calls.call(own, call(), now)),
             SpanKind::Server => {
                 own.inspect(|own| calls.note_request(*own, span.service, now));
-                parent.and_then(|parent| calls.answer(parent, span.side(), now))
+                parent.and_then(|parent| calls.add_callee(parent, span.side(), now))
             }
             SpanKind::Producer => {
                 let outcomes = own.map(|own| calls.produce(own, call(), now)).unwrap_or_default();
@@ -289,7 +289,7 @@ impl Table {
         let links = span.spans.links(span.row).into_iter().filter(|link| Some(*link) != parent);
         let mut outcomes: Vec<Outcome> = links.filter_map(|link| calls.consume(link, side(), now)).collect();
         outcomes.extend(match parent {
-            Some(parent) => calls.consume(parent, side(), now).or_else(|| calls.answer(parent, span.side(), now)),
+            Some(parent) => calls.consume(parent, side(), now).or_else(|| calls.add_callee(parent, span.side(), now)),
             None => Some(Outcome::Received(side())),
         });
         outcomes.into_iter().for_each(|outcome| self.count_outcome(outcome, now));
@@ -320,7 +320,7 @@ impl Table {
             }
         };
         let calls = &mut self.counted.calls;
-        let above = parent.and_then(|parent| calls.answer(parent, span.side(), now));
+        let above = parent.and_then(|parent| calls.add_callee(parent, span.side(), now));
         let below = match own {
             Some(own) => calls.call(own, call, now),
             None => Some(Outcome::Unanswered(call)),
@@ -342,10 +342,10 @@ impl Table {
     }
 
     fn count_outcome(&mut self, outcome: Outcome, received: Timestamp) {
-        let (call, result, is_reported) = match outcome {
-            Outcome::Answered(call, result) => {
-                let is_own = call.service.id.may_be(&result.service.id);
-                (call, Some(result), is_own)
+        let (call, callee_side, is_reported) = match outcome {
+            Outcome::Answered(call, callee_side) => {
+                let is_own = call.service.id.may_be(&callee_side.service.id);
+                (call, Some(callee_side), is_own)
             }
             Outcome::Unanswered(call) => (call, None, false),
             // A service that sends spans has most likely reported this request too.
@@ -369,7 +369,7 @@ impl Table {
             let key = OperationKey::proxied(&request.name, request.status);
             self.count_operation(&call.service, key, &SpanMeasurement::of(&call, received));
         }
-        self.count_call(&call, result.as_ref(), received);
+        self.count_call(&call, callee_side.as_ref(), received);
     }
 
     fn count_of_proxy(&mut self, metric: CountedMetric, service: &Service, reason: &str, measured: &SpanMeasurement) {
@@ -453,11 +453,11 @@ impl Table {
         self.counted_series(OF_OPERATION, &labels, tier, received)
     }
 
-    fn count_call(&mut self, call: &Side, result: Option<&Side>, received: Timestamp) {
-        let Some(edge) = Edge::of(call, result, &self.counted.names) else { return };
-        let callee = result.unwrap_or(call);
+    fn count_call(&mut self, call: &Side, callee_side: Option<&Side>, received: Timestamp) {
+        let Some(edge) = Edge::of(call, callee_side, &self.counted.names) else { return };
+        let callee = callee_side.unwrap_or(call);
         let measured = SpanMeasurement {
-            // The result to a proxy may be that of an attempt which it then repeated with success.
+            // Behind a proxy, the callee's span may be a failed attempt that the proxy then retried successfully.
             is_error: call.is_error || (call.service.proxy.is_none() && callee.is_error),
             // Both spans were sampled only as often as the rarer one.
             weight: call.weight.max(callee.weight),
@@ -469,15 +469,17 @@ impl Table {
     }
 
     /// `measured` has the caller's span.
-    fn count_edge(&mut self, edge: Edge, measured: &SpanMeasurement, result: PointExemplar) {
-        if self.count_edge_in(Tier::Named, &edge, measured, result).is_some() {
+    fn count_edge(&mut self, edge: Edge, measured: &SpanMeasurement, callee_span: PointExemplar) {
+        if self.count_edge_in(Tier::Named, &edge, measured, callee_span).is_some() {
             return;
         }
         let (rest, now) = (Edge { server: OTHER.into(), ..edge.clone() }, measured.received);
-        if let Some(count) = self.count_edge_in(Tier::Service, &rest, measured, result) {
+        if let Some(count) = self.count_edge_in(Tier::Service, &rest, measured, callee_span) {
             return self.counting.shares.overflow(&edge.client, ("server", &edge.server), count, now);
         }
-        if let Some(count) = self.count_edge_in(Tier::Rest, &Edge { client: OTHER.into(), ..rest }, measured, result) {
+        if let Some(count) =
+            self.count_edge_in(Tier::Rest, &Edge { client: OTHER.into(), ..rest }, measured, callee_span)
+        {
             self.counting.shares.overflow(OTHER, ("service", &edge.client), count, now);
         }
     }
@@ -488,7 +490,7 @@ impl Table {
         tier: Tier,
         edge: &Edge,
         measured: &SpanMeasurement,
-        result: PointExemplar,
+        callee_span: PointExemplar,
     ) -> Option<u32> {
         let places = match self.counted.edges.get_mut(edge) {
             Some(places) => places,
@@ -505,7 +507,7 @@ impl Table {
         // Without failures the series must still exist, and last as long as the others.
         self.count_in(failed, &Measurement { weight: if measured.is_error { measured.weight } else { 0 }, ..measured });
         self.count_in(client, &measured);
-        self.count_in(server, &Measurement { span: result, ..measured });
+        self.count_in(server, &Measurement { span: callee_span, ..measured });
         Some(measured.weight)
     }
 }

@@ -1,4 +1,4 @@
-//! Shows native histograms as the classic series `NAME_bucket`, `NAME_sum` and `NAME_count`, for boards and rules that
+//! Shows native histograms as the classic series `NAME_bucket`, `NAME_sum` and `NAME_count`, for dashboards and rules that
 //! were written for those. Nothing of it is stored.
 //!
 //! Always true:

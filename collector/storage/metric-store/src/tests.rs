@@ -13,13 +13,13 @@ use std::sync::Arc;
 use testkit::faulty_disk::{FaultyDisk, Unsynced};
 use testkit::random_cases::cases;
 
-mod answers;
 mod deletes;
 mod faults;
 mod histograms;
 mod long_labels;
 mod memory;
 mod replicas;
+mod results;
 mod sample_part;
 mod sizes;
 

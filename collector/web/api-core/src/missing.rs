@@ -10,7 +10,7 @@ use model::{Record, TimeRange};
 use record_store::Missing;
 use service::json::Time;
 
-/// What one answer lacks.
+/// What one response lacks.
 #[derive(Debug, Clone, Default)]
 pub struct DataGaps(pub Vec<Missing>);
 

@@ -1,6 +1,6 @@
 //! Forwards requests of the Caches and Queues pages to the cache-proxies and queue-bridges of this installation.
 //!
-//! The page talks only to the collector. Its requests about caches and queues go to the configured bridges, or to those
+//! The web UI talks only to the collector. Its requests about caches and queues go to the configured bridges, or to those
 //! in the same process, and nowhere else.
 //!
 //! Always true:
@@ -66,7 +66,7 @@ impl Kind {
     }
 }
 
-/// A bridge, by the name that the page calls it.
+/// A bridge, by the name that the web UI calls it.
 struct Bridge {
     name: String,
     transport: Transport,
@@ -78,7 +78,7 @@ enum Transport {
     Remote(Box<RemoteBridge>),
 }
 
-/// All bridges that the page may ask. Clones share them.
+/// All bridges that the web UI may query. Clones share them.
 #[derive(Clone)]
 pub struct Bridges {
     caches: Arc<[Bridge]>,
@@ -150,7 +150,7 @@ impl Bridges {
         };
         let Some((name, route)) = rest.strip_prefix('/').map(|rest| rest.split_once('/').unwrap_or((rest, ""))) else {
             let names: Vec<&str> = bridges.iter().map(|bridge| bridge.name.as_str()).collect();
-            return Ok(answer_with(StatusCode::OK, text_of(&BridgeList { bridges: names })));
+            return Ok(response_with(StatusCode::OK, text_of(&BridgeList { bridges: names })));
         };
         let bridge = bridges.iter().find(|bridge| bridge.name == name).ok_or_else(|| {
             ApiError::new(ErrorClass::NotFound, format!("no {} has this name; see {CACHES} and {QUEUES}", kind.name()))
@@ -161,8 +161,9 @@ impl Bridges {
             Some(query) => format!("{target}?{query}"),
             None => target,
         };
-        let asked = tokio::time::timeout(DEADLINE, self.request(bridge, &target, request));
-        let told = asked.await.unwrap_or(Err(BridgeFailure::Late)).map_err(|failure| failure.of(kind, &bridge.name))?;
+        let pending = tokio::time::timeout(DEADLINE, self.request(bridge, &target, request));
+        let told =
+            pending.await.unwrap_or(Err(BridgeFailure::Late)).map_err(|failure| failure.of(kind, &bridge.name))?;
         judge(kind, &bridge.name, told, shows_token)
     }
 
@@ -245,9 +246,9 @@ impl BridgeFailure {
 fn judge(kind: Kind, name: &str, told: BridgeReply, shows_token: bool) -> Result<Response<ResponseBody>, ApiError> {
     let BridgeReply { status, body } = told;
     if status.is_success() {
-        return Ok(answer_with(status, body));
+        return Ok(response_with(status, body));
     }
-    // The caller is known here, so another credential would not help the page.
+    // The caller is known here, so another credential would not help the web UI.
     if status == StatusCode::UNAUTHORIZED {
         let why = if shows_token {
             "rejected this request's token; configure it with the collector's token file"
@@ -262,7 +263,7 @@ fn judge(kind: Kind, name: &str, told: BridgeReply, shows_token: bool) -> Result
         ApiError::new(class_of(status), format!("the {} `{name}` returned {status}", kind.name())).into_body()
     });
     let message = shortened(&error.error.message);
-    Ok(answer_with(status, text_of(&ErrorBody { error: ErrorDetails { message, ..error.error } })))
+    Ok(response_with(status, text_of(&ErrorBody { error: ErrorDetails { message, ..error.error } })))
 }
 
 fn class_of(status: StatusCode) -> ErrorClass {
@@ -278,7 +279,7 @@ fn class_of(status: StatusCode) -> ErrorClass {
     }
 }
 
-fn answer_with(status: StatusCode, body: impl Into<Bytes>) -> Response<ResponseBody> {
+fn response_with(status: StatusCode, body: impl Into<Bytes>) -> Response<ResponseBody> {
     let mut response = Response::new(full(body));
     *response.status_mut() = status;
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
@@ -296,7 +297,7 @@ fn kind_of(path: &str) -> Option<(Kind, &str)> {
     found.find(|(_, rest)| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// The bridge's path for a request; `None` for requests that the page does not make.
+/// The bridge's path for a request; `None` for requests that the web UI does not make.
 fn bridge_path(kind: Kind, method: &Method, route: &str) -> Option<String> {
     let segments: Vec<&str> = route.split('/').collect();
     if !segments.iter().all(|segment| is_name(segment)) {

@@ -41,13 +41,13 @@ fn follow(ctx: &QueryContext<'_>, trace_id: String) -> Result<BufferedResponse, 
     let trace_id = parse_trace_id(&trace_id)?;
     let linking = parse_filter(&format!("links:{trace_id}"), state.present(None)?)?;
     let (spans, logs) = (ctx.snapshot(), state.logs.store.snapshot_of(ctx.tenant));
-    let asked = executor::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
-    if asked.records.is_empty() {
+    let requested = executor::trace(&spans, trace_id, TRACE_SPANS_MAX, guard)?;
+    if requested.records.is_empty() {
         let message = ctx.lacks().after(format!("no spans found for trace {trace_id}"));
         return Err(ApiError::new(ErrorClass::NotFound, message));
     }
-    let before = linked_to(&asked.records, trace_id);
-    let (first, last) = (asked.records.first(), asked.records.last());
+    let before = linked_to(&requested.records, trace_id);
+    let (first, last) = (requested.records.first(), requested.records.last());
     let moment = |record: Option<&Record>| record.map_or(Timestamp(0), |record| record.position.time);
     let request = TracesRequest {
         filter: linking,

@@ -90,13 +90,13 @@ pub(crate) async fn find(
     params: Params<NamesParams>,
 ) -> Result<BufferedResponse, ApiError> {
     access.require(Scope::Query)?;
-    let asked = state.clock.monotonic();
+    let started = state.clock.monotonic();
     let request = parse(given(params)?, &access)?;
     let tenant = access.tenant().clone();
     // A token and a certificate can have the same name, and a token can lose the scope admin.
     let proof = extensions.get::<service::Caller>().map(|caller| caller.proof);
     let credential = format!("{proof:?} {} {}", access.allows(Scope::Admin), access.name());
-    let entry = indexes.of(&tenant, asked);
+    let entry = indexes.of(&tenant, started);
     let missing_bridges = match extensions.get::<Bridges>() {
         Some(bridges) if request.signal.is_none() => {
             entry.listings.refresh(bridges, &request.kinds, &credential, &extensions, &indexes.background).await
@@ -106,7 +106,7 @@ pub(crate) async fn find(
     let mut job_spec = state.pool.job_spec(access.tenant());
     let slot = tokio::time::timeout(job_spec.within, entry.index.clone().lock_owned()).await;
     let mut slot = slot.map_err(|_| ApiError::new(ErrorClass::Overloaded, "the name index is busy; try again"))?;
-    job_spec.within = job_spec.within.saturating_sub(state.clock.monotonic().saturating_sub(asked));
+    job_spec.within = job_spec.within.saturating_sub(state.clock.monotonic().saturating_sub(started));
     let pool = state.pool.clone();
     let work = move |guard: &QueryGuard| {
         // After a panic the slot is empty, and the index is rebuilt from the data.
@@ -116,7 +116,7 @@ pub(crate) async fn find(
         let found = search(&mut index, &state, &tenant, &request, guard);
         *slot = Some(index);
         drop(slot);
-        let took_ms = json::milliseconds(state.clock.monotonic().saturating_sub(asked));
+        let took_ms = json::milliseconds(state.clock.monotonic().saturating_sub(started));
         let mut response = names_of(found?, request.signal, missing_bridges, took_ms);
         response.cut_short = response.cut_short.or(is_lacking.then_some(NamesCutShort::Missing));
         ResponseWriter::new(state.pool.text_memory(&tenant), guard).json(&response)

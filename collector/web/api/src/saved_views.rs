@@ -1,4 +1,4 @@
-//! `/api/v1/views`: named addresses of the page, shared within a tenant.
+//! `/api/v1/views`: named addresses of the web UI, shared within a tenant.
 //!
 //! The scope `query` may also save, rename and delete: a view is a shared bookmark, and reveals no data.
 

@@ -56,7 +56,7 @@ pub struct MaskedCount {
     pub count: u64,
 }
 
-/// Whether a text is an address within the page, and safe to print.
+/// Whether a text is an address within the web UI, and safe to print.
 pub(crate) fn is_view(view: &str) -> bool {
     // A browser resolves `..`, also as `%2e%2e` or after a backslash.
     let path = view.split(['?', '#']).next().unwrap_or_default().to_ascii_lowercase().replace("%2e", ".");

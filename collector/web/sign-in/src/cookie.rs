@@ -116,7 +116,7 @@ impl<'a> Jar<'a> {
     /// The `set-cookie` header for a value in base64url.
     pub(crate) fn set(&self, cookie: Cookie<'_>, value: &str, lifetime: Duration) -> HeaderValue {
         let (prefix, secure) = if self.is_https { ("__Host-", "; Secure") } else { ("", "") };
-        // The page's files need no cookie, so a link from another site works even though it comes without one. Only the
+        // The web UI's files need no cookie, so a link from another site works even though it comes without one. Only the
         // return from the provider must bring its cookie.
         let same_site = match cookie {
             Cookie::Session | Cookie::Failure => "Strict",

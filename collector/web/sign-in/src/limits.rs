@@ -24,9 +24,9 @@ pub(crate) const REQUEST_BYTES_MAX: usize = 32 * 1024;
 pub(crate) const COOKIE_TEXT_BYTES_MAX: usize = 2_800;
 /// How long a person may stay at the provider's login form.
 pub(crate) const LOGIN_TIME: Duration = Duration::from_secs(15 * 60);
-/// How long the reason of a failed sign-in waits for the page to load.
+/// How long the reason of a failed sign-in waits for the web UI to load.
 pub(crate) const FAILURE_TIME: Duration = Duration::from_secs(60);
-/// A cookie outlives its session by this much, so that the page can say that the session has expired.
+/// A cookie outlives its session by this much, so that the web UI can say that the session has expired.
 pub(crate) const COOKIE_EXTRA_TIME: Duration = Duration::from_secs(7 * 24 * 3_600);
 
 /// A response of the provider.

@@ -36,12 +36,12 @@ impl Rights {
         Some(grants.flat_map(|(scopes, _)| scopes.iter()).collect())
     }
 
-    /// The tenant of a request that names none; `None` if the page could show no tenant at all.
+    /// The tenant of a request that names none; `None` if the web UI could show no tenant at all.
     pub(crate) fn first_tenant(&self) -> Option<TenantName> {
         self.searchable_tenants().into_iter().next()
     }
 
-    /// The tenants that the page offers, in the order of the configuration. `"*"` adds `default`.
+    /// The tenants that the web UI offers, in the order of the configuration. `"*"` adds `default`.
     pub(crate) fn searchable_tenants(&self) -> Vec<TenantName> {
         let mut found = Vec::new();
         for tenants in self.searchable() {

@@ -3,7 +3,7 @@
 //! Always true:
 //! - only our own page can begin or end a session, so another site cannot sign a visitor in as someone else;
 //! - the provider's answer counts only in the browser that began the sign-in;
-//! - the return from the provider leads into the page and nowhere else.
+//! - the return from the provider leads into the web UI and nowhere else.
 //!
 //! Start at [`SignIn::answer`].
 
@@ -39,7 +39,7 @@ const LOGIN_PATH: &str = "/api/v1/session/oidc";
 pub(crate) const CALLBACK_PATH: &str = "/api/v1/session/callback";
 const PAGE: &str = "/ui/";
 
-type Answer = Response<ResponseBody>;
+type HttpResponse = Response<ResponseBody>;
 
 /// Why a request to these routes fails.
 struct RouteError(StatusCode, ErrorClass, String);
@@ -55,7 +55,7 @@ impl RouteError {
         RouteError(status, class, message.into())
     }
 
-    fn answer(self) -> Answer {
+    fn answer(self) -> HttpResponse {
         let RouteError(status, class, message) = self;
         let mut answer = json_response(&json!(service::ApiError::new(class, message).into_body()));
         *answer.status_mut() = status;
@@ -75,7 +75,7 @@ impl SignIn {
         answer
     }
 
-    async fn route(&self, request: &Parts, body: Body) -> Result<Answer, RouteError> {
+    async fn route(&self, request: &Parts, body: Body) -> Result<HttpResponse, RouteError> {
         let foreign = || {
             RouteError::new(StatusCode::FORBIDDEN, "sign-in and sign-out are only allowed from this collector's web UI")
         };
@@ -102,7 +102,7 @@ impl SignIn {
         self.0.provider.as_ref().ok_or_else(absent)
     }
 
-    async fn state(&self, request: &Parts, peer: IpAddr) -> Answer {
+    async fn state(&self, request: &Parts, peer: IpAddr) -> HttpResponse {
         let (jar, current) = (self.jar(request), self.current(request, peer).await);
         let failure = jar.get(Cookie::Failure).filter(|_| is_from_own_page(request));
         let state = SessionState {
@@ -115,7 +115,12 @@ impl SignIn {
         with_cookies(json_response(&state), failure.map(|_| jar.remove(Cookie::Failure)))
     }
 
-    async fn sign_in_by_token(&self, request: &Parts, typed: TokenSignIn, peer: IpAddr) -> Result<Answer, RouteError> {
+    async fn sign_in_by_token(
+        &self,
+        request: &Parts,
+        typed: TokenSignIn,
+        peer: IpAddr,
+    ) -> Result<HttpResponse, RouteError> {
         let Some(rights) = self.0.auth.rights_of(typed.token.expose()).map(Rights::of_token) else {
             tracing::warn!(reason = Refusal::UnknownCredential.name(), ?peer, path = SESSION_PATH, "request refused");
             self.0.auth.punish(peer, &Refusal::UnknownCredential).await;
@@ -134,33 +139,33 @@ impl SignIn {
         self.jar(request).set(Cookie::Session, &key.text(), self.0.max_age + COOKIE_EXTRA_TIME)
     }
 
-    async fn sign_out(&self, request: &Parts) -> Result<Answer, RouteError> {
+    async fn sign_out(&self, request: &Parts) -> Result<HttpResponse, RouteError> {
         if let Some(Ok(session)) = self.session_of(request)
             && !session.sign_out().await
         {
             let message = "the session has ended, but this could not be saved to disk, so a restart would restore it";
             return Err(RouteError::new(StatusCode::SERVICE_UNAVAILABLE, message));
         }
-        Ok(with_cookies(empty_answer(StatusCode::NO_CONTENT), [self.jar(request).remove(Cookie::Session)]))
+        Ok(with_cookies(empty_response(StatusCode::NO_CONTENT), [self.jar(request).remove(Cookie::Session)]))
     }
 
-    async fn begin_login(&self, request: &Parts, asked: LoginRequest) -> Result<Answer, RouteError> {
-        let (provider, return_to) = (self.provider()?, inside_page(&asked.return_to));
+    async fn begin_login(&self, request: &Parts, params: LoginRequest) -> Result<HttpResponse, RouteError> {
+        let (provider, return_to) = (self.provider()?, inside_page(&params.return_to));
         let origin = provider.config.public_origin();
         // The provider sends people back to the public URL, where a cookie set under another name would be missing.
         if request.headers.get(ORIGIN).is_none_or(|own| own != origin.as_str()) {
             return Ok(json_response(&LoginPage { url: format!("{origin}{return_to}") }));
         }
         let login = BrowserKey::random();
-        let url = provider.login_url(&login, asked.other_account.then_some("login")).await;
+        let url = provider.login_url(&login, params.other_account.then_some("login")).await;
         let url = url.map_err(|error| RouteError::new(StatusCode::SERVICE_UNAVAILABLE, logged(&error)))?;
         let value = format!("{}.{}", login.text(), URL_SAFE_NO_PAD.encode(return_to));
         let cookie = self.jar(request).set(Cookie::Login(&login.derive_text("state")), &value, LOGIN_TIME);
         Ok(with_cookies(json_response(&LoginPage { url }), [cookie]))
     }
 
-    /// Always leads back to the page. The reason of a failure travels in a cookie, where no link can forge it.
-    async fn finish_login(&self, provider: &Provider, request: &Parts, peer: IpAddr) -> Answer {
+    /// Always leads back to the web UI. The reason of a failure travels in a cookie, where no link can forge it.
+    async fn finish_login(&self, provider: &Provider, request: &Parts, peer: IpAddr) -> HttpResponse {
         let (jar, query) = (self.jar(request), query_of(request));
         let state = query["state"].as_str().unwrap_or_default();
         let login = jar.get(Cookie::Login(state)).and_then(|cookie| {
@@ -176,7 +181,7 @@ impl SignIn {
             jar.set(Cookie::Failure, &URL_SAFE_NO_PAD.encode(json!(failure).to_string()), FAILURE_TIME)
         });
         let return_to = inside_page(login.as_ref().map_or(PAGE, |(_, return_to)| return_to));
-        let mut response = empty_answer(StatusCode::SEE_OTHER);
+        let mut response = empty_response(StatusCode::SEE_OTHER);
         response.headers_mut().insert(LOCATION, return_to.parse().expect("an address inside the page is ASCII"));
         response.headers_mut().insert(REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
         with_cookies(response, [cookie, jar.remove(Cookie::Login(state))])
@@ -222,7 +227,7 @@ impl SignIn {
     }
 }
 
-/// The address if it lies inside the page, else the page's start. Parameters that do not fit into a cookie are left out.
+/// The address if it lies inside the web UI, else the web UI's start. Parameters that do not fit into a cookie are left out.
 fn inside_page(address: &str) -> &str {
     let path = address.split(['?', '#']).next().unwrap_or_default();
     let is_dots = |segment: &str| matches!(&*percent_decode_str(segment).decode_utf8_lossy(), "." | "..");
@@ -255,19 +260,19 @@ async fn read<T: DeserializeOwned>(body: Body) -> Result<T, RouteError> {
     })
 }
 
-fn json_response(body: &impl Serialize) -> Answer {
+fn json_response(body: &impl Serialize) -> HttpResponse {
     let mut response = Response::new(full(json!(body).to_string()));
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     response
 }
 
-fn empty_answer(status: StatusCode) -> Answer {
+fn empty_response(status: StatusCode) -> HttpResponse {
     let mut response = Response::new(full(""));
     *response.status_mut() = status;
     response
 }
 
-fn with_cookies(mut response: Answer, cookies: impl IntoIterator<Item = HeaderValue>) -> Answer {
+fn with_cookies(mut response: HttpResponse, cookies: impl IntoIterator<Item = HeaderValue>) -> HttpResponse {
     for cookie in cookies {
         response.headers_mut().append(SET_COOKIE, cookie);
     }

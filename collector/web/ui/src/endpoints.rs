@@ -1,4 +1,4 @@
-//! The collector's addresses, which the page shows to users who set up a sender.
+//! The collector's addresses, which the web UI shows to users who set up a sender.
 
 use api_types::endpoints::EndpointUrls;
 use std::net::SocketAddr;
@@ -10,7 +10,7 @@ pub struct Endpoints {
     pub otlp_grpc: SocketAddr,
     /// OTLP where senders expect HTTP.
     pub otlp_http: SocketAddr,
-    /// The API and the page.
+    /// The API and the web UI.
     pub web: SocketAddr,
     /// Whether all of them speak TLS.
     pub has_tls: bool,

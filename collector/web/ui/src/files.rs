@@ -1,4 +1,4 @@
-//! The built files of the page, embedded in the binary.
+//! The built files of the web UI, embedded in the binary.
 
 use bytes::Bytes;
 use flate2::Compression;
@@ -21,7 +21,7 @@ static FILES: LazyLock<Vec<File>> = LazyLock::new(|| {
     EMBEDDED.iter().map(file).collect()
 });
 
-/// One file of the page.
+/// One file of the web UI.
 pub(crate) struct File {
     pub(crate) name: &'static str,
     pub(crate) bytes: &'static [u8],

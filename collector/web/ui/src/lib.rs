@@ -1,10 +1,10 @@
 //! Serves the web UI, whose built files are embedded in the binary.
 //!
-//! The page itself is written in TypeScript (`web`, with its own README). This crate only serves files and knows
-//! nothing about stored data; the page uses the API like any other client.
+//! The web UI itself is written in TypeScript (`web`, with its own README). This crate only serves files and knows
+//! nothing about stored data; the web UI uses the API like any other client.
 //!
 //! Always true:
-//! - a path below `/ui/` that names no file returns the page itself, so that every URL in it can be opened and shared;
+//! - a path below `/ui/` that names no file returns the web UI itself, so that every URL in it can be opened and shared;
 //! - browsers revalidate each file and get 304 while it is unchanged, so a new version never mixes with an old one;
 //! - no HTML file holds an inline script, since the content security policy set by `service` forbids it.
 //!
@@ -23,13 +23,13 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Method, Response, StatusCode};
 use service::{ResponseBody, full};
 
-/// Where the page lives.
+/// The path of the web UI.
 const BASE: &str = "/ui/";
 
 /// The body of the redirect from `/`, for users without a browser.
 const ELSEWHERE: &str = "The web UI is at /ui/ and the API at /api/v1/openapi.json.\n";
 
-/// Answers a request for the page or one of its files; `None` when it is about something else.
+/// Answers a request for the web UI or one of its files; `None` when it is about something else.
 pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<ResponseBody>> {
     let path = request.uri.path();
     if path == "/" || path == "/ui" {
@@ -48,7 +48,7 @@ pub fn answer(request: &Parts, endpoints: Endpoints) -> Option<Response<Response
     }
     Some(match files::find(name) {
         Some(file) => send(file, &request.headers),
-        // `/ui/service/cart.shop` is a route of the page; `/ui/old.js` is a file of an older version.
+        // `/ui/service/cart.shop` is a route of the web UI; `/ui/old.js` is a file of an older version.
         None if name.contains('.') && !has_subject(name) => {
             plain(StatusCode::NOT_FOUND, "file not found; reload the page\n")
         }

@@ -52,7 +52,7 @@ fn a_file_that_is_known_is_not_sent_again() {
 }
 
 #[test]
-fn a_file_of_an_older_version_is_not_mistaken_for_a_page() {
+fn a_file_of_an_older_version_is_not_taken_for_a_page() {
     assert_eq!(ask("/ui/old.js", &[]).unwrap().status(), StatusCode::NOT_FOUND);
     assert_eq!(ask("/ui/../Cargo.toml", &[]).unwrap().status(), StatusCode::NOT_FOUND);
 }

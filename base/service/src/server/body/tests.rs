@@ -6,7 +6,7 @@ const PACE: Pace = Pace { idle: Duration::from_secs(10), grace: Duration::from_s
 
 #[track_caller]
 fn check(received_bytes: u64, waited_s: u64, want_s: u64) {
-    let got = patience(&PACE, received_bytes, Duration::from_secs(waited_s));
+    let got = read_timeout(&PACE, received_bytes, Duration::from_secs(waited_s));
     assert_eq!(got, Duration::from_secs(want_s), "{received_bytes} bytes in {waited_s} s");
 }
 
@@ -27,5 +27,5 @@ fn every_kilobyte_earns_a_second_up_to_the_idle_limit() {
 #[test]
 fn a_pace_of_zero_is_no_division_by_zero() {
     let pace = Pace { bytes_per_second_min: 0, ..PACE };
-    assert_eq!(patience(&pace, 1, Duration::from_secs(10)), Duration::from_secs(1));
+    assert_eq!(read_timeout(&pace, 1, Duration::from_secs(10)), Duration::from_secs(1));
 }

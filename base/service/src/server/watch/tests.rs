@@ -103,10 +103,10 @@ fn a_response_that_moves_is_forgotten_and_one_that_waits_is_counted_from_its_las
     let watch = watch();
     let first = watch.note_request();
     let second = watch.note_request();
-    watch.note_answer_waits(first);
-    watch.note_answer_waits(second);
+    watch.note_response_waits(first);
+    watch.note_response_waits(second);
     assert!(watch.notes().oldest_unsent.is_some());
-    watch.note_answer_moves(first);
+    watch.note_response_moves(first);
     watch.note_request_over(second);
     assert_eq!(watch.notes().oldest_unsent, None);
     assert_eq!(watch.notes().in_flight, 1);
@@ -140,7 +140,7 @@ fn a_connection_works_only_while_no_peer_is_waited_for() {
     let (first, second) = (watch.note_request(), watch.note_request());
     watch.note_body_awaited();
     assert_eq!(slot.activity(), Activity::Working, "for the second");
-    watch.note_answer_waits(second);
+    watch.note_response_waits(second);
     assert_eq!(slot.activity(), Activity::Stalled, "one body and one answer are waited for");
     watch.note_body_came();
     assert_eq!(slot.activity(), Activity::Working);

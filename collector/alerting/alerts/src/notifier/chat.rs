@@ -115,9 +115,9 @@ fn key_of(alert: &Alert) -> AlertKey {
     (alert.labels.clone(), alert.fired_ms)
 }
 
-/// Rules resend an alert several times within their patience. The hour allows for a slow evaluation.
+/// Rules resend an alert several times within its validity period. The hour allows for a slow evaluation.
 fn forget_ms(alert: &Alert, news: &AlertBatch) -> i64 {
-    alert.told_ms().saturating_add(millis(news.patience + Duration::from_secs(3_600)))
+    alert.told_ms().saturating_add(millis(news.validity + Duration::from_secs(3_600)))
 }
 
 impl ChatBody {

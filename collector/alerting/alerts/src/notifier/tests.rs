@@ -45,7 +45,7 @@ pub(super) fn group() -> Group {
 
 pub(super) fn evaluated(group: &mut Group, minute: i64, jobs: &'static [&'static str]) -> AlertBatch {
     let told = group.evaluate(minute * 60_000, &Down(jobs), &mut |_: &mut dyn FnMut(&mut dyn SeriesSink)| ()).told;
-    AlertBatch { alerts: told, patience: Duration::from_secs(240), external_url: String::new() }
+    AlertBatch { alerts: told, validity: Duration::from_secs(240), external_url: String::new() }
 }
 
 /// A webhook that tells what it has taken, and answers 400 to messages that name a poisoned job.
@@ -53,7 +53,7 @@ struct Webhook {
     url: String,
     taken: std::sync::mpsc::Receiver<String>,
     is_well: Arc<AtomicBool>,
-    answer_count: Arc<AtomicUsize>,
+    response_count: Arc<AtomicUsize>,
 }
 
 fn webhook() -> Webhook {
@@ -62,8 +62,8 @@ fn webhook() -> Webhook {
     let (tell, taken) = std::sync::mpsc::sync_channel(MESSAGES_MAX);
     let is_well = Arc::new(AtomicBool::new(true));
     let well = Arc::clone(&is_well);
-    let answer_count = Arc::new(AtomicUsize::new(0));
-    let answered = Arc::clone(&answer_count);
+    let response_count = Arc::new(AtomicUsize::new(0));
+    let answered = Arc::clone(&response_count);
     std::thread::spawn(move || {
         for (number, stream) in socket.incoming().enumerate() {
             let mut reader = BufReader::new(stream.unwrap());
@@ -97,7 +97,7 @@ fn webhook() -> Webhook {
             }
         }
     });
-    Webhook { url, taken, is_well, answer_count }
+    Webhook { url, taken, is_well, response_count }
 }
 
 impl Webhook {
@@ -169,7 +169,7 @@ fn a_receiver_that_was_away_hears_what_it_has_missed() {
     let hook = webhook();
     hook.is_well.store(false, Ordering::Release);
     let telling = tell(vec![hook.url.clone()], vec![news(&["cart"]), news(&["cart", "stock"])]);
-    eventually("a message has failed", || hook.answer_count.load(Ordering::Acquire) > 0);
+    eventually("a message has failed", || hook.response_count.load(Ordering::Acquire) > 0);
     hook.is_well.store(true, Ordering::Release);
     assert_eq!(hook.next(), ["cart", "stock"]);
     telling.join().unwrap();

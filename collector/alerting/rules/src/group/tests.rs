@@ -5,15 +5,15 @@ use std::cell::RefCell;
 
 const MINUTE: i64 = 60_000;
 
-/// Gives the same result to each query until it is changed.
+/// Returns the same result for each query until it is changed.
 #[derive(Default)]
-pub(crate) struct Answers {
+pub(crate) struct FakeSource {
     pub(crate) points: RefCell<Vec<(&'static str, f64)>>,
     /// The value of all points, if there is one.
     histogram: Option<Arc<NativeHistogram>>,
 }
 
-impl Querier for Answers {
+impl Querier for FakeSource {
     fn monotonic(&self) -> Duration {
         Duration::ZERO
     }
@@ -73,14 +73,19 @@ fn down(hold: Duration, keep_firing: Duration) -> Group {
     Group::new("g".to_owned(), "f".to_owned(), Duration::from_secs(60), vec![rule])
 }
 
-fn evaluate(group: &mut Group, minute: i64, results: &Answers, written: &mut Written) -> Vec<(String, &'static str)> {
+fn evaluate(
+    group: &mut Group,
+    minute: i64,
+    results: &FakeSource,
+    written: &mut Written,
+) -> Vec<(String, &'static str)> {
     let told = group.evaluate(minute * MINUTE, results, &mut |work| work(written)).told;
     told.iter().map(|alert| (alert.annotations[0].1.clone(), alert.state.name())).collect()
 }
 
 #[test]
 fn an_alert_waits_fires_is_told_again_and_its_end_is_told() {
-    let (results, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (FakeSource::default(), Written::default());
     let mut group = down(Duration::from_secs(120), Duration::ZERO);
     results.points.replace(vec![("cart", 0.0)]);
     assert_eq!(evaluate(&mut group, 1, &results, &mut written), []);
@@ -105,7 +110,7 @@ fn an_alert_waits_fires_is_told_again_and_its_end_is_told() {
 
 #[test]
 fn an_alert_that_is_to_last_goes_on_when_its_series_is_gone_for_a_moment() {
-    let (results, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (FakeSource::default(), Written::default());
     let mut group = down(Duration::ZERO, Duration::from_secs(180));
     results.points.replace(vec![("cart", 0.0)]);
     assert_eq!(evaluate(&mut group, 1, &results, &mut written).len(), 1);
@@ -119,7 +124,7 @@ fn an_alert_that_is_to_last_goes_on_when_its_series_is_gone_for_a_moment() {
 
 #[test]
 fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away() {
-    let (results, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (FakeSource::default(), Written::default());
     let (mut group, mut missing) = (down(Duration::ZERO, Duration::ZERO), crate::MissingCollectors::default());
     let mut at = |minute: i64, away: &[(&str, Option<i64>)], points: &[(&'static str, f64)]| {
         missing.update(away.iter().map(|(whose, since_ms)| ((*whose).to_owned(), *since_ms)), minute * MINUTE);
@@ -146,7 +151,7 @@ fn alerts_begin_but_do_not_end_while_a_collector_is_missing_unless_it_stays_away
 
 #[test]
 fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
-    let (results, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (FakeSource::default(), Written::default());
     let mut group = down(Duration::ZERO, Duration::ZERO);
     let RuleKind::Alert(rule) = &mut group.rules[0].rule.kind else { panic!() };
     rule.annotations[0].1 = Template::parse("{{ humanize $labels.job }}").unwrap();
@@ -159,7 +164,7 @@ fn a_template_that_fails_loses_no_alert_and_is_reported_once() {
 
 #[test]
 fn a_group_has_no_more_series_than_it_may() {
-    let (results, mut written) = (Answers::default(), Written::default());
+    let (results, mut written) = (FakeSource::default(), Written::default());
     let mut group = down(Duration::ZERO, Duration::ZERO);
     group.limit = 1;
     results.points.replace(vec![("cart", 0.0), ("stock", 0.0)]);
@@ -170,7 +175,7 @@ fn a_group_has_no_more_series_than_it_may() {
 }
 
 /// One series whose value is a delta with more buckets than may be stored.
-fn wide_delta() -> Answers {
+fn wide_delta() -> FakeSource {
     let histogram = NativeHistogram {
         reset_hint: ResetHint::Delta,
         layout: BucketLayout::Exponential { scale: 10, zero_threshold: 0.0 },
@@ -178,7 +183,7 @@ fn wide_delta() -> Answers {
         positive: (1..=6_000).map(|index| Bucket { index, count: 1.0 }).collect(),
         ..NativeHistogram::default()
     };
-    Answers { points: vec![("cart", f64::NAN)].into(), histogram: Some(histogram.into()) }
+    FakeSource { points: vec![("cart", f64::NAN)].into(), histogram: Some(histogram.into()) }
 }
 
 #[test]

@@ -1,12 +1,12 @@
 use super::*;
-use crate::group::tests::Answers;
+use crate::group::tests::FakeSource;
 
 const DOWN: &str = "{ alert: Down, expr: up, for: 3m, labels: { severity: page } }";
 
 #[derive(Default)]
 struct Collector {
     rules: RuleSet,
-    answers: Answers,
+    source: FakeSource,
     saved: Vec<u8>,
 }
 
@@ -19,7 +19,7 @@ impl Collector {
     fn at(minute: i64) -> Collector {
         let mut collector = Collector::default();
         collector.load(&file("g", DOWN));
-        collector.answers.points.replace(vec![("cart", 0.0)]);
+        collector.source.points.replace(vec![("cart", 0.0)]);
         (1..=minute).for_each(|minute| drop(collector.told(minute)));
         collector
     }
@@ -37,7 +37,7 @@ impl Collector {
     fn told(&mut self, minute: i64) -> Vec<(&'static str, i64)> {
         let mut told = Vec::new();
         for place in 0..self.rules.groups().len() {
-            let evaluated = self.rules.evaluate(place, minute * 60_000, &self.answers, &mut |_| ());
+            let evaluated = self.rules.evaluate(place, minute * 60_000, &self.source, &mut |_| ());
             if evaluated.is_changed {
                 self.saved = self.rules.encode();
             }
@@ -67,11 +67,11 @@ fn a_pending_alert_starts_over_after_a_long_downtime() {
 fn after_a_restart_an_alert_waits_for_its_series_and_is_then_resolved() {
     let mut collector = Collector::at(4);
     collector.crash(&file("g", DOWN));
-    let points = collector.answers.points.take();
+    let points = collector.source.points.take();
     assert_eq!(collector.told(30), []);
-    collector.answers.points.replace(points);
+    collector.source.points.replace(points);
     assert_eq!(collector.told(31), [("firing", 4)]);
-    collector.answers.points.take();
+    collector.source.points.take();
     assert_eq!(collector.told(32), [("inactive", 4)]);
     // The end may not have been delivered before this crash.
     collector.crash(&file("g", DOWN));
@@ -157,7 +157,7 @@ fn the_alert_of_a_removed_rule_is_resolved_while_another_rule_has_it_pending() {
 #[test]
 fn a_rule_that_fails_stops_sending_the_end_of_an_alert() {
     let mut collector = Collector::at(4);
-    collector.answers.points.take();
+    collector.source.points.take();
     assert_eq!(collector.told(5), [("inactive", 4)]);
     collector.load(&file("g", &DOWN.replace("up", "up(")));
     assert_eq!([collector.told(6), collector.told(20)], [vec![("inactive", 4)], vec![]]);
@@ -172,7 +172,7 @@ fn long_annotations_do_not_change_the_labels_of_alerts() {
         "y".repeat(65_530 - 2)
     );
     collector.load(&file("g", &format!("{{ alert: Down, expr: up, {texts} }}")));
-    collector.answers.points.replace((1_000..1_300).map(|job| (&*format!("j{job}").leak(), 0.0)).collect());
+    collector.source.points.replace((1_000..1_300).map(|job| (&*format!("j{job}").leak(), 0.0)).collect());
     assert_eq!(collector.told(1).len(), 300);
     assert!(collector.rules.groups[0].alerts().all(|alert| alert.labels.get("job").starts_with("of j")));
 }

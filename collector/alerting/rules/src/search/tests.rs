@@ -18,7 +18,7 @@ pub(crate) fn table(text: &str) -> Table {
 struct Store {
     /// The times of the records, in the order of their arrival.
     times_ms: RefCell<Vec<i64>>,
-    answer: RefCell<Option<Result<Table, String>>>,
+    result: RefCell<Option<Result<Table, String>>>,
     takes: Cell<Duration>,
     clock: Cell<Duration>,
     searches: Cell<usize>,
@@ -42,7 +42,7 @@ impl Records for Store {
         };
         let counted = times.filter(|(sequence, time)| request.range.contains(*time) || is_late(*sequence, *time));
         let counted = counted.map(|(_, time)| time);
-        self.answer.borrow().clone().unwrap_or_else(|| match request.pipes.last() {
+        self.result.borrow().clone().unwrap_or_else(|| match request.pipes.last() {
             Some(Pipe::Limit(1)) => Ok(table(&format!("time\n{}", counted.min().unwrap()))),
             _ => Ok(table(&format!("count\n{}", counted.count()))),
         })
@@ -119,7 +119,7 @@ fn each_row_is_an_alert_with_its_groups_as_labels_and_its_first_figure_as_value(
     let search = "'level>=error service:cart time>=-1h | stats count() as n, max(took) by order.type | where n > 10'";
     let mut collector = Collector::with(&format!("search: {search}, annotations: {{ summary: {summary} }}"));
     let result = table("order.type,n,max(took)\ngift,12,3\n404,11,3\n404,20,3\nnone,0,3");
-    collector.store.answer.replace(Some(Ok(result)));
+    collector.store.result.replace(Some(Ok(result)));
     let told = collector.told(100);
     let summaries: Vec<&str> = told.iter().map(|alert| &*alert.annotations[0].1).collect();
     assert_eq!(summaries, ["404/404: 31", "gift/gift: 12"]);
@@ -140,7 +140,7 @@ fn only_a_count_is_silent_at_zero() {
         ("'| stats count() by route | fields route'", "route\n/a", vec![1.0]),
     ] {
         let mut collector = Collector::with(&format!("search: {search}"));
-        collector.store.answer.replace(Some(Ok(table(result))));
+        collector.store.result.replace(Some(Ok(table(result))));
         assert_eq!(collector.told(1).iter().map(|alert| alert.value).collect::<Vec<_>>(), values, "{search}");
     }
 }
@@ -201,7 +201,7 @@ fn a_search_that_fails_or_has_too_many_rows_resolves_nothing() {
     collector.arrives(0);
     assert_eq!(collector.values(1..=1), [1.0]);
     for (result, error) in [(Err("cut short".to_owned()), "cut"), (Ok(table(&"1\n".repeat(10_002))), "10000 rows")] {
-        collector.store.answer.replace(Some(result));
+        collector.store.result.replace(Some(result));
         assert_eq!(collector.values(20..=21), [1.0; 2]);
         assert!(collector.rules.views()[0].rules[0].error.as_ref().unwrap().contains(error));
     }
@@ -211,7 +211,7 @@ fn a_search_that_fails_or_has_too_many_rows_resolves_nothing() {
 fn a_slow_search_leaves_most_of_the_time_to_other_rules() {
     for result in [Err("deadline".to_owned()), Ok(table("count\n1"))] {
         let mut collector = Collector::with("search: error");
-        collector.store.answer.replace(Some(result.clone()));
+        collector.store.result.replace(Some(result.clone()));
         collector.store.takes.set(Duration::from_secs(10));
         for round in 0..70 {
             collector.told(round);
@@ -253,7 +253,7 @@ fn the_ends_of_ever_new_groups_are_all_sent_and_do_not_pile_up() {
     collector.store.is_receiver_behind.set(true);
     for minute in 1..=6 {
         let rows: String = (0..4_000).map(|user| format!("\n{minute}-{user},1")).collect();
-        collector.store.answer.replace(Some(Ok(table(&format!("user,n{rows}")))));
+        collector.store.result.replace(Some(Ok(table(&format!("user,n{rows}")))));
         let ended_now = crate::AlertState::Resolved { at_ms: minute * MINUTE };
         let ends = collector.told(minute).iter().filter(|alert| alert.state == ended_now).count();
         assert_eq!(ends, if minute == 1 { 0 } else { 4_000 });

@@ -1,7 +1,7 @@
 //! The dictionary of attribute keys of a batch.
 //!
 //! Records of one program carry the same keys in the same order, so the key that followed last time is compared
-//! first; when the guess fails, a cache is asked, and then the index.
+//! first; when the guess fails, a cache is checked, and then the index.
 //! The index is a tree: no choice of keys makes it slow.
 
 use crate::limits::KEYS_REMEMBERED;

@@ -11,10 +11,10 @@ proptest! {
         positions.iter().for_each(|position| map.add(*position, 10));
         map.forget_before(forgotten);
         prop_assert_eq!(map.entries(), positions.len() as u64);
-        for asked in forgotten..770 {
-            prop_assert_eq!(map.first_from(asked), positions.range(asked..).next().copied());
-            prop_assert_eq!(map.entries_before(asked), positions.range(..asked).count() as u64);
-            prop_assert_eq!(map.bytes_from(asked), 10 * positions.range(asked..).count() as u64);
+        for wanted in forgotten..770 {
+            prop_assert_eq!(map.first_from(wanted), positions.range(wanted..).next().copied());
+            prop_assert_eq!(map.entries_before(wanted), positions.range(..wanted).count() as u64);
+            prop_assert_eq!(map.bytes_from(wanted), 10 * positions.range(wanted..).count() as u64);
         }
     }
 }

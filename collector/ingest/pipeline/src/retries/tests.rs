@@ -57,7 +57,7 @@ fn at_the_limit_the_oldest_are_forgotten() {
 }
 
 #[test]
-fn no_more_than_some_wait_for_one_answer() {
+fn no_more_than_some_wait_for_one_response() {
     let retries = Retries::default();
     assert!(matches!(retries.begin(key(1), NOW, waiter()), RetryStatus::First { is_doubtful: false, .. }));
     for _ in 0..RETRY_WAITERS_MAX {

@@ -25,7 +25,7 @@ use Telemetry::{Logs, Metrics, Spans};
 const SEGMENT_BYTES: u64 = 32 * KIB;
 
 type Outcome<T> = Result<T, Box<dyn Error>>;
-type Answer = mpsc::Receiver<Result<Receipt, IngestError>>;
+type PendingReceipt = mpsc::Receiver<Result<Receipt, IngestError>>;
 
 struct Patient;
 
@@ -115,7 +115,7 @@ impl Pipeline {
         self.ingests.iter().find(|ingest| ingest.signal() == signal).unwrap()
     }
 
-    fn admit(&self, signal: Telemetry, format: Format, body: Vec<u8>) -> Answer {
+    fn admit(&self, signal: Telemetry, format: Format, body: Vec<u8>) -> PendingReceipt {
         let (ingest, plain) = (self.ingest(signal), Bytes::from(body));
         let reservation = ingest.budget().try_reserve(plain.len() as u64).unwrap();
         let request = IngestRequest {
@@ -132,7 +132,7 @@ impl Pipeline {
     }
 
     /// Hands in one record, span or increment of a counter. Equal numbers make equal requests.
-    fn send(&self, signal: Telemetry, number: u64) -> Answer {
+    fn send(&self, signal: Telemetry, number: u64) -> PendingReceipt {
         let time = (NOW.0.cast_unsigned() + number * 1_000_000).to_string();
         let body = match signal {
             Logs => json!({ "resourceLogs": [{ "scopeLogs": [{ "logRecords": [{ "timeUnixNano": time }] }] }] }),

@@ -77,7 +77,7 @@ proptest! {
                 Event::Request { good, bad, coding } => {
                     let plain = encoded(records(good, bad));
                     sent += 1;
-                    // A face refuses what it finds no memory for; that stands beside the ledger too.
+                    // A receiver refuses what it finds no memory for; that stands beside the ledger too.
                     let room = shop.budget.try_reserve(2 * plain.len() as u64 + 200);
                     drop(room);
                     replies.push((shop.admit(shop.request(Format::Protobuf, coding, plain)), u64::from(good)));

@@ -50,7 +50,7 @@ fn a_retry_is_answered_as_the_first_time_and_stored_once() {
 }
 
 #[test]
-fn a_retry_during_the_sync_waits_for_the_first_answer() {
+fn a_retry_during_the_sync_waits_for_the_first_response() {
     let mut shop = Shop::open(Setup::default());
     let body = encoded(vec![record("once")]);
     let replies = [(); 3].map(|()| again(&shop, &body));

@@ -97,6 +97,6 @@ pub(super) fn pending_of(header: &IngestEntry, (signal, position): (Telemetry, u
         reservation: None,
         doubt: None,
         claim: None,
-        answer: None,
+        on_verdict: None,
     }
 }

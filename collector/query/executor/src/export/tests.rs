@@ -52,7 +52,7 @@ proptest! {
     fn all_that_matches_comes_once_and_in_order(
         dataset in dataset(), filter in generate::filter(), range in range(), slice_records in 1..12usize, at_once in 1..30usize,
     ) {
-        let want = dataset.answer(&SearchRequest { range, ..request_of(filter.clone()) });
+        let want = dataset.expected_records(&SearchRequest { range, ..request_of(filter.clone()) });
         let got = records(exported(&dataset.snapshot, request(&filter, range), slice_records, at_once, patient_guard));
         prop_assert_eq!(exact(&got), exact(&want));
     }
@@ -61,7 +61,7 @@ proptest! {
     fn exports_that_time_cuts_short_go_on_without_loss(
         dataset in dataset(), filter in generate::filter(), slice_records in 1..4usize, looks in 2..6u64,
     ) {
-        let want = dataset.answer(&request_of(filter.clone()));
+        let want = dataset.expected_records(&request_of(filter.clone()));
         let guard = || guard_of(looks, 1 << 30);
         let got = records(exported(&dataset.snapshot, request(&filter, TimeRange::ALL), slice_records, 1_000, guard));
         prop_assert_eq!(exact(&got), exact(&want));
@@ -69,7 +69,7 @@ proptest! {
 
     #[test]
     fn columns_hold_what_a_condition_would_find(dataset in dataset(), columns in proptest::collection::vec(generate::field(), 1..5)) {
-        let want = dataset.answer(&request_of(Filter::All));
+        let want = dataset.expected_records(&request_of(Filter::All));
         let request = ExportRequest { columns: Some(columns.clone()), ..request(&Filter::All, TimeRange::ALL) };
         let rows = exported(&dataset.snapshot, request, 5, 1_000, patient_guard);
         prop_assert_eq!(rows.len(), want.len());

@@ -19,7 +19,7 @@ use record_store::{RecordColumns, Snapshot};
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone)]
 pub struct CountRequest<'a> {
     /// The lines.

@@ -24,13 +24,14 @@ pub fn label_keys<'n>(
     if found.0.is_complete() {
         return Ok(found.0);
     }
-    let is_asked = |times: TimeRange| !range.intersect(times).is_empty();
-    for batch in snapshot.batches().iter().filter(|batch| is_asked(batch.time_range())) {
+    let is_selected = |times: TimeRange| !range.intersect(times).is_empty();
+    for batch in snapshot.batches().iter().filter(|batch| is_selected(batch.time_range())) {
         found.note_streams(batch.streams(), guard)?;
         found.note_rows(batch, 0..batch.len(), guard)?;
     }
     let mut unlisted = Vec::new();
-    for (part, is_in_time) in prefetching(snapshot.parts().iter().filter(|part| is_asked(part.time_range())), guard) {
+    for (part, is_in_time) in prefetching(snapshot.parts().iter().filter(|part| is_selected(part.time_range())), guard)
+    {
         // The query's own scan reports a part that cannot be opened.
         let streams = if is_in_time { part.part().streams().ok() } else { None };
         found.note_streams(streams.as_deref().unwrap_or_default(), guard)?;

@@ -124,7 +124,7 @@ fn a_filter_on_the_level_after_a_parser_also_finds_the_word_in_the_line() {
 }
 
 #[test]
-fn the_jobs_that_a_board_has_chosen_find_their_services() {
+fn the_jobs_that_a_dashboard_has_chosen_find_their_services() {
     let of = |namespace| {
         let resource = vec![("service.name".into(), text("edge")), ("service.namespace".into(), text(namespace))];
         Record { stream: Arc::new(Stream { resource, ..Stream::default() }), ..record("") }

@@ -124,7 +124,7 @@ proptest! {
 
     #[test]
     fn what_was_deleted_is_in_no_result_and_all_else_is(
-        steps in proptest::collection::vec(step(), 1..14), asked in generate::filter(),
+        steps in proptest::collection::vec(step(), 1..14), wanted in generate::filter(),
     ) {
         let store = store_with_parts();
         let mut model = Model::default();
@@ -147,7 +147,7 @@ proptest! {
                 }
             }
             check(&store, &model, &Filter::All);
-            check(&store, &model, &asked);
+            check(&store, &model, &wanted);
         }
     }
 }

@@ -53,7 +53,7 @@ pub(super) fn check(request: &PipelineRequest) -> Result<(), QueryError> {
 
 /// Refuses a pipe that asks a table for a column that it lacks, which would silently yield nothing.
 fn check_names(pipe: &Pipe, columns: &[String]) -> Result<(), QueryError> {
-    let asked = match pipe {
+    let wanted = match pipe {
         Pipe::Where(filter) => step::fields_of_filter(filter),
         Pipe::Stats { columns, groups } => {
             let groups = groups.iter().map(|group| match &group.by {
@@ -68,7 +68,7 @@ fn check_names(pipe: &Pipe, columns: &[String]) -> Result<(), QueryError> {
         Pipe::Parse { from, .. } => from.iter().cloned().collect(),
         Pipe::Patterns { .. } | Pipe::Limit(_) | Pipe::Context { .. } => Vec::new(),
     };
-    let unknown = asked.iter().map(Field::column_name).find(|name| !columns.contains(name));
+    let unknown = wanted.iter().map(Field::column_name).find(|name| !columns.contains(name));
     match unknown {
         None => Ok(()),
         Some(name) => Err(QueryError::UnknownColumn { name: name.into(), columns: columns.join(", ").into() }),

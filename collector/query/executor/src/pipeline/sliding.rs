@@ -3,7 +3,7 @@
 //! The records are counted into buckets whose width divides both the window and the step. The buckets of each window
 //! are added up, and the result goes through the pipes after the `stats`.
 //!
-//! Always true: each answer equals that of [`super::pipeline`] over its window.
+//! Always true: each result equals that of [`super::pipeline`] over its window.
 
 use super::gather::{self, Target};
 use super::groups::Groups;

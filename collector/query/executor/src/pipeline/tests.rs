@@ -484,8 +484,8 @@ fn more_rows_than_are_wanted_are_said_to_be_there() {
         ("| where id<3 | fields id", false),
     ] {
         let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-        let asked = PipelineRequest { rows_max: 3, ..request(filter, pipes) };
-        let result = pipeline(&snapshot, &asked, &patient_guard()).unwrap();
+        let input = PipelineRequest { rows_max: 3, ..request(filter, pipes) };
+        let result = pipeline(&snapshot, &input, &patient_guard()).unwrap();
         let rows = match &result.rows {
             PipelineRows::Table { rows, .. } => rows.len(),
             PipelineRows::Records(rows) => rows.len(),

@@ -27,7 +27,7 @@ fn second(number: usize) -> Timestamp {
     NOW.saturating_add(Duration::from_secs(number as u64))
 }
 
-fn asked(snapshot: &Snapshot, query: &str, range: TimeRange) -> (PipelineResult, Vec<String>) {
+fn run_query(snapshot: &Snapshot, query: &str, range: TimeRange) -> (PipelineResult, Vec<String>) {
     let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
     let request = PipelineRequest { filter, pipes, range, rows_max: 100, now: NOW };
     let result = pipeline(snapshot, &request, &patient_guard()).unwrap();
@@ -48,8 +48,8 @@ fn what_was_counted_in_advance_is_answered_without_reading_a_record() {
         "| top 2 by route",
         "NOT service:cart* | stats count_distinct(route) as routes by level",
     ] {
-        let (result, rows) = asked(&sealed, query, TimeRange::ALL);
-        let (want, want_rows) = asked(&in_memory, query, TimeRange::ALL);
+        let (result, rows) = run_query(&sealed, query, TimeRange::ALL);
+        let (want, want_rows) = run_query(&in_memory, query, TimeRange::ALL);
         assert_eq!((rows, result.matched, result.scanned), (want_rows, want.matched, want.scanned), "{query}");
         let work = result.work;
         assert_eq!((work.groups_opened, work.groups_counted), (0, work.groups), "{query}");
@@ -62,8 +62,8 @@ fn row_groups_at_the_edge_of_a_range_are_read() {
     let (sealed, in_memory) = (sealed_snapshot_of(&records), crate::tests::fixture::snapshot_of(&records));
     let range = TimeRange { start: second(13), end: second(101) };
     let query = "level:error | stats count() by service, 20s";
-    let (result, rows) = asked(&sealed, query, range);
-    assert_eq!(rows, asked(&in_memory, query, range).1);
+    let (result, rows) = run_query(&sealed, query, range);
+    assert_eq!(rows, run_query(&in_memory, query, range).1);
     let work = result.work;
     assert!(work.groups_opened > 0 && work.groups_counted > 0, "{work:?}");
 
@@ -84,7 +84,7 @@ fn deleted_records_are_not_counted() {
     store.seal().unwrap();
     let deleted = 1 << 20 | 30;
     store.hide(crate::tests::fixture::TENANT, vec![deleted], (second(30), second(30)), NOW).unwrap();
-    let (result, rows) = asked(&store.snapshot(crate::tests::fixture::TENANT), "| stats count()", TimeRange::ALL);
+    let (result, rows) = run_query(&store.snapshot(crate::tests::fixture::TENANT), "| stats count()", TimeRange::ALL);
     assert_eq!(rows, ["[Value(Int(119))]"]);
     assert_eq!(result.work.groups_opened, 1, "the row group that held it");
 }
@@ -119,10 +119,10 @@ fn services_of_one_name_in_two_namespaces_are_counted_apart() {
     }
     let snapshot = sealed_snapshot_of(&records);
     for (service, want) in [("cart.admin", 10), ("cart.shop", 30), ("cart", 40)] {
-        let (result, _) = asked(&snapshot, &format!("service={service} route=/a | stats count()"), TimeRange::ALL);
+        let (result, _) = run_query(&snapshot, &format!("service={service} route=/a | stats count()"), TimeRange::ALL);
         assert_eq!(result.matched, want, "{service}");
         // Behind a pipe the filter is applied to each row.
-        let (_, rows) = asked(
+        let (_, rows) = run_query(
             &snapshot,
             &format!("* | fields -body | where service={service} route=/a | stats count()"),
             TimeRange::ALL,

@@ -19,7 +19,7 @@ use std::collections::BinaryHeap;
 use std::ops::Range;
 use std::sync::Arc;
 
-/// Which records are asked about, before any filter.
+/// Which records the query covers, before any filter.
 #[derive(Debug, Clone, Copy)]
 pub struct Window {
     /// When they began.
@@ -73,7 +73,7 @@ pub(super) struct NextSlice {
     pub(crate) batch: Arc<Batch>,
     start: usize,
     end: usize,
-    /// The records of the slice that are asked about.
+    /// The records of the slice that the query covers.
     pub(crate) candidates: RowBitmap,
 }
 
@@ -264,7 +264,7 @@ impl<'s> ReadPlan<'s> {
         }
     }
 
-    /// The records of a slice that are asked about. Here, and nowhere else, deleted ones are left out.
+    /// The records of a slice that the query covers. Here, and nowhere else, deleted ones are left out.
     fn candidates(&self, batch: &Batch, rows: Range<usize>) -> RowBitmap {
         let (arrived, collector) = (self.sources.arrived(), batch.collector());
         let window = self.window.for_sequences(arrived, collector, batch.sequence_range()).unwrap_or(self.window);

@@ -140,10 +140,10 @@ impl Sources {
                 .for_sequences(&arrived, collector, sequences)
                 .is_some_and(|window| window.may_hold_times(times, extent))
         };
-        let is_asked =
+        let is_selected =
             |collector, part: &PartEntry| may_hold(collector, part.sequence_range(), part.time_range(), part.extent());
         let has_damage =
-            AtomicBool::new(snapshot.quarantined().iter().any(|(collector, part)| is_asked(*collector, part)));
+            AtomicBool::new(snapshot.quarantined().iter().any(|(collector, part)| is_selected(*collector, part)));
         let hidden = snapshot.collectors().iter().map(|view| (view.id, view.hidden.clone())).collect();
         let mut list =
             SourceList { in_memory: snapshot.batches().to_vec(), hidden, has_damage, ..SourceList::default() };
@@ -151,8 +151,8 @@ impl Sources {
         let empty = Sources::default();
         let parts = snapshot.parts().len() as u64;
         let mut work = Work { batches: list.in_memory.len() as u64, parts, parts_outside: parts, ..Work::default() };
-        let asked = snapshot.parts().iter().filter(|part| is_asked(part.part().collector(), part.entry()));
-        for (part, is_in_time) in prefetching(asked, guard) {
+        let candidates = snapshot.parts().iter().filter(|part| is_selected(part.part().collector(), part.entry()));
+        for (part, is_in_time) in prefetching(candidates, guard) {
             work.parts_outside -= 1;
             if !is_in_time {
                 list.has_unreachable.store(true, Relaxed);
@@ -162,10 +162,10 @@ impl Sources {
                 Ok(groups) => {
                     work.groups += groups.len() as u64;
                     let (known, listed, collector) = (list.stored.len(), groups.len(), part.part().collector());
-                    let asked = groups.into_iter().filter(|group| {
+                    let candidates = groups.into_iter().filter(|group| {
                         may_hold(collector, group.sequence_range(), group.time_range(), group.extent())
                     });
-                    list.stored.extend(asked.map(|group| Stored {
+                    list.stored.extend(candidates.map(|group| Stored {
                         group,
                         part: part.clone(),
                         is_taken: false,

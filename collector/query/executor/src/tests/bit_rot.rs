@@ -1,11 +1,11 @@
 //! Bit rot in each file of a store. Whatever is damaged, a result is either correct, or marked incomplete and holds only correct records.
 //!
-//! A store has a part that is damaged, and other records in another part or in memory. What is asked reads every column
+//! A store has a part that is damaged, and other records in another part or in memory. The queries read every column
 //! and every section of the index.
 
-mod asked;
+mod probes;
 
-use asked::{Answer, Asked, all_asked};
+use probes::{Probe, ProbeResult, all_probes};
 
 use super::fixture::{NOW, TENANT};
 use crate::CutShort;
@@ -27,10 +27,10 @@ struct Whole {
     in_head: Vec<Record>,
     /// The part that is damaged.
     part: PartId,
-    asked: Vec<Asked>,
-    whole: Vec<Answer>,
+    probes: Vec<Probe>,
+    whole: Vec<ProbeResult>,
     /// The results without the records of that part.
-    rest: Vec<Answer>,
+    rest: Vec<ProbeResult>,
 }
 
 /// Where the records are that are not damaged.
@@ -150,14 +150,14 @@ impl Whole {
         drop(store);
         disk.cut_power(Unsynced::Kept);
         let in_head = if other_place == Place::Head { other } else { Vec::new() };
-        let (asked, whole, rest) = (all_asked(), Vec::new(), Vec::new());
-        let mut made = Whole { disk, settings, in_head, part, asked, whole, rest };
-        made.whole = made.answers(&made.disk.copy());
+        let (probes, whole, rest) = (all_probes(), Vec::new(), Vec::new());
+        let mut made = Whole { disk, settings, in_head, part, probes, whole, rest };
+        made.whole = made.results(&made.disk.copy());
         let without = made.disk.copy();
         without.flip(&made.file("records.parquet"), 8, 1);
-        drop(made.answers(&without));
+        drop(made.results(&without));
         assert_eq!(made.open(&without).unwrap().part_stats().quarantined, 1);
-        made.rest = made.answers(&without);
+        made.rest = made.results(&without);
         assert!(made.whole.iter().all(|result| result.cut_short.is_none()));
         assert!(made.rest.iter().all(|result| result.cut_short == Some(CutShort::Damaged)));
         made
@@ -170,11 +170,11 @@ impl Whole {
     }
 
     /// Every result; what is found damaged is put aside afterwards.
-    fn answers(&self, disk: &FaultyDisk) -> Vec<Answer> {
+    fn results(&self, disk: &FaultyDisk) -> Vec<ProbeResult> {
         let store = self.open(disk).unwrap();
-        let answers = self.asked.iter().map(|asked| asked.answer(&store)).collect();
+        let results = self.probes.iter().map(|probe| probe.run(&store)).collect();
         store.parts().quarantine_damaged().into_iter().for_each(|part| drop(part.unwrap()));
-        answers
+        results
     }
 
     /// The files that belong to the damaged part, and the manifest.
@@ -200,18 +200,18 @@ impl Whole {
         };
         let turn = usize::try_from(offset).unwrap() + usize::try_from(bit).unwrap();
         let chosen =
-            (0..=more).map(|number| if number == 0 { 0 } else { 1 + (turn + number) % (self.asked.len() - 1) });
+            (0..=more).map(|number| if number == 0 { 0 } else { 1 + (turn + number) % (self.probes.len() - 1) });
         let chosen: Vec<usize> = chosen.collect();
         let mut is_told = false;
-        // What needs less of the part is asked first: what one query reads, the next one may find in memory.
+        // Queries that need less of the part run first: what one query reads, the next one may find in memory.
         for number in chosen.iter().rev() {
             if is_told && *number == 0 && !turn.is_multiple_of(4) {
                 continue;
             }
-            let result = self.asked[*number].answer(&store);
+            let result = self.probes[*number].run(&store);
             let (whole, rest) = (&self.whole[*number], &self.rest[*number]);
             let verdict = result.judged(whole, rest);
-            assert!(verdict.is_ok(), "{}, {}: {}", what(), self.asked[*number].text, verdict.unwrap_err());
+            assert!(verdict.is_ok(), "{}, {}: {}", what(), self.probes[*number].text, verdict.unwrap_err());
             is_told |= result.cut_short.is_some();
         }
         if is_told {
@@ -220,10 +220,10 @@ impl Whole {
             let name = path.file_name().unwrap().to_str().unwrap();
             assert!(aside.len() == 1 && aside[0].0 == self.part, "{}: {aside:?}", what());
             assert!(aside[0].1.contains(name), "{}: {aside:?} does not name the file", what());
-            // All of it, and in turn what else was asked.
+            // All of it, and in turn the other queries.
             for number in chosen.into_iter().take(1 + usize::from(turn.is_multiple_of(8)) * more) {
-                let result = self.asked[number].answer(&store);
-                assert_eq!(result, self.rest[number], "{}, {}, put aside", what(), self.asked[number].text);
+                let result = self.probes[number].run(&store);
+                assert_eq!(result, self.rest[number], "{}, {}, put aside", what(), self.probes[number].text);
             }
             assert_eq!(store.part_stats().quarantined, 1);
             return Outcome::Told;

@@ -48,7 +48,7 @@ impl RemoteParts for Remote {
     }
 }
 
-/// Three collectors. The first one is asked, and has a replica of each of the others.
+/// Three collectors. The first one is queried, and has a replica of each of the others.
 struct Fleet {
     owners: [(RecordStore, Arc<Remote>); 3],
     replicas: [Arc<RecordStore>; 2],
@@ -153,8 +153,8 @@ impl Fleet {
 
     /// Newest first.
     fn matching(&self, filter: &Filter, range: TimeRange) -> Vec<Record> {
-        let is_asked = |record: &&Record| range.contains(record.position.time) && naive::matches(filter, record);
-        let mut found: Vec<Record> = self.records.iter().filter(is_asked).cloned().collect();
+        let is_selected = |record: &&Record| range.contains(record.position.time) && naive::matches(filter, record);
+        let mut found: Vec<Record> = self.records.iter().filter(is_selected).cloned().collect();
         found.sort_by_key(|record| std::cmp::Reverse(record.position));
         found
     }
@@ -225,7 +225,7 @@ fn all_pages(snapshot: &Snapshot, mut request: SearchRequest) -> Vec<Record> {
     }
 }
 
-/// Follows until nothing is left, and takes only the first record of each answer, as a client without memory does.
+/// Follows until nothing is left, and takes only the first record of each result, as a client without memory does.
 fn follow(snapshot: &Snapshot, filter: &Filter, after: &mut ArrivalCursor, backlog_max: usize) -> (Vec<Record>, u64) {
     let (mut found, mut missed) = (Vec::new(), 0);
     loop {
@@ -259,15 +259,15 @@ proptest! {
         prop_assert_eq!(exact(&all_pages(&snapshot, request.clone())), exact(&want));
 
         let mut exported = Vec::new();
-        let asked = ExportRequest { filter: filter.clone(), range, before: None, columns: None };
-        export(&snapshot, &asked, &patient_guard(), &mut |row| {
+        let input = ExportRequest { filter: filter.clone(), range, before: None, columns: None };
+        export(&snapshot, &input, &patient_guard(), &mut |row| {
             exported.extend(if let ExportRow::Record(record) = row { Some(record) } else { None });
             ControlFlow::Continue(())
         }).unwrap();
         prop_assert_eq!(exact(&exported), exact(&want));
 
-        let asked = MatchingRequest { filter: filter.clone(), range, records_max: Some(1_000) };
-        let listed = matching(&snapshot, &asked, &patient_guard()).unwrap().sequences.into_iter();
+        let input = MatchingRequest { filter: filter.clone(), range, records_max: Some(1_000) };
+        let listed = matching(&snapshot, &input, &patient_guard()).unwrap().sequences.into_iter();
         let listed: BTreeSet<_> = listed.flat_map(|(id, all)| all.into_iter().map(move |one| (id, one))).collect();
         prop_assert_eq!(listed, want.iter().map(|record| (record.position.collector, record.position.sequence)).collect());
 
@@ -291,14 +291,14 @@ proptest! {
         if !range.is_empty() {
             let is_late = |record: &&Record| record.position.time < range.start && is_new(record);
             let count = fleet.matching(&Filter::All, range).len() + fleet.records.iter().filter(is_late).count();
-            let asked = PipelineRequest { filter: Filter::All, pipes: Vec::new(), range, rows_max: 1_000, now: NOW };
-            prop_assert_eq!(pipeline_with_late(&snapshot, &asked, Some(&cursor), &patient_guard()).unwrap().matched, count as u64);
+            let input = PipelineRequest { filter: Filter::All, pipes: Vec::new(), range, rows_max: 1_000, now: NOW };
+            prop_assert_eq!(pipeline_with_late(&snapshot, &input, Some(&cursor), &patient_guard()).unwrap().matched, count as u64);
         }
 
         let all = fleet.matching(&Filter::All, TimeRange::ALL);
         for (place, record) in all.iter().enumerate().step_by(7) {
-            let asked = ContextRequest { position: record.position, before: 2, after: 2, is_of_stream: false };
-            let around = context(&snapshot, &asked, &patient_guard()).unwrap();
+            let input = ContextRequest { position: record.position, before: 2, after: 2, is_of_stream: false };
+            let around = context(&snapshot, &input, &patient_guard()).unwrap();
             let found: Vec<Record> = around.after.into_iter().chain(around.record).chain(around.before).collect();
             prop_assert_eq!(exact(&found), exact(&&all[place.saturating_sub(2)..all.len().min(place + 3)]));
         }
@@ -320,8 +320,8 @@ proptest! {
             ]
             .map(|query| {
                 let (filter, pipes) = search_lang::parse_pipeline(query, NOW).unwrap();
-                let asked = PipelineRequest { filter, pipes, range, rows_max: 1_000, now: NOW };
-                without_ids(&pipeline(snapshot, &asked, &guard).unwrap().rows)
+                let input = PipelineRequest { filter, pipes, range, rows_max: 1_000, now: NOW };
+                without_ids(&pipeline(snapshot, &input, &guard).unwrap().rows)
             });
             let bars = histogram(snapshot, &HistogramRequest { filter: Filter::All, range, bucket }, &guard).unwrap();
             let listed = fields(snapshot, &FieldsRequest { filter: Filter::All, range, records_max: 1_000 }, &guard).unwrap();
@@ -349,8 +349,8 @@ proptest! {
             let whole = [1, 2, 3].map(|id| {
                 without_ids(&trace(snapshot, model::TraceId::new([id; 16]).unwrap(), 1_000, &guard).unwrap().records)
             });
-            let asked = SpansetsRequest { filter: TraceFilter::Spans(filter), range, limit: 3, spans_max: 3 };
-            (listed, whole, without_ids(&spansets(snapshot, &asked, &guard).unwrap().traces))
+            let input = SpansetsRequest { filter: TraceFilter::Spans(filter), range, limit: 3, spans_max: 3 };
+            (listed, whole, without_ids(&spansets(snapshot, &input, &guard).unwrap().traces))
         };
         prop_assert_eq!(results(&fleet.snapshot()), results(&fleet.in_one_store()));
     }

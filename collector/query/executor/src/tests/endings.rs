@@ -241,10 +241,10 @@ mod suite_proofs {
         let (guard, used) = guard_with(1 << 40);
         let whole = search(&snapshot, &request, &guard).unwrap();
         assert_eq!(whole.records.len(), 8);
-        let answer_bytes = used.used_bytes();
+        let result_bytes = used.used_bytes();
         let group_bytes = 9 * (TEXT_BYTES as u64 + 300);
         // What a record may take that its texts do not tell is reserved before, and where records were found.
-        let least = answer_bytes + group_bytes + group_bytes / 2;
+        let least = result_bytes + group_bytes + group_bytes / 2;
         for memory_bytes in (least..least + u64::try_from(2 * PARTS).unwrap() * group_bytes).step_by(4_096) {
             let (guard, used) = guard_with(memory_bytes);
             let result = search(&snapshot, &request, &guard).unwrap();
@@ -272,13 +272,13 @@ mod suite_proofs {
             };
             let (guard, used) = guard_with(1 << 40);
             let (_, want, result) = ask(&guard);
-            let answer_bytes = used.used_bytes();
+            let result_bytes = used.used_bytes();
             drop(result);
             let group_bytes = 9 * (TEXT_BYTES as u64 + 300);
             let of_groups = u64::try_from(PARTS).unwrap() * group_bytes;
-            let least = answer_bytes + of_groups + group_bytes / 2;
+            let least = result_bytes + of_groups + group_bytes / 2;
             for memory_bytes in (least..least + 2 * of_groups).step_by(8_192) {
-                let (cut_short, rows, _answer) = ask(&guard_with(memory_bytes).0);
+                let (cut_short, rows, _result) = ask(&guard_with(memory_bytes).0);
                 assert_eq!(cut_short, None, "{query}: {memory_bytes} bytes, where {least} suffice");
                 assert_eq!(rows, want, "{query}");
             }

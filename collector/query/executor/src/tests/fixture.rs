@@ -243,8 +243,8 @@ pub(crate) fn range() -> impl Strategy<Value = TimeRange> {
 
 impl Dataset {
     /// What a search must find, over all pages.
-    pub(crate) fn answer(&self, request: &SearchRequest) -> Vec<Record> {
-        let is_asked = |record: &&Record| {
+    pub(crate) fn expected_records(&self, request: &SearchRequest) -> Vec<Record> {
+        let is_selected = |record: &&Record| {
             request.range.contains(record.position.time)
                 && request.before.is_none_or(|before| record.position < before)
                 && (request.after_sequence.as_ref())
@@ -252,7 +252,7 @@ impl Dataset {
                     .is_none_or(|after| record.position.sequence > *after)
                 && testkit::naive::matches(&request.filter, record)
         };
-        let mut found: Vec<Record> = self.records.iter().filter(is_asked).cloned().collect();
+        let mut found: Vec<Record> = self.records.iter().filter(is_selected).cloned().collect();
         found.sort_by_key(|record| std::cmp::Reverse(record.position));
         found
     }

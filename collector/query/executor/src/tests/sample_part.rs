@@ -22,8 +22,8 @@ pub(super) const DIR: &str = "/data/logs";
 const OTHER: TenantId = TenantId(17);
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// What is asked of the tenant; each reads something else of the format.
-const QUESTIONS: [&str; 22] = [
+/// The tenant's queries; each reads a different part of the format.
+const QUERIES: [&str; 22] = [
     "",
     "timeout",
     "\"disk full\"",
@@ -172,7 +172,7 @@ fn store(disk: &FaultyDisk, folder: &Path) {
         fs::create_dir_all(place.parent().unwrap()).unwrap();
         fs::write(place, disk.bytes_of(&path)).unwrap();
     }
-    fs::write(folder.join("answers.txt"), answers(&open(disk))).unwrap();
+    fs::write(folder.join("answers.txt"), results(&open(disk))).unwrap();
 }
 
 fn open(disk: &FaultyDisk) -> RecordStore {
@@ -180,36 +180,36 @@ fn open(disk: &FaultyDisk) -> RecordStore {
 }
 
 /// Every result as text, queries above them.
-fn answers(store: &RecordStore) -> String {
+fn results(store: &RecordStore) -> String {
     let mut out = String::new();
     for tenant in [TENANT, OTHER] {
         let snapshot = store.snapshot(tenant);
-        for compiled in QUESTIONS.iter().filter(|compiled| tenant == TENANT || compiled.is_empty()) {
+        for compiled in QUERIES.iter().filter(|compiled| tenant == TENANT || compiled.is_empty()) {
             out.push_str(&format!("\n## tenant {}: {compiled}\n", tenant.0));
-            out.push_str(&answer(&snapshot, compiled));
+            out.push_str(&result_of(&snapshot, compiled));
         }
     }
     out
 }
 
-fn answer(snapshot: &Snapshot, compiled: &str) -> String {
+fn result_of(snapshot: &Snapshot, compiled: &str) -> String {
     let parsed = search_lang::parse_pipeline(compiled, NOW);
     let (filter, pipes) = parsed.unwrap_or_else(|error| panic!("{compiled}: {error}"));
     if pipes.is_empty() {
         let request = SearchRequest { limit: 1_000, ..request_of(filter) };
-        let answer = search(snapshot, &request, &patient_guard()).unwrap();
-        assert_eq!(answer.cut_short, None, "{compiled}");
+        let result = search(snapshot, &request, &patient_guard()).unwrap();
+        assert_eq!(result.cut_short, None, "{compiled}");
         // All of each record once; then what tells records apart.
         let line = |record: &Record| match compiled.is_empty() {
             true => whole(record),
             false => format!("{} {} {}\n", record.position.time.0, record.position.sequence, record.body),
         };
-        return answer.records.iter().map(line).collect();
+        return result.records.iter().map(line).collect();
     }
     let request = PipelineRequest { filter, pipes, range: TimeRange::ALL, rows_max: 1_000, now: NOW };
-    let answer = pipeline(snapshot, &request, &patient_guard()).unwrap();
-    assert_eq!(answer.cut_short, None, "{compiled}");
-    let PipelineRows::Table { columns, rows } = answer.rows else { panic!("{compiled} makes a table") };
+    let result = pipeline(snapshot, &request, &patient_guard()).unwrap();
+    assert_eq!(result.cut_short, None, "{compiled}");
+    let PipelineRows::Table { columns, rows } = result.rows else { panic!("{compiled} makes a table") };
     let shown = |cell: &Cell| match cell {
         Cell::Missing => "missing".to_owned(),
         Cell::Time(time) => time.0.to_string(),
@@ -261,7 +261,7 @@ fn answers_as_it_did(sample: &str) {
     let disk = load_from(sample);
     let want = fs::read_to_string(folder(sample).join("answers.txt")).unwrap();
     let store = open(&disk);
-    let found = answers(&store);
+    let found = results(&store);
     for (found, want) in found.split("\n## ").zip(want.split("\n## ")) {
         assert_eq!(found, want, "the answer has changed");
     }
@@ -285,7 +285,7 @@ fn answers_as_it_did(sample: &str) {
     assert!(store.freeze());
     store.seal().unwrap();
     drop(store);
-    let found = answers(&open(&disk));
+    let found = results(&open(&disk));
     assert_eq!(open(&disk).part_stats().records, 66);
     // All earlier records are among those of today's answer, as they were.
     let first = |text: &str| text.split("\n## ").nth(1).unwrap().lines().skip(1).map(str::to_owned).collect::<Vec<_>>();
@@ -300,7 +300,7 @@ fn indexes_of_an_earlier_version_are_done_without_and_rebuilt() {
     let want = fs::read_to_string(folder("part-2").join("answers.txt")).unwrap();
     let check = |is_damaged: bool| {
         let store = open(&disk);
-        assert_eq!(answers(&store), want);
+        assert_eq!(results(&store), want);
         assert!(store.snapshot(TENANT).parts().iter().all(|part| part.part().index_damage().is_some() == is_damaged));
     };
     check(true);

@@ -5,13 +5,13 @@
 //! The day begins at noon, so that one day of records ends in the middle of it. Queries are put wherever the store may
 //! be between two states: before a seal, between freezing and sealing, and from within merges.
 
-mod asking;
 mod counting_disk;
+mod queries;
 mod tenants;
 
-use asking::Asking;
 use counting_disk::CountingDisk;
 use filter::limits::OPEN_GROUPS_MAX;
+use queries::QueryRun;
 use tenants::Tenant;
 
 use basics::{Disk, Timestamp};
@@ -59,7 +59,7 @@ struct Day {
     tenants: Vec<RefCell<Tenant>>,
     chance: RefCell<Chance>,
     position: Cell<u64>,
-    answers: Cell<u64>,
+    results: Cell<u64>,
     most: Most,
 }
 
@@ -82,7 +82,7 @@ impl Day {
             tenants,
             chance: RefCell::new(Chance::new(5)),
             position: Cell::new(1),
-            answers: Cell::new(0),
+            results: Cell::new(0),
             most: Most::default(),
         }
     }
@@ -101,26 +101,26 @@ impl Day {
         for tenant in &self.tenants {
             let chance = self.chance.borrow_mut().index(of_all * 3);
             let mut tenant = tenant.borrow_mut();
-            let mut asking = Asking::new(&self.store, &mut tenant, now);
+            let mut queries = QueryRun::new(&self.store, &mut tenant, now);
             match chance {
-                0 => asking.turn_a_page(),
-                1 => asking.follow(),
-                2 => asking.look_back(),
+                0 => queries.turn_a_page(),
+                1 => queries.follow(),
+                2 => queries.look_back(),
                 _ => continue,
             }
-            self.answers.set(self.answers.get() + 1);
+            self.results.set(self.results.get() + 1);
         }
     }
 
     fn merge(&mut self, now: Timestamp) {
         loop {
-            let asked = Cell::new(0_u32);
+            let calls = Cell::new(0_u32);
             let while_it_merges = || {
                 // A merge asks once for each row group that it writes; a few of these moments are enough.
-                if asked.get().is_multiple_of(4) {
+                if calls.get().is_multiple_of(4) {
                     self.ask(10, now);
                 }
-                asked.set(asked.get() + 1);
+                calls.set(calls.get() + 1);
                 false
             };
             match self.store.parts().merge(now, &while_it_merges).unwrap() {
@@ -174,7 +174,7 @@ impl Day {
         let is_due = |number: usize, every: u64| (step + number as u64).is_multiple_of(every);
         let holding = (0..self.tenants.len()).filter(|number| is_due(*number, 5));
         let held: Vec<_> =
-            holding.map(|number| (number, Asking::hold(&self.store, &self.tenants[number].borrow(), now))).collect();
+            holding.map(|number| (number, QueryRun::hold(&self.store, &self.tenants[number].borrow(), now))).collect();
         self.store.seal().unwrap().expect("there were records");
         self.look_at_files();
         self.merge(now);
@@ -185,7 +185,7 @@ impl Day {
         self.ask(3, now);
         // No follower lags so far that a newly arrived late record expires before it is read.
         for (_, tenant) in self.tenants.iter().enumerate().filter(|(number, _)| is_due(*number, 4)) {
-            Asking::new(&self.store, &mut tenant.borrow_mut(), now).follow();
+            QueryRun::new(&self.store, &mut tenant.borrow_mut(), now).follow();
         }
         let parts = self.store.part_stats().parts;
         assert_eq!(self.disk.paths().len() as u64, 2 * parts + 1, "two files a part, and the manifest");
@@ -211,14 +211,14 @@ mod suite_proofs {
         let mut records = 0;
         for tenant in &day.tenants {
             let mut tenant = tenant.borrow_mut();
-            let mut asking = Asking::new(&day.store, &mut tenant, now);
-            asking.follow();
-            asking.look_back();
+            let mut queries = QueryRun::new(&day.store, &mut tenant, now);
+            queries.follow();
+            queries.look_back();
             records += tenant.finish();
         }
         let most = &day.most;
-        println!("{records} records, {} answers, {most:?}", day.answers.get());
-        assert!(records > 20_000 && day.answers.get() > 5_000 && most.merges > 150, "{records}, {most:?}");
+        println!("{records} records, {} answers, {most:?}", day.results.get());
+        assert!(records > 20_000 && day.results.get() > 5_000 && most.merges > 150, "{records}, {most:?}");
         assert!(most.closed_day_parts > 1 && most.forgotten > 0, "{most:?}");
         let parts_max = u64::from(TENANTS)
             * (MergePolicy::RECORDS.open_day_parts_max + MergePolicy::RECORDS.closed_day_parts_max) as u64;

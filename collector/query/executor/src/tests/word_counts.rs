@@ -48,7 +48,7 @@ proptest! {
 
     #[test]
     fn words_are_counted_like_the_reference(
-        requests in vec(vec(stored_record(), 1..40), 1..4), questions in vec((query(), range()), 16),
+        requests in vec(vec(stored_record(), 1..40), 1..4), queries in vec((query(), range()), 16),
     ) {
         let (store, mut kept) = (store_with_parts(), Vec::new());
         for (position, request) in (1u64..).zip(requests) {
@@ -64,7 +64,7 @@ proptest! {
                 }
             }
         }
-        for (compiled, range) in questions {
+        for (compiled, range) in queries {
             let (filter, pipes) = search_lang::parse_pipeline(&compiled, NOW).unwrap();
             let matches = |record: &&Record| range.contains(record.position.time) && testkit::naive::matches(&filter, record);
             let want = i64::try_from(kept.iter().filter(matches).count()).unwrap();

@@ -16,7 +16,7 @@ use model::{Comparison, Field, Filter, Record, RecordField, TimeRange, TraceFilt
 use record_store::Snapshot;
 use std::collections::HashSet;
 
-/// What is asked.
+/// The parameters of the query.
 #[derive(Debug, Clone, PartialEq)]
 pub struct SpansetsRequest {
     /// What a trace must meet.

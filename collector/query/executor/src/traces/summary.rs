@@ -29,7 +29,7 @@ pub struct TraceSummary {
     pub spans: u64,
     /// How many of them failed.
     pub errors: u64,
-    /// How many match what was asked.
+    /// How many match the query.
     pub matched: u64,
     /// Its services, those with most spans first.
     pub services: Vec<ServiceShare>,
@@ -290,7 +290,7 @@ impl Accumulator for Summaries {
     fn add(&mut self, matches: &Matches<'_>, held: &mut Held<'_>, guard: &QueryGuard) -> Result<(), Stop> {
         let columns = matches.columns();
         let Some(spans) = columns.spans() else { return Ok(()) };
-        let asked = self.compiled.matches(matches.slice, matches.mask, guard)?;
+        let wanted = self.compiled.matches(matches.slice, matches.mask, guard)?;
         let sets = self.sets.iter().map(|set| set.matches(matches.slice, matches.mask, guard));
         let sets = sets.collect::<Result<Vec<_>, _>>()?;
         if matches.is_damaged() {
@@ -326,7 +326,7 @@ impl Accumulator for Summaries {
                 arrival: (batch.sequences()[row], batch.collector()),
                 kind: spans.kind(row),
                 is_error: spans.status(row) == SpanStatus::Error,
-                is_match: asked.has(place),
+                is_match: wanted.has(place),
                 stream: batch.streams()[stream as usize].clone(),
             };
             draft.add(&span, service);

@@ -47,7 +47,7 @@ proptest! {
 }
 
 #[test]
-fn the_first_records_are_as_many_as_asked_for() {
+fn the_first_records_are_as_many_as_requested() {
     for count in [0, 1, 63, 64, 65, 1_000, SLICE_RECORDS] {
         assert_eq!(RowBitmap::first(count).rows().collect::<Vec<_>>(), (0..count).collect::<Vec<_>>());
     }

@@ -60,7 +60,7 @@ fn body(text: &str) -> Record {
 }
 
 #[test]
-fn fields_of_a_body_are_asked_for_like_attributes() {
+fn fields_of_a_body_are_requested_like_attributes() {
     let records = [
         body(r#"{"user":"anna lee","code":503,"took":1.5,"ok":true,"tags":["a","disk full"],"ip":"10.1.2.3"}"#),
         body(r#"user="anna lee" code=503 took=1.5 ok tags=a,b ip=10.1.2.3"#),

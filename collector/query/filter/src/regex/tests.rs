@@ -144,7 +144,7 @@ const SAID: &[&str] = &[
     "\n",
     "deadbeef-dead-beef-cafe-abcdefabcde1",
 ];
-const ASKED: &[&str] = &[
+const REGEX_PIECES: &[&str] = &[
     "timeout",
     "took",
     "too",
@@ -196,11 +196,11 @@ proptest! {
     #[test]
     fn an_expression_finds_the_same_with_the_index_and_without(
         messages in proptest::collection::vec(proptest::collection::vec(select(SAID), 0..7), 1..24),
-        regexes in proptest::collection::vec(proptest::collection::vec(select(ASKED), 1..5), 1..12),
+        regexes in proptest::collection::vec(proptest::collection::vec(select(REGEX_PIECES), 1..5), 1..12),
     ) {
         let records: Vec<Record> = messages.iter().map(|said| record(&said.concat())).collect();
         let (head, part) = (snapshot_of(&records), sealed_snapshot_of(&records));
-        for regex in regexes.iter().map(|asked| asked.concat()) {
+        for regex in regexes.iter().map(|pieces| pieces.concat()) {
             let Ok(compiled) = compile(&regex) else { continue };
             let want = records.iter().filter(|record| match &record.body {
                 Value::Str(text) => compiled.is_match(text),
@@ -255,7 +255,7 @@ fn nothing_is_folded_or_composed() {
 }
 
 #[test]
-fn an_expression_that_is_mistaken_or_too_large_is_refused_however_it_came_here() {
+fn an_expression_that_is_invalid_or_too_large_is_refused_however_it_came_here() {
     let ask = |regex: &str| {
         let filter = Filter::Regex { target: TextTarget::Anywhere, regex: regex.into() };
         search(&snapshot_of(&[record("x")]), &request_of(filter), &patient_guard()).map(|result| result.matched)

@@ -72,7 +72,7 @@ impl Parser<'_> {
             let word = token.written.to_ascii_lowercase();
             if let Some((_, of_lines, of_values)) = RANGE_FUNCTIONS.iter().find(|(name, ..)| *name == word) {
                 if query.ranges.len() == RANGES_MAX {
-                    return Err(self.mistake(format!("a query can have at most {RANGES_MAX} range aggregations")));
+                    return Err(self.error_here(format!("a query can have at most {RANGES_MAX} range aggregations")));
                 }
                 let mut range = self.range_query(*of_lines, *of_values)?;
                 if let Some((_, before)) = sum.take().filter(|(at, _)| at + 1 == first) {
@@ -114,9 +114,9 @@ impl Parser<'_> {
             Kind::Name if SHARED_WORDS.contains(&word) || BEFORE_LABELS.contains(&word) => Ok(()),
             Kind::Name if self.ahead(1).is("(") => {
                 let example = "service=cart | stats p95(took), count_distinct(user) by 1m";
-                Err(self.mistake(unsupported(&format!("the function `{word}`"), example)))
+                Err(self.error_here(unsupported(&format!("the function `{word}`"), example)))
             }
-            Kind::Name if self.at == 0 => Err(self.mistake(
+            Kind::Name if self.at == 0 => Err(self.error_here(
                 "a query must begin with a selector, such as {service_name=\"cart\"} |= \"timeout\"; for Outrigger's \
                  own search language, use `outrigger logs` or /api/v1/logs/search",
             )),
@@ -154,7 +154,7 @@ impl Parser<'_> {
         self.expect("[")?;
         let range = Duration::from_nanos(self.duration()?.unsigned_abs());
         if range.is_zero() {
-            return Err(self.mistake("a range must be longer than 0"));
+            return Err(self.error_here("a range must be longer than 0"));
         }
         self.expect("]")?;
         let offset_nanos = match self.take("offset") {

@@ -38,7 +38,7 @@ impl Parser<'_> {
                 None => return Ok(()),
             };
             if query.stages.len() > ITEMS_MAX {
-                return Err(self.mistake(format!("a query can have at most {ITEMS_MAX} stages")));
+                return Err(self.error_here(format!("a query can have at most {ITEMS_MAX} stages")));
             }
             query.stages.push(stage);
         }
@@ -63,7 +63,7 @@ impl Parser<'_> {
             "unwrap" => Self::unwrap,
             _ if self.peek().kind == Kind::Name => {
                 let what = format!("the stage `{}`", self.peek().written);
-                return Err(self.mistake(unsupported(&what, "service=cart | parse json | where status>=500")));
+                return Err(self.error_here(unsupported(&what, "service=cart | parse json | where status>=500")));
             }
             _ => return Err(self.expected("a stage such as json, or a label filter such as level=\"error\"")),
         };

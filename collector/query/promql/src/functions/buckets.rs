@@ -27,7 +27,7 @@ use std::sync::Arc;
 const BOUND_LABEL: &str = "le";
 
 /// One result that is wanted of each histogram.
-enum Asked {
+enum Statistic {
     /// The share, and the label that names it in the result.
     Quantile(Numbers, Option<Arc<str>>),
     Fraction(Numbers, Numbers),
@@ -37,8 +37,8 @@ enum Asked {
 struct Input {
     /// Its floats.
     row: Row,
-    /// For each thing that is asked, the result at each step with a native histogram. Empty if it has none.
-    answers: Vec<Vec<f64>>,
+    /// For each requested statistic, the result at each step with a native histogram. Empty if it has none.
+    native_results: Vec<Vec<f64>>,
 }
 
 /// The series of one histogram.
@@ -56,7 +56,7 @@ struct Histogram {
 pub(crate) fn quantile(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
     let share = evaluator.numbers(&arguments[0], grid)?;
     warn_of_shares(evaluator, &share, grid, arguments[0].place);
-    Call { evaluator, argument: &arguments[1], grid, asked: &[Asked::Quantile(share, None)] }.rows()
+    Call { evaluator, argument: &arguments[1], grid, statistics: &[Statistic::Quantile(share, None)] }.rows()
 }
 
 /// `histogram_quantiles(x, "quantile", 0.5, 0.9)`: each with a label that names it.
@@ -66,48 +66,49 @@ pub(crate) fn several_quantiles(
     grid: Grid,
 ) -> Result<Vec<Row>, PromqlError> {
     let label: Arc<str> = label_name(arguments, 1, "quantile", "histogram_quantiles")?.into();
-    let mut asked = Vec::new();
+    let mut statistics = Vec::new();
     for argument in arguments.iter().filter(|argument| argument.value_kind() == ValueKind::Scalar) {
         let share = evaluator.numbers(argument, grid)?;
         warn_of_shares(evaluator, &share, grid, argument.place);
-        asked.push(Asked::Quantile(share, Some(label.clone())));
+        statistics.push(Statistic::Quantile(share, Some(label.clone())));
     }
-    Call { evaluator, argument: &arguments[0], grid, asked: &asked }.rows()
+    Call { evaluator, argument: &arguments[0], grid, statistics: &statistics }.rows()
 }
 
 /// `histogram_fraction(0, 0.2, x)`.
 pub(crate) fn fraction(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
-    let asked = Asked::Fraction(evaluator.numbers(&arguments[0], grid)?, evaluator.numbers(&arguments[1], grid)?);
-    Call { evaluator, argument: &arguments[2], grid, asked: &[asked] }.rows()
+    let statistic =
+        Statistic::Fraction(evaluator.numbers(&arguments[0], grid)?, evaluator.numbers(&arguments[1], grid)?);
+    Call { evaluator, argument: &arguments[2], grid, statistics: &[statistic] }.rows()
 }
 
-impl Asked {
+impl Statistic {
     fn of_native(&self, step: usize, histogram: &NativeHistogram, remarks: &mut Remarks<'_>) -> f64 {
         match self {
-            Asked::Quantile(share, _) => native::quantile(share.at(step), histogram, remarks),
-            Asked::Fraction(lower, upper) => native::fraction(lower.at(step), upper.at(step), histogram, remarks),
+            Statistic::Quantile(share, _) => native::quantile(share.at(step), histogram, remarks),
+            Statistic::Fraction(lower, upper) => native::fraction(lower.at(step), upper.at(step), histogram, remarks),
         }
     }
 
     fn of_classic(&self, step: usize, buckets: &mut Vec<Bucket>) -> f64 {
         match self {
-            Asked::Quantile(share, _) => shares::quantile(share.at(step), buckets),
-            Asked::Fraction(lower, upper) => shares::fraction(lower.at(step), upper.at(step), buckets),
+            Statistic::Quantile(share, _) => shares::quantile(share.at(step), buckets),
+            Statistic::Fraction(lower, upper) => shares::fraction(lower.at(step), upper.at(step), buckets),
         }
     }
 
     /// The label and number that tell its result from the others of the same histogram.
     fn label(&self, step: usize) -> Option<(&Arc<str>, f64)> {
         match self {
-            Asked::Quantile(share, label) => label.as_ref().map(|label| (label, share.at(step))),
-            Asked::Fraction(_, _) => None,
+            Statistic::Quantile(share, label) => label.as_ref().map(|label| (label, share.at(step))),
+            Statistic::Fraction(_, _) => None,
         }
     }
 }
 
 impl Input {
     fn size(&self) -> Size {
-        self.row.size() + Size { samples: self.answers.len() * self.row.values.len(), bytes: 0 }
+        self.row.size() + Size { samples: self.native_results.len() * self.row.values.len(), bytes: 0 }
     }
 }
 
@@ -115,7 +116,7 @@ struct Call<'c> {
     evaluator: &'c Evaluator<'c>,
     argument: &'c Node,
     grid: Grid,
-    asked: &'c [Asked],
+    statistics: &'c [Statistic],
 }
 
 impl Call<'_> {
@@ -126,7 +127,7 @@ impl Call<'_> {
         let mut held = evaluator.meter.borrow(Size::default())?;
         let mut results = Vec::new();
         for histogram in self.histograms(&mut held, &inputs)? {
-            self.answer(&histogram, &inputs, &mut results)?;
+            self.add_rows(&histogram, &inputs, &mut results)?;
         }
         evaluator.meter.release_size(inputs.iter().map(Input::size).sum())?;
         if self.is_late() { Ok(results) } else { evaluator.unique(results) }
@@ -139,23 +140,23 @@ impl Call<'_> {
     /// Answers the native histograms of a row, and keeps its floats.
     fn input(&self, row: &mut Row) -> Result<Input, PromqlError> {
         let meter = &self.evaluator.meter;
-        let asked = if row.has_histograms() { self.asked } else { &[] };
+        let statistics = if row.has_histograms() { self.statistics } else { &[] };
         let histograms = row.take_histograms();
-        meter.hold_size(row.size() + Size { samples: asked.len() * row.values.len(), bytes: 0 })?;
+        meter.hold_size(row.size() + Size { samples: statistics.len() * row.values.len(), bytes: 0 })?;
         let mut remarks =
             self.evaluator.notes.remarks(self.argument.place, Some(&row.labels).filter(|_| self.is_late()));
         let mut tally = meter.tally();
-        let mut answers = Vec::with_capacity(asked.len());
-        for asked in asked {
-            let answer = |(step, histogram): (usize, &Option<Arc<NativeHistogram>>)| match histogram {
+        let mut native_results = Vec::with_capacity(statistics.len());
+        for statistic in statistics {
+            let at_step = |(step, histogram): (usize, &Option<Arc<NativeHistogram>>)| match histogram {
                 Some(histogram) => {
-                    tally.worked(work(histogram)).map(|()| asked.of_native(step, histogram, &mut remarks))
+                    tally.worked(work(histogram)).map(|()| statistic.of_native(step, histogram, &mut remarks))
                 }
                 None => Ok(GAP),
             };
-            answers.push(histograms.iter().enumerate().map(answer).collect::<Result<_, _>>()?);
+            native_results.push(histograms.iter().enumerate().map(at_step).collect::<Result<_, _>>()?);
         }
-        Ok(Input { row: row.take(), answers })
+        Ok(Input { row: row.take(), native_results })
     }
 
     fn histograms(&self, held: &mut Borrowed<'_>, inputs: &[Input]) -> Result<Vec<Histogram>, PromqlError> {
@@ -170,8 +171,8 @@ impl Call<'_> {
                 histograms.len() - 1
             }))
         };
-        for (index, Input { row, answers }) in inputs.iter().enumerate() {
-            if !answers.is_empty() {
+        for (index, Input { row, native_results }) in inputs.iter().enumerate() {
+            if !native_results.is_empty() {
                 let place = place_of(row.labels.clone(), &mut histograms)?;
                 // Two rows have the same labels if only one of them loses its name at the end.
                 if let Some(other) = histograms[place].native.replace(index) {
@@ -198,7 +199,7 @@ impl Call<'_> {
     }
 
     /// Adds the rows of one histogram to `results`.
-    fn answer(&self, histogram: &Histogram, inputs: &[Input], results: &mut Vec<Row>) -> Result<(), PromqlError> {
+    fn add_rows(&self, histogram: &Histogram, inputs: &[Input], results: &mut Vec<Row>) -> Result<(), PromqlError> {
         let (meter, steps, late) = (&self.evaluator.meter, self.grid.count, self.is_late());
         let labels = if late { histogram.labels.clone() } else { without_name(&histogram.labels) };
         // Quantiles may differ from step to step, and so may their labels.
@@ -210,17 +211,17 @@ impl Call<'_> {
             let there = histogram.buckets.iter();
             let there = there.map(|&(bound, index)| Bucket { bound, count: inputs[index].row.values[step] });
             buckets.extend(there.filter(|bucket| !is_gap(bucket.count)));
-            let native = histogram.native.map(|index| &inputs[index].answers);
-            let native = native.filter(|answers| !is_gap(answers[0][step]));
+            let native = histogram.native.map(|index| &inputs[index].native_results);
+            let native = native.filter(|native_results| !is_gap(native_results[0][step]));
             if native.is_some() != buckets.is_empty() {
                 is_mixed |= native.is_some();
                 continue;
             }
-            if native.is_none() && matches!(self.asked.first(), Some(Asked::Quantile(_, _))) {
+            if native.is_none() && matches!(self.statistics.first(), Some(Statistic::Quantile(_, _))) {
                 self.mend(&histogram.labels, step, &mut buckets);
             }
-            for (index, asked) in self.asked.iter().enumerate() {
-                let label = asked.label(step);
+            for (index, statistic) in self.statistics.iter().enumerate() {
+                let label = statistic.label(step);
                 let key = label.map(|(_, number)| number.to_bits());
                 let known = places.iter().find(|(known, _)| *known == key).map(|(_, place)| *place);
                 let place = known.unwrap_or(results.len());
@@ -233,8 +234,10 @@ impl Call<'_> {
                     meter.hold_size(Size { samples: steps, bytes: size_of_labels(&labels) })?;
                     results.push(Row::new(labels, late, vec![GAP; steps]));
                 }
-                results[place].values[step] =
-                    native.map_or_else(|| asked.of_classic(step, &mut buckets), |answers| answers[index][step]);
+                results[place].values[step] = native.map_or_else(
+                    || statistic.of_classic(step, &mut buckets),
+                    |native_results| native_results[index][step],
+                );
             }
         }
         if is_mixed {

@@ -24,11 +24,11 @@ type Sources<'r> = HashMap<LabelSet, Vec<Vec<&'r Row>>>;
 pub(crate) fn rows(evaluator: &Evaluator<'_>, arguments: &[Node], grid: Grid) -> Result<Vec<Row>, PromqlError> {
     let rows = evaluator.rows(&arguments[0], grid)?;
     let base = Row::size_of_all(&rows);
-    let asked: &[LabelMatcher] = match arguments.get(1).map(|argument| &argument.kind) {
+    let requested: &[LabelMatcher] = match arguments.get(1).map(|argument| &argument.kind) {
         Some(Kind::Selector(selector)) => &selector.matchers,
         _ => &[],
     };
-    let (names, wanted): (Vec<_>, Vec<_>) = asked.iter().cloned().partition(|matcher| &*matcher.name == NAME_LABEL);
+    let (names, wanted): (Vec<_>, Vec<_>) = requested.iter().cloned().partition(|matcher| &*matcher.name == NAME_LABEL);
     let names = info_names(names)?;
     let is_info = |row: &Row| names.iter().all(|matcher| matcher.matches(row.labels.get(NAME_LABEL)));
     let moment = moment_of(&arguments[0]).unwrap_or_default();

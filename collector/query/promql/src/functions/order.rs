@@ -1,4 +1,4 @@
-//! `sort` and its like. Only an instant query has an order: the result to a range query is ordered by labels.
+//! `sort` and its like. Only an instant query has an order: the result of a range query is ordered by labels.
 
 use crate::PromqlError;
 use crate::evaluate::Evaluator;

@@ -73,7 +73,7 @@ impl<'w> Patterns<'w> {
         }
         let rewritten = rewrite(pattern, Groups::Ignore)?;
         let for_text = pattern.len() * PATTERN_BYTES_PER_BYTE;
-        let (mut bytes_max, ceiling) = (PATTERN_BYTES_USUAL.max(for_text), PATTERN_BYTES_MAX + for_text);
+        let (mut bytes_max, hard_limit) = (PATTERN_BYTES_USUAL.max(for_text), PATTERN_BYTES_MAX + for_text);
         loop {
             self.watch.worked(0)?;
             if bytes_max > self.left {
@@ -88,11 +88,11 @@ impl<'w> Patterns<'w> {
                     self.known.insert(pattern.to_owned(), (regex.clone(), bytes_max));
                     return Ok(regex);
                 }
-                Err(problem) if bytes_max >= ceiling => return Err(problem.into()),
+                Err(problem) if bytes_max >= hard_limit => return Err(problem.into()),
                 // The next attempt finds the error again and reports it.
                 Err(_) => self.watch.holds(-held)?,
             }
-            bytes_max = (bytes_max * 8).min(ceiling);
+            bytes_max = (bytes_max * 8).min(hard_limit);
         }
     }
 }

@@ -73,7 +73,7 @@ impl Store {
         };
         check_notes(&result.warnings, &eval.warnings, eval.has_no_warning)?;
         check_notes(&result.infos, &eval.infos, eval.has_no_info)?;
-        check_answer(&result, eval)?;
+        check_result(&result, eval)?;
         if eval.range.is_none() {
             self.check_variants(eval, query, settings)?;
         }
@@ -98,7 +98,7 @@ impl Store {
         }
         for (query, time) in variants {
             let result = engine.instant(&query, time).map_err(|error| format!("pinned, at {time} ms: {error}"))?;
-            check_answer(&result, eval).map_err(|reason| format!("pinned, at {time} ms: {reason}"))?;
+            check_result(&result, eval).map_err(|reason| format!("pinned, at {time} ms: {reason}"))?;
             if !in_range {
                 continue;
             }
@@ -132,7 +132,7 @@ fn check_notes(notes: &[String], wanted: &[script::Wanted], none_wanted: bool) -
     if are_all_wanted && are_all_there { Ok(()) } else { Err(format!("{notes:?} instead of {wanted:?}")) }
 }
 
-fn check_answer(result: &QueryOutput, eval: &Eval) -> Result<(), String> {
+fn check_result(result: &QueryOutput, eval: &Eval) -> Result<(), String> {
     match &result.value {
         Value::Scalar { value, .. } => match eval.scalar {
             Some(wanted) if is_near(*value, wanted) => Ok(()),

@@ -124,7 +124,7 @@ fn infinite_and_missing_numbers_are_kept_apart() {
 }
 
 #[test]
-fn absence_has_the_labels_that_were_asked_for() {
+fn absence_has_the_labels_that_were_requested() {
     check("absent(nothing{job=\"a\", x=~\"b.*\"})", 0, "job=a 1");
     check("absent(nothing{job=\"a\", job!=\"b\"})", 0, " 1");
     check("absent(up_total)", 0, "");
@@ -137,7 +137,7 @@ fn functions_of_native_histograms_find_none() {
 }
 
 #[test]
-fn ceilings_are_named() {
+fn limits_are_named() {
     let settings = Settings { samples_max: 7, ..Settings::default() };
     let want =
         "the query would load more than 7 samples at once: use fewer series, a shorter time range or a longer step";
@@ -176,7 +176,7 @@ mod suite_limits {
     use crate::tests::on_query_stack;
 
     #[test]
-    fn the_deepest_queries_have_answers() {
+    fn the_deepest_queries_have_results() {
         on_query_stack(|| {
             let sum = vec!["1"; 240].join(" + ");
             check(&sum, 0, "240");

@@ -130,7 +130,7 @@ async fn equal_queries_that_wait_are_answered_once_and_later_ones_anew() {
     let mut texts = waiting.join_all().await;
     texts.sort();
     texts.dedup();
-    assert_eq!(texts, ["0", "1", "2"], "one for each question of each tenant, and none for the caller who has gone");
+    assert_eq!(texts, ["0", "1", "2"], "one for each query of each tenant, and none for the caller who has gone");
     assert_eq!(ask("a", "up", results.clone()).await, "3");
 }
 
@@ -220,13 +220,13 @@ async fn a_query_that_lacks_memory_waits_for_it_although_a_turn_is_free() {
 async fn work_ends_when_its_last_caller_has_gone() {
     let (pool, tenant) = (pool(1), tenant("a"));
     let (tx, mut rx) = tokio::sync::mpsc::channel(1);
-    let asked = pool.run_shared(&tenant, "endless".to_owned(), move |guard| {
+    let pending = pool.run_shared(&tenant, "endless".to_owned(), move |guard| {
         tx.try_send(()).unwrap();
         work(guard, NEVER);
         Err(no_turn())
     });
     tokio::select! {
-        _ = asked => panic!("it is endless"),
+        _ = pending => panic!("it is endless"),
         _begun = rx.recv() => {}
     }
     assert_eq!(tokio::time::timeout(DEADLINE, rx.recv()).await, Ok(None));

@@ -5,20 +5,25 @@ const MILLISECOND: Duration = Duration::from_millis(1);
 /// A scheduler whose queries have names, and the queries that have a turn.
 struct Game {
     scheduler: Scheduler<&'static str>,
-    asked: u64,
+    submitted: u64,
 }
 
 impl Game {
     fn new(turns: usize) -> Game {
-        Game { scheduler: Scheduler::new(turns, 8), asked: 0 }
+        Game { scheduler: Scheduler::new(turns, 8), submitted: 0 }
     }
 
     fn asks(&mut self, who: &str, what: &'static str) -> u64 {
-        self.asked += 1;
-        let waiting =
-            Waiting { number: self.asked, rank: self.asked, worked: Duration::ZERO, has_begun: false, wake: what };
+        self.submitted += 1;
+        let waiting = Waiting {
+            number: self.submitted,
+            rank: self.submitted,
+            worked: Duration::ZERO,
+            has_begun: false,
+            wake: what,
+        };
         self.scheduler.wait(&tenant(who), waiting);
-        self.asked
+        self.submitted
     }
 
     fn next(&mut self) -> Option<Waiting<&'static str>> {
@@ -96,7 +101,7 @@ fn a_short_query_goes_before_long_ones_of_its_own_tenant() {
 }
 
 #[test]
-fn long_queries_end_one_after_the_other_in_the_order_they_were_asked() {
+fn long_queries_end_one_after_the_other_in_the_order_they_arrived() {
     let mut game = Game::new(1);
     for name in ["first", "second", "third"] {
         game.asks("a", name);

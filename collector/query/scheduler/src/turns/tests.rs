@@ -57,7 +57,7 @@ fn helpers_give_their_turns_back_when_somebody_waits() {
             if is_answered.load(Ordering::SeqCst) == 2 {
                 begun.send(()).unwrap();
             }
-            eventually("another question gets a turn", || {
+            eventually("another query gets a turn", || {
                 helpers.pause(helpers.0.turns.clock.monotonic());
                 until.load(Ordering::SeqCst) > 0
             });

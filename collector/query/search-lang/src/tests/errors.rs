@@ -1,7 +1,7 @@
 use super::NOW;
 use basics::ErrorClass;
 
-/// `query` marks the mistaken place with `«»`.
+/// `query` marks the error's location with `«»`.
 #[track_caller]
 fn check(query: &str, message: &str, suggestion: Option<&str>) {
     let plain = query.replace(['«', '»'], "");
@@ -80,7 +80,7 @@ fn stars_are_no_whole_values() {
 }
 
 #[test]
-fn a_regular_expression_says_where_it_is_mistaken() {
+fn a_regular_expression_says_where_it_is_invalid() {
     check(r"a /x«(»y/", "unclosed group", Some("\"/x(y/\""));
     check(r"path:/a\/b«(»/", "unclosed group", Some("\"/a/b(/\""));
     check(r"/a«{3,1}»/", "range", Some("\"/a{3,1}/\""));

@@ -142,7 +142,7 @@ fn levels_are_named_as_people_do() {
 }
 
 #[test]
-fn ids_are_asked_for_whole_or_by_their_beginning() {
+fn ids_are_requested_whole_or_by_their_beginning() {
     let id = "4BF92F3577B34DA6A3CE929D0E0E4736";
     check(&format!("trace_id:{id}"), r#"traceid is "4bf92f3577b34da6a3ce929d0e0e4736""#);
     check(&format!("trace_id=\"{id}\""), r#"traceid is "4bf92f3577b34da6a3ce929d0e0e4736""#);

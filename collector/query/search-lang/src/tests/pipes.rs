@@ -8,7 +8,7 @@ fn check(query: &str, want: &str) {
     assert_eq!(render_pipeline(&filter, &pipes).unwrap(), want, "query: {query}");
 }
 
-/// `query` marks the mistaken place with `«»`.
+/// `query` marks the error's location with `«»`.
 #[track_caller]
 fn refuse(query: &str, message: &str, suggestion: Option<&str>) {
     let plain = query.replace(['«', '»'], "");

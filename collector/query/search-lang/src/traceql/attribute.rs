@@ -9,7 +9,7 @@ use model::{Field, RecordField};
 /// Something that a query compares or selects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Attribute {
-    /// Its key in answers, without a scope.
+    /// Its key in results, without a scope.
     pub key: Box<str>,
     /// What it stands for.
     pub subject: Subject,

@@ -176,7 +176,7 @@ fn on_field(
     span: &Range<usize>,
     cost: &mut Cost,
 ) -> Result<Filter, SearchLangError> {
-    let mistake = |message: &str| SearchLangError::new(span.clone(), message);
+    let invalid = |message: &str| SearchLangError::new(span.clone(), message);
     let exists = Filter::Exists(field.clone());
     let text = match value {
         Token::Word(text) | Token::Sign(text) => *text,
@@ -195,7 +195,7 @@ fn on_field(
         }
         (Operator::Equal | Operator::NotEqual, _, Some((unset, _))) if text == *unset => not(exists.clone()),
         (Operator::Equal | Operator::NotEqual, _, Some((unset, names))) if !names[1..].contains(&text) => {
-            return Err(mistake(&format!("expected one of {unset}, {}", names[1..].join(", "))));
+            return Err(invalid(&format!("expected one of {unset}, {}", names[1..].join(", "))));
         }
         (Operator::Equal | Operator::NotEqual, ..) => {
             Filter::Equals { field: field.clone(), value: whole_id(field, text).into() }
@@ -204,7 +204,7 @@ fn on_field(
             // Checked alone, so that it cannot close the group that anchors it.
             let slashed = Slashed { text: text.into(), span: span.clone(), bared: Vec::new() };
             regex::check(&slashed, cost)
-                .map_err(|error| mistake(error.message.trim_end_matches("; quote it to search for the text")))?;
+                .map_err(|error| invalid(error.message.trim_end_matches("; quote it to search for the text")))?;
             let regex =
                 Filter::Regex { target: TextTarget::Field(field.clone()), regex: format!("^(?:{text})$").into() };
             match names_in(text).filter(|_| *field == Field::Service) {
@@ -213,7 +213,7 @@ fn on_field(
             }
         }
         (Operator::Matches | Operator::MatchesNot, ..) => {
-            return Err(mistake("a regular expression must be quoted"));
+            return Err(invalid("a regular expression must be quoted"));
         }
         (Operator::Compare(comparison), _, None) => {
             let literal = match value {
@@ -223,10 +223,10 @@ fn on_field(
                 }
             };
             let literal =
-                literal.ok_or_else(|| mistake("only numbers, durations and strings can be compared with < or >"))?;
+                literal.ok_or_else(|| invalid("only numbers, durations and strings can be compared with < or >"))?;
             Filter::Compare { field: field.clone(), comparison, literal }
         }
-        (Operator::Compare(_), ..) => return Err(mistake("status and kind can only be compared with = or !=")),
+        (Operator::Compare(_), ..) => return Err(invalid("status and kind can only be compared with = or !=")),
     };
     Ok(match operator {
         Operator::NotEqual | Operator::MatchesNot if keywords.is_some() => not(holds),

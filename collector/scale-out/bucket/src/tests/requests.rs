@@ -31,7 +31,7 @@ fn file_of(bytes: &[u8]) -> (Arc<dyn Disk>, tempfile::NamedTempFile) {
 }
 
 #[test]
-fn every_request_gives_the_true_answer_after_each_lie() {
+fn every_request_gives_the_true_response_after_each_lie() {
     let check = |lie: Lie| {
         let store = LyingBucket::start();
         let (bucket, mine, other) = (client(&store, "a"), content(5000), Bytes::from("other"));

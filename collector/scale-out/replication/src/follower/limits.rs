@@ -37,8 +37,8 @@ pub(super) const SIDE_FILE_READS_MAX: usize = 8;
 
 /// The heads of all replicas get this share of the memory budget. Following pauses when it is used up.
 pub(super) const REPLICAS_SHARE_OF_BUDGET: u64 = 4;
-/// Following also pauses when less than this share of the memory for intake is free. Senders are held back below a fifth.
-pub(super) const SPARED_SHARE_OF_INTAKE: u64 = 4;
+/// Following also pauses when less than this share of the memory for ingestion is free. Senders are held back below a fifth.
+pub(super) const SPARED_SHARE_OF_INGESTION: u64 = 4;
 
 const _: () = assert!(SLOW_POLL_INTERVAL.as_millis() * 2 <= LAG_MAX.as_millis());
 const _: () = assert!(LIST_INTERVAL.as_millis() * 2 <= LIST_AGE_MAX.as_millis());

@@ -123,7 +123,7 @@ impl PeerReader {
             self.take_newest_state().await?;
         }
         let Some(place) = &mut self.place else { return Ok(LIST_INTERVAL) };
-        let (first, count, asked_at) = (place.number, place.read_ahead, self.follower.resources.clock.monotonic());
+        let (first, count, requested_at) = (place.number, place.read_ahead, self.follower.resources.clock.monotonic());
         let (bucket, folder) = (&self.follower.resources.bucket, &self.folder);
         let fetch = |number| async move {
             let bytes_max = if number == first { OBJECT_BYTES_MAX } else { READ_AHEAD_BYTES_MAX / count };
@@ -136,7 +136,7 @@ impl PeerReader {
         for (number, object) in (first..).zip(fetched) {
             match object {
                 Ok(Some(bytes)) => self.take(bytes).await?,
-                Ok(None) => return self.reach_end(asked_at).await,
+                Ok(None) => return self.reach_end(requested_at).await,
                 Err(error) if number == first => return Err(error.into()),
                 // It may be too large to be read ahead. The next step asks for it first.
                 Err(_) => self.place.iter_mut().for_each(|place| place.read_ahead = (count / 4).max(1)),
@@ -151,9 +151,9 @@ impl PeerReader {
     /// Takes the next log object, skips it, or gives up the replica.
     async fn take(&mut self, bytes: Bytes) -> Result<(), FollowError> {
         let follower = self.follower.clone();
-        let intake = follower.resources.records[0].0.budget();
+        let ingestion = follower.resources.records[0].0.budget();
         let wanted_bytes = bytes.len() as u64 + plain_bytes(&bytes);
-        let memory = (wanted_bytes <= intake.free_bytes()).then(|| intake.try_reserve(wanted_bytes));
+        let memory = (wanted_bytes <= ingestion.free_bytes()).then(|| ingestion.try_reserve(wanted_bytes));
         let _memory = memory.flatten().ok_or(FollowError::Memory)?;
         let decoded = off_loop(&follower, || Ok(LogObject::decode(&bytes))).await?;
         let Some(place) = &mut self.place else { return Ok(()) };
@@ -212,7 +212,7 @@ impl PeerReader {
     }
 
     /// Decides what it means that the next object is not there.
-    async fn reach_end(&mut self, asked_at: Duration) -> Result<Duration, FollowError> {
+    async fn reach_end(&mut self, requested_at: Duration) -> Result<Duration, FollowError> {
         let (now, is_listed) = (self.follower.resources.clock.monotonic(), self.is_listed());
         let Some(place) = &mut self.place else { return Ok(Duration::ZERO) };
         (place.read_ahead, place.has_read_since_end) = (1, false);
@@ -222,7 +222,7 @@ impl PeerReader {
         let Some(place) = self.place.as_ref().filter(|_| is_end) else { return Ok(Duration::ZERO) };
         place.replica.records.iter().for_each(|replica| replica.set_replaying(false));
         place.replica.refetch_damaged();
-        self.progress.current_at = Some(asked_at);
+        self.progress.current_at = Some(requested_at);
         Ok(if self.progress.has_ended(now) { SLOW_POLL_INTERVAL } else { POLL_INTERVAL })
     }
 

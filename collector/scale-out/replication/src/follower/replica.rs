@@ -1,7 +1,7 @@
 //! The three stores that hold the data of another collector in this process. The functions here take processor time or wait
 //! for the disk, so they run off the event loop.
 
-use super::limits::SPARED_SHARE_OF_INTAKE;
+use super::limits::SPARED_SHARE_OF_INGESTION;
 use super::reader::FollowError;
 use super::{Follower, FollowerResources};
 use crate::BucketParts;
@@ -93,13 +93,15 @@ impl Replica {
     /// Takes the entries and samples of a log object. Returns why something of it was skipped, if it was. After an error the
     /// same object can be applied again.
     pub(super) fn apply(&self, follower: &Follower, object: &LogObject) -> Result<Option<String>, FollowError> {
-        let (intake, mut skipped) = (follower.resources.records[0].0.budget(), None);
+        let (ingestion, mut skipped) = (follower.resources.records[0].0.budget(), None);
         for entry in &object.entries {
             let position = entry.position;
             let is_new = |replica: &Arc<RecordStore>| {
                 entry.kind == pipeline::entry_kind(replica.signal().into()) && position >= replica.appended()
             };
-            if intake.free_bytes() < intake.limit_bytes() / SPARED_SHARE_OF_INTAKE && self.records.iter().any(is_new) {
+            if ingestion.free_bytes() < ingestion.limit_bytes() / SPARED_SHARE_OF_INGESTION
+                && self.records.iter().any(is_new)
+            {
                 return Err(FollowError::Memory);
             }
             match self.writer.take(PeerEntry { position, kind: entry.kind, body: &entry.body }) {

@@ -325,20 +325,20 @@ async fn a_restored_replaced_or_removed_collector_is_shown_as_it_is_now() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn following_pauses_before_intake_lacks_memory_and_goes_on_with_the_next_parts() {
+async fn following_pauses_before_ingestion_lacks_memory_and_goes_on_with_the_next_parts() {
     let bucket = LyingBucket::start();
     let mut owner = Owner::start(&bucket, 1);
     owner.publish(&["a"]);
     let reader = Reader::start(&bucket);
     reader.shows("a", Some(PeerState::Live)).await;
-    let intake = reader.budget.try_reserve(GIB / 5 * 4).unwrap();
+    let ingestion = reader.budget.try_reserve(GIB / 5 * 4).unwrap();
     owner.publish(&["b"]);
     reader.shows("a", Some(PeerState::Behind)).await;
     assert!(reader.problem().contains("memory"));
     owner.seal(&["a", "b"]);
     reader.shows("a b", Some(PeerState::Live)).await;
     assert_eq!(reader.follower.stats().memory_bytes, 0);
-    drop(intake);
+    drop(ingestion);
 }
 
 #[tokio::test(flavor = "multi_thread")]

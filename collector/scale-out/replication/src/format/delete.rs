@@ -19,7 +19,7 @@ pub struct DeleteRequest {
     /// The collector whose data is meant. Another one that has the same name later ignores it.
     pub owner: CollectorId,
     /// When it was asked for.
-    pub asked_at: Timestamp,
+    pub requested_at: Timestamp,
     /// Whose data it is.
     pub tenant: TenantName,
     /// What is deleted.
@@ -54,7 +54,7 @@ impl DeleteRequest {
     /// Encodes the request.
     pub fn encode(&self) -> Bytes {
         let mut out = self.owner.0.to_le_bytes().to_vec();
-        out.extend(self.asked_at.0.to_le_bytes());
+        out.extend(self.requested_at.0.to_le_bytes());
         put_text(&mut out, self.tenant.as_str());
         match &self.deleted {
             Deleted::Records { signal, sequences, times } => {
@@ -99,7 +99,7 @@ pub(super) fn fuzz(bytes: &[u8]) {
 
 fn read_request(plain: &[u8]) -> Option<DeleteRequest> {
     let input = &mut ByteReader(plain);
-    let (owner, asked_at) = (CollectorId(input.u32()?), Timestamp(input.i64()?));
+    let (owner, requested_at) = (CollectorId(input.u32()?), Timestamp(input.i64()?));
     let tenant = match input.text()? {
         "_self" => TenantName::self_tenant(),
         "default" => TenantName::default_tenant(),
@@ -119,5 +119,5 @@ fn read_request(plain: &[u8]) -> Option<DeleteRequest> {
         },
         _ => return None,
     };
-    input.0.is_empty().then_some(DeleteRequest { owner, asked_at, tenant, deleted })
+    input.0.is_empty().then_some(DeleteRequest { owner, requested_at, tenant, deleted })
 }

@@ -113,7 +113,7 @@ fn deletes() -> [DeleteRequest; 3] {
     let series = |hashes| Deleted::Series { selectors: vec!["up{job=\"shop\"}".to_owned()], range_ms: (-1, 2), hashes };
     [records, series(Vec::new()), series(vec![7, u128::MAX])].map(|deleted| DeleteRequest {
         owner: CollectorId(9),
-        asked_at: Timestamp(1_800_000_000),
+        requested_at: Timestamp(1_800_000_000),
         tenant: "shop".parse().unwrap(),
         deleted,
     })

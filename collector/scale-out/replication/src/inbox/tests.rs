@@ -13,7 +13,7 @@ async fn calls_for(selectors: &[&str], failure: fn(&str, usize) -> Option<ErrorC
     for (number, selector) in (1..).zip(selectors) {
         let deleted = Deleted::Series { selectors: vec![(*selector).to_owned()], range_ms: (0, 9), hashes: vec![7] };
         let (owner, tenant) = (stores[0].collector(), TenantName::default_tenant());
-        let request = DeleteRequest { owner, asked_at: Timestamp(5_000_000), tenant, deleted };
+        let request = DeleteRequest { owner, requested_at: Timestamp(5_000_000), tenant, deleted };
         lying.put(folder.inbox(number).as_str(), &request.encode());
     }
     let calls = Arc::new(Mutex::new(Vec::<String>::new()));

@@ -8,7 +8,7 @@
 //! - a holder that cannot reach the bucket continues, and after [`EXPIRY`] so does every other collector that cannot:
 //!   the job is done twice rather than not at all.
 //!
-//! Start at [`Lease`], which the thread that does the job owns. [`LeaseKeeper`] talks to the bucket.
+//! Start at [`Lease`], which the thread that does the job owns. [`LeaseRenewer`] talks to the bucket.
 
 use super::{Document, Proof, SharedError};
 use basics::{ByteReader, error_chain};
@@ -64,7 +64,7 @@ pub struct Lease {
 }
 
 /// The side that talks to the bucket.
-pub struct LeaseKeeper {
+pub struct LeaseRenewer {
     document: Document,
     run: u64,
     collector: CollectorId,
@@ -112,10 +112,10 @@ pub(super) struct Record {
 
 impl Lease {
     /// A lease that is kept in `document`.
-    pub fn new(document: Document, collector: CollectorId) -> (Lease, LeaseKeeper) {
+    pub fn new(document: Document, collector: CollectorId) -> (Lease, LeaseRenewer) {
         let ((wish, wishes), (statuses, status)) = (watch::channel(Wish::default()), watch::channel(Status::default()));
         let lease = Lease { bucket: document.bucket.clone(), wish, status, followed: None };
-        let keeper = LeaseKeeper {
+        let renewer = LeaseRenewer {
             document,
             run: service::clock::random_u64(),
             collector,
@@ -127,7 +127,7 @@ impl Lease {
             edition: 0,
             failing_since: None,
         };
-        (lease, keeper)
+        (lease, renewer)
     }
 
     /// The role, and the state of another holder if that has changed since the last call. That state replaces the caller's.
@@ -169,7 +169,7 @@ impl Lease {
     }
 }
 
-impl LeaseKeeper {
+impl LeaseRenewer {
     /// Keeps the lease until the [`Lease`] is dropped.
     pub async fn run(mut self) {
         let mut dropped = self.wish.clone();

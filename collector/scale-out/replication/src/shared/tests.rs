@@ -94,15 +94,15 @@ fn a_damaged_version_costs_its_change_and_an_emptied_bucket_starts_over() {
     assert_eq!((read(&mut writer).len(), writer.number()), (0, 0));
 }
 
-struct Contender(Lease, LeaseKeeper, Bucket);
+struct Contender(Lease, LeaseRenewer, Bucket);
 
 impl Contender {
     fn new(store: &LyingBucket, id: u32, rank: u8, clock: &Arc<Seconds>) -> Contender {
         let document = document(store, &id.to_string(), clock);
         let bucket = document.bucket.clone();
-        let (lease, keeper) = Lease::new(document, CollectorId(id));
+        let (lease, renewer) = Lease::new(document, CollectorId(id));
         lease.set_need(Need::Rank(rank));
-        Contender(lease, keeper, bucket)
+        Contender(lease, renewer, bucket)
     }
 
     fn step(&mut self) -> (Role, Option<Bytes>) {
@@ -136,9 +136,9 @@ fn a_stop_a_restart_and_a_higher_rank_do_not_wait_for_the_expiry() {
     let [mut a, mut b] = [1, 2].map(|id| Contender::new(&store, id, 0, &clock));
     a.step();
     a.0.publish("last".into());
-    let Contender(lease, keeper, bucket) = a;
+    let Contender(lease, renewer, bucket) = a;
     drop(lease);
-    bucket.wait(keeper.run());
+    bucket.wait(renewer.run());
     assert_eq!(b.step(), (Role::Holder, Some("last".into())));
     assert_eq!(Contender::new(&store, 2, 0, &clock).step(), (Role::Holder, None));
     assert_eq!(Contender::new(&store, 3, 0, &clock).step().0, Role::Follower);

@@ -289,7 +289,7 @@ impl GroupFinder<'_> {
         }
         self.rows = self.contents.rows(group, &self.part.context.cache)?;
         let (contents, rows) = (&self.contents, &self.rows);
-        let mut asked: Vec<Option<LabelTests>> = vec![None; contents.sets.len()];
+        let mut tests_by_set: Vec<Option<LabelTests>> = vec![None; contents.sets.len()];
         let number = u32::try_from(group).unwrap_or(u32::MAX);
         let of_name = match wanted {
             Some(wanted) => rows_of(contents, rows, wanted),
@@ -301,10 +301,10 @@ impl GroupFinder<'_> {
                 continue;
             }
             let set = rows.keys[row];
-            let asked = asked[set as usize].get_or_insert_with(|| asked_of(contents, set, matchers));
-            let Some(asked) = asked else { continue };
+            let tests = tests_by_set[set as usize].get_or_insert_with(|| label_tests_of(contents, set, matchers));
+            let Some(tests) = tests else { continue };
             let values = rows.values_of(row);
-            for (matcher, place) in asked.iter() {
+            for (matcher, place) in tests.iter() {
                 let (value, known) = (values[*place], &mut self.known[*matcher]);
                 if known.is_empty() {
                     known.resize(contents.texts.len(), TextVerdict::Nothing);
@@ -408,15 +408,15 @@ fn rows_of(contents: &Contents, rows: &GroupRows, name: &str) -> std::ops::Range
     first_with(&|other| other < name)..first_with(&|other| other <= name)
 }
 
-fn asked_of(contents: &Contents, set: u32, matchers: &[LabelMatcher]) -> LabelTests {
-    let mut asked = Vec::new();
+fn label_tests_of(contents: &Contents, set: u32, matchers: &[LabelMatcher]) -> LabelTests {
+    let mut tests = Vec::new();
     for (number, matcher) in matchers.iter().enumerate() {
         match contents.place_of(set, &matcher.name) {
-            Some(place) => asked.push((number, place)),
+            Some(place) => tests.push((number, place)),
             // A label that a series lacks is an empty text.
             None if matcher.matches("") => {}
             None => return None,
         }
     }
-    Some(asked)
+    Some(tests)
 }

@@ -37,7 +37,7 @@ impl WorkMemory {
         }
     }
 
-    /// True when the budget granted all that was asked of it.
+    /// True when the budget granted the whole reservation.
     pub(super) fn is_complete(&self) -> bool {
         self.held.as_ref().is_none_or(|(_, reservation)| reservation.bytes() >= self.wanted_bytes)
     }

@@ -7,7 +7,7 @@ use basics::Timestamp;
 use model::{Peer, PeerKind, PointExemplar, ProxyRole, ServiceId};
 use std::sync::Arc;
 
-const ROLES: [Role; 3] = [Role::Call, Role::Answer, Role::Consumer];
+const ROLES: [Role; 3] = [Role::Call, Role::Callee, Role::Consumer];
 const PROXIES: [Option<ProxyRole>; 4] =
     [None, Some(ProxyRole::Inbound), Some(ProxyRole::Outbound), Some(ProxyRole::Gateway)];
 const PEERS: [Option<PeerKind>; 5] =

@@ -56,7 +56,7 @@ impl StoreWorkload for Workload {
 }
 
 #[test]
-fn a_deleted_series_leaves_answers_and_listings_at_once_and_the_disk_after_a_minute() {
+fn a_deleted_series_leaves_results_and_listings_at_once_and_the_disk_after_a_minute() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let mut log = vec![request(0, 1_000), request(1, 1_000), request(0, DAY_MS)];

@@ -114,7 +114,7 @@ mod suite_proofs {
     }
 
     #[test]
-    fn a_flipped_bit_is_damage_and_never_another_answer() {
+    fn a_flipped_bit_is_damage_and_never_another_result() {
         let disk = FaultyDisk::new(3);
         let (_, requests) = run(&disk, &workload());
         let parts: Vec<_> = disk.paths().into_iter().filter(|path| path.starts_with("data/metrics/parts")).collect();

@@ -161,7 +161,7 @@ impl Calls {
                 self.parents.push(OpenSpan { key, nanos, class, reference: Reference::Parent });
             }
             let is_call = of.kind.is_call() || of.proxy.is_some();
-            if is_first_share && is_call && !(own.is_some() && awaits_answer(of)) {
+            if is_first_share && is_call && !(own.is_some() && awaits_callee(of)) {
                 self.count(Link::single(Relation::Unanswered, class), nanos);
             }
             if !of.kind.is_request() && of.proxy.is_none() {
@@ -311,7 +311,7 @@ fn linked_keys(links: &str) -> Vec<u64> {
 
 /// True for a parent that counts as [`Relation::Unanswered`] unless a child answers it. A message always goes to its queue.
 #[inline]
-pub(super) fn awaits_answer(span: &SpanClass) -> bool {
+pub(super) fn awaits_callee(span: &SpanClass) -> bool {
     span.proxy.is_some() || (span.kind.is_call() && !span.has_peer(PeerKind::Queue) && !calls_storage(span))
 }
 

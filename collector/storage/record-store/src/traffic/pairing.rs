@@ -6,7 +6,7 @@
 //!
 //! Start at [`Pairing::offer`].
 
-use super::calls::{Calls, Link, OpenSpan, Reference, Relation, awaits_answer, is_gateway_call, read_open, write_open};
+use super::calls::{Calls, Link, OpenSpan, Reference, Relation, awaits_callee, is_gateway_call, read_open, write_open};
 use super::class::{Classes, SpanClass};
 use basics::TextHash;
 use model::{PeerKind, ProxyRole, SpanKind};
@@ -30,7 +30,7 @@ const NO_CHILD: u32 = u32::MAX;
 struct Outcome {
     is_answered: bool,
     /// A result failed, so a retry may follow.
-    has_failed_answer: bool,
+    has_failed_callee: bool,
     /// It has a child of another service.
     is_linked: bool,
 }
@@ -90,10 +90,10 @@ impl<'a> Pairing<'a> {
         let mut open: [Vec<(OpenSpan, bool)>; 2] = Default::default();
         for (mut parent, outcome) in parents.into_iter().zip(outcomes) {
             let of = &classes[parent.class];
-            let is_open = if awaits_answer(of) {
+            let is_open = if awaits_callee(of) {
                 !outcome.is_answered
                     || of.kind == SpanKind::Producer
-                    || (outcome.has_failed_answer && of.proxy != Some(ProxyRole::Inbound))
+                    || (outcome.has_failed_callee && of.proxy != Some(ProxyRole::Inbound))
             } else {
                 // Its duration is not needed. A message may have any number of consumers.
                 parent.nanos = 0;
@@ -122,7 +122,7 @@ impl<'a> Pairing<'a> {
     /// Pairs a parent that is not counted yet.
     fn offer_new(&mut self, parent: OpenSpan, classes: &Classes) -> Outcome {
         let outcome = self.offer(parent, false, classes);
-        if !outcome.is_answered && awaits_answer(&classes[parent.class]) {
+        if !outcome.is_answered && awaits_callee(&classes[parent.class]) {
             self.calls.count(Link::single(Relation::Unanswered, parent.class), parent.nanos);
         }
         outcome
@@ -135,7 +135,7 @@ impl<'a> Pairing<'a> {
         let mut place = self.last.get(&parent.key).copied().unwrap_or(NO_CHILD);
         if self.is_paired.get(place as usize) == Some(&true) {
             // The parent was sent twice, and its children are counted already.
-            return Outcome { is_answered: awaits_answer(&classes[parent.class]), ..outcome };
+            return Outcome { is_answered: awaits_callee(&classes[parent.class]), ..outcome };
         }
         let mut answered_by: Option<&SpanClass> = None;
         while let Some(child) = self.children.get(place as usize).copied() {
@@ -143,7 +143,7 @@ impl<'a> Pairing<'a> {
             let of = &classes[child.class];
             // A mirrored request is answered by another service, and is no retry.
             let is_repeat = outcome.is_answered && answered_by.is_none_or(|first| first.is_of_service_of(of));
-            let is_answer = if is_message(&classes[parent.class], of) {
+            let is_callee = if is_message(&classes[parent.class], of) {
                 self.link_message(parent, child, outcome, classes)
             } else if child.reference == Reference::Link {
                 self.calls.count_without_parent(of, child);
@@ -151,9 +151,9 @@ impl<'a> Pairing<'a> {
             } else {
                 self.link(parent, child, is_repeat, classes)
             };
-            if is_answer {
+            if is_callee {
                 outcome.is_answered = true;
-                outcome.has_failed_answer |= of.is_error;
+                outcome.has_failed_callee |= of.is_error;
                 answered_by = answered_by.or(Some(of));
             }
             outcome.is_linked |= child.reference != Reference::Link && !classes[parent.class].is_of_service_of(of);
@@ -165,14 +165,14 @@ impl<'a> Pairing<'a> {
     /// Counts a producer and one of its consumers. True when that answers the producer.
     fn link_message(&mut self, parent: OpenSpan, child: OpenSpan, so_far: Outcome, classes: &Classes) -> bool {
         let link = |relation| Link { relation, parent: parent.class, child: child.class };
-        let (names_queue, is_answer) =
-            (classes[child.class].has_peer(PeerKind::Queue), awaits_answer(&classes[parent.class]));
+        let (names_queue, is_callee) =
+            (classes[child.class].has_peer(PeerKind::Queue), awaits_callee(&classes[parent.class]));
         let is_counted = names_queue && child.reference == Reference::ParentBesideLinks;
         self.calls.count(link(if is_counted { Relation::Delivered } else { Relation::Message }), child.nanos);
-        if names_queue && is_answer && !so_far.is_answered {
+        if names_queue && is_callee && !so_far.is_answered {
             self.calls.count(link(Relation::Published), parent.nanos);
         }
-        is_answer
+        is_callee
     }
 
     /// Counts one pair. True when the child answers the parent.
@@ -188,12 +188,12 @@ impl<'a> Pairing<'a> {
         if is_gateway_call(below) && !(is_within && above.proxy == below.proxy) {
             calls.count_without_parent(below, child);
         }
-        let is_answer = match above.proxy {
+        let is_callee = match above.proxy {
             // An application without spans passes the id of the inbound proxy on to its own calls.
             Some(ProxyRole::Inbound) => is_within && below.proxy != Some(ProxyRole::Outbound),
-            Some(ProxyRole::Outbound | ProxyRole::Gateway) | None => awaits_answer(above),
+            Some(ProxyRole::Outbound | ProxyRole::Gateway) | None => awaits_callee(above),
         };
-        match (is_within, is_answer, is_repeat) {
+        match (is_within, is_callee, is_repeat) {
             (true, _, _) => {}
             (false, false, _) => calls.count(link(Relation::Call), child.nanos),
             (false, true, false) => calls.count(link(Relation::Call), parent.nanos),
@@ -201,10 +201,10 @@ impl<'a> Pairing<'a> {
         }
         // Two spans of one proxy, for the request and for an attempt to pass it on, count as one.
         let is_one_proxy = is_within && above.proxy == below.proxy;
-        if is_answer && !is_repeat && above.proxy.is_some() && !is_one_proxy {
+        if is_callee && !is_repeat && above.proxy.is_some() && !is_one_proxy {
             calls.count(link(Relation::Proxy), parent.nanos.max(0) - child.nanos.max(0));
         }
-        is_answer
+        is_callee
     }
 }
 
@@ -218,7 +218,7 @@ fn is_message(sender: &SpanClass, receiver: &SpanClass) -> bool {
 /// service's requests need not stay open.
 fn services_with_call_spans(calls: &Calls, classes: &Classes) -> Vec<bool> {
     let all = || (0..).take(classes.len()).map(|class| &classes[class]);
-    let is_direct = |link: &Link| link.relation == Relation::Call && !awaits_answer(&classes[link.parent]);
+    let is_direct = |link: &Link| link.relation == Relation::Call && !awaits_callee(&classes[link.parent]);
     let mut services: HashSet<&str> = all().filter(|of| of.kind.is_call()).map(|of| &*of.service.name).collect();
     for (link, _) in calls.links().filter(|(link, _)| is_direct(link)) {
         services.remove(&*classes[link.parent].service.name);

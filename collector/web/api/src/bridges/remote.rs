@@ -51,22 +51,22 @@ impl RemoteBridge {
         let body = body.map_err(|error| {
             if error.is::<LengthLimitError>() { BridgeFailure::TooLarge } else { BridgeFailure::Unclear }
         })?;
-        let mut asked = Request::builder().method(parts.method).uri(format!("{}{target}", self.url));
+        let mut builder = Request::builder().method(parts.method).uri(format!("{}{target}", self.url));
         let caller = parts.extensions.get::<Caller>().ok_or(BridgeFailure::Unclear)?;
         let scopes: Vec<&str> = caller.scopes.iter().map(Scope::name).collect();
-        asked = asked.header(TENANT, caller.tenant.as_str()).header(SCOPES_HEADER, scopes.join(","));
+        builder = builder.header(TENANT, caller.tenant.as_str()).header(SCOPES_HEADER, scopes.join(","));
         if let Some(kind) = parts.headers.get(CONTENT_TYPE) {
-            asked = asked.header(CONTENT_TYPE, kind);
+            builder = builder.header(CONTENT_TYPE, kind);
         }
         // The client follows no redirects, so it is shown to this bridge alone.
         if let Some(credential) = parts.extensions.get::<ShownCredential>() {
-            asked = asked.header(AUTHORIZATION, credential.expose());
+            builder = builder.header(AUTHORIZATION, credential.expose());
         } else if let Some(token) = &self.token {
-            asked = asked.header(AUTHORIZATION, format!("Bearer {}", token.expose()));
+            builder = builder.header(AUTHORIZATION, format!("Bearer {}", token.expose()));
         }
-        let asked = asked.body(Full::new(body.to_bytes())).map_err(|_| BridgeFailure::Unclear)?;
+        let outgoing = builder.body(Full::new(body.to_bytes())).map_err(|_| BridgeFailure::Unclear)?;
         let client = self.client.as_ref().map_err(|error| BridgeFailure::Away(error_chain(error)))?;
-        let response = client.request(asked).await.map_err(|error| BridgeFailure::Away(error_chain(&error)))?;
+        let response = client.request(outgoing).await.map_err(|error| BridgeFailure::Away(error_chain(&error)))?;
         Ok(response.map(|body| body.map_err(BoxError::from).boxed_unsync()))
     }
 }

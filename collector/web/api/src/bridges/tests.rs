@@ -44,7 +44,7 @@ fn a_refusal_of_a_bridge_is_told_in_the_form_of_this_api() {
     };
     assert_eq!(told(404, r#"{"error":"not_found","message":"there is no such key"}"#), 404);
     assert_eq!(told(501, r#"{"error":"embedded_only"}"#), 501);
-    // The page would ask its reader for another token, which would not help.
+    // The web UI would ask its reader for another token, which would not help.
     assert_eq!(told(401, "{}"), 503);
 }
 

@@ -1,6 +1,6 @@
 //! `GET /api/v1/ingest/advice`: what senders leave out or get wrong, and what to change.
 //!
-//! `outrigger doctor` and the page Ingest show all of it. A search or a PromQL query that finds nothing shows the part
+//! `outrigger doctor` and the web UI show all of it. A search or a PromQL query that finds nothing shows the part
 //! that may be the reason. [`api_core::advice`] lists the problems.
 
 mod metrics;

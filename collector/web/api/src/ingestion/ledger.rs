@@ -49,9 +49,10 @@ fn page(ctx: &QueryContext<'_>, (tenant, sees_all): (TenantName, bool)) -> Resul
         replayed_entries: sees_all.then_some(replayed_entries),
         entries: sees_all.then_some(entries),
     };
-    let asked = (!sees_all).then_some(&tenant);
-    let retention =
-        ingests.map(|ingest| (ingest.signal().name().to_owned(), retention_of(ingest.retention(), asked))).collect();
+    let only_tenant = (!sees_all).then_some(&tenant);
+    let retention = ingests
+        .map(|ingest| (ingest.signal().name().to_owned(), retention_of(ingest.retention(), only_tenant)))
+        .collect();
     if !sees_all {
         let [logs, spans] = [&state.logs, &state.spans].map(|of| own_storage(of, own));
         return ctx.json(&IngestPage { accounts, logs, spans, wal: None, replay, retention });

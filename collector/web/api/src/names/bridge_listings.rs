@@ -21,7 +21,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-/// A bridge is asked again this long after its last answer.
+/// A bridge is queried again this long after its last response.
 const FRESH_FOR: Duration = Duration::from_secs(1);
 /// Longest wait of a search for all bridges.
 const WAIT_MAX: Duration = Duration::from_millis(150);
@@ -54,7 +54,7 @@ struct Listing {
     /// The last request succeeded.
     is_known: bool,
     /// Empty after a failure. A list of topics is dropped once the index has it.
-    answer: Option<Bytes>,
+    response: Option<Bytes>,
 }
 
 /// The part of a bridge's answer that is used.
@@ -115,16 +115,16 @@ impl BridgeListings {
         let (listings, key, stop) = (self.0.clone(), key.clone(), background.stop.clone());
         let (bridges, extensions, started) = (bridges.clone(), extensions.clone(), Instant::now());
         background.tasks.spawn("names of a bridge", async move {
-            let answer = tokio::select! {
-                answer = fetch_listing(&bridges, &key, &extensions) => answer,
+            let response = tokio::select! {
+                response = fetch_listing(&bridges, &key, &extensions) => response,
                 () = stop.requested() => None,
             };
             let listing = Listing {
                 is_in_flight: false,
                 answered: Some(Instant::now()),
                 was_slow: started.elapsed() > WAIT_MAX,
-                is_known: answer.is_some(),
-                answer: Some(answer.unwrap_or_default()),
+                is_known: response.is_some(),
+                response: Some(response.unwrap_or_default()),
             };
             listings.lock().insert(key, listing);
             drop(done);
@@ -135,14 +135,14 @@ impl BridgeListings {
     /// Puts new topics, and the namespaces that `credential` may see, into the index. For a query thread.
     pub(super) fn apply_to(&self, index: &mut TenantNames, credential: &str) {
         index.clear_bridge_names(NameKind::Namespace);
-        let answer_of = |(key, listing): (&ListingKey, &mut Listing)| {
+        let response_of = |(key, listing): (&ListingKey, &mut Listing)| {
             let response = match &key.credential {
-                None => listing.answer.take(),
-                Some(owner) => listing.answer.clone().filter(|_| owner == credential),
+                None => listing.response.take(),
+                Some(owner) => listing.response.clone().filter(|_| owner == credential),
             };
             Some((key.clone(), response?))
         };
-        let responses: Vec<_> = self.0.lock().iter_mut().filter_map(answer_of).collect();
+        let responses: Vec<_> = self.0.lock().iter_mut().filter_map(response_of).collect();
         for (key, response) in responses {
             let listed = serde_json::from_slice::<Listed>(&response);
             if listed.is_err() {

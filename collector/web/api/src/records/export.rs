@@ -146,9 +146,9 @@ async fn by_get(
         Some(_) => return Err(ApiError::parameter("format", "allowed formats: ndjson, csv")),
     };
     let slot = admit(&state, access.tenant())?;
-    let asking = state.clone();
+    let query_state = state.clone();
     let read = move |_: &QueryGuard| {
-        let present = asking.present(params.time.tz.as_deref())?;
+        let present = query_state.present(params.time.tz.as_deref())?;
         request_of(&params, present, format).map(|read| (read, search_lang::regex_bytes(&params.q, present)))
     };
     let ((request, limit), regex_bytes) = state.pool.run(state.pool.job_spec(access.tenant()), read).await?;

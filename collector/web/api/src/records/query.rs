@@ -66,8 +66,8 @@ async fn by_get(
     headers: HeaderMap,
     params: Params<SearchParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    let asked = (given(params)?, accepts_ndjson(&headers));
-    state.run_query(&access, "query", asked, answer).await
+    let input = (given(params)?, accepts_ndjson(&headers));
+    state.run_query(&access, "query", input, answer).await
 }
 
 async fn by_post(
@@ -76,8 +76,8 @@ async fn by_post(
     headers: HeaderMap,
     request: Request,
 ) -> Result<BufferedResponse, ApiError> {
-    let asked = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
-    state.run_query(&access, "query", asked, answer).await
+    let input = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
+    state.run_query(&access, "query", input, answer).await
 }
 
 fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Result<BufferedResponse, ApiError> {
@@ -95,7 +95,7 @@ fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Resu
         }
     }
     let is_explained = params.filter.is_explained()?;
-    let is_asked_why = flag("why", params.why.as_deref())?;
+    let wants_reason = flag("why", params.why.as_deref())?;
     let as_ndjson = wants_ndjson(params.format.as_deref(), accepts_ndjson)?;
     let range = params.filter.range(present)?;
     ctx.is_about(range);
@@ -103,7 +103,7 @@ fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Resu
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
     let snapshot = ctx.snapshot();
     let answer = executor::pipeline(&snapshot, &request, guard)?;
-    let nothing = match is_asked_why {
+    let nothing = match wants_reason {
         true => no_results::look_behind_pipes(&snapshot, &request, &answer, ctx)?,
         false => None,
     };

@@ -100,8 +100,8 @@ async fn by_get(
     headers: HeaderMap,
     params: Params<SearchParams>,
 ) -> Result<BufferedResponse, ApiError> {
-    let asked = (given(params)?, accepts_ndjson(&headers));
-    state.run_query(&access, "search", asked, search).await
+    let input = (given(params)?, accepts_ndjson(&headers));
+    state.run_query(&access, "search", input, search).await
 }
 
 async fn by_post(
@@ -110,8 +110,8 @@ async fn by_post(
     headers: HeaderMap,
     request: Request,
 ) -> Result<BufferedResponse, ApiError> {
-    let asked = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
-    state.run_query(&access, "search", asked, search).await
+    let input = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
+    state.run_query(&access, "search", input, search).await
 }
 
 /// The parameters that a request's body holds.
@@ -144,22 +144,22 @@ pub(crate) fn search(
         before: cursor::parameter(params.cursor.as_deref())?,
         after_sequence: params.after.as_deref().map(|text| arrivals.read("after", text)).transpose()?,
     };
-    let is_asked_why = flag("why", params.why.as_deref())?;
+    let wants_reason = flag("why", params.why.as_deref())?;
     let snapshot = ctx.snapshot();
-    let answer = executor::search(&snapshot, &request, guard)?;
+    let result = executor::search(&snapshot, &request, guard)?;
     let mut newest = ArrivalCursor::at_end(&snapshot, arrivals.now);
     if let Some(after) = request.after_sequence.as_ref().filter(|_| arrivals.now.is_some()) {
         // The caller may come from a collector that has seen more.
         newest = newest.map(|_| after.past(&snapshot));
     }
     let newest_sequence = newest.and_then(|newest| arrivals.write(&newest));
-    let is_nothing = answer.records.is_empty() && answer.next.is_none() && answer.cut_short.is_none();
-    let nothing = match is_asked_why && is_nothing {
+    let is_nothing = result.records.is_empty() && result.next.is_none() && result.cut_short.is_none();
+    let nothing = match wants_reason && is_nothing {
         true => Some(no_results::look(&snapshot, &request.filter, request.range, ctx)?),
         false => None,
     };
     drop(snapshot);
-    let answered = SearchOutput { answer, newest_sequence, is_explained, nothing, lacks: ctx.lacks() };
+    let answered = SearchOutput { result, newest_sequence, is_explained, nothing, lacks: ctx.lacks() };
     render_result(answered, as_ndjson, ctx.text(), || ctx.took())
 }
 
@@ -179,25 +179,25 @@ pub(crate) fn accepts_ndjson(headers: &HeaderMap) -> bool {
 
 /// The result, and the store's newest sequence at that time.
 struct SearchOutput {
-    answer: executor::SearchResult,
+    result: executor::SearchResult,
     newest_sequence: Option<String>,
     lacks: DataGaps,
     is_explained: bool,
-    /// Why nothing was found, when that was asked.
+    /// Why nothing was found, if requested.
     nothing: Option<Nothing>,
 }
 
 /// Consumes the records too, so they are freed before their text waits for its reader.
 fn summary(answered: SearchOutput, took: Duration) -> SearchSummary {
-    let SearchOutput { answer, newest_sequence, is_explained, nothing, lacks } = answered;
+    let SearchOutput { result, newest_sequence, is_explained, nothing, lacks } = answered;
     SearchSummary {
-        cut_short: lacks.with(answer.cut_short),
-        explain: is_explained.then(|| explanation_of(&answer.work)),
-        matched: answer.matched,
+        cut_short: lacks.with(result.cut_short),
+        explain: is_explained.then(|| explanation_of(&result.work)),
+        matched: result.matched,
         newest_sequence,
-        next: answer.next.map(|position| position.to_string()),
+        next: result.next.map(|position| position.to_string()),
         nothing,
-        scanned: answer.scanned,
+        scanned: result.scanned,
         took_ms: json::milliseconds(took),
     }
 }
@@ -212,7 +212,7 @@ fn render_result(
 ) -> Result<BufferedResponse, ApiError> {
     let (begin, between, after) = if as_ndjson { ("", "", "\n") } else { ("{\"records\":[", ",", "") };
     let mut shown = None;
-    let response = &mut answered.answer;
+    let response = &mut answered.result;
     for record in &response.records {
         let before = if shown.is_none() { begin } else { between };
         let written = text.piece(|text| {

@@ -87,7 +87,7 @@ async fn by_get(
 ) -> Result<Response, ApiError> {
     access.require(Scope::Query)?;
     let params = given(params)?;
-    // A reconnecting browser sends its last position, which is later than the one the page first asked for.
+    // A reconnecting browser sends its last position, which is later than the one the web UI first asked for.
     let last_event = headers.get("last-event-id").map(|value| value.to_str().unwrap_or("not text"));
     let arrivals = CursorCodec::of(&state);
     let start = match (last_event.filter(|id| !id.is_empty()), params.after.as_deref()) {

@@ -1,6 +1,6 @@
-//! Saved views on disk: each tenant's named addresses of the page. docs/formats/views.md describes the format.
+//! Saved views on disk: each tenant's named addresses of the web UI. docs/formats/views.md describes the format.
 //!
-//! Always true: an address leads into the page and nowhere else, even if the file was tampered with. See [`TenantFile`]
+//! Always true: an address leads into the web UI and nowhere else, even if the file was tampered with. See [`TenantFile`]
 //! for durability and damage.
 //!
 //! Start at [`ViewStore::save`].
@@ -12,7 +12,7 @@ use service::tenant_file::{Entry, TenantEntries, TenantFile, put_text};
 use std::path::Path;
 use std::sync::Arc;
 
-/// Where the page lives.
+/// The path of the web UI.
 const PAGE: &str = "/ui/";
 
 /// The name of a view: up to 100 visible characters.
@@ -33,7 +33,7 @@ impl ViewName {
 }
 
 /// An address below `/ui/`, with its parameters. It holds no host, no dot segment and nothing that browsers rewrite, so a
-/// click on it stays in the page.
+/// click on it stays in the web UI.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ViewPath(Box<str>);
 

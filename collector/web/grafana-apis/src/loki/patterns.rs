@@ -38,8 +38,8 @@ pub(super) fn patterns(ctx: &QueryContext<'_>, request: &Request) -> Result<Buff
     let step = request.wanted_step(range)?.as_secs().max(1);
     let steps_per_bucket = range.end.since(range.start).as_secs() / step / u64::from(PATTERN_BUCKETS_MAX) + 1;
     let bucket = TimeStep::utc(Duration::from_secs(step * steps_per_bucket));
-    let asked = PatternsRequest { filter: plan.filter, range, count: LOKI_PATTERNS_MAX, bucket, now };
-    let found = executor::patterns(&reader.snapshot, &asked, reader.guard)?;
+    let patterns_request = PatternsRequest { filter: plan.filter, range, count: LOKI_PATTERNS_MAX, bucket, now };
+    let found = executor::patterns(&reader.snapshot, &patterns_request, reader.guard)?;
     reader.note(found.cut_short);
     reader.note_missing(range);
     let pattern = |facts: &PatternFacts| {

@@ -33,7 +33,7 @@ pub(super) fn of_logs(query: Query) -> Result<LogQuery, ApiError> {
     }
 }
 
-/// The records of the caller, for one answer.
+/// The records of the caller, for one response.
 pub(super) struct Reader<'g> {
     pub(super) snapshot: Snapshot,
     pub(super) guard: &'g QueryGuard,

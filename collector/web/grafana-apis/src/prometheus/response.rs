@@ -1,4 +1,4 @@
-//! Answers in Prometheus' envelope: `{"status":"success","data":…}`.
+//! Responses in Prometheus' envelope: `{"status":"success","data":…}`.
 
 use super::error::PrometheusError;
 use super::numbers::{push_time, push_value};

@@ -29,7 +29,7 @@ fn check(oidc: &str, want: &[&str]) {
 }
 
 #[test]
-fn four_keys_are_enough_and_each_is_asked_for() {
+fn four_keys_are_enough_and_each_is_requested() {
     let roles = "roles: [{ groups: [a], scopes: [query] }]";
     check(&format!("issuer: 'http://localhost:1/x', client_id: c, public_url: 'https://o.example/', {roles}"), &[]);
     check("", &["client_id", "issuer", "public_url", "roles"]);

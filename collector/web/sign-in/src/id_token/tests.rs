@@ -1,4 +1,4 @@
-//! Tokens that no honest provider issues. The algorithms are tested against a real provider, with the page.
+//! Tokens that no honest provider issues. The algorithms are tested against a real provider, with the web UI.
 
 use super::*;
 use ring::signature::{Ed25519KeyPair, KeyPair};

@@ -99,7 +99,7 @@ fn without_memory_an_entry_waits_and_is_taken_later() {
 }
 
 #[test]
-fn a_request_that_a_peer_has_stored_gets_the_original_answer() {
+fn a_request_that_a_peer_has_stored_gets_the_original_response() {
     let (mut owner, mut follower) = (Shop::open(Setup::default()), Shop::open(Setup::default()));
     let body = encoded(vec![record("paid"), bad_record()]);
     let receipt = deliver(&mut owner, Coding::Zstd, &body).receipt();

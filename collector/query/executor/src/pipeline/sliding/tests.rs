@@ -35,9 +35,9 @@ fn each_window_has_the_result_of_its_own_query() {
             "| stats sum(took) as all by route | sort all desc | limit 1",
             "| stats count() as n by route | where n > 2 | stats rate(), max(n)",
         ] {
-            let asked = SlidingRequest { first: request(query, window(0)), step: Duration::from_secs(10), count: 17 };
+            let input = SlidingRequest { first: request(query, window(0)), step: Duration::from_secs(10), count: 17 };
             let mut found = Vec::new();
-            let cut_short = sliding(&snapshot, &asked, &patient_guard(), &mut |rows| {
+            let cut_short = sliding(&snapshot, &input, &patient_guard(), &mut |rows| {
                 found.push(format!("{rows:?}"));
                 true
             });
@@ -52,8 +52,8 @@ fn each_window_has_the_result_of_its_own_query() {
 #[test]
 fn a_scan_that_is_cut_short_answers_no_window() {
     let first = request("| stats count()", TimeRange { start: second(0), end: second(60) });
-    let asked = SlidingRequest { first, step: Duration::from_secs(60), count: 3 };
-    let cut_short = sliding(&snapshot_of(&records()), &asked, &guard_of(0, 1 << 30), &mut |_| panic!("no rows"));
+    let input = SlidingRequest { first, step: Duration::from_secs(60), count: 3 };
+    let cut_short = sliding(&snapshot_of(&records()), &input, &guard_of(0, 1 << 30), &mut |_| panic!("no rows"));
     assert_eq!(cut_short.unwrap(), Some(CutShort::Deadline));
 }
 

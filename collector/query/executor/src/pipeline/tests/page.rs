@@ -85,7 +85,7 @@ fn every_pipeline_of_the_page_does_what_it_says() {
 }
 
 #[test]
-fn every_mistaken_pipeline_of_the_page_is_refused() {
+fn every_invalid_pipeline_of_the_page_is_refused() {
     let lines: Vec<&str> = blocks("pipes errors").flat_map(str::lines).collect();
     assert!(lines.len() > 5);
     for line in lines {

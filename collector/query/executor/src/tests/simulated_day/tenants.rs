@@ -12,7 +12,7 @@ use testkit::faulty_disk::Chance;
 use testkit::naive;
 
 /// What tenants ask, in turn.
-const QUESTIONS: [&str; 5] =
+const QUERIES: [&str; 5] =
     ["", "timeout", "level>=error OR service:pay", "\"node-3\" NOT body:/late/", "user:u7 OR took>95"];
 
 /// One in this many records is late.
@@ -49,7 +49,7 @@ pub(super) struct Page {
 
 impl Tenant {
     pub(super) fn new(number: u32) -> Tenant {
-        let query = QUESTIONS[number as usize % QUESTIONS.len()];
+        let query = QUERIES[number as usize % QUERIES.len()];
         let filter = search_lang::parse(query, NOW).unwrap_or_else(|error| panic!("{query}: {error}"));
         let text = |text: &str| Value::Str(text.into());
         let stream = |service: &str| {
@@ -150,8 +150,8 @@ impl Tenant {
     }
 
     /// What it asks for, newest first.
-    pub(super) fn matching(&self, is_asked: impl Fn(&Record) -> bool) -> Vec<&Record> {
-        let found = self.records.iter().filter(|sent| sent.is_match && is_asked(&sent.record));
+    pub(super) fn matching(&self, is_selected: impl Fn(&Record) -> bool) -> Vec<&Record> {
+        let found = self.records.iter().filter(|sent| sent.is_match && is_selected(&sent.record));
         let mut found: Vec<&Record> = found.map(|sent| &sent.record).collect();
         found.sort_by_key(|record| std::cmp::Reverse(record.position));
         found

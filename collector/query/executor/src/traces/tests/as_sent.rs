@@ -178,8 +178,8 @@ fn a_span_is_in_each_range_that_it_overlaps() {
         assert_eq!(ids(&found("status:error", TracesOrder::Slowest, range)), [2, 1]);
         assert_eq!(ids(&found("time>=1970-01-01T12:00:00Z", TracesOrder::Newest, range)), [1]);
         assert_eq!(ids(&found("", TracesOrder::Newest, TimeRange { end: range.start, ..range })), [0; 0]);
-        let asked = crate::SearchRequest { filter: Filter::All, range, limit: 10, before: None, after_sequence: None };
-        let spans = crate::search(&snapshot, &asked, &patient_guard()).unwrap();
+        let input = crate::SearchRequest { filter: Filter::All, range, limit: 10, before: None, after_sequence: None };
+        let spans = crate::search(&snapshot, &input, &patient_guard()).unwrap();
         // Only the two row groups with these jobs are opened, of 17.
         assert_eq!((spans.records.len(), spans.scanned, spans.work.groups_opened), (2, 2, 2 * u64::from(is_sealed)));
     }

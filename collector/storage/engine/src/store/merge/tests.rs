@@ -92,8 +92,8 @@ fn a_merge_ends_at_once_when_it_is_told_to_and_leaves_nothing() {
     let (store, requests) = store_of_parts(&disk, 3);
     let mut stops = 0;
     loop {
-        let asked = Cell::new(0);
-        let is_stopped = || asked.replace(asked.get() + 1) == stops;
+        let calls = Cell::new(0);
+        let is_stopped = || calls.replace(calls.get() + 1) == stops;
         match store.merge_picked(&first_several, &is_stopped).unwrap() {
             MergeOutcome::Stopped => {
                 assert_eq!((part_dirs(&disk), store.part_stats().parts), (3, 3), "stopped when asked {stops}");

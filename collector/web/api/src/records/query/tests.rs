@@ -27,12 +27,12 @@ fn answered(query: &str, as_ndjson: bool) -> String {
     assert_eq!(filter, Filter::All);
     let range = model::TimeRange::ALL;
     let request = PipelineRequest { filter, pipes, range, rows_max: 10, now: Timestamp(0) };
-    let answer =
+    let result =
         executor::pipeline(&RecordStore::new(model::Signal::Logs).snapshot(TenantId(0)), &request, &guard).unwrap();
     let text = ResponseWriter::new(memory, &guard);
-    let answered = SearchOutput { answer, nothing: None, lacks: DataGaps::default() };
-    let answer = render_result(answered, Form { as_ndjson, is_explained: false }, text, || Duration::ZERO).unwrap();
-    String::from_utf8(answer.chunks.concat()).unwrap()
+    let answered = SearchOutput { result, nothing: None, lacks: DataGaps::default() };
+    let result = render_result(answered, Form { as_ndjson, is_explained: false }, text, || Duration::ZERO).unwrap();
+    String::from_utf8(result.chunks.concat()).unwrap()
 }
 
 #[test]

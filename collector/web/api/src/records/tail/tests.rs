@@ -24,7 +24,7 @@ fn after(sequence: u64) -> ArrivalCursor {
     ArrivalCursor::after(model::CollectorId(0), sequence)
 }
 
-fn answer(records: Vec<Record>) -> TailResult {
+fn result_of(records: Vec<Record>) -> TailResult {
     let (start, next) = (after(records[0].position.sequence - 1), after(records.last().unwrap().position.sequence));
     TailResult { records, start, next, ..TailResult::default() }
 }
@@ -40,7 +40,7 @@ fn look_of(response: TailResult, memory_bytes: u64) -> (String, Option<u64>, boo
 
 #[test]
 fn a_record_is_an_event_of_one_line_with_its_sequence() {
-    let (text, next, has_more) = look_of(answer(vec![record(7, "two\nlines")]), 1 << 20);
+    let (text, next, has_more) = look_of(result_of(vec![record(7, "two\nlines")]), 1 << 20);
     let lines: Vec<&str> = text.lines().collect();
     assert_eq!((lines[0], lines.len(), next, has_more), ("id: 7", 3, Some(7), false), "{text}");
     assert!(lines[1].starts_with("data: {") && lines[1].contains("two\\nlines"), "{text}");
@@ -48,7 +48,7 @@ fn a_record_is_an_event_of_one_line_with_its_sequence() {
 
 #[test]
 fn what_was_missed_stands_before_what_came() {
-    let (text, ..) = look_of(TailResult { missed: 5, ..answer(vec![record(7, "x")]) }, 1 << 20);
+    let (text, ..) = look_of(TailResult { missed: 5, ..result_of(vec![record(7, "x")]) }, 1 << 20);
     assert!(text.starts_with("event: missed\ndata: {\"reason\":\"too_slow\",\"records\":5}\n\nid: 7\n"), "{text}");
     let cut = TailResult { cut_short: Some(executor::CutShort::Deadline), next: after(9), ..TailResult::default() };
     let (text, next, _) = look_of(cut, 1 << 20);
@@ -61,18 +61,18 @@ fn what_was_missed_stands_before_what_came() {
 #[test]
 fn a_chunk_ends_behind_the_record_that_fills_it() {
     let long = "x".repeat(TAIL_CHUNK_BYTES);
-    let (text, next, has_more) = look_of(answer(vec![record(7, &long), record(8, "y")]), 1 << 30);
+    let (text, next, has_more) = look_of(result_of(vec![record(7, &long), record(8, "y")]), 1 << 30);
     assert_eq!((text.matches("id: ").count(), next, has_more), (1, Some(7), true));
     // The last one is the end of the look.
-    let (_, next, has_more) = look_of(answer(vec![record(7, &long)]), 1 << 30);
+    let (_, next, has_more) = look_of(result_of(vec![record(7, &long)]), 1 << 30);
     assert_eq!((next, has_more), (Some(7), false));
 }
 
 #[test]
 fn what_there_is_no_memory_for_comes_later() {
-    let (text, next, has_more) = look_of(answer(vec![record(7, "x"), record(9, &"y".repeat(2_000))]), 1_000);
+    let (text, next, has_more) = look_of(result_of(vec![record(7, "x"), record(9, &"y".repeat(2_000))]), 1_000);
     assert_eq!((text.matches("id: ").count(), next, has_more), (1, Some(7), false));
-    let (text, next, _) = look_of(answer(vec![record(7, &"y".repeat(2_000))]), 1_000);
+    let (text, next, _) = look_of(result_of(vec![record(7, &"y".repeat(2_000))]), 1_000);
     assert_eq!((text.as_str(), next), ("", Some(6)));
 }
 

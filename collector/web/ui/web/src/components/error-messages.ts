@@ -235,7 +235,6 @@ const KOREAN: [english: string, korean: string][] = [
     '{} is not a trace id: expected up to 32 hexadecimal digits',
     '{} 값은 트레이스 ID가 아닙니다. ID는 32자리 이하의 16진수여야 합니다',
   ],
-  ['{} queries are waiting already; try again', '이미 검색 {}개가 대기 중입니다. 다시 시도하세요'],
   ['timed out waiting for a query thread; try again', '검색 대기 시간이 초과되었습니다. 다시 시도하세요'],
   [
     'a view named {} already exists; choose another name, or replace that view',

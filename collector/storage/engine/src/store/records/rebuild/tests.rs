@@ -93,7 +93,7 @@ fn a_damaged_list_of_words_is_told_and_its_part_left_out_of_merges_until_it_is_m
     let requests = store_of_three(&disk);
     let path = file(1, "index");
     let whole = disk.bytes_of(&path);
-    // A byte that answers can do without: records are found, and only the words cannot be asked.
+    // A byte that queries can do without: records are found, and only the words cannot be queried.
     let is_in_words = |byte: &usize| {
         disk.put(&path, &whole);
         disk.flip(&path, u64::try_from(*byte).unwrap(), 3);

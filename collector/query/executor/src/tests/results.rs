@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 use testkit::generate;
 
-/// A place at a record or beside it: where the ends of what is asked are told apart.
+/// A place at a record or beside it: where the ends of a query's range are told apart.
 fn position_near(dataset: &Dataset, (index, shift): (Index, u64)) -> RecordPosition {
     let Some(last) = dataset.records.len().checked_sub(1) else {
         return RecordPosition { time: Timestamp(5), sequence: 1 << 20, collector: model::CollectorId(0) };
@@ -62,7 +62,7 @@ proptest! {
     fn every_record_that_matches_is_found_once_and_in_order(
         (dataset, request) in dataset_and_request(), slice_records in 1..12usize,
     ) {
-        let want = dataset.answer(&request);
+        let want = dataset.expected_records(&request);
         let mut pages = Vec::new();
         let found = all_pages(&dataset, &request, slice_records, patient_guard, |result| {
             assert_eq!(result.cut_short, None);
@@ -74,13 +74,13 @@ proptest! {
         prop_assert!(pages.iter().all(|page| *page == request.limit) && last <= request.limit, "{pages:?}, {last}");
     }
 
-    /// One store is asked many simple things, so that each operator meets each kind of value often.
+    /// One store gets many simple queries, so that each operator meets each kind of value often.
     #[test]
     fn every_operator_is_judged_like_the_reference(dataset in dataset(), filters in vec(generate::simple_filter(), 24)) {
         for filter in filters {
             let request = request_of(filter);
             let result = search(&dataset.snapshot, &request, &patient_guard()).unwrap();
-            prop_assert_eq!(exact(&result.records), exact(&dataset.answer(&request)), "{:?}", request.filter);
+            prop_assert_eq!(exact(&result.records), exact(&dataset.expected_records(&request)), "{:?}", request.filter);
             prop_assert_eq!(result.matched, result.records.len() as u64);
             prop_assert_eq!(result.next, None);
             prop_assert!(result.scanned <= dataset.records.len() as u64);
@@ -103,7 +103,7 @@ proptest! {
             assert!(result.cut_short.is_none() || result.next.is_some(), "{result:?}");
             assert!(result.cut_short.is_some() || result.next.is_none() || result.records.len() == request.limit);
         });
-        prop_assert_eq!(exact(&found), exact(&dataset.answer(&request)), "{:?}", request);
+        prop_assert_eq!(exact(&found), exact(&dataset.expected_records(&request)), "{:?}", request);
     }
 
     #[test]
@@ -114,7 +114,7 @@ proptest! {
         let found = all_pages(&dataset, &request, 3, || guard_of(1 << 30, memory_bytes), |result| {
             assert!(matches!(result.cut_short, None | Some(CutShort::Memory)));
         });
-        prop_assert_eq!(exact(&found), exact(&dataset.answer(&request)), "{:?}", request);
+        prop_assert_eq!(exact(&found), exact(&dataset.expected_records(&request)), "{:?}", request);
     }
 }
 

@@ -1,13 +1,13 @@
-use super::{Question, Questions};
+use super::{QueryCase, QueryCases};
 use regex::Regex;
 
-fn finds(query: &Question, text: &str) -> bool {
+fn finds(query: &QueryCase, text: &str) -> bool {
     Regex::new(&query.pattern).unwrap().is_match(text)
 }
 
 #[test]
 fn fifty_queries_of_a_kind_are_fifty_and_always_the_same() {
-    let (queries, again) = (Questions::choose(50, 4), Questions::choose(50, 4));
+    let (queries, again) = (QueryCases::choose(50, 4), QueryCases::choose(50, 4));
     for (kind, other) in
         [(&queries.words, &again.words), (&queries.substrings, &again.substrings), (&queries.regexes, &again.regexes)]
     {

@@ -11,24 +11,24 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(700);
 
 /// How long responses took, and how many records they were about.
 #[derive(Debug, Default)]
-pub(crate) struct Answers {
+pub(crate) struct Timings {
     pub(crate) delays: Vec<Duration>,
     pub(crate) records: u64,
 }
 
-impl Answers {
+impl Timings {
     pub(crate) fn push(&mut self, delay: Duration, records: u64) {
         self.delays.push(delay);
         self.records += records;
     }
 }
 
-/// A collector that is asked over one connection.
-pub(crate) struct Asked(HttpConnection);
+/// A collector that is queried over one connection.
+pub(crate) struct QueryClient(HttpConnection);
 
-impl Asked {
-    pub(crate) fn connect(web: SocketAddr) -> io::Result<Asked> {
-        Ok(Asked(HttpConnection::connect(web, RESPONSE_TIMEOUT)?))
+impl QueryClient {
+    pub(crate) fn connect(web: SocketAddr) -> io::Result<QueryClient> {
+        Ok(QueryClient(HttpConnection::connect(web, RESPONSE_TIMEOUT)?))
     }
 
     /// Asks for `target`, and fails when the response is not whole. `query` is what the query is called when it fails.
@@ -36,7 +36,7 @@ impl Asked {
         self.ask_with(query, target, &[])
     }
 
-    /// Like [`Asked::ask`], with headers.
+    /// Like [`QueryClient::ask`], with headers.
     pub(crate) fn ask_with(
         &mut self,
         query: &str,

@@ -3,7 +3,7 @@
 use super::known::{Known, MINUTES, ROWS};
 use super::services::SERVICES;
 use super::traces::{Span, Traces};
-use crate::day::{Answers, Asked, same};
+use crate::day::{QueryClient, Timings, same};
 use basics::Timestamp;
 use model::TimeRange;
 use serde_json::Value;
@@ -16,10 +16,10 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// A figure over queries.
 pub(super) struct Figure {
     pub(super) name: &'static str,
-    pub(super) ask: fn(&Asking<'_>, &mut Asked) -> io::Result<Answers>,
+    pub(super) ask: fn(&Workload<'_>, &mut QueryClient) -> io::Result<Timings>,
 }
 
-/// All of them, in the order in which they are asked.
+/// All of them, in the order in which they run.
 pub(super) const FIGURES: [Figure; 4] = [
     Figure { name: "q_trace_ms", ask: traces_by_id },
     Figure { name: "q_spans_top_ms", ask: slowest_spans },
@@ -27,17 +27,17 @@ pub(super) const FIGURES: [Figure; 4] = [
     Figure { name: "q_services_ms", ask: calls_of_an_hour },
 ];
 
-/// What is asked, and what is known about it.
-pub(super) struct Asking<'a> {
+/// The queries and their expected results.
+pub(super) struct Workload<'a> {
     pub(super) traces: &'a Traces,
     pub(super) known: &'a Known,
     /// The whole day.
     pub(super) range: TimeRange,
     /// Different queries of a figure.
-    pub(super) questions: usize,
+    pub(super) cases: usize,
 }
 
-impl Asking<'_> {
+impl Workload<'_> {
     fn minute(&self, minute: usize) -> Timestamp {
         self.range.start.saturating_add(MINUTE * u32::try_from(minute).unwrap_or(u32::MAX))
     }
@@ -53,13 +53,13 @@ fn target(path: &str, range: TimeRange, query: &str) -> String {
 }
 
 /// Traces from all over the day, whole.
-fn traces_by_id(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
-    let mut responses = Answers::default();
-    let step = asking.traces.count() / asking.questions as u64;
-    for number in (0..asking.questions as u64).map(|query| query * step + step / 2) {
-        let trace = asking.traces.trace(number);
+fn traces_by_id(workload: &Workload<'_>, client: &mut QueryClient) -> io::Result<Timings> {
+    let mut responses = Timings::default();
+    let step = workload.traces.count() / workload.cases as u64;
+    for number in (0..workload.cases as u64).map(|query| query * step + step / 2) {
+        let trace = workload.traces.trace(number);
         let id = hex(&trace.id);
-        let (delay, page) = asked.ask(&id, &format!("/api/v1/traces/{id}"))?;
+        let (delay, page) = client.ask(&id, &format!("/api/v1/traces/{id}"))?;
         let mut found: Vec<&str> = list(&page["spans"]).iter().filter_map(|span| span["span_id"].as_str()).collect();
         let mut known: Vec<String> = trace.spans.iter().map(|span: &Span| hex(&span.id.to_be_bytes())).collect();
         found.sort_unstable();
@@ -70,30 +70,30 @@ fn traces_by_id(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
     Ok(responses)
 }
 
-fn slowest_spans(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
-    let mut responses = Answers::default();
-    for minute in 0..asking.questions {
+fn slowest_spans(workload: &Workload<'_>, client: &mut QueryClient) -> io::Result<Timings> {
+    let mut responses = Timings::default();
+    for minute in 0..workload.cases {
         let service = minute % SERVICES.len();
         let query = format!("service:{} | sort by duration desc | limit {ROWS}", SERVICES[service].name);
-        let range = TimeRange { start: asking.minute(minute), ..asking.range };
-        let (delay, page) = asked.ask(&query, &target("/api/v1/spans/query", range, &query))?;
+        let range = TimeRange { start: workload.minute(minute), ..workload.range };
+        let (delay, page) = client.ask(&query, &target("/api/v1/spans/query", range, &query))?;
         let records = list(&page["records"]).iter();
         let found: Vec<i64> = records.filter_map(|span| span["duration_nano"].as_i64()).collect();
-        same(&query, &found, &asking.known.slowest(service, minute))?;
+        same(&query, &found, &workload.known.slowest(service, minute))?;
         responses.push(delay, found.len() as u64);
     }
     Ok(responses)
 }
 
-fn failed_traces(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
-    let mut responses = Answers::default();
-    for question in 0..asking.questions {
-        let service = question % SERVICES.len();
+fn failed_traces(workload: &Workload<'_>, client: &mut QueryClient) -> io::Result<Timings> {
+    let mut responses = Timings::default();
+    for case in 0..workload.cases {
+        let service = case % SERVICES.len();
         let query = format!("status:error service:{}", SERVICES[service].name);
-        let range = TimeRange { end: asking.minute(MINUTES - question), ..asking.range };
-        let (delay, page) = asked.ask(&query, &target("/api/v1/traces/search", range, &query))?;
+        let range = TimeRange { end: workload.minute(MINUTES - case), ..workload.range };
+        let (delay, page) = client.ask(&query, &target("/api/v1/traces/search", range, &query))?;
         let found: Vec<&str> = list(&page["traces"]).iter().filter_map(|trace| trace["trace_id"].as_str()).collect();
-        let known: Vec<String> = asking.known.failed(service, range.end.0).iter().map(|id| hex(id)).collect();
+        let known: Vec<String> = workload.known.failed(service, range.end.0).iter().map(|id| hex(id)).collect();
         same(&query, &found, &known.iter().map(String::as_str).collect())?;
         responses.push(delay, found.len() as u64);
     }
@@ -101,20 +101,20 @@ fn failed_traces(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> 
 }
 
 /// The last hour of the day, and others that end some minutes earlier.
-fn calls_of_an_hour(asking: &Asking<'_>, asked: &mut Asked) -> io::Result<Answers> {
-    let mut responses = Answers::default();
-    for query in 0..asking.questions {
+fn calls_of_an_hour(workload: &Workload<'_>, client: &mut QueryClient) -> io::Result<Timings> {
+    let mut responses = Timings::default();
+    for query in 0..workload.cases {
         let first = MINUTES - 60 - query;
-        let range = TimeRange { start: asking.minute(first), end: asking.minute(first + 60) };
+        let range = TimeRange { start: workload.minute(first), end: workload.minute(first + 60) };
         let text = |time: Timestamp| percent_encoded(&time.to_string());
         let target = format!("/api/v1/services/graph?start={}&end={}", text(range.start), text(range.end));
-        let (delay, page) = asked.ask("who calls whom", &target)?;
+        let (delay, page) = client.ask("who calls whom", &target)?;
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let count = |value: &Value| value.as_u64().unwrap_or_default();
         let edges = list(&page["edges"]).iter();
         let found = edges
             .map(|edge| (text(&edge["from"]), text(&edge["to"]), count(&edge["requests"]), count(&edge["errors"])));
-        same("who calls whom", &found.collect(), &asking.known.calls(first))?;
+        same("who calls whom", &found.collect(), &workload.known.calls(first))?;
         responses.push(delay, page["scanned"].as_u64().unwrap_or(0));
     }
     Ok(responses)

@@ -1,4 +1,4 @@
-//! What is asked of a damaged store, and when a result that lacks something is still right.
+//! Queries against a damaged store, and when a result that lacks something is still right.
 
 use crate::tests::fixture::{NOW, TENANT, exact, patient_guard, request_of};
 use crate::{CutShort, HistogramRequest, PipelineRequest, PipelineRows, SearchRequest, histogram, pipeline, search};
@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A query.
-pub(super) struct Asked {
+pub(super) struct Probe {
     pub(super) text: &'static str,
     kind: Kind,
 }
 
-/// How it is asked, and so when fewer records make a right answer.
+/// How the query runs, and so when fewer records make a right result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// Records, newest first: some of the right ones, in the right order.
@@ -29,7 +29,7 @@ enum Kind {
 
 /// A result.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Answer {
+pub(super) struct ProbeResult {
     kind: Kind,
     pub(super) cut_short: Option<CutShort>,
     things: Things,
@@ -43,8 +43,8 @@ enum Things {
     Rows(Vec<(String, Vec<f64>)>),
 }
 
-pub(super) fn all_asked() -> Vec<Asked> {
-    let of = |kind, texts: &[&'static str]| texts.iter().map(|text| Asked { text, kind }).collect::<Vec<_>>();
+pub(super) fn all_probes() -> Vec<Probe> {
+    let of = |kind, texts: &[&'static str]| texts.iter().map(|text| Probe { text, kind }).collect::<Vec<_>>();
     [
         of(
             Kind::Records,
@@ -84,15 +84,15 @@ pub(super) fn all_asked() -> Vec<Asked> {
     .collect()
 }
 
-impl Asked {
-    pub(super) fn answer(&self, store: &RecordStore) -> Answer {
+impl Probe {
+    pub(super) fn run(&self, store: &RecordStore) -> ProbeResult {
         let snapshot = store.snapshot(TENANT);
         let (cut_short, things) = match self.kind {
             Kind::Records => self.records(&snapshot),
             Kind::Counts | Kind::Figures => self.table(&snapshot),
             Kind::Histogram => self.histogram(&snapshot),
         };
-        Answer { kind: self.kind, cut_short, things }
+        ProbeResult { kind: self.kind, cut_short, things }
     }
 
     fn records(&self, snapshot: &Snapshot) -> (Option<CutShort>, Things) {
@@ -132,9 +132,9 @@ impl Asked {
     }
 }
 
-impl Answer {
+impl ProbeResult {
     /// Compares with the result of the whole store and with that of a store without the damaged part.
-    pub(super) fn judged(&self, whole: &Answer, rest: &Answer) -> Result<(), String> {
+    pub(super) fn judged(&self, whole: &ProbeResult, rest: &ProbeResult) -> Result<(), String> {
         match self.cut_short {
             None if self == whole => Ok(()),
             None => Err(format!("{:?} in place of {:?}", self.things, whole.things)),

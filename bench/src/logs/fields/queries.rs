@@ -1,15 +1,15 @@
-//! What is asked about fields, and what the responses have to be.
+//! Queries about fields, and their expected results.
 //!
 //! Start at [`KINDS`], the list of all kinds of queries.
 
-use super::answer::Right;
+use super::expected::Right;
 use crate::logs::known::fields::{Field, KnownFields, Within};
 use model::TimeRange;
 use std::time::Duration;
 use testkit::http_client::percent_encoded;
 
 /// Queries of a kind.
-const QUESTIONS: usize = 20;
+const QUERIES: usize = 20;
 /// Values of a field that are asked for.
 const TOP: usize = 10;
 /// Records that the Logs page shows first.
@@ -26,7 +26,7 @@ const HOUR: Duration = Duration::from_secs(3_600);
 pub(super) struct Kind {
     pub(super) name: &'static str,
     pub(super) measure: Measure,
-    pub(super) questions: fn(&KnownFields<'_>, TimeRange) -> Vec<Question>,
+    pub(super) cases: fn(&KnownFields<'_>, TimeRange) -> Vec<QueryCase>,
 }
 
 /// What is made of the times that answers took.
@@ -40,21 +40,21 @@ pub(super) enum Measure {
     Told,
 }
 
-/// All of them, in the order in which they are asked.
+/// All of them, in the order in which they run.
 pub(super) const KINDS: [Kind; 8] = [
-    Kind { name: "q_service_speedup", measure: Measure::Speedup, questions: services },
-    Kind { name: "q_level_speedup", measure: Measure::Speedup, questions: levels },
-    Kind { name: "q_value_speedup", measure: Measure::Speedup, questions: values },
-    Kind { name: "q_top_few_speedup", measure: Measure::Speedup, questions: top_routes },
-    Kind { name: "q_group3_speedup", measure: Measure::Speedup, questions: groups_of_three },
-    Kind { name: "q_first_page_ms", measure: Measure::Millis, questions: pages_of_the_day },
-    Kind { name: "first page of the last 6 hours", measure: Measure::Told, questions: pages_of_six_hours },
-    Kind { name: "first page of the last hour", measure: Measure::Told, questions: pages_of_an_hour },
+    Kind { name: "q_service_speedup", measure: Measure::Speedup, cases: services },
+    Kind { name: "q_level_speedup", measure: Measure::Speedup, cases: levels },
+    Kind { name: "q_value_speedup", measure: Measure::Speedup, cases: values },
+    Kind { name: "q_top_few_speedup", measure: Measure::Speedup, cases: top_routes },
+    Kind { name: "q_group3_speedup", measure: Measure::Speedup, cases: groups_of_three },
+    Kind { name: "q_first_page_ms", measure: Measure::Millis, cases: pages_of_the_day },
+    Kind { name: "first page of the last 6 hours", measure: Measure::Told, cases: pages_of_six_hours },
+    Kind { name: "first page of the last hour", measure: Measure::Told, cases: pages_of_an_hour },
 ];
 
 /// One or more requests that are judged by the time they take together.
 #[derive(Debug)]
-pub(super) struct Question {
+pub(super) struct QueryCase {
     pub(super) requests: Vec<Request>,
     pub(super) manner: Manner,
 }
@@ -91,7 +91,7 @@ impl Request {
 }
 
 /// Counts the records of a service in two ways, as people see them: as a number, and in a chart.
-fn services(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
+fn services(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     let names: Vec<String> = known.within(range).by(&[Field::Service]).into_keys().flatten().collect();
     in_turn(names.iter().cycle(), |number, name| {
         let query = format!("service:{name}");
@@ -104,7 +104,7 @@ fn services(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
     })
 }
 
-fn levels(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
+fn levels(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     let names: Vec<String> = known.within(range).by(&[Field::Level]).into_keys().flatten().collect();
     in_turn(names.iter().cycle(), |number, name| {
         let range = later(range, number, 0);
@@ -114,19 +114,19 @@ fn levels(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
 }
 
 /// Counts the records of two users, one found as people write it, the other as a click on a value writes it.
-fn values(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
-    let users: Vec<usize> = known.ordinary_users(2 * QUESTIONS).collect();
+fn values(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
+    let users: Vec<usize> = known.ordinary_users(2 * QUERIES).collect();
     in_turn(users.chunks(2), |number, users| {
-        let asked = users.iter().zip([":", "="]).enumerate().map(|(nth, (user, sign))| {
+        let queries = users.iter().zip([":", "="]).enumerate().map(|(nth, (user, sign))| {
             let range = later(range, number, nth);
             let query = format!("user.id{sign}{} | stats count()", crate::fleet::user_name(*user));
             Request::table(&query, range, Right::count(known.within(range).of_user(*user)))
         });
-        asked.collect()
+        queries.collect()
     })
 }
 
-fn top_routes(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
+fn top_routes(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     in_turn(0.., |number, _| {
         let range = later(range, number, 0);
         let right = Right::Top { count: TOP, of: known.within(range).by(&[Field::Route]) };
@@ -134,7 +134,7 @@ fn top_routes(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
     })
 }
 
-fn groups_of_three(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
+fn groups_of_three(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     let fields = [Field::Service, Field::Level, Field::Host];
     let query = format!("| stats count() by {}", fields.map(Field::name).join(", "));
     in_turn(0.., |number, _| {
@@ -143,15 +143,15 @@ fn groups_of_three(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
     })
 }
 
-fn pages_of_the_day(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
+fn pages_of_the_day(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     first_pages(known, range, "15m")
 }
 
-fn pages_of_six_hours(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
+fn pages_of_six_hours(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     first_pages(known, TimeRange { start: range.end.saturating_sub(6 * HOUR), ..range }, "3m")
 }
 
-fn pages_of_an_hour(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> {
+fn pages_of_an_hour(known: &KnownFields<'_>, range: TimeRange) -> Vec<QueryCase> {
     let start = range.end.saturating_sub(2 * HOUR);
     // Ranges that begin later end later, so that each has the whole hour.
     first_pages_of(known, "30s", |number| {
@@ -160,12 +160,12 @@ fn pages_of_an_hour(known: &KnownFields<'_>, range: TimeRange) -> Vec<Question> 
     })
 }
 
-fn first_pages(known: &KnownFields<'_>, range: TimeRange, interval: &str) -> Vec<Question> {
+fn first_pages(known: &KnownFields<'_>, range: TimeRange, interval: &str) -> Vec<QueryCase> {
     first_pages_of(known, interval, |number| later(range, number, 0))
 }
 
 /// What the Logs page asks when it is opened without a query: records, the chart, and the values beside them.
-fn first_pages_of(known: &KnownFields<'_>, interval: &str, range: impl Fn(usize) -> TimeRange) -> Vec<Question> {
+fn first_pages_of(known: &KnownFields<'_>, interval: &str, range: impl Fn(usize) -> TimeRange) -> Vec<QueryCase> {
     let page = |number| {
         let range = range(number);
         let within = known.within(range);
@@ -177,9 +177,9 @@ fn first_pages_of(known: &KnownFields<'_>, interval: &str, range: impl Fn(usize)
             facet(&within, range, Field::Level),
             facet(&within, range, Field::Service),
         ];
-        Question { requests, manner: Manner::AtOnce }
+        QueryCase { requests, manner: Manner::AtOnce }
     };
-    (0..QUESTIONS).map(page).collect()
+    (0..QUERIES).map(page).collect()
 }
 
 /// The values of a field with the levels in each.
@@ -188,9 +188,9 @@ fn facet(within: &Within<'_>, range: TimeRange, field: Field) -> Request {
     Request::table(&query, range, Right::Groups(within.by(&[field, Field::Level])))
 }
 
-fn in_turn<T>(about: impl IntoIterator<Item = T>, requests: impl Fn(usize, T) -> Vec<Request>) -> Vec<Question> {
-    let queries = about.into_iter().take(QUESTIONS).enumerate();
-    queries.map(|(number, about)| Question { requests: requests(number, about), manner: Manner::InTurn }).collect()
+fn in_turn<T>(about: impl IntoIterator<Item = T>, requests: impl Fn(usize, T) -> Vec<Request>) -> Vec<QueryCase> {
+    let queries = about.into_iter().take(QUERIES).enumerate();
+    queries.map(|(number, about)| QueryCase { requests: requests(number, about), manner: Manner::InTurn }).collect()
 }
 
 /// The range of a query's request: no two of a kind begin at the same time, but for the first, which begin with the data.
@@ -198,7 +198,7 @@ fn later(range: TimeRange, number: usize, nth: usize) -> TimeRange {
     if number == 0 {
         return range;
     }
-    let steps = |step: Duration, count: usize| step * u32::try_from(count).expect("there are few questions");
+    let steps = |step: Duration, count: usize| step * u32::try_from(count).expect("there are few queries");
     let by = SECOND_BEGINS + steps(STEP, number - 1) + steps(BETWEEN, nth);
     TimeRange { start: range.start.saturating_add(by), ..range }
 }

@@ -15,7 +15,7 @@ use std::collections::{HashMap, HashSet};
 use std::io;
 
 /// Timed queries of each kind, and one that warms up.
-const QUESTIONS: usize = 12;
+const QUERIES: usize = 12;
 /// Records that queries are drawn from. Most texts are ambiguous or drawn twice.
 const DRAWS: usize = 2_000;
 /// Shorter words are nearly always part of some other word too.
@@ -35,7 +35,7 @@ pub(super) const KINDS: [Kind; 4] = [Kind::User, Kind::ServiceAndWord, Kind::Wor
 
 /// One filter in both languages, and how many records it matches.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Question {
+pub(super) struct QueryCase {
     pub(super) ours: String,
     pub(super) peers: String,
     pub(super) count: u64,
@@ -53,7 +53,7 @@ struct Sent {
 }
 
 /// For each of [`KINDS`], distinct queries that match at least one record.
-pub(super) fn choose(requests: &[Vec<u8>]) -> io::Result<Vec<Vec<Question>>> {
+pub(super) fn choose(requests: &[Vec<u8>]) -> io::Result<Vec<Vec<QueryCase>>> {
     let sent = Sent::read(requests)?;
     let values = sent.values.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
     let mut random = Random::new(0);
@@ -69,13 +69,13 @@ pub(super) fn choose(requests: &[Vec<u8>]) -> io::Result<Vec<Vec<Question>>> {
                 Kind::ServiceAndWord | Kind::Word | Kind::Phrase => &texts[random.pick(texts.len())],
             };
             if tried.insert(text.clone()) {
-                chosen.extend(sent.question(kind, service, text, &values));
+                chosen.extend(sent.case(kind, service, text, &values));
             }
-            if chosen.len() == QUESTIONS {
+            if chosen.len() == QUERIES {
                 break;
             }
         }
-        if chosen.len() < QUESTIONS {
+        if chosen.len() < QUERIES {
             return Err(io::Error::other(format!("the lines yield only {} queries of kind {kind:?}", chosen.len())));
         }
         all.push(chosen);
@@ -118,7 +118,7 @@ impl Sent {
     }
 
     /// Returns `None` where the two languages could disagree. `values` holds all strings among the attributes.
-    fn question(&self, kind: Kind, service: &str, text: &str, values: &str) -> Option<Question> {
+    fn case(&self, kind: Kind, service: &str, text: &str, values: &str) -> Option<QueryCase> {
         let quoted = format!("\"{text}\"");
         let everywhere = || count_text(text, self.services.values().flatten(), values);
         let (ours, peers, count) = match kind {
@@ -130,7 +130,7 @@ impl Sent {
             ),
             Kind::Word | Kind::Phrase => (quoted.clone(), quoted, everywhere()?),
         };
-        Some(Question { ours, peers, count })
+        Some(QueryCase { ours, peers, count })
     }
 }
 

@@ -23,7 +23,7 @@ const SAMPLE_BYTES: usize = 32;
 /// The memory of a label without its texts.
 const LABEL_BYTES: usize = 128;
 
-pub(super) struct Answers<'a> {
+pub(super) struct BacktestSource<'a> {
     files: &'a [RuleFile],
     archive: &'a dyn Archive,
     stored: Engine<'a>,
@@ -37,9 +37,9 @@ pub(super) struct Answers<'a> {
     selectors: Mutex<BTreeMap<String, bool>>,
 }
 
-impl<'a> Answers<'a> {
-    pub(super) fn new(files: &'a [RuleFile], archive: &'a dyn Archive, stored: Engine<'a>) -> Answers<'a> {
-        Answers {
+impl<'a> BacktestSource<'a> {
+    pub(super) fn new(files: &'a [RuleFile], archive: &'a dyn Archive, stored: Engine<'a>) -> BacktestSource<'a> {
+        BacktestSource {
             files,
             archive,
             stored,
@@ -121,10 +121,10 @@ impl<'a> Answers<'a> {
             return Err(format!("more than {BACKTEST_DEPTH_MAX} recording rules build on each other"));
         }
         self.stored.watch.worked(0).map_err(|error| error.to_string())?;
-        let inner = || Answers {
+        let inner = || BacktestSource {
             within: self.within.iter().copied().chain([name]).collect(),
             levels: self.levels + BACKTEST_RECORDING_LEVELS,
-            ..Answers::new(self.files, self.archive, Engine { workers: &Alone, ..self.stored })
+            ..BacktestSource::new(self.files, self.archive, Engine { workers: &Alone, ..self.stored })
         };
         let mut pieces = BTreeMap::<LabelSet, Vec<(Samples, i64)>>::new();
         for (group, rule, query) in rules_of(self.files) {
@@ -183,7 +183,7 @@ fn text_of(selection: &SeriesSelection) -> String {
     text.chars().take(BACKTEST_SUMMARY_CHARS_MAX).collect()
 }
 
-impl Answers<'_> {
+impl BacktestSource<'_> {
     fn find_any(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let Some(name) = self.recorded_name(selection) else { return self.stored.source.find(selection, watch) };
         let series = self.record(name, selection);
@@ -197,7 +197,7 @@ impl Answers<'_> {
     }
 }
 
-impl SeriesSource for Answers<'_> {
+impl SeriesSource for BacktestSource<'_> {
     fn find(&self, selection: &SeriesSelection, watch: &dyn QueryWatch) -> Result<Vec<FoundSeries>, SeriesError> {
         let found = self.find_any(selection, watch)?;
         let mut selectors = self.selectors.lock();

@@ -31,7 +31,7 @@ fn who_asks_twice_is_answered_alike_whatever_comes_meanwhile() {
 }
 
 #[test]
-fn what_comes_right_after_a_seal_is_in_no_result_that_was_asked_for_before() {
+fn what_comes_right_after_a_seal_is_in_no_result_that_was_requested_before() {
     let disk = FaultyDisk::new(1);
     let store = open(&disk).unwrap();
     let mut requests = vec![sample(0, 1_000, 1.0)];

@@ -14,7 +14,7 @@ use std::time::Duration;
 /// Forgotten is what is older than [`KEEP`]; a page is turned for the last time this long after the first one.
 const PAGING_MAX: Duration = Duration::from_secs(3_600);
 
-pub(super) struct Asking<'a> {
+pub(super) struct QueryRun<'a> {
     store: &'a RecordStore,
     tenant: &'a mut Tenant,
     now: Timestamp,
@@ -57,9 +57,9 @@ fn check(result: &SearchResult, want: &[&Record], tenant: &Tenant) {
     }
 }
 
-impl<'a> Asking<'a> {
-    pub(super) fn new(store: &'a RecordStore, tenant: &'a mut Tenant, now: Timestamp) -> Asking<'a> {
-        Asking { store, tenant, now }
+impl<'a> QueryRun<'a> {
+    pub(super) fn new(store: &'a RecordStore, tenant: &'a mut Tenant, now: Timestamp) -> QueryRun<'a> {
+        QueryRun { store, tenant, now }
     }
 
     /// Keeps what the tenant has at this moment.

@@ -1,10 +1,10 @@
 //! Asks one query at a time, measures from its sending to the last byte of its response, and checks the response.
 //!
-//! Start at [`FIGURES`], the list of what is asked.
+//! Start at [`FIGURES`], the list of measurements.
 
 use super::known::{Known, NEWEST, Needle};
-use super::questions::{Question, Questions};
-use crate::day::{Answers, Asked, same};
+use super::queries::{QueryCase, QueryCases};
+use crate::day::{QueryClient, Timings, same};
 use crate::figures::p50;
 use basics::Timestamp;
 use model::TimeRange;
@@ -23,10 +23,10 @@ const MINUTE: i64 = 60_000_000_000;
 /// A figure over queries.
 pub(super) struct Figure {
     pub(super) name: &'static str,
-    pub(super) ask: fn(&Asking<'_>, &mut Asker) -> io::Result<Answers>,
+    pub(super) ask: fn(&Workload<'_>, &mut RangeClient) -> io::Result<Timings>,
 }
 
-/// All of them, in the order in which they are asked.
+/// All of them, in the order in which they run.
 pub(super) const FIGURES: [Figure; 6] = [
     Figure { name: "q_last100_ms", ask: newest_of_words },
     Figure { name: "q_needle_ms", ask: needles },
@@ -36,50 +36,50 @@ pub(super) const FIGURES: [Figure; 6] = [
     Figure { name: "q_regex_ms", ask: regexes },
 ];
 
-/// What is asked, and what is known about it.
-pub(super) struct Asking<'a> {
-    pub(super) questions: &'a Questions,
+/// The queries and their expected results.
+pub(super) struct Workload<'a> {
+    pub(super) cases: &'a QueryCases,
     pub(super) known: &'a Known,
     pub(super) range: TimeRange,
 }
 
-fn newest_of_words(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    let mut responses = Answers::default();
-    for (query, word) in asking.questions.words.iter().zip(&asking.known.words) {
-        let (delay, times) = asker.search(&query.query, NEWEST)?;
+fn newest_of_words(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<Timings> {
+    let mut responses = Timings::default();
+    for (query, word) in workload.cases.words.iter().zip(&workload.known.words) {
+        let (delay, times) = client.search(&query.query, NEWEST)?;
         same(&query.query, &times, &word.newest())?;
         responses.push(delay, times.len() as u64);
     }
     Ok(responses)
 }
 
-/// The median time of a search for a word through Loki's API, over that through our own. Each is asked first in turn.
-pub(super) fn loki_over_own(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<f64> {
+/// The median time of a search for a word through Loki's API, over that through our own. Each runs first in turn.
+pub(super) fn loki_over_own(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<f64> {
     let (mut own, mut loki) = (Vec::new(), Vec::new());
-    for (number, query) in asking.questions.words.iter().enumerate() {
+    for (number, query) in workload.cases.words.iter().enumerate() {
         for is_loki in [number % 2 == 0, number % 2 == 1] {
             match is_loki {
-                true => loki.push(asker.loki_search(&query.query, NEWEST)?),
-                false => own.push(asker.search(&query.query, NEWEST)?.0),
+                true => loki.push(client.loki_search(&query.query, NEWEST)?),
+                false => own.push(client.search(&query.query, NEWEST)?.0),
             }
         }
     }
     Ok(p50(&loki).as_secs_f64() / p50(&own).as_secs_f64())
 }
 
-fn needles(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    let mut responses = Answers::default();
-    for needle in &asking.known.needles {
-        responses.push(asker.needle(needle)?, needle.times.len() as u64);
+fn needles(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<Timings> {
+    let mut responses = Timings::default();
+    for needle in &workload.known.needles {
+        responses.push(client.needle(needle)?, needle.times.len() as u64);
     }
     Ok(responses)
 }
 
-fn words_by_minute(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    let mut responses = Answers::default();
-    for (query, word) in asking.questions.words.iter().zip(&asking.known.words) {
-        let (delay, page) = asker.histogram(&query.query, "1m")?;
-        let found = counts_by_minute(&page, asking.range.start, word.minutes.len())?;
+fn words_by_minute(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<Timings> {
+    let mut responses = Timings::default();
+    for (query, word) in workload.cases.words.iter().zip(&workload.known.words) {
+        let (delay, page) = client.histogram(&query.query, "1m")?;
+        let found = counts_by_minute(&page, workload.range.start, word.minutes.len())?;
         same(&query.query, &found, &word.minutes)?;
         responses.push(delay, found.iter().sum());
     }
@@ -87,12 +87,12 @@ fn words_by_minute(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers
 }
 
 /// Each query begins a minute later than the one before, so that no two are the same.
-fn top_users(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    let mut responses = Answers::default();
-    for minute in 0..asking.questions.words.len() {
-        let start = asking.range.start.saturating_add(Duration::from_secs(60 * minute as u64));
-        let (delay, page) = asker.top(TimeRange { start, ..asking.range })?;
-        let counts = asking.known.users.since_minute(minute);
+fn top_users(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<Timings> {
+    let mut responses = Timings::default();
+    for minute in 0..workload.cases.words.len() {
+        let start = workload.range.start.saturating_add(Duration::from_secs(60 * minute as u64));
+        let (delay, page) = client.top(TimeRange { start, ..workload.range })?;
+        let counts = workload.known.users.since_minute(minute);
         check_top(&page, &counts)?;
         responses.push(delay, counts.iter().map(|count| u64::from(*count)).sum());
     }
@@ -122,18 +122,18 @@ fn check_top(page: &Value, counts: &[u32]) -> io::Result<()> {
     Ok(())
 }
 
-fn substrings(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    counts(asker, &asking.questions.substrings, &asking.known.substrings)
+fn substrings(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<Timings> {
+    counts(client, &workload.cases.substrings, &workload.known.substrings)
 }
 
-fn regexes(asking: &Asking<'_>, asker: &mut Asker) -> io::Result<Answers> {
-    counts(asker, &asking.questions.regexes, &asking.known.regexes)
+fn regexes(workload: &Workload<'_>, client: &mut RangeClient) -> io::Result<Timings> {
+    counts(client, &workload.cases.regexes, &workload.known.regexes)
 }
 
-fn counts(asker: &mut Asker, queries: &[Question], known: &[u64]) -> io::Result<Answers> {
-    let mut responses = Answers::default();
+fn counts(client: &mut RangeClient, queries: &[QueryCase], known: &[u64]) -> io::Result<Timings> {
+    let mut responses = Timings::default();
     for (query, known) in queries.iter().zip(known) {
-        let (delay, page) = asker.histogram(&query.query, "1h")?;
+        let (delay, page) = client.histogram(&query.query, "1h")?;
         same(&query.query, &page["matched"].as_u64(), &Some(*known))?;
         responses.push(delay, *known);
     }
@@ -155,15 +155,15 @@ fn counts_by_minute(page: &Value, start: Timestamp, minutes: usize) -> io::Resul
     Ok(counts)
 }
 
-/// A connection that queries about one range are asked over.
-pub(crate) struct Asker {
-    asked: Asked,
+/// A connection for queries about one time range.
+pub(crate) struct RangeClient {
+    client: QueryClient,
     range: TimeRange,
 }
 
-impl Asker {
-    pub(crate) fn connect(web: SocketAddr, range: TimeRange) -> io::Result<Asker> {
-        Ok(Asker { asked: Asked::connect(web)?, range })
+impl RangeClient {
+    pub(crate) fn connect(web: SocketAddr, range: TimeRange) -> io::Result<RangeClient> {
+        Ok(RangeClient { client: QueryClient::connect(web)?, range })
     }
 
     /// Asks for a rare id, and fails when not exactly its records are found.
@@ -189,7 +189,8 @@ impl Asker {
         let (query, TimeRange { start, end }) = (format!("{{service_name=~\".+\"}} |= `{word}`"), self.range);
         let parameters = format!("start={}&end={}&limit={limit}&query={}", start.0, end.0, percent_encoded(&query));
         let headers = [("x-loki-response-encoding-flags", "categorize-labels")];
-        let (delay, page) = self.asked.ask_with(&query, &format!("/loki/api/v1/query_range?{parameters}"), &headers)?;
+        let (delay, page) =
+            self.client.ask_with(&query, &format!("/loki/api/v1/query_range?{parameters}"), &headers)?;
         let streams = page["data"]["result"].as_array().into_iter().flatten();
         let lines = streams.flat_map(|stream| stream["values"].as_array().into_iter().flatten());
         let found = lines.filter(|line| line[1].as_str().is_some_and(|line| line.contains(word))).count();
@@ -210,7 +211,7 @@ impl Asker {
         let text = |time: Timestamp| percent_encoded(&time.to_string());
         let (start, end, q) = (text(range.start), text(range.end), percent_encoded(query));
         let target = format!("/api/v1/logs/{page}?start={start}&end={end}&{more}&q={q}");
-        self.asked.ask(query, &target)
+        self.client.ask(query, &target)
     }
 }
 
