@@ -85,7 +85,7 @@ pub struct OtlpConfig {
     pub grpc: OtlpGrpcConfig,
     /// The OTLP/HTTP listener.
     pub http: OtlpHttpConfig,
-    /// Maximum request size, before and after decompression. Capped at a quarter of the memory budget.
+    /// Maximum request size, before and after decompression. Capped at a quarter of the memory for ingestion.
     #[schemars(extend("x-least" = "64KiB", "x-most" = "64MiB"))]
     pub request_size: ConfigSize,
 }

@@ -30,7 +30,7 @@ pub(crate) struct OutriggerConfig {
     pub(crate) cache: CacheProxyConfig,
     /// The collector: ingests, stores and queries logs, traces and metrics.
     pub(crate) collector: CollectorConfig,
-    /// Directory for all persistent data, created if missing. Only one process can use it at a time.
+    /// Directory for all persistent data, created if missing. Two processes of the same service cannot share it.
     #[schemars(length(min = 1))]
     pub(crate) data_dir: PathBuf,
     /// Memory limits.

@@ -48,8 +48,8 @@ pub(crate) struct GateArgs {
     #[arg(long, value_name = "KEY", requires = "version")]
     field: Option<String>,
     /// How long to wait for the version's first record, or for an unreachable collector
-    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = "10m")]
-    patience: ConfigDuration,
+    #[arg(long, alias = "patience", value_name = "DURATION", value_parser = duration, default_value = "10m")]
+    wait: ConfigDuration,
     /// Output format; github also writes the job summary
     #[arg(long, value_enum, default_value = "text")]
     format: Format,
@@ -119,7 +119,7 @@ async fn watch(args: &GateArgs, connection: &Connection) -> Result<(Gate, Value)
             ("at", args.at.clone()),
         ];
         let parameters: Vec<_> = given.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-        let is_late = progress.elapsed() >= args.patience.0;
+        let is_late = progress.elapsed() >= args.wait.0;
         let state = match get(connection, "/api/v1/gate", &parameters, "").await {
             // A collector that has never responded is more likely a wrong address than a restart.
             Err(failure) if has_responded && !is_late && failure.is_unavailable() => failure.message,

@@ -109,8 +109,8 @@ mod suite_sdks {
         fleet.check(&format!("python3 -c \"{read}\""), 0, "POST <charges>: 20.0% errors");
         fleet.check("outrigger gate pay 3 --for 1h --warm-up 1s", 1, "pay 3 is worse");
         fleet.check("outrigger gate pay 2 --for 20s", 0, "add --since now");
-        fleet.check("outrigger gate pay 1 --for 20s --since now --patience 1s", 2, "has not sent any spans");
-        fleet.check("outrigger gate pay 4 --for 20s --patience 1s --json", 2, "\"reason\":\"not_seen\"");
+        fleet.check("outrigger gate pay 1 --for 20s --since now --wait 1s", 2, "has not sent any spans");
+        fleet.check("outrigger gate pay 4 --for 20s --wait 1s --json", 2, "\"reason\":\"not_seen\"");
 
         // No other failure looks like a verdict.
         fleet.check("outrigger gate", 64, "Usage");
@@ -138,7 +138,7 @@ mod suite_sdks {
         let fleet = Fleet::start();
         fleet.check(&format!("{SERVE} serve 1 -110 -80 0 1"), 0, "");
         let mut gate = Command::new(binary_path());
-        gate.args(["gate", "pay", "2", "--for", "20s", "--patience", "2m", "--url", &url]).current_dir(dir.path());
+        gate.args(["gate", "pay", "2", "--for", "20s", "--wait", "2m", "--url", &url]).current_dir(dir.path());
         let gate = gate.env_clear().stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         // The first look is answered, the second breaks off, and the version is there for the third.
         for look in 0..3 {

@@ -260,7 +260,9 @@ impl OutriggerProcess {
     fn address(&self, name: &str) -> SocketAddr {
         let all = fs::read(&self.log_path).unwrap_or_default();
         let own = usize::try_from(self.earlier_bytes).ok().and_then(|start| all.get(start..)).unwrap_or_default();
-        listening_address(&String::from_utf8_lossy(own), name).unwrap_or(NOT_LISTENING)
+        // Benchmarks also start earlier builds, which name this row differently.
+        listening_address(&String::from_utf8_lossy(own).replace("page, API", "web UI, API"), name)
+            .unwrap_or(NOT_LISTENING)
     }
 
     /// The id of the process; with a wrapper, of the wrapper.

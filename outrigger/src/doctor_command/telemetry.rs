@@ -131,7 +131,7 @@ async fn ledger(connection: &Connection) -> Vec<Finding> {
                 "too_old" => {
                     "the data is older than the retention period; check the sender for a slow clock or a backlog"
                 }
-                _ => "see the Ingest page or docs/reference/otlp.md for what each reason means",
+                _ => "see the Ingestion page or docs/reference/otlp.md for what each reason means",
             };
             found
                 .push(Finding::warn(format!("{signal}: {count} rejected since start-up: {}", escaped(reason)), advice));

@@ -68,7 +68,7 @@ fn escape(text: &str, has_quotes: bool) -> String {
 /// The page docs/reference/metrics.md: every metric of every crate, in tables.
 pub fn document(crates: &[(&str, &[MetricDef])]) -> String {
     let mut out = String::from(
-        "# Metrics\n\nWhat `/metrics` shows, crate by crate. This page is written by the lists in the code; a test holds the two together.\n",
+        "# Outrigger's metrics\n\nOutrigger exposes these metrics at `/metrics`; see [Monitoring](../operations/monitoring.md). This page is generated from the code.\n",
     );
     for (name, defs) in crates {
         out.push_str(&format!("\n## {name}\n\n| name | kind | labels | meaning |\n|---|---|---|---|\n"));
