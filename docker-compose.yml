@@ -1,5 +1,5 @@
 # Collector, cache-proxy and queue-bridge, each in a container, Valkey behind the cache-proxy, RabbitMQ behind the queue-bridge, and
-# Grafana with boards for all of them and for the fleet. Everything they need is in this folder and in two files that one command
+# Grafana with dashboards for all of them and for the fleet. Everything they need is in this folder and in two files that one command
 # makes: a token, and its hash.
 #
 #     mkdir -m 700 secrets && mkdir secrets/hashes
@@ -13,7 +13,7 @@
 #     skopeo copy oci-archive:outrigger-0.1.0.oci.tar docker-daemon:outrigger:latest
 #     docker compose up --no-build
 #
-# The page is at http://127.0.0.1:7070 and asks for the token once. Grafana is at http://127.0.0.1:3000, and its boards are in the
+# The web UI is at http://127.0.0.1:7070 and asks for the token once. Grafana is at http://127.0.0.1:3000, and its dashboards are in the
 # folder Outrigger. Senders present the token:
 #
 #     export OTEL_EXPORTER_OTLP_ENDPOINT=http://127.0.0.1:4318
@@ -166,7 +166,7 @@ services:
     ports:
       - "127.0.0.1:3000:3000"
     environment:
-      # Any user of this machine may view boards and run queries. The user `admin` has the token as password.
+      # Any user of this machine may view dashboards and run queries. The user `admin` has the token as password.
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_ANONYMOUS_ORG_ROLE: Editor
       GF_SECURITY_ADMIN_PASSWORD__FILE: /run/secrets/token

@@ -7,7 +7,7 @@ collector:
     grpc: { listen: "0.0.0.0:4317" }
     http: { listen: "0.0.0.0:4318" }
   http: { listen: "0.0.0.0:7070" }
-  # The labels that boards made for OpenTelemetry filter by.
+  # The labels that dashboards made for OpenTelemetry filter by.
   metrics: { resource_labels: [service.name, service.namespace, deployment.environment.name] }
   # What the pages Caches and Queues show.
   bridges:

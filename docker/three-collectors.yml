@@ -7,7 +7,7 @@
 # Each collector takes telemetry and answers for all: the first on the usual ports, the others on ports that are 100 and 200 higher.
 # For other containers, the name `collector` stands for all three. The data of the first is kept, and uploaded to the bucket.
 #
-# All containers share one machine, so this is for trying it out. docs/reference/bucket.md says how to grow and shrink.
+# All containers share one machine, so this is for trying it out. docs/operations/high-availability.md says how to grow and shrink.
 # The tests check this file (`docker-compose config`, and its commands against the program) and do not run it.
 x-logging: &logging
   driver: json-file

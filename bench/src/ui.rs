@@ -111,7 +111,7 @@ fn look(run: &mut DayRun<'_>, measured: &Value) -> io::Result<()> {
         let told: Value = serde_json::from_str(&line?)?;
         let figure = FIGURES.iter().find(|(name, _)| told["name"] == *name);
         let (Some((name, goal)), Some(value)) = (figure, told["value"].as_f64()) else {
-            return Err(io::Error::other(format!("the browser told {told}, which is no figure")));
+            return Err(io::Error::other(format!("the browser returned {told}, which is not a number")));
         };
         let line = told["line"].as_str().unwrap_or_default();
         run.report.line(&format!("{name}: {}; {line}", verdict(value, *goal)));

@@ -30,5 +30,5 @@ kind: Service
 metadata:
   name: collector
 spec:
-  # A session of the page is known to one collector only. A sender's retry also returns to the collector that can recognise it at once.
+  # A session of the web UI is known to one collector only. A sender's retry also returns to the collector that can recognise it at once.
   sessionAffinity: ClientIP

@@ -18,7 +18,7 @@ spec:
       sinks:
         - type: OpenTelemetry
           openTelemetry:
-            # The board for gateways reads this prefix.
+            # The dashboard for gateways reads this prefix.
             prefix: envoy
             resourceAttributes: { service.name: gateway }
             backendRefs: [{ name: collector, namespace: outrigger, port: 4317 }]

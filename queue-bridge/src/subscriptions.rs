@@ -41,7 +41,7 @@ pub struct SubscriptionBody {
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 struct SettingsBody {
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", default, deserialize_with = "ignored")]
     filter: Option<FilterBody>,
     /// Maximum delivery attempts before a message becomes a dead letter.
     max_attempts: u32,
@@ -56,8 +56,13 @@ struct SettingsBody {
     /// The size above which the oldest dead letters are dropped and counted.
     dead_letter_max_bytes: u64,
     /// The webhook to push messages to. If absent, consumers pull.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none", default, deserialize_with = "ignored")]
     push: Option<Webhook>,
+}
+
+/// Skips a field whose type refuses unknown keys, so that the command line can read the response of a newer server.
+fn ignored<'de, D: serde::Deserializer<'de>, T>(deserializer: D) -> Result<Option<T>, D::Error> {
+    serde::de::IgnoredAny::deserialize(deserializer).map(|_| None)
 }
 
 /// Changes to the settings of a subscription. An omitted setting keeps its value; `null` removes `filter` or `push`.

@@ -74,6 +74,7 @@ pub fn first_missing<'a>(wanted: &'a [String], printed: &str) -> Option<&'a str>
 
 /// The first line of a sample that is not printed anywhere, apart from its numbers, ids and spacing.
 pub fn first_missing_sample<'a>(sample: &'a [String], printed: &str) -> Option<&'a str> {
+    assert!(sample.iter().any(|line| !fixed_words(line).is_empty()), "the sample would match anything: {sample:?}");
     let printed: Vec<_> = printed.lines().map(fixed_words).collect();
     let is_missing = |words: Vec<&str>| !words.is_empty() && !printed.contains(&words);
     sample.iter().find(|line| is_missing(fixed_words(line))).map(String::as_str)

@@ -71,7 +71,7 @@ const RULES: &[Rule] = &[
     Rule { name: "the build needs no flags of its own", check: manifests::no_build_flags },
     Rule { name: "no mod.rs", check: files::no_mod_rs },
     Rule { name: "a file says what it is for", check: files::openings },
-    Rule { name: "no file is named after nothing", check: files::names },
+    Rule { name: "file names are descriptive", check: files::names },
     Rule { name: "tests are not below the code", check: files::tests_apart },
     Rule { name: "results are not thrown away", check: code_words::no_let_underscore },
     Rule { name: "no test is switched off", check: code_words::no_ignored_tests },

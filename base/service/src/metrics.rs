@@ -208,11 +208,11 @@ impl Registry {
     /// The counter of a series. Ask once and keep it.
     ///
     /// # Panics
-    /// When `def` is no counter, has other labels, or shares its name with another metric: errors in code.
+    /// When `def` is not a counter, has other labels, or shares its name with another metric: errors in code.
     pub fn counter(&self, def: &MetricDef, labels: &[&str]) -> Counter {
         match self.instrument(def, labels) {
             Instrument::Counter(counter) => counter,
-            Instrument::Gauge(_) | Instrument::Histogram(_) => panic!("{} is no counter", def.name),
+            Instrument::Gauge(_) | Instrument::Histogram(_) => panic!("{} is not a counter", def.name),
         }
     }
 
@@ -223,7 +223,7 @@ impl Registry {
     pub fn gauge(&self, def: &MetricDef, labels: &[&str]) -> Gauge {
         match self.instrument(def, labels) {
             Instrument::Gauge(gauge) => gauge,
-            Instrument::Counter(_) | Instrument::Histogram(_) => panic!("{} is no gauge", def.name),
+            Instrument::Counter(_) | Instrument::Histogram(_) => panic!("{} is not a gauge", def.name),
         }
     }
 
@@ -234,7 +234,7 @@ impl Registry {
     pub fn histogram(&self, def: &MetricDef, labels: &[&str]) -> Histogram {
         match self.instrument(def, labels) {
             Instrument::Histogram(histogram) => histogram,
-            Instrument::Counter(_) | Instrument::Gauge(_) => panic!("{} is no histogram", def.name),
+            Instrument::Counter(_) | Instrument::Gauge(_) => panic!("{} is not a histogram", def.name),
         }
     }
 

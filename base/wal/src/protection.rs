@@ -1,7 +1,7 @@
 //! Names each protection of the log, so that tests can take one away and show that the proofs notice.
 //!
 //! Outside this crate's own tests no protection can be switched off: the query is answered by a constant.
-//! docs/reference/durability.md has a table with the test that notices the lack of each.
+//! docs/formats/wal.md has a table with the test that notices the lack of each.
 
 /// One thing that stands between an acknowledged entry and its loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

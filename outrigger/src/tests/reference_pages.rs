@@ -28,7 +28,7 @@ Match on `code`, because the message can change:
 {"error": {"class": "invalid", "code": "…", "message": "…"}}
 ```
 
-[OTLP](otlp.md), the [Prometheus API](metric-ingestion.md#querying) and the [Loki, Tempo and Jaeger APIs](grafana-apis.md) follow their own specifications.
+[OTLP](otlp.md), the [Prometheus API](metric-ingestion.md#prometheus-api) and the [Loki, Tempo and Jaeger APIs](grafana-apis.md) follow their own specifications.
 "#;
 
 #[track_caller]

@@ -54,7 +54,7 @@ metadata:
 spec:
   selector: { app.kubernetes.io/name: collector }
   {{- if $bucket.enabled }}
-  # A session of the page is known to one collector only. A sender's retry also returns to the collector that can recognise it at once.
+  # A session of the web UI is known to one collector only. A sender's retry also returns to the collector that can recognise it at once.
   sessionAffinity: ClientIP
   {{- end }}
   ports:

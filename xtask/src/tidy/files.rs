@@ -29,7 +29,7 @@ pub(super) fn names(tree: &Tree) -> Vec<Finding> {
     for path in tree.files.keys().filter(|path| path.ends_with(".rs")) {
         let mut names = path.split('/').map(|name| name.trim_end_matches(".rs"));
         if let Some(name) = names.find(|name| EMPTY_NAMES.contains(name)) {
-            findings.push(Finding::of(path, format!("`{name}` is no job; name what the file does")));
+            findings.push(Finding::of(path, format!("`{name}` is too generic; name what the file does")));
         }
     }
     findings

@@ -308,8 +308,8 @@ const PLANTS: &[(&str, Plant, &str)] = &[
     ("the crates of web/ stay small", Lines("collector/web/api/src/all.rs", 9_000), "collector/web/api/Cargo.toml"),
     ("no mod.rs", File("base/wal/src/segment/mod.rs", "//! Segments.\n"), "base/wal/src/segment/mod.rs"),
     ("a file says what it is for", File("base/wal/src/segment.rs", "pub struct Segment;\n"), "base/wal/src/segment.rs"),
-    ("no file is named after nothing", File("base/wal/src/helpers.rs", "//! Helps.\n"), "base/wal/src/helpers.rs"),
-    ("no file is named after nothing", File("base/wal/src/util/bits.rs", "//! Helps.\n"), "base/wal/src/util/bits.rs"),
+    ("file names are descriptive", File("base/wal/src/helpers.rs", "//! Helps.\n"), "base/wal/src/helpers.rs"),
+    ("file names are descriptive", File("base/wal/src/util/bits.rs", "//! Helps.\n"), "base/wal/src/util/bits.rs"),
     (
         "tests are not below the code",
         Append("base/wal/src/log.rs", "#[cfg(test)]\nmod proofs {\n}"),

@@ -1,4 +1,4 @@
-//! What a text says as it stands, and once its escapes are resolved, which docs/reference/query-language.md tells under "Escapes and colours".
+//! The raw and the decoded forms of a text; see "Escape sequences and colour codes" in docs/reference/query-language.md.
 
 use super::is_word_character;
 use unicode_normalization::char::canonical_combining_class;

@@ -1,4 +1,4 @@
-//! The ready-made rules. docs/operations/masking.md lists what each one finds.
+//! The ready-made rules. docs/reference/masking.md lists what each one finds.
 
 use super::numbers::{NumberKind, UUID_BYTES, is_uuid};
 use base64::Engine;

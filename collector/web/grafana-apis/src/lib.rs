@@ -1,6 +1,6 @@
 //! The query APIs of Prometheus, Loki, Tempo and Jaeger, so that Grafana's own data sources can read from the collector.
 //!
-//! Each API keeps the parameters, responses and errors of its project. docs/grafana.md lists what is supported.
+//! Each API keeps the parameters, responses and errors of its project. docs/reference/grafana-apis.md lists what is supported.
 //!
 //! Start at [`router`].
 

@@ -1,6 +1,6 @@
 //! `GET` and `POST /api/v1/logs/query`: records, and what pipes make of them.
 //!
-//! A query without pipes is answered as a search is.
+//! A query without pipes has the response of a search.
 
 use crate::limits::ROWS_DEFAULT;
 use crate::records::paths::{log_examples, signal_path};
@@ -67,7 +67,7 @@ async fn by_get(
     params: Params<SearchParams>,
 ) -> Result<BufferedResponse, ApiError> {
     let input = (given(params)?, accepts_ndjson(&headers));
-    state.run_query(&access, "query", input, answer).await
+    state.run_query(&access, "query", input, respond).await
 }
 
 async fn by_post(
@@ -77,10 +77,10 @@ async fn by_post(
     request: Request,
 ) -> Result<BufferedResponse, ApiError> {
     let input = (params_of(&state, &access, request).await?, accepts_ndjson(&headers));
-    state.run_query(&access, "query", input, answer).await
+    state.run_query(&access, "query", input, respond).await
 }
 
-fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Result<BufferedResponse, ApiError> {
+fn respond(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Result<BufferedResponse, ApiError> {
     let guard = ctx.guard;
     let present = ctx.state.present(params.filter.tz.as_deref())?;
     let (filter, pipes) = search_lang::parse_pipeline(&params.filter.q, present)
@@ -102,14 +102,14 @@ fn answer(ctx: &QueryContext<'_>, (params, accepts_ndjson): SearchInput) -> Resu
     let rows_max = parse_rows(params.limit.as_deref())?;
     let request = PipelineRequest { filter, pipes, range, rows_max, now: present.now };
     let snapshot = ctx.snapshot();
-    let answer = executor::pipeline(&snapshot, &request, guard)?;
+    let result = executor::pipeline(&snapshot, &request, guard)?;
     let nothing = match wants_reason {
-        true => no_results::look_behind_pipes(&snapshot, &request, &answer, ctx)?,
+        true => no_results::look_behind_pipes(&snapshot, &request, &result, ctx)?,
         false => None,
     };
     drop(snapshot);
     let form = Form { as_ndjson, is_explained };
-    render_result(SearchOutput { answer, nothing, lacks: ctx.lacks() }, form, ctx.text(), || ctx.took())
+    render_result(SearchOutput { result, nothing, lacks: ctx.lacks() }, form, ctx.text(), || ctx.took())
 }
 
 fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
@@ -118,21 +118,21 @@ fn parse_rows(text: Option<&str>) -> Result<usize, ApiError> {
 
 /// The result and, if requested, why it is empty.
 struct SearchOutput {
-    answer: PipelineResult,
+    result: PipelineResult,
     nothing: Option<Nothing>,
     lacks: DataGaps,
 }
 
 /// Consumes the rows too, so they are freed before their text waits for its reader.
-fn summary(answered: SearchOutput, is_explained: bool, took: Duration) -> QuerySummary {
-    let SearchOutput { answer, nothing, lacks } = answered;
+fn summary(output: SearchOutput, is_explained: bool, took: Duration) -> QuerySummary {
+    let SearchOutput { result, nothing, lacks } = output;
     QuerySummary {
-        cut_short: lacks.with(answer.cut_short),
-        explain: is_explained.then(|| explanation_of(&answer.work)),
-        has_more: answer.has_more,
-        matched: answer.matched,
+        cut_short: lacks.with(result.cut_short),
+        explain: is_explained.then(|| explanation_of(&result.work)),
+        has_more: result.has_more,
+        matched: result.matched,
         nothing,
-        scanned: answer.scanned,
+        scanned: result.scanned,
         took_ms: json::milliseconds(took),
     }
 }
@@ -154,13 +154,13 @@ struct Form {
 /// Writes a response: `columns` and `rows`, or `records`, then everything else. As NDJSON that is a line with the columns
 /// (of a table), one row or record a line, and last a line with the key `summary`.
 fn render_result(
-    mut answered: SearchOutput,
+    mut output: SearchOutput,
     form: Form,
     mut text: ResponseWriter<'_>,
     took: impl FnOnce() -> Duration,
 ) -> Result<BufferedResponse, ApiError> {
     let Form { as_ndjson, is_explained } = form;
-    let response = &mut answered.answer;
+    let response = &mut output.result;
     let begin = match (&response.rows, as_ndjson) {
         (PipelineRows::Records(_), true) => String::new(),
         (PipelineRows::Records(_), false) => "{\"records\":[".to_owned(),
@@ -194,7 +194,7 @@ fn render_result(
         }
         Err(stopped) => return Err(stopped.into()),
     }
-    let summary = summary(answered, is_explained, took());
+    let summary = summary(output, is_explained, took());
     let (content_type, end) =
         if as_ndjson { (NDJSON, json::summary_line(&summary)) } else { (JSON, json::end_after_list(&summary)) };
     Ok(text.finish(content_type, end))

@@ -159,8 +159,8 @@ pub(crate) fn search(
         false => None,
     };
     drop(snapshot);
-    let answered = SearchOutput { result, newest_sequence, is_explained, nothing, lacks: ctx.lacks() };
-    render_result(answered, as_ndjson, ctx.text(), || ctx.took())
+    let output = SearchOutput { result, newest_sequence, is_explained, nothing, lacks: ctx.lacks() };
+    render_result(output, as_ndjson, ctx.text(), || ctx.took())
 }
 
 pub(crate) fn wants_ndjson(format: Option<&str>, accepts_ndjson: bool) -> Result<bool, ApiError> {
@@ -188,8 +188,8 @@ struct SearchOutput {
 }
 
 /// Consumes the records too, so they are freed before their text waits for its reader.
-fn summary(answered: SearchOutput, took: Duration) -> SearchSummary {
-    let SearchOutput { result, newest_sequence, is_explained, nothing, lacks } = answered;
+fn summary(output: SearchOutput, took: Duration) -> SearchSummary {
+    let SearchOutput { result, newest_sequence, is_explained, nothing, lacks } = output;
     SearchSummary {
         cut_short: lacks.with(result.cut_short),
         explain: is_explained.then(|| explanation_of(&result.work)),
@@ -203,16 +203,16 @@ fn summary(answered: SearchOutput, took: Duration) -> SearchSummary {
 }
 
 /// Writes a response: its records, then everything else. As NDJSON that is one record a line, and last a line with the
-/// key `summary`, so that a cut-short answer cannot pass for a whole one.
+/// key `summary`, so that a cut-short result cannot pass for a whole one.
 fn render_result(
-    mut answered: SearchOutput,
+    mut output: SearchOutput,
     as_ndjson: bool,
     mut text: ResponseWriter<'_>,
     took: impl FnOnce() -> Duration,
 ) -> Result<BufferedResponse, ApiError> {
     let (begin, between, after) = if as_ndjson { ("", "", "\n") } else { ("{\"records\":[", ",", "") };
     let mut shown = None;
-    let response = &mut answered.result;
+    let response = &mut output.result;
     for record in &response.records {
         let before = if shown.is_none() { begin } else { between };
         let written = text.piece(|text| {
@@ -231,7 +231,7 @@ fn render_result(
             }
         }
     }
-    let summary = summary(answered, took());
+    let summary = summary(output, took());
     let (content_type, end) = if as_ndjson {
         (NDJSON, json::summary_line(&summary))
     } else {

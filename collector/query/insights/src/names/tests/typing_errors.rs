@@ -1,4 +1,4 @@
-//! The promise of docs/reference/query-language.md: of 200 names with one letter wrong, at least 190 are among the first five.
+//! The promise of docs/reference/search-api.md: of 200 names with one letter wrong, at least 190 are among the first five.
 
 use super::*;
 

@@ -19,7 +19,7 @@ impl Clock for StandingClock {
 }
 
 /// The text of a response about no records.
-fn answered(query: &str, as_ndjson: bool) -> String {
+fn output(query: &str, as_ndjson: bool) -> String {
     let memory = MemoryBudget::new(1 << 20);
     let guard =
         QueryGuard::new(Arc::new(StandingClock), Duration::MAX, Arc::new(AtomicBool::new(false)), memory.clone());
@@ -30,20 +30,20 @@ fn answered(query: &str, as_ndjson: bool) -> String {
     let result =
         executor::pipeline(&RecordStore::new(model::Signal::Logs).snapshot(TenantId(0)), &request, &guard).unwrap();
     let text = ResponseWriter::new(memory, &guard);
-    let answered = SearchOutput { result, nothing: None, lacks: DataGaps::default() };
-    let result = render_result(answered, Form { as_ndjson, is_explained: false }, text, || Duration::ZERO).unwrap();
+    let output = SearchOutput { result, nothing: None, lacks: DataGaps::default() };
+    let result = render_result(output, Form { as_ndjson, is_explained: false }, text, || Duration::ZERO).unwrap();
     String::from_utf8(result.chunks.concat()).unwrap()
 }
 
 #[test]
 fn tables_and_records_are_json_and_lines_of_json() {
     let summary = r#""cut_short":null,"has_more":false,"matched":0,"scanned":0,"took_ms":0.0}"#;
-    let table = answered("| stats count() as n", false);
+    let table = output("| stats count() as n", false);
     assert_eq!(table, format!("{{\"columns\":[\"n\"],\"rows\":[[0]],{summary}"));
-    let lines = answered("| stats count() as n", true);
+    let lines = output("| stats count() as n", true);
     assert_eq!(lines, format!("{{\"columns\":[\"n\"]}}\n[0]\n{{\"summary\":{{{summary}}}\n"));
-    assert_eq!(answered("| limit 5", false), format!("{{\"records\":[],{summary}"));
-    assert_eq!(answered("| limit 5", true), format!("{{\"summary\":{{{summary}}}\n"));
+    assert_eq!(output("| limit 5", false), format!("{{\"records\":[],{summary}"));
+    assert_eq!(output("| limit 5", true), format!("{{\"summary\":{{{summary}}}\n"));
 }
 
 #[test]

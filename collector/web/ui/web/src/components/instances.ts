@@ -1,5 +1,5 @@
 // The instances of a service. Its spans or log records say which there are; metrics of their processes, containers and pods say how
-// they are doing. docs/findings.md lists the metrics.
+// they are doing. docs/reference/findings.md lists the metrics.
 import { getJson, get } from '../api/client';
 import type { Range } from '../frame/range';
 import { texts } from '../frame/texts';
